@@ -37,7 +37,8 @@ pub const FORMAT: u8 = 2;
 /// such entries only once all members can apply them.
 ///
 /// 1: bulk batches whose files come with the log.
-pub const LEVEL: u32 = 1;
+/// 2: tokens of commits are remembered for a time, so that one that is not found never was.
+pub const LEVEL: u32 = 2;
 
 /// The format of entries that name no leadership.
 const FORMAT_UNNAMED: u8 = 1;

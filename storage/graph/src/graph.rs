@@ -10,6 +10,7 @@
 //! a [`Replica`], which can be exchanged for a newer one while the graph is in use.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::Mutex;
@@ -50,6 +51,8 @@ pub struct GraphOptions {
     pub index_builder: Option<BuildWaker>,
     /// Asked for instants that are not final yet, where another member leads; without it they cannot be read there.
     pub closer: Option<Closer>,
+    /// How long a commit whose leadership ends under it waits for the next one, which tells whether it took place.
+    pub outcome_patience: Duration,
 }
 
 /// By how much another member's clock may be ahead of this one's, in microseconds.
@@ -94,6 +97,7 @@ impl Default for GraphOptions {
             images: ImageOptions::default(),
             index_builder: None,
             closer: None,
+            outcome_patience: Duration::ZERO,
         }
     }
 }

@@ -43,6 +43,7 @@ mod line;
 mod marks;
 mod migration;
 mod moments;
+mod outcomes;
 mod overlay;
 mod provenance;
 pub mod read;
@@ -75,6 +76,7 @@ pub use graph::{Applied, CommitRecord, Genesis, Graph, GraphOptions};
 pub use image::{ImageMemory, ImageOptions, ImageStatistics};
 pub use instants::ShownIn;
 pub use line::{Attempts, IsOver, Wants};
+pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
     Found, GraphRead, Holding, Life, NextProperty, NodeData, RelationshipData, RelationshipRow,

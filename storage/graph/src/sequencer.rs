@@ -131,7 +131,7 @@ impl Leader {
         let token = proposal.info.token;
         let room = self.reserve(proposal.body.len(), &|| false)?;
         let sequenced = self.order.lock().sequence(graph, proposal, room)?;
-        self.finish(token.as_ref(), sequenced)
+        self.finish(graph, token.as_ref(), sequenced)
     }
 
     /// The same for one of several attempts: those before it in the line go first, and if it loses it takes a
@@ -170,12 +170,13 @@ impl Leader {
                 });
             }
         };
-        self.finish(token.as_ref(), sequenced)
+        self.finish(graph, token.as_ref(), sequenced)
     }
 
     /// Waits until what was put into the log is applied.
     fn finish(
         &self,
+        graph: &Graph,
         token: Option<&[u8; 16]>,
         sequenced: Sequenced,
     ) -> Result<Option<Committed>, CommitError> {
@@ -187,18 +188,24 @@ impl Leader {
                 if is_applied || self.replica.applied_outcome(token)? == Some(committed) {
                     return Ok(Some(committed));
                 }
-                Err(CommitError::OutcomeUnknown {
-                    reason: self
-                        .failure()
-                        .unwrap_or_else(|| "this member stopped leading the graph".to_owned()),
-                })
+                let reason = self.failure();
+                let reason =
+                    reason.unwrap_or_else(|| "this member stopped leading the graph".to_owned());
+                self.find_out(graph, committed.version, reason)?;
+                Ok(Some(committed))
             }
             Sequenced::Now(committed, pending) => {
                 let settled = self.settle(pending);
                 if let Some(token) = token {
                     self.order.lock().outcomes.remove(token);
                 }
-                settled.map(|()| Some(committed))
+                match settled {
+                    Err(CommitError::OutcomeUnknown { reason }) => {
+                        self.find_out(graph, committed.version, reason)?;
+                    }
+                    settled => settled?,
+                }
+                Ok(Some(committed))
             }
         }
     }

@@ -10,13 +10,14 @@ use std::thread;
 use std::time::Duration;
 
 use retrograph_graph::apply::Verdict;
-use retrograph_graph::ids::Version;
+use retrograph_graph::clock::ManualClock;
+use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::replicate::{Loopback, Lost, Pending, Refusal, Replicate, Room};
 use retrograph_graph::value::Value;
 use retrograph_graph::{
-    CommitError, CommitInfo, Committed, Graph, GraphError, GraphOptions, IsOver, Isolation,
-    Sequence, Transaction,
+    CommitError, CommitInfo, CommitOutcome, Committed, Graph, GraphError, GraphOptions, IsOver,
+    Isolation, Sequence, Transaction,
 };
 
 const SEQ: Sequence = Sequence::new(0, 0);
@@ -26,6 +27,8 @@ const SEQ: Sequence = Sequence::new(0, 0);
 struct Lossy {
     log: Loopback,
     loses_next: Arc<AtomicBool>,
+    /// The next entry gets into the log, and nobody is told.
+    hides_next: Arc<AtomicBool>,
     /// Another member that leads.
     leader: Arc<Mutex<Option<Arc<str>>>>,
 }
@@ -60,13 +63,21 @@ impl Replicate for Lossy {
         if self.loses_next.swap(false, Ordering::SeqCst) {
             return Ok(Box::new(CutOff));
         }
-        self.log.propose(payload, room)
+        let proposed = self.log.propose(payload, room)?;
+        if self.hides_next.swap(false, Ordering::SeqCst) {
+            proposed.wait().unwrap();
+            return Ok(Box::new(CutOff));
+        }
+        Ok(proposed)
     }
 }
 
 fn graph() -> (Arc<Graph>, Lossy) {
-    let store = Arc::new(MemoryStore::new());
-    let graph = Arc::new(Graph::open(store, GraphOptions::default()).unwrap());
+    graph_with(GraphOptions::default())
+}
+
+fn graph_with(options: GraphOptions) -> (Arc<Graph>, Lossy) {
+    let graph = Arc::new(Graph::open(Arc::new(MemoryStore::new()), options).unwrap());
     let log = Lossy::default();
     log.log.attach(&graph).unwrap();
     graph.lead(Arc::new(log.clone())).unwrap();
@@ -248,4 +259,91 @@ fn the_first_refusal_ends_the_leadership_and_tells_who_leads() {
         refused.to_string(),
         "this member does not lead the graph, so it cannot write; member 2 does"
     );
+}
+
+#[test]
+fn the_next_leadership_tells_what_became_of_a_commit() {
+    let (graph, log) = graph_with(GraphOptions {
+        outcome_patience: Duration::from_secs(120),
+        ..GraphOptions::default()
+    });
+    for (fault, takes_place) in [(&log.hides_next, true), (&log.loses_next, false)] {
+        fault.store(true, Ordering::SeqCst);
+        let version = graph.latest().next();
+        let outcome = thread::scope(|scope| {
+            let outcome = scope.spawn(|| commit(person(&graph, "Person", "ana")));
+            while graph.is_leading() {
+                thread::yield_now();
+            }
+            graph.lead(Arc::new(log.clone())).unwrap();
+            // It may get the version that the other had.
+            commit(person(&graph, "Person", "bo")).unwrap();
+            outcome.join().unwrap()
+        });
+        match outcome {
+            Ok(committed) => assert!(takes_place && committed.version == version),
+            Err(error) => assert!(!takes_place && error.is_transient(), "{error}"),
+        }
+    }
+}
+
+const MINUTE: i64 = 60_000_000;
+
+fn commit_with(graph: &Arc<Graph>, token: u8) -> Committed {
+    let info = CommitInfo {
+        token: Some([token; 16]),
+        ..CommitInfo::default()
+    };
+    person(graph, "Person", "ana").commit(info).unwrap()
+}
+
+fn graph_with_clock() -> (Arc<Graph>, Lossy, Arc<ManualClock>) {
+    let clock = Arc::new(ManualClock::new(SystemTime(0)));
+    let (graph, log) = graph_with(GraphOptions {
+        clock: Arc::<ManualClock>::clone(&clock),
+        ..GraphOptions::default()
+    });
+    (graph, log, clock)
+}
+
+#[test]
+fn a_commit_is_denied_only_by_a_later_leadership_and_only_for_a_time() {
+    let (graph, log, clock) = graph_with_clock();
+    let leadership = graph.leadership().unwrap();
+    let committed = CommitOutcome::Committed(commit_with(&graph, 1));
+    let outcome = |token| graph.outcome(&[token; 16], leadership, SystemTime(0));
+    let outcomes = || [1, 2].map(|token| outcome(token).unwrap());
+    assert_eq!(outcomes(), [committed, CommitOutcome::Unknown]);
+    graph.lead(Arc::new(log)).unwrap();
+    assert_eq!(outcomes(), [committed, CommitOutcome::Never]);
+    clock.set(SystemTime(10 * MINUTE));
+    commit_with(&graph, 3);
+    assert_eq!(outcomes(), [committed, CommitOutcome::Unknown]);
+}
+
+#[test]
+fn a_token_outlasts_any_number_of_commits_for_a_time() {
+    let (graph, _, clock) = graph_with_clock();
+    let go_on = |minutes: i64, commits: u32| {
+        clock.set(SystemTime(minutes * MINUTE));
+        for _ in 0..commits {
+            let transaction = graph.begin(Isolation::Serializable);
+            transaction.create_node(SEQ, &[], vec![]).unwrap();
+            commit(transaction).unwrap();
+        }
+    };
+    let is_known = |token| {
+        let found = graph.read_latest().committed_with(&[token; 16]);
+        found.unwrap().is_some()
+    };
+    commit_with(&graph, 1);
+    go_on(5, 1);
+    commit_with(&graph, 2);
+    go_on(14, 65_700);
+    commit_with(&graph, 3);
+    assert_eq!([1, 2, 3].map(is_known), [true, true, true]);
+    go_on(16, 64);
+    assert_eq!([1, 2, 3].map(is_known), [false, true, true]);
+    go_on(60, 64);
+    assert_eq!([1, 2, 3].map(is_known), [false, false, true]);
 }

@@ -8,11 +8,10 @@ use super::{Change, Machine, Stop};
 use crate::blocks::Space;
 use crate::build::Build;
 use crate::catalog::Catalog;
-use crate::commit::{CommitHeader, Committed};
+use crate::commit::CommitHeader;
 use crate::effect::{EffectRef, decode_effect, record_at};
 use crate::encoding::record::RecordRef;
 use crate::encoding::varint::Reader;
-use crate::error::GraphError;
 use crate::ids::{
     Direction, ElementId, IndexId, LabelId, NodeId, RelationshipId, SystemTime, Version,
 };
@@ -23,7 +22,7 @@ use crate::rows::closed::{SetRange, closed_element_key};
 use crate::rows::entry::{CommitRow, Touched, commit_key, time_key};
 use crate::rows::meta::{
     FORMAT_KEY, Statistic, TIMELINE_FORMAT, format_value, integer_value, job_step_key,
-    job_step_value, outcome_age_key, outcome_key, read_integer, token_key, token_value,
+    job_step_value, token_key, token_value,
 };
 use crate::rows::{
     ADJACENCY_TYPE_PREFIX_BYTES, AdjacencyKey, Key, adjacency_type_prefix, element_key, from_value,
@@ -31,11 +30,6 @@ use crate::rows::{
 };
 use crate::rule::{IndexSort, RuleDefinition, RuleKind, Target};
 use crate::timeline::Told;
-
-/// For how many versions the outcome of an idempotency token is remembered.
-pub const OUTCOME_VERSIONS: u64 = 65_536;
-/// Old outcomes are removed at every version that this divides.
-const OUTCOME_SWEEP: u64 = 64;
 
 /// A record before and after, kept for observers.
 struct Changed {
@@ -181,15 +175,9 @@ impl Replica {
             &time_key(header.time),
             &integer_value(version.0),
         );
-        if let Some(token) = &header.token {
-            batch.put(Family::Meta, &outcome_key(token), &integer_value(version.0));
-            batch.put(Family::Meta, &outcome_age_key(version), token);
-        }
+        machine.outcomes.note(self, header, &mut batch)?;
         if let Some(job) = &header.job {
             batch.put(Family::Meta, &job_step_key(version), &job_step_value(job));
-        }
-        if version.0.is_multiple_of(OUTCOME_SWEEP) {
-            self.sweep_outcomes(version, &mut batch)?;
         }
         machine.applied.version = version;
         machine.applied.time = header.time;
@@ -215,38 +203,6 @@ impl Replica {
             batch.put(Family::Meta, &FORMAT_KEY, &format_value(TIMELINE_FORMAT));
         }
         self.stated.note(version, told, batch);
-    }
-
-    fn sweep_outcomes(&self, version: Version, batch: &mut WriteBatch) -> Result<(), Stop> {
-        let Some(end) = version.0.checked_sub(OUTCOME_VERSIONS) else {
-            return Ok(());
-        };
-        let (first, end) = (outcome_age_key(Version(0)), outcome_age_key(Version(end)));
-        let mut cursor = self.store.scan(Family::Meta, &first, &end, false)?;
-        while cursor.valid() {
-            if let Ok(token) = <[u8; 16]>::try_from(cursor.value()) {
-                batch.delete(Family::Meta, &outcome_key(&token));
-            }
-            batch.delete(Family::Meta, cursor.key());
-            cursor.next();
-        }
-        Ok(cursor.status()?)
-    }
-
-    /// The commit that has an idempotency token, if it is applied and still remembered.
-    pub(crate) fn applied_outcome(
-        &self,
-        token: Option<&[u8; 16]>,
-    ) -> Result<Option<Committed>, GraphError> {
-        let Some(token) = token else {
-            return Ok(None);
-        };
-        let Some(value) = self.store.get(Family::Meta, &outcome_key(token))? else {
-            return Ok(None);
-        };
-        let version = Version(read_integer(&value)?);
-        let time = self.version_time(version)?;
-        Ok(Some(Committed { version, time }))
     }
 }
 

@@ -35,6 +35,7 @@ use crate::error::{ApplyError, GraphError};
 use crate::graph::Applied;
 use crate::ids::{ElementId, SystemTime, Version};
 use crate::kv::{Family, OrderedStore, StoreError, WriteBatch};
+use crate::outcomes::Outcomes;
 use crate::replica::Replica;
 use crate::retention::read_horizon;
 use crate::rows::entry::{log_index_key, statement_key};
@@ -88,6 +89,7 @@ pub(crate) struct Machine {
     pub identity: Option<Arc<Identity>>,
     ledger: Ledger,
     segments: Segments,
+    pub outcomes: Outcomes,
     /// How many parts of a large transaction are stored.
     parts: u32,
     /// Set when an entry could not be applied; nothing is applied after it.
@@ -169,6 +171,7 @@ impl Machine {
             identity,
             ledger,
             segments: Segments::default(),
+            outcomes: Outcomes::default(),
             parts,
             is_broken: false,
         };
@@ -391,6 +394,9 @@ impl Replica {
                 machine.drop_parts(&mut batch);
                 machine.put_position(kind, &mut batch);
                 self.store.write(batch)?;
+                let AppliedRow { entry, version, .. } = machine.applied;
+                let before = entry.leadership.saturating_sub(1);
+                machine.outcomes.end(before, version);
             }
             Entry::Horizon(version) => {
                 if version > machine.applied.version {

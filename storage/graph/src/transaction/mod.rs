@@ -278,6 +278,12 @@ impl Transaction {
         self.state.overlay.read().memory
     }
 
+    /// The number of the leadership under which it was begun, and alone can commit.
+    #[must_use]
+    pub fn leadership(&self) -> Option<u64> {
+        self.state.leader.as_ref().map(|leader| leader.number)
+    }
+
     /// The leadership to write under.
     fn leader(&self) -> Result<&Leader> {
         let Some(leader) = self.state.leader.as_deref() else {

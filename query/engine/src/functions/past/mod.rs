@@ -107,7 +107,7 @@ pub(super) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
             host,
             "graph.committed",
             "The commit of the transaction that had this `token`, if it took place: for whoever has lost the answer to a \
-             commit. The latest 65,536 commits are remembered.",
+             commit. Tokens are remembered for 15 minutes, and those of the latest 65,536 commits for longer.",
             (&[("token", Type::String)], 1),
             &[&COMMIT, &commit],
             committed::committed,
