@@ -206,6 +206,13 @@ impl Logs {
         self.waiting.is_empty()
     }
 
+    /// Whether something waits that is worth a round. A committed index alone is not: it goes with the next one.
+    pub(crate) fn wants_round(&self) -> bool {
+        let logs = self.waiting.iter().filter_map(|group| self.logs.get(group));
+        let mut requests = logs.flat_map(|log| &log.requests);
+        requests.any(|request| !matches!(request.change, Change::Committed(_)))
+    }
+
     /// Changes a log as its readers see it and queues the change to be written.
     ///
     /// The group is known.

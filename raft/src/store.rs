@@ -541,7 +541,7 @@ impl Shared {
                     return;
                 }
             }
-            while self.round(self.io.lock()) {}
+            while self.round(self.io.lock()) && self.state.lock().logs.wants_round() {}
         }
     }
 
