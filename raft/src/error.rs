@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use retrograph_errors::chain;
 
-use crate::types::{GroupId, LogIndex, Term};
+use crate::types::{GroupId, LogIndex, MemberId, Term};
 
 /// The log store cannot do what it was asked.
 ///
@@ -149,6 +149,18 @@ pub enum LogError {
         #[source]
         source: Arc<dyn Error + Send + Sync>,
     },
+    /// The store lacks what another member knows it to have had. It refuses everything from then on.
+    #[error("this data directory is an older copy: member {by} knows of a later state of it")]
+    OlderCopy {
+        /// That member.
+        by: MemberId,
+    },
+    /// The store of another member lacks what this one knows it to have had.
+    #[error("the data directory of member {member} is an older copy")]
+    OtherIsOlderCopy {
+        /// That member.
+        member: MemberId,
+    },
     /// The store is being closed.
     #[error("the log store is closed")]
     Closed,
@@ -162,7 +174,14 @@ pub enum LogError {
 #[must_use]
 pub fn explain(error: &(dyn Error + 'static)) -> String {
     let cause = chain(error);
+    let mut causes = std::iter::successors(Some(error), |&error| error.source());
+    let is_copy =
+        causes.any(|cause| matches!(cause.downcast_ref(), Some(LogError::OlderCopy { .. })));
     let remedy = match cause.to_ascii_lowercase().contains("no space left") {
+        _ if is_copy => {
+            "it has forgotten what it promised, so remove this member from the cluster, and let it join anew with an \
+             empty directory"
+        }
         true => "make room on the volume, then restart",
         false => "restart; if it fails again, check the disk and restore a backup",
     };

@@ -116,6 +116,9 @@ impl GroupOptions {
             max_in_snapshot_log_to_keep: u64::MAX,
             enable_pre_vote: Some(true),
             enable_leader_restore: Some(false),
+            // A member that was let go from a group removes its log, and may be brought in again. One that has lost
+            // entries in another way is refused by its stamp.
+            allow_log_reversion: Some(true),
             ..Config::default()
         };
         config.validate().map_err(|error| OpenError::Options {
@@ -176,7 +179,7 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
             path: directory.clone(),
             source,
         })?;
-        let closed = log.read_closed(group);
+        let closed = log.begin_stamps().and_then(|()| log.read_closed(group));
         let closed = closed.map_err(|source| OpenError::Log { group, source })?;
         let failure = Arc::<Failure>::default();
         let (proposals, queued) = Proposals::new(
@@ -191,7 +194,8 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
         let state = Arc::new(state);
         let network = Network {
             transport,
-            group,
+            rows: rows.clone(),
+            member,
             patience: options.patience,
             chunk_bytes: options.chunk_bytes,
             moved: Arc::default(),
@@ -226,7 +230,7 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
                 raft: raft.clone(),
                 incoming: Arc::new(Incoming::new(directory.join("incoming"))),
                 confirmation: Confirmation::default(),
-                sleep: Arc::clone(&network.sleep),
+                network: network.clone(),
             },
             network,
             raft,
@@ -257,8 +261,7 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
 
     /// Answers a request of another member.
     pub async fn answer(&self, request: Request) -> Response {
-        let answered = self.receiver.answer(request).await;
-        answered.unwrap_or_else(|reason| Response::Refused { reason })
+        self.receiver.answer(request).await
     }
 
     fn membership(&self) -> Arc<StoredMembership> {

@@ -9,7 +9,7 @@
 //! - [`GroupLog`]: the log of a group as the graph sees it; only this crate knows how entries are
 //!   replicated.
 //!
-//! Nothing here reads a clock or draws a random number: order comes from indexes and terms alone.
+//! Order comes from indexes and terms alone.
 //! The file system is RocksDB's, or a [`MemoryDisk`] in simulations. What is relied on is that `fdatasync` is
 //! honest and that a file grows in order (`docs/decisions/0002-log-store-on-rocksdb.md`).
 
@@ -26,6 +26,7 @@ mod replication;
 mod room;
 mod rows;
 mod simulation;
+mod stamps;
 mod store;
 mod transport;
 mod types;
@@ -44,6 +45,7 @@ pub use replication::{
 };
 pub use rows::MemoryDisk;
 pub use simulation::simulate;
+pub use stamps::{Progress, Stamp};
 pub use store::{Done, LogOptions, LogStats, LogStore};
 pub use transport::{
     Answering, Append, Appended, Candidacy, ImageChunk, ImageFile, ImageManifest, MemoryNetwork,

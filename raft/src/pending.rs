@@ -12,6 +12,7 @@ use std::collections::{HashMap, VecDeque};
 use crate::error::LogError;
 use crate::members::Members;
 use crate::record::{ENTRY_OVERHEAD_BYTES, ImageMark};
+use crate::stamps::Stamped;
 use crate::store::Done;
 use crate::types::{GroupId, LogEntry, LogIndex, LogPosition, Vote};
 
@@ -35,6 +36,8 @@ pub(crate) enum Change {
     /// Removes all but the vote. The group has no members until it hears of some: without this row it would be taken for
     /// one of an older program, whose only member voted for itself.
     Forget,
+    /// What the member knows of itself and the others; of no group.
+    Stamps(Stamped),
 }
 
 impl Change {
@@ -63,6 +66,18 @@ pub(crate) struct Request {
     pub(crate) change: Change,
     pub(crate) done: Done,
     number: u64,
+}
+
+impl Request {
+    /// A change that is written beside those of a round, and was in no queue.
+    pub(crate) fn beside(group: GroupId, change: Change) -> Self {
+        Self {
+            group,
+            change,
+            done: Box::new(|_| {}),
+            number: 0,
+        }
+    }
 }
 
 /// A log as its readers see it.
@@ -237,6 +252,7 @@ impl Logs {
             Change::Members(since, members) => log.members = Some((*since, members.clone())),
             Change::Image(image) => log.image = Some(*image),
             Change::Forget => log.forget(),
+            Change::Stamps(_) => {}
         }
         if log.requests.is_empty() {
             self.waiting.push_back(group);

@@ -10,7 +10,10 @@
 //!          row 4  closed     microseconds i64 BE
 //!          row 5  members    index u64 BE ‖ term u64 BE ‖ members
 //!          row 6  image      index u64 BE ‖ term u64 BE ‖ index in the state u64 BE
+//!          row 7  stamps     syncs u64 BE ‖ outdated by u64 BE ‖ (member u64 BE ‖ run u64 BE ‖ syncs u64 BE)*
 //! ```
+//!
+//! Row 7 is of no group, and stands under the highest number that one could have.
 //!
 //! The leading number is the format: 2 is that of entries that say who belongs to the group, which
 //! programs that know groups of one member alone refuse. The checksum is the CRC-32 (IEEE) of the key and everything before
@@ -20,6 +23,7 @@
 use bytes::Bytes;
 
 use crate::members::Members;
+use crate::stamps::{Progress, Stamped};
 use crate::types::{GroupId, LogEntry, LogIndex, LogPosition, MemberId, Payload, Term, Vote};
 
 /// The format of all values but one.
@@ -31,6 +35,9 @@ const CHECKSUM_BYTES: usize = 4;
 const FRAME_BYTES: usize = 1 + CHECKSUM_BYTES;
 /// What an entry takes beyond its payload.
 pub(crate) const ENTRY_OVERHEAD_BYTES: usize = 16 + FRAME_BYTES + 8;
+
+/// Where rows stand that are of the member, and of no group.
+pub(crate) const OWN_ROWS: GroupId = GroupId(u64::MAX);
 
 const FLAG_VOTED: u8 = 1;
 const FLAG_COMMITTED: u8 = 2;
@@ -59,6 +66,7 @@ pub(crate) enum Row {
     Closed = 4,
     Members = 5,
     Image = 6,
+    Stamps = 7,
 }
 
 impl Row {
@@ -71,6 +79,7 @@ impl Row {
             Row::Closed => "closed time",
             Row::Members => "list of members",
             Row::Image => "mark of the last image",
+            Row::Stamps => "record of stamps",
         }
     }
 }
@@ -229,6 +238,31 @@ pub(crate) fn decode_image(key: &[u8], value: &[u8]) -> Result<ImageMark, Reason
     })
 }
 
+pub(crate) fn encode_stamps(key: &[u8], stamped: &Stamped, value: &mut Vec<u8>) {
+    let own = [stamped.syncs, stamped.outdated_by.unwrap_or_default().0];
+    let heard = stamped.heard.iter();
+    let heard = heard.flat_map(|(member, heard)| [member.0, heard.run, heard.syncs]);
+    let numbers: Vec<_> = own.into_iter().chain(heard).map(u64::to_be_bytes).collect();
+    encode(key, &[numbers.as_flattened()], value);
+}
+
+pub(crate) fn decode_stamps(key: &[u8], value: &[u8]) -> Result<Stamped, Reason> {
+    let (numbers, rest) = content(key, value)?.as_chunks();
+    let numbers: Vec<_> = numbers.iter().copied().map(u64::from_be_bytes).collect();
+    let (&[syncs, outdated_by], heard) = numbers.split_first_chunk().ok_or("it is too short")?;
+    let ((heard, []), []) = (heard.as_chunks(), rest) else {
+        return Err("its length is wrong");
+    };
+    let heard = heard.iter();
+    Ok(Stamped {
+        syncs,
+        outdated_by: (outdated_by != 0).then_some(MemberId(outdated_by)),
+        heard: heard
+            .map(|&[member, run, syncs]| (MemberId(member), Progress { run, syncs }))
+            .collect(),
+    })
+}
+
 fn take_position(bytes: &[u8]) -> Option<(LogPosition, &[u8])> {
     let (index, rest) = bytes.split_first_chunk()?;
     let (term, rest) = rest.split_first_chunk()?;
@@ -366,6 +400,17 @@ mod tests {
             b"\x01\0\0\0\0\0\0\x01\x02\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\x05"
         );
         assert_eq!(decode_image(&key, &value), Ok(image));
+
+        let key = row_key(OWN_ROWS, Row::Stamps);
+        let stamped = Stamped {
+            syncs: 9,
+            outdated_by: Some(MemberId(2)),
+            heard: [(MemberId(3), Progress { run: 4, syncs: 5 })].into(),
+        };
+        encode_stamps(&key, &stamped, &mut value);
+        let numbers = [9, 2, 3, 4, 5].map(u64::to_be_bytes);
+        assert_eq!((value[0], &value[1..41]), (1, numbers.as_flattened()));
+        assert_eq!(decode_stamps(&key, &value), Ok(stamped));
     }
 
     #[test]

@@ -20,6 +20,7 @@ pub fn take_over(
     member: MemberId,
     address: &str,
 ) -> Result<(), LogError> {
+    log.forget_stamps()?;
     let last = log.last(group)?.unwrap_or_default();
     let vote = log.read_vote(group)?.unwrap_or_default();
     let term = Term(vote.term.max(last.term).0 + 1);

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use crate::error::LogError;
 use crate::pending::{Log, Request};
+use crate::stamps::Stamped;
 use crate::types::{GroupId, LogEntry, LogIndex};
 
 pub use memory::MemoryDisk;
@@ -28,6 +29,9 @@ pub(crate) trait Rows: Send + Sync {
 
     /// The log of a group as it was written last.
     fn load(&self, group: GroupId) -> Result<Log, LogError>;
+
+    /// What was written last of stamps.
+    fn load_stamps(&self) -> Result<Stamped, LogError>;
 
     /// Reads the entries of the range, all of which must be there, until their payloads reach
     /// `bytes_max`; at least one.

@@ -17,6 +17,8 @@
 //! succeed without having written them; so the store answers everything from then on, reads too,
 //! with [`LogError::Stopped`].
 
+mod stamping;
+
 use std::fmt;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -35,6 +37,7 @@ use crate::members::Members;
 use crate::pending::{Change, Log, Logs, Request};
 use crate::record::ImageMark;
 use crate::rows::{MemoryDisk, RocksRows, Rows};
+use crate::stamps::Stamps;
 use crate::types::{GroupId, LogEntry, LogIndex, LogPosition, Vote};
 
 /// Is told once that a request is durable, or why it may not be.
@@ -441,6 +444,8 @@ pub(crate) struct Shared {
 #[derive(Default)]
 struct State {
     logs: Logs,
+    /// None where the store is of no member of a cluster.
+    stamps: Option<Stamps>,
     is_flush_wanted: bool,
     is_closing: bool,
     stopped: Option<LogError>,
@@ -558,23 +563,29 @@ impl Shared {
 
     /// Writes one round and answers it; false if nothing was queued.
     fn round(&self, io: MutexGuard<'_, ()>) -> bool {
-        let round = self
-            .state
-            .lock()
+        let mut state = self.state.lock();
+        let mut round = state
             .logs
             .take_round(self.options.round_bytes_max_per_group);
+        let requests = round.len();
+        let is_stamped = state.stamp_round(&mut round);
+        drop(state);
         if round.is_empty() {
             return false;
         }
         let started = Instant::now();
         let written = self.rows.write(&round);
         let time = started.elapsed();
+        round.truncate(requests);
         let mut refused = Vec::new();
         let result = {
             let mut state = self.state.lock();
             match written {
                 Ok(()) => {
                     state.logs.written(&round);
+                    if is_stamped {
+                        state.count_sync();
+                    }
                     Ok(())
                 }
                 Err(source) => {

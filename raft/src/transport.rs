@@ -13,6 +13,7 @@ use bytes::Bytes;
 pub use memory::MemoryNetwork;
 
 use crate::members::Members;
+use crate::stamps::Stamp;
 use crate::types::{GroupId, LogEntry, LogIndex, LogPosition, MemberId, Vote};
 
 /// Carries requests to the other members of a group.
@@ -89,6 +90,8 @@ pub enum Request {
         /// The image.
         image: ImageManifest,
     },
+    /// One of the others, with the stamp of who asks. Older programs send none.
+    Stamped(Stamp, Box<Request>),
 }
 
 /// Entries for a follower.
@@ -201,6 +204,8 @@ pub enum Response {
         /// Why.
         reason: String,
     },
+    /// To [`Request::Stamped`]: one of the others, with the stamp of who answers.
+    Stamped(Stamp, Box<Response>),
 }
 
 /// What a follower did with entries.

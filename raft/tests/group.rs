@@ -554,6 +554,72 @@ fn install_an_image(options: GroupOptions) {
     cluster.check(&acknowledged);
 }
 
+/// With its vote the third member would lead, and take back what the other two had acknowledged.
+#[test]
+fn an_older_copy_of_a_member_is_refused_before_it_votes() {
+    let mut cluster = Cluster::new(GroupOptions::default());
+    let mut acknowledged = vec![cluster.commit()];
+    cluster.check(&acknowledged);
+    let leader = cluster.leader();
+    let others: Vec<_> = ALL.into_iter().filter(|id| *id != leader).collect();
+    let (copied, third) = (others[0], others[1]);
+    let copy = cluster.disks[&copied].cut_power(usize::MAX);
+    // The third hears of the member as it leads.
+    for next in [copied, leader] {
+        eventually("it leads", || {
+            let transferred = cluster.running[&cluster.leading()?].transfer_leadership(next);
+            cluster.runtime.block_on(transferred);
+            (cluster.leading()? == next).then_some(())
+        });
+        cluster.check(&acknowledged);
+    }
+    cluster.close(third);
+    acknowledged.extend((0..5).map(|_| cluster.commit()));
+    cluster.close(leader);
+    cluster.close(copied);
+    fs::remove_dir_all(cluster.directory.path().join(copied.to_string())).expect("removed");
+    cluster.disks.insert(copied, copy);
+    cluster.start(copied);
+    cluster.start(third);
+    let stored = |cluster: &Cluster| {
+        let disk = cluster.disks[&copied].cut_power(0);
+        let log = LogStore::in_memory(&disk, LogOptions::default()).expect("the log opens");
+        log.stamp(copied, third).err()
+    };
+    let found = eventually("it is found out", || {
+        assert_eq!(cluster.leading(), None);
+        stored(&cluster)
+    });
+    assert!(found.to_string().contains("an older copy"), "{found}");
+    cluster.close(copied);
+    assert!(cluster.open(copied).is_err(), "it stays out");
+    cluster.start(leader);
+    cluster.check(&acknowledged);
+}
+
+/// As one does that was let go from the group, and is back before the leader has forgotten what it had.
+#[test]
+fn a_member_without_a_vote_that_has_removed_its_log_is_sent_all_again() {
+    let mut cluster = Cluster::new(GroupOptions::default());
+    let acknowledged = [cluster.commit()];
+    let leader = cluster.leader();
+    let learner = ALL.into_iter().find(|member| *member != leader);
+    let learner = learner.expect("there are three");
+    let voters = ALL.into_iter().filter(|member| *member != learner);
+    let changed = cluster.running[&leader].set_voters(voters);
+    cluster.runtime.block_on(changed).expect("it leads");
+    cluster.check(&acknowledged);
+    cluster.close(learner);
+    let log = LogStore::in_memory(&cluster.disks[&learner], LogOptions::default());
+    log.expect("it opens").forget(GROUP).expect("written");
+    fs::remove_dir_all(cluster.directory.path().join(learner.to_string())).expect("removed");
+    cluster.start(learner);
+    eventually("it has everything again", || {
+        (cluster.graph(learner).latest() > acknowledged[0].version).then_some(())
+    });
+    cluster.check(&acknowledged);
+}
+
 #[test]
 fn all_members_restart_from_their_disks() {
     let mut cluster = Cluster::new(GroupOptions::default());

@@ -17,16 +17,18 @@ use parking_lot::Mutex;
 
 use super::confirmation::Confirmation;
 use super::image::{Image, ImageFiles, Incoming};
+use super::log::GroupRows;
 use super::machine::{Machine, blocking};
 use super::reads::ReadError;
 use super::sleep::{self, Sleep};
 use super::types::{self, RaftVote, SnapshotMeta, Types};
+use crate::error::LogError;
 use crate::replication::ReplicatedMachine;
 use crate::transport::{
     Append, Appended, Candidacy, ImageManifest, Peer, Request, Response, Transfer, Transferred,
     Transport, TransportError,
 };
-use crate::types::{GroupId, LogEntry, LogPosition, MemberId};
+use crate::types::{LogPosition, MemberId};
 
 /// How fast a slow disk reads the files of an image again, before they are installed.
 const INSTALLED_BYTES_PER_MILLISECOND: u64 = 20_000;
@@ -37,7 +39,9 @@ type RpcResult<T> = Result<T, RPCError<Types>>;
 #[derive(Clone)]
 pub(crate) struct Network {
     pub(crate) transport: Arc<dyn Transport>,
-    pub(crate) group: GroupId,
+    pub(crate) rows: GroupRows,
+    /// This member.
+    pub(crate) member: MemberId,
     /// How long an answer may take.
     pub(crate) patience: Duration,
     /// How much of an image is sent at once.
@@ -52,8 +56,6 @@ pub(crate) struct Network {
 pub(crate) struct Way {
     network: Network,
     peer: Peer,
-    /// The last entry that it has said to have.
-    acknowledged: LogPosition,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -66,7 +68,6 @@ impl RaftNetworkFactory<Types> for Network {
                 member: MemberId(member),
                 address: node.addr.clone(),
             },
-            acknowledged: LogPosition::default(),
         }
     }
 }
@@ -94,8 +95,16 @@ impl Network {
         request: Request,
     ) -> RpcResult<Response> {
         self.sleep.note(&request);
-        let answer = self.transport.call(to.clone(), self.group, request);
+        let GroupRows { store, group, .. } = &self.rows;
+        let refused = |error: LogError| RPCError::Unreachable(Unreachable::new(&error));
+        let stamp = store.stamp(self.member, to.member).map_err(refused)?;
+        let request = Request::Stamped(stamp, Box::new(request));
+        let answer = self.transport.call(to.clone(), *group, request);
         match tokio::time::timeout(patience, answer).await {
+            Ok(Ok(Response::Stamped(stamp, response))) => {
+                store.check_stamp(&stamp).map_err(refused)?;
+                Ok(*response)
+            }
             Ok(Ok(response)) => Ok(response),
             Ok(Err(error @ TransportError::Unreachable { .. })) => Err(RPCError::Unreachable(
                 Unreachable::from_string(error.to_string()),
@@ -208,7 +217,6 @@ impl RaftNetworkV2<Types> for Way {
     ) -> RpcResult<AppendEntriesResponse<Types>> {
         let previous = types::position(request.prev_log_id);
         let entries: Vec<_> = request.entries.into_iter().map(types::entry).collect();
-        let last = entries.last().map_or(previous, LogEntry::position);
         let request = Request::Append(Append {
             vote: types::vote(&request.vote),
             previous,
@@ -217,23 +225,8 @@ impl RaftNetworkV2<Types> for Way {
         });
         match self.call(request).await? {
             Response::Appended(appended) => Ok(match appended {
-                Appended::All => {
-                    self.acknowledged = self.acknowledged.max(last);
-                    AppendEntriesResponse::Success
-                }
-                Appended::UpTo(last) => {
-                    self.acknowledged = self.acknowledged.max(last);
-                    AppendEntriesResponse::PartialSuccess(types::log_id(last))
-                }
-                Appended::Conflict if previous.index <= self.acknowledged.index => {
-                    // It must not count for what it has lost.
-                    let reason = format!(
-                        "{} lacks entries that it has acknowledged, so its directory is an older copy: remove it, and \
-                         let it join anew",
-                        self.peer()
-                    );
-                    return Err(RPCError::Unreachable(Unreachable::from_string(reason)));
-                }
+                Appended::All => AppendEntriesResponse::Success,
+                Appended::UpTo(last) => AppendEntriesResponse::PartialSuccess(types::log_id(last)),
                 Appended::Conflict => AppendEntriesResponse::Conflict,
                 Appended::HigherVote(vote) => {
                     AppendEntriesResponse::HigherVote(types::raft_vote(vote))
@@ -331,16 +324,34 @@ pub(crate) struct Receiver<M: ReplicatedMachine> {
     pub(crate) raft: Raft<Types, Machine<M>>,
     pub(crate) incoming: Arc<Incoming>,
     pub(crate) confirmation: Confirmation,
-    pub(crate) sleep: Arc<Sleep>,
+    pub(crate) network: Network,
 }
 
 impl<M: ReplicatedMachine> Receiver<M> {
+    /// Answers another member. Nothing is done for it if one of the two is an older copy.
+    pub(crate) async fn answer(&self, request: Request) -> Response {
+        let refused = |reason| Response::Refused { reason };
+        let Request::Stamped(theirs, request) = request else {
+            return self.follow(request).await.unwrap_or_else(refused);
+        };
+        let store = &self.network.rows.store;
+        let response = match store.check_stamp(&theirs) {
+            Ok(()) => self.follow(*request).await.unwrap_or_else(refused),
+            Err(error) => refused(error.to_string()),
+        };
+        // Behind the work, so that it counts what was synced for it.
+        match store.stamp(self.network.member, theirs.member) {
+            Ok(own) => Response::Stamped(own, Box::new(response)),
+            Err(error) => refused(error.to_string()),
+        }
+    }
+
     /// Does what another member asks. Fails if this one does not take part any more, or was asked for something
     /// that cannot be done.
-    pub(crate) async fn answer(&self, request: Request) -> Result<Response, String> {
+    async fn follow(&self, request: Request) -> Result<Response, String> {
         let stopped = |error: &dyn std::error::Error| error.to_string();
         let raft = &self.raft;
-        let has_slept = self.sleep.note(&request);
+        let has_slept = self.network.sleep.note(&request);
         Ok(match request {
             Request::Append(append) => {
                 let entries = append.entries.into_iter().map(types::raft_entry);
@@ -390,9 +401,11 @@ impl<M: ReplicatedMachine> Receiver<M> {
             }
             Request::ReadIndex => {
                 let read = self.read_index().await;
-                Response::ReadIndex(read.map_err(|error| error.to_string())?)
+                let read = read.map_err(|error| error.to_string())?;
+                Response::ReadIndex(read)
             }
-            Request::Sleep { vote, last } => sleep::obey(&self.sleep, raft, vote, last),
+            Request::Stamped(..) => return Err("a request has one stamp".to_owned()),
+            Request::Sleep { vote, last } => sleep::obey(&self.network.sleep, raft, vote, last),
             Request::Offer(image) => {
                 let held = self.incoming(move |incoming| incoming.offer(&image));
                 Response::Held(held.await?)

@@ -11,7 +11,8 @@ use super::{Rows, WriteError};
 use crate::error::LogError;
 use crate::members::Members;
 use crate::pending::{Change, Log, Request};
-use crate::record::ImageMark;
+use crate::record::{ImageMark, OWN_ROWS};
+use crate::stamps::Stamped;
 use crate::types::{GroupId, LogEntry, LogIndex, LogPosition, Vote};
 
 /// A disk in memory for a log store: what is on it outlives the store, and power can be cut.
@@ -46,6 +47,7 @@ struct Stored {
     committed: Option<LogIndex>,
     members: Option<(LogPosition, Members)>,
     image: Option<ImageMark>,
+    stamped: Stamped,
 }
 
 impl Groups {
@@ -70,6 +72,7 @@ impl Groups {
                     stored.members = Some((*since, members.clone()));
                 }
                 Change::Image(image) => stored.image = Some(*image),
+                Change::Stamps(stamped) => stored.stamped = stamped.clone(),
                 Change::Forget => {
                     *stored = Stored {
                         vote: stored.vote,
@@ -130,6 +133,12 @@ impl Rows for MemoryDisk {
         log.members = stored.members;
         log.image = stored.image;
         Ok(log)
+    }
+
+    fn load_stamps(&self) -> Result<Stamped, LogError> {
+        let disk = self.0.lock();
+        let own = disk.written.0.get(&OWN_ROWS);
+        Ok(own.map(|own| own.stamped.clone()).unwrap_or_default())
     }
 
     fn entries(

@@ -15,6 +15,7 @@ use super::{Rows, WriteError};
 use crate::error::LogError;
 use crate::pending::{Change, Log, Request};
 use crate::record::{self, Row};
+use crate::stamps::Stamped;
 use crate::types::{GroupId, LogEntry, LogIndex};
 use crate::wal;
 
@@ -187,6 +188,11 @@ impl Rows for RocksRows {
         Ok(log)
     }
 
+    fn load_stamps(&self) -> Result<Stamped, LogError> {
+        let stamped = self.row(record::OWN_ROWS, Row::Stamps, record::decode_stamps)?;
+        Ok(stamped.unwrap_or_default())
+    }
+
     fn entries(
         &self,
         group: GroupId,
@@ -276,6 +282,11 @@ impl Rows for RocksRows {
                 Change::Image(image) => {
                     let key = record::row_key(group, Row::Image);
                     record::encode_image(&key, image, &mut value);
+                    batch.put_cf(meta, key, &value);
+                }
+                Change::Stamps(stamped) => {
+                    let key = record::row_key(group, Row::Stamps);
+                    record::encode_stamps(&key, stamped, &mut value);
                     batch.put_cf(meta, key, &value);
                 }
                 Change::Forget => {

@@ -6,6 +6,9 @@ pub struct RaftRequest {
     pub number: u64,
     #[prost(uint64, tag = "2")]
     pub group: u64,
+    /// Older programs send none.
+    #[prost(message, optional, tag = "12")]
+    pub stamp: ::core::option::Option<Stamp>,
     #[prost(oneof = "raft_request::Request", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11")]
     pub request: ::core::option::Option<raft_request::Request>,
 }
@@ -38,6 +41,9 @@ pub struct RaftResponse {
     /// That of the request.
     #[prost(uint64, tag = "1")]
     pub number: u64,
+    /// Only if the request had one.
+    #[prost(message, optional, tag = "10")]
+    pub stamp: ::core::option::Option<Stamp>,
     #[prost(oneof = "raft_response::Response", tags = "2, 3, 4, 5, 6, 7, 8, 9")]
     pub response: ::core::option::Option<raft_response::Response>,
 }
@@ -62,6 +68,22 @@ pub mod raft_response {
         #[prost(message, tag = "9")]
         Asleep(super::Nothing),
     }
+}
+/// How far the log stores of two members have got, as one of them knows: an older copy of a directory is found by it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Stamp {
+    #[prost(uint64, tag = "1")]
+    pub member: u64,
+    #[prost(uint64, tag = "2")]
+    pub began: u64,
+    #[prost(fixed64, tag = "3")]
+    pub run: u64,
+    #[prost(uint64, tag = "4")]
+    pub syncs: u64,
+    #[prost(fixed64, tag = "5")]
+    pub heard_run: u64,
+    #[prost(uint64, tag = "6")]
+    pub heard_syncs: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Question {

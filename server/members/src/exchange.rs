@@ -97,8 +97,10 @@ impl Lane {
 async fn hand_out(mut answers: Streaming<RaftResponse>, waiting: Arc<Mutex<Waiting>>) {
     while let Ok(Some(response)) = answers.message().await {
         let answer = waiting.lock().answers.remove(&response.number);
-        // Who asked may have lost patience.
-        let _ = answer.map(|answer| answer.send(response));
+        if let Some(answer) = answer {
+            // Who asked may have lost patience.
+            let _ = answer.send(response);
+        }
     }
     let mut waiting = waiting.lock();
     waiting.is_over = true;

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use retrograph_raft::{
     Append, Appended, Candidacy, GroupId, ImageChunk, ImageFile, ImageManifest, LogEntry, LogIndex,
-    LogPosition, MemberId, Members, Payload, Request, Response, Term, Transfer, Transferred, Vote,
+    LogPosition, MemberId, Members, Payload, Progress, Request, Response, Stamp, Term, Transfer,
+    Transferred, Vote,
 };
 
 use crate::wire;
@@ -23,6 +24,10 @@ type Known<T> = Result<T, Unknown>;
 
 /// The message for a request, not numbered yet.
 pub(crate) fn from_request(group: GroupId, request: Request) -> Known<wire::RaftRequest> {
+    let (stamp, request) = match request {
+        Request::Stamped(stamp, request) => (Some(stamp.into()), *request),
+        request => (None, request),
+    };
     let request = match request {
         Request::Append(append) => Asked::Append(append.into()),
         Request::Vote(candidacy) => Asked::Vote(candidacy.into()),
@@ -45,6 +50,7 @@ pub(crate) fn from_request(group: GroupId, request: Request) -> Known<wire::Raft
         number: 0,
         group: group.0,
         request: Some(request),
+        stamp,
     })
 }
 
@@ -66,11 +72,19 @@ pub(crate) fn to_request(message: wire::RaftRequest) -> Known<(GroupId, Request)
             image: image.ok_or(Unknown)?.try_into()?,
         },
     };
+    let request = match message.stamp {
+        Some(stamp) => Request::Stamped(stamp.into(), Box::new(request)),
+        None => request,
+    };
     Ok((GroupId(message.group), request))
 }
 
 /// The message for an answer, without the number of its request yet.
 pub(crate) fn from_response(response: Response) -> Known<wire::RaftResponse> {
+    let (stamp, response) = match response {
+        Response::Stamped(stamp, response) => (Some(stamp.into()), *response),
+        response => (None, response),
+    };
     let response = match response {
         Response::Appended(appended) => Answered::Appended(appended.into()),
         Response::Voted {
@@ -93,11 +107,12 @@ pub(crate) fn from_response(response: Response) -> Known<wire::RaftResponse> {
     Ok(wire::RaftResponse {
         number: 0,
         response: Some(response),
+        stamp,
     })
 }
 
 pub(crate) fn to_response(message: wire::RaftResponse) -> Known<Response> {
-    Ok(match message.response.ok_or(Unknown)? {
+    let response = match message.response.ok_or(Unknown)? {
         Answered::Appended(appended) => Response::Appended(appended.try_into()?),
         Answered::Voted(wire::Voted {
             vote,
@@ -114,7 +129,36 @@ pub(crate) fn to_response(message: wire::RaftResponse) -> Known<Response> {
         Answered::Held(wire::Held { bytes }) => Response::Held(bytes),
         Answered::Installed(vote) => Response::Installed { vote: vote.into() },
         Answered::Refused(reason) => Response::Refused { reason },
+    };
+    Ok(match message.stamp {
+        Some(stamp) => Response::Stamped(stamp.into(), Box::new(response)),
+        None => response,
     })
+}
+
+impl From<Stamp> for wire::Stamp {
+    fn from(stamp: Stamp) -> Self {
+        Self {
+            member: stamp.member.0,
+            began: stamp.began,
+            run: stamp.own.run,
+            syncs: stamp.own.syncs,
+            heard_run: stamp.heard.run,
+            heard_syncs: stamp.heard.syncs,
+        }
+    }
+}
+
+impl From<wire::Stamp> for Stamp {
+    fn from(stamp: wire::Stamp) -> Self {
+        let progress = |run, syncs| Progress { run, syncs };
+        Self {
+            member: MemberId(stamp.member),
+            began: stamp.began,
+            own: progress(stamp.run, stamp.syncs),
+            heard: progress(stamp.heard_run, stamp.heard_syncs),
+        }
+    }
 }
 
 impl From<LogPosition> for wire::Position {

@@ -164,6 +164,7 @@ impl Service {
         let refused = |reason: String| RaftResponse {
             number: 0,
             response: Some(Answered::Refused(reason)),
+            stamp: None,
         };
         let (group, request) = match messages::to_request(request) {
             Ok(request) => request,
