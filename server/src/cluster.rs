@@ -219,6 +219,9 @@ impl Database {
         };
         let begun = Instant::now();
         loop {
+            if self.leaving.is_under_way(group) {
+                return refused("this member is letting the graph go");
+            }
             let found = self.groups.lock().get(&group).cloned();
             if let Some(found) = found {
                 let Some(shared) = found.replication().among_members() else {
@@ -414,6 +417,14 @@ impl Database {
     pub fn graph_of(&self, group: GroupId) -> Option<Arc<Graph>> {
         let groups = self.groups.lock();
         groups.get(&group).map(|group| Arc::clone(group.graph()))
+    }
+
+    /// The group of a graph, here or on other members.
+    ///
+    /// # Errors
+    /// If there is no such graph, or it is `system`.
+    pub fn group_named(&self, name: &str) -> Result<GroupId, DatabaseError> {
+        Ok(GroupId(self.known(name)?.group))
     }
 
     /// The members of the cluster; none if there is no cluster.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
+use parking_lot::Mutex;
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::Version;
@@ -21,13 +22,22 @@ use crate::trouble::report;
 
 type HasLeft = dyn Fn(GroupId) -> bool + Send + Sync;
 
-/// How it is found out that the group of a graph goes on without this member, once that is known.
+/// How this member leaves groups.
 #[derive(Default)]
-pub(crate) struct Leaving(OnceLock<Box<HasLeft>>);
+pub(crate) struct Leaving {
+    /// How it is found out that a group goes on without it, once that is known.
+    has_left: OnceLock<Box<HasLeft>>,
+    /// The group for which it answers nobody, as it is about to remove its copy.
+    under_way: Mutex<Option<GroupId>>,
+}
 
 impl Leaving {
-    pub(crate) fn is_done(&self, group: GroupId) -> bool {
-        self.0.get().is_some_and(|has_left| has_left(group))
+    fn is_done(&self, group: GroupId) -> bool {
+        self.has_left.get().is_some_and(|has_left| has_left(group))
+    }
+
+    pub(crate) fn is_under_way(&self, group: GroupId) -> bool {
+        *self.under_way.lock() == Some(group)
     }
 }
 
@@ -130,23 +140,25 @@ impl Database {
     /// [says so](Self::goes_on_without).
     pub fn hear_of_leaving_by(&self, has_left: impl Fn(GroupId) -> bool + Send + Sync + 'static) {
         // It is said once, by who connects the members.
-        let _ = self.leaving.0.set(Box::new(has_left));
+        let _ = self.leaving.has_left.set(Box::new(has_left));
     }
 
-    /// Whether this member leads a group to which another one does not belong any more.
+    /// Whether this member leads a group to which another one does not belong any more. It waits for a majority to confirm.
     #[must_use]
     pub fn goes_on_without(&self, group: GroupId, member: MemberId) -> bool {
         let found = self.groups.lock().get(&group).cloned();
-        let group = found.as_ref().and_then(|found| {
-            let shared = found.replication().among_members()?;
-            Some(shared.group())
-        });
-        group.is_some_and(|group| {
-            let members = group.members();
+        let Some(found) = found else { return false };
+        let Some(shared) = found.replication().among_members() else {
+            return false;
+        };
+        let is_without = || {
+            let (group, members) = (shared.group(), shared.group().members());
             group.leadership().is_some()
                 && members.voters.len() == 1
                 && !members.addresses.contains_key(&member)
-        })
+        };
+        // One that has lost its place may not know yet.
+        is_without() && self.catch_up(found.graph()).is_ok() && is_without()
     }
 
     /// Whether a graph cannot be opened here, as others hold it. One that this member is to let go stays in use until then.
@@ -168,8 +180,23 @@ impl Database {
         })
     }
 
-    /// Removes this member's copy of a graph whose group goes on without it.
+    /// Removes this member's copy of a graph if its group goes on without it.
     pub(crate) fn let_go(&self, id: GroupId) -> Result<(), DatabaseError> {
+        if !self.leaving.is_done(id) {
+            return Ok(());
+        }
+        // It may have been brought in again since that answer, and must not remove what it has acknowledged then. So it
+        // acknowledges nothing more, and asks again.
+        *self.leaving.under_way.lock() = Some(id);
+        let left = match self.leaving.is_done(id) {
+            true => self.leave(id),
+            false => Ok(()),
+        };
+        *self.leaving.under_way.lock() = None;
+        left
+    }
+
+    fn leave(&self, id: GroupId) -> Result<(), DatabaseError> {
         let _opening = self.opening.lock();
         let Some(group) = self.groups.lock().get(&id).cloned() else {
             return Ok(());

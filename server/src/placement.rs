@@ -143,8 +143,11 @@ impl Database {
                 continue;
             }
             if shared.group().members().addresses.is_empty() {
-                // Whoever made it may just be about to begin it. A fork was begun where it was made.
-                if id != SYSTEM_GROUP && !seen.without_members.insert(id) {
+                if holders.are_without(id, shared.member()) {
+                    // It was opened by what this member knew before.
+                    self.let_go(id)?;
+                } else if id != SYSTEM_GROUP && !seen.without_members.insert(id) {
+                    // Not at first sight: whoever made it may be about to begin it. A fork was begun where it was made.
                     let founders = registry::founders(self.system.graph(), id)?;
                     if founders.contains_key(&shared.member()) {
                         self.found(id, founders);
@@ -167,7 +170,7 @@ impl Database {
                 seen.strays.remove(&id);
             }
             if !is_leading {
-                if !is_to_stay && self.leaving.is_done(id) {
+                if !is_to_stay {
                     self.let_go(id)?;
                 }
                 continue;

@@ -353,8 +353,11 @@ fn a_graph_moves_away_from_a_member_and_back() {
     };
     write(&cluster);
     let folder = cluster.directories[&leader].join("groups");
-    let group = group_of(&cluster.running[&leader], "old");
-    assert!(!folder.join(&group).exists(), "its files are removed");
+    let group = cluster.running[&leader].group_named("old").unwrap();
+    assert!(
+        !folder.join(group.to_string()).exists(),
+        "its files are removed"
+    );
 
     // It is remembered.
     for id in &all {
@@ -384,7 +387,7 @@ fn a_member_that_stops_while_it_lets_a_graph_go_is_done_with_it_later() {
     let leaver = *cluster.running.keys().find(|id| **id != leader).unwrap();
     let holders = cluster.running.keys().copied();
     let holders: BTreeSet<_> = holders.filter(|id| *id != leaver).collect();
-    let group = group_of(database, "old");
+    let group = database.group_named("old").unwrap();
     database
         .move_graph_by("old", &holders, CommitInfo::default())
         .unwrap();
@@ -406,11 +409,29 @@ fn a_member_that_stops_while_it_lets_a_graph_go_is_done_with_it_later() {
     cluster.write("old", "CREATE (:Old)");
 }
 
-/// The group of a graph, by which its files are named.
-fn group_of(database: &Database, name: &str) -> String {
-    let graphs = database.graphs().unwrap();
-    let info = graphs.iter().find(|info| &*info.name == name).unwrap();
-    info.group.to_string()
+/// The state of `system` that it finds at its start may be from before the move.
+#[test]
+fn a_member_that_has_removed_its_copy_and_forgotten_why_keeps_none() {
+    let mut cluster = Cluster::of_three();
+    let (leader, database) = cluster.leader();
+    let leaver = *cluster.running.keys().find(|id| **id != leader).unwrap();
+    let holders = cluster.running.keys().copied();
+    let holders: BTreeSet<_> = holders.filter(|id| *id != leaver).collect();
+    let group = database.group_named("old").unwrap();
+    cluster.stop(leaver);
+    let moved = cluster.running[&leader].move_graph_by("old", &holders, CommitInfo::default());
+    moved.unwrap();
+    eventually("the others go on without it", || {
+        let leader = &cluster.running[&leader];
+        leader.goes_on_without(group, leaver).then_some(())
+    });
+    let groups = cluster.directories[&leaver].join("groups");
+    std::fs::write(groups.join(format!("{group}.left")), "").unwrap();
+    cluster.start(leaver);
+    eventually("it has no copy", || {
+        let found = cluster.running[&leaver].graph("old");
+        matches!(found, Err(DatabaseError::Elsewhere { .. })).then_some(())
+    });
 }
 
 #[test]
