@@ -318,14 +318,14 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
         let members = metrics.replication.as_ref()?.iter();
         let answered = metrics.heartbeat.as_ref()?;
         let window = 2 * self.options.election_max;
-        // Who agreed to sleep was there.
+        // Who agreed to sleep was there, if that was under this leadership: then it has acknowledged entries.
         let has_slept = self.network.sleep.slept_within(window);
-        let is_there = |member: &u64| {
+        let is_there = |member: &u64, has_entries: bool| {
             let at = answered.get(member).copied().flatten();
-            has_slept || at.is_some_and(|at| at.elapsed() < window)
+            has_slept && has_entries || at.is_some_and(|at| at.elapsed() < window)
         };
         let lacking = members
-            .filter(|(member, _)| is_there(member))
+            .filter(|(member, matched)| is_there(member, matched.is_some()))
             .map(|(member, matched)| {
                 let matched = types::position(*matched).index;
                 (MemberId(*member), last.saturating_sub(matched.0))

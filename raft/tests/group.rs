@@ -498,6 +498,26 @@ fn a_group_sleeps_until_something_happens() {
     cluster.check(&acknowledged);
 }
 
+/// Else it would hand over to the one that is gone, and take no entries meanwhile.
+#[test]
+fn who_takes_over_a_group_that_slept_does_not_count_on_the_leader_before() {
+    let mut cluster = Cluster::new(GroupOptions::default());
+    cluster.commit();
+    let gone = cluster.leader();
+    eventually("all sleep", || {
+        cluster.running[&gone].rest();
+        let mut groups = cluster.running.values();
+        groups.all(|group| group.is_asleep()).then_some(())
+    });
+    cluster.kill(gone);
+    // Until then the others would not vote.
+    thread::sleep(cluster.options.election_max);
+    let next = cluster.running.values().next().expect("two are left");
+    cluster.runtime.block_on(next.take_over());
+    let lacking = cluster.running[&cluster.leader()].lacking();
+    assert!(!lacking.expect("it leads").contains_key(&gone));
+}
+
 #[test]
 fn a_member_far_behind_gets_an_image() {
     for (kept_entries_max, kept_bytes_max) in [(0, u64::MAX), (u64::MAX, 0)] {
