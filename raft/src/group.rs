@@ -24,8 +24,10 @@ mod log;
 mod machine;
 mod membership;
 mod network;
+mod pace;
 mod proposals;
 mod reads;
+mod recent;
 mod sleep;
 #[cfg(test)]
 mod tests;
@@ -196,6 +198,7 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
             transport,
             rows: rows.clone(),
             member,
+            awaited: Arc::default(),
             patience: options.patience,
             chunk_bytes: options.chunk_bytes,
             moved: Arc::default(),

@@ -10,9 +10,11 @@ use std::sync::Arc;
 
 use openraft::LogState;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
+use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
 use super::failure::Failure;
+use super::recent::Recent;
 use super::types::{self, LogId, RaftEntry, RaftVote, Types};
 use crate::error::LogError;
 use crate::pending::Change;
@@ -31,6 +33,7 @@ pub(crate) struct GroupRows {
     pub(crate) failure: Arc<Failure>,
     /// Up to where the log is durable; `None` once it has failed.
     durable: Arc<watch::Sender<Option<LogIndex>>>,
+    recent: Arc<Mutex<Recent>>,
 }
 
 impl GroupRows {
@@ -45,7 +48,18 @@ impl GroupRows {
             group,
             failure,
             durable: Arc::new(watch::Sender::new(Some(last.index))),
+            recent: Arc::default(),
         })
+    }
+
+    /// Up to where the log was heard to be committed since it was opened.
+    pub(crate) fn committed(&self) -> LogIndex {
+        self.recent.lock().committed()
+    }
+
+    /// The last entry that was appended since it was opened.
+    pub(crate) fn appended(&self) -> LogIndex {
+        self.recent.lock().last()
     }
 
     /// Waits until an entry is durable on this member. One that a majority has is committed before that, but the
@@ -114,6 +128,9 @@ impl GroupRows {
         };
         let mut first = LogIndex(first);
         let entries = loop {
+            if let Some(entries) = self.recent.lock().get(first..LogIndex(end)) {
+                break entries;
+            }
             match self
                 .store
                 .entries(self.group, first..LogIndex(end), bytes_max)
@@ -174,6 +191,7 @@ impl RaftLogStorage<Types> for GroupRows {
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         let index = types::position(committed).index;
+        self.recent.lock().commit(index);
         let saved = self.store.save_committed(self.group, index);
         saved.map_err(|error| self.failed(error))
     }
@@ -207,6 +225,7 @@ impl RaftLogStorage<Types> for GroupRows {
             }
             callback.io_completed(result.map_err(|error| rows.failed(error)));
         };
+        self.recent.lock().append(&entries);
         let appended = self.store.append(self.group, entries, Box::new(done));
         appended.map_err(|error| self.failed(error))
     }
@@ -222,6 +241,7 @@ impl RaftLogStorage<Types> for GroupRows {
         };
         match kept().map_err(|error| self.failed(error))? {
             Some(kept) => {
+                self.recent.lock().clear();
                 self.write(Change::TruncateAfter(kept)).await?;
                 self.durable.send_replace(Some(kept.index));
                 Ok(())
@@ -231,7 +251,9 @@ impl RaftLogStorage<Types> for GroupRows {
     }
 
     async fn purge(&mut self, last: LogId) -> io::Result<()> {
-        let purged = self.store.purge(self.group, types::position(Some(last)));
+        let last = types::position(Some(last));
+        self.recent.lock().drop_to(last.index);
+        let purged = self.store.purge(self.group, last);
         purged.map_err(|error| self.failed(error))
     }
 }

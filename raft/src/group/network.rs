@@ -5,11 +5,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::Stream;
+use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
-use openraft::network::RPCOption;
+use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
+    TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{BasicNode, Raft, RaftNetworkFactory, RaftNetworkV2};
@@ -19,6 +21,7 @@ use super::confirmation::Confirmation;
 use super::image::{Image, ImageFiles, Incoming};
 use super::log::GroupRows;
 use super::machine::{Machine, blocking};
+use super::pace::{Awaited, Pace};
 use super::reads::ReadError;
 use super::sleep::{self, Sleep};
 use super::types::{self, RaftVote, SnapshotMeta, Types};
@@ -42,6 +45,7 @@ pub(crate) struct Network {
     pub(crate) rows: GroupRows,
     /// This member.
     pub(crate) member: MemberId,
+    pub(crate) awaited: Arc<Awaited>,
     /// How long an answer may take.
     pub(crate) patience: Duration,
     /// How much of an image is sent at once.
@@ -56,6 +60,7 @@ pub(crate) struct Network {
 pub(crate) struct Way {
     network: Network,
     peer: Peer,
+    pace: Arc<Pace>,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -68,6 +73,7 @@ impl RaftNetworkFactory<Types> for Network {
                 member: MemberId(member),
                 address: node.addr.clone(),
             },
+            pace: Pace::new(self.rows.clone(), Arc::clone(&self.awaited)),
         }
     }
 }
@@ -217,6 +223,7 @@ impl RaftNetworkV2<Types> for Way {
     ) -> RpcResult<AppendEntriesResponse<Types>> {
         let previous = types::position(request.prev_log_id);
         let entries: Vec<_> = request.entries.into_iter().map(types::entry).collect();
+        let last_of_few = Pace::last_of_few(&entries);
         let request = Request::Append(Append {
             vote: types::vote(&request.vote),
             previous,
@@ -225,7 +232,10 @@ impl RaftNetworkV2<Types> for Way {
         });
         match self.call(request).await? {
             Response::Appended(appended) => Ok(match appended {
-                Appended::All => AppendEntriesResponse::Success,
+                Appended::All => {
+                    self.pace.note(last_of_few);
+                    AppendEntriesResponse::Success
+                }
                 Appended::UpTo(last) => AppendEntriesResponse::PartialSuccess(types::log_id(last)),
                 Appended::Conflict => AppendEntriesResponse::Conflict,
                 Appended::HigherVote(vote) => {
@@ -234,6 +244,18 @@ impl RaftNetworkV2<Types> for Way {
             }),
             response => Err(useless(response)),
         }
+    }
+
+    fn stream_append<'s, S>(
+        &'s mut self,
+        requests: S,
+        option: RPCOption,
+    ) -> BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<StreamAppendResult<Types>>>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
+    {
+        let requests = Arc::clone(&self.pace).of(requests);
+        stream_append_sequential(self, requests, option)
     }
 
     async fn vote(
@@ -402,6 +424,7 @@ impl<M: ReplicatedMachine> Receiver<M> {
             Request::ReadIndex => {
                 let read = self.read_index().await;
                 let read = read.map_err(|error| error.to_string())?;
+                self.network.awaited.raise(read.index);
                 Response::ReadIndex(read)
             }
             Request::Stamped(..) => return Err("a request has one stamp".to_owned()),
