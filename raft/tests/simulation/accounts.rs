@@ -150,8 +150,22 @@ async fn write(cluster: &Cluster<'_>, known: &Shared, seed: u64, client: usize, 
             transaction = graph.begin(Isolation::Serializable);
         }
         let changes = [(from, -more), (to, more), (ACCOUNTS + client, 1)];
-        let work = Steps::of(&time, move || transfer(transaction, &seen, changes));
-        let done = timeout(PATIENCE, work).await;
+        let ignores = cluster.plant == Plant::InFlightIgnored;
+        if ignores && amounts(&graph.read_latest()).ok().as_ref() != Some(&seen) {
+            continue;
+        }
+        let done = loop {
+            let seen = seen.clone();
+            let work = Steps::of(&time, move || transfer(transaction, &seen, changes));
+            match timeout(PATIENCE, work).await {
+                // What it met was on its way, so it goes behind that as it is.
+                Ok(Err(CommitError::Conflict { .. })) if ignores && Instant::now() < end => {
+                    sleep(Duration::from_millis(1)).await;
+                    transaction = graph.begin(Isolation::Serializable);
+                }
+                done => break done,
+            }
+        };
         cluster.note(|| format!("{client} moves {more} at {at}: {done:?}"));
         let mut known = known.borrow_mut();
         match done {
@@ -159,6 +173,26 @@ async fn write(cluster: &Cluster<'_>, known: &Shared, seed: u64, client: usize, 
             Ok(Err(CommitError::OutcomeUnknown { .. })) | Err(_) => known.unknown[client] += 1,
             Ok(Err(_)) => {}
         }
+    }
+}
+
+/// Makes nodes that concern nobody, so that commits are on their way behind others.
+async fn write_beside(cluster: &Cluster<'_>, seed: u64, end: Instant) {
+    let mut chance = chance(seed, 53);
+    while Instant::now() < end {
+        sleep(Duration::from_millis(chance.random_range(1..150))).await;
+        let Some((_, group)) = cluster.leader() else {
+            continue;
+        };
+        let Replica { graph, time, .. } = group.machine().clone();
+        drop(group);
+        let work = Steps::of(&time, move || {
+            let transaction = graph.begin(Isolation::Serializable);
+            transaction.create_node(SEQUENCE, &[], Vec::new())?;
+            transaction.commit(CommitInfo::default())
+        });
+        let done = timeout(PATIENCE, work).await;
+        cluster.note(|| format!("a node is made: {done:?}"));
     }
 }
 
@@ -272,6 +306,7 @@ pub async fn run(cluster: &Cluster<'_>, seed: u64, end: Instant) -> Result<(), S
         write(cluster, &known, seed, 0, end),
         write(cluster, &known, seed, 1, end),
         write(cluster, &known, seed, 2, end),
+        write_beside(cluster, seed, end),
         read(cluster, &known, seed, end),
         look_back(cluster, &known, seed, end),
     );

@@ -49,7 +49,7 @@ pub trait Machine: ReplicatedMachine + Sized {
     type Stored: Clone + Default;
 
     /// Opens what a process has stored.
-    fn open(at: usize, time: &Arc<Time>, stored: &Self::Stored) -> Self;
+    fn open(at: usize, time: &Arc<Time>, plant: Plant, stored: &Self::Stored) -> Self;
 
     /// What is left if the process ends now, apart from it.
     fn copy(stored: &Self::Stored) -> Self::Stored;
@@ -82,6 +82,12 @@ pub enum Plant {
     NoCertification,
     /// The past is told before it is final.
     OpenPast,
+    /// Transactions are checked against what is applied, and not against commits on their way.
+    InFlightIgnored,
+    /// The log refuses an entry now and then, and takes the next. Nothing is wrong with that.
+    Refusals,
+    /// The same, while entries do not say to which leadership they belong and which one they follow.
+    NoFence,
 }
 
 struct Running<M: Machine> {
@@ -190,12 +196,16 @@ impl<'d, M: Machine> Cluster<'d, M> {
             log,
             GROUP,
             ALL[at],
-            M::open(at, &self.time, &stored),
+            M::open(at, &self.time, self.plant, &stored),
             self.directory.join(at.to_string()),
             self.network.transport(ALL[at]),
             GroupOptions::default(),
         );
-        let group = Arc::new(opened.await.expect("the group opens"));
+        let group = match opened.await {
+            Ok(group) => Arc::new(group),
+            // Its disk has lost what it had synced.
+            Err(error) => return self.note(|| format!("{at} does not start: {error}")),
+        };
         self.network.connect(ALL[at], GROUP, &group);
         self.note(|| format!("{at} starts"));
         self.members.borrow_mut()[at].running = Some(Running { group, flusher });

@@ -70,7 +70,8 @@ pub async fn settle<M: Machine, T: PartialEq>(
     loop {
         let mut all = Vec::new();
         for at in 0..ALL.len() {
-            let group = cluster.group(at).expect("it runs");
+            let group = cluster.group(at);
+            let group = group.ok_or_else(|| format!("member {at} does not start"))?;
             if let Some(failure) = group.failure() {
                 return Err(format!("member {at} has stopped: {}", failure.explain()));
             }

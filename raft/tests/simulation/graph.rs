@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use retrograph_graph::apply::Verdict;
 use retrograph_graph::clock::Clock;
+use retrograph_graph::entry::Entry;
 use retrograph_graph::graph::Genesis;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::kv::{Family, MemoryStore, OrderedStore as _, WriteBatch};
@@ -14,7 +15,8 @@ use retrograph_graph::replicate::{LeadError, Replicate};
 use retrograph_graph::{Graph, GraphOptions};
 use retrograph_raft::{ApplyError, EntryPayload, LogIndex, ReplicatedMachine, StateMachine, Term};
 
-use crate::cluster::{Machine, Time};
+use crate::cluster::{Machine, Plant, Time};
+use crate::refusing::Refusing;
 use crate::steps::{InSteps, Steps};
 
 /// By how much the clock of each member is ahead of that of the one before it, in microseconds.
@@ -48,6 +50,7 @@ pub struct Replica {
     pub graph: Arc<Graph>,
     pub time: Arc<Time>,
     stored: Stored,
+    plant: Plant,
     /// Held by the one that has the graph lead.
     leading: Arc<tokio::sync::Mutex<()>>,
 }
@@ -55,7 +58,7 @@ pub struct Replica {
 impl Machine for Replica {
     type Stored = Stored;
 
-    fn open(at: usize, time: &Arc<Time>, stored: &Stored) -> Self {
+    fn open(at: usize, time: &Arc<Time>, plant: Plant, stored: &Stored) -> Self {
         let options = GraphOptions {
             clock: Arc::new(Skewed(Arc::clone(time), at as i64 * SKEW)),
             genesis: Genesis {
@@ -70,6 +73,7 @@ impl Machine for Replica {
             graph: Arc::new(graph),
             time: Arc::clone(time),
             stored: stored.clone(),
+            plant,
             leading: Arc::default(),
         }
     }
@@ -91,6 +95,15 @@ impl StateMachine for Replica {
         payload: EntryPayload<'_>,
     ) -> Result<Verdict, ApplyError> {
         match payload {
+            EntryPayload::Data(payload) if self.plant == Plant::NoFence => {
+                let unfenced = match Entry::decode(index.0, payload).map_err(ApplyError::new)? {
+                    (_, Entry::Lead) => payload.to_vec(),
+                    (_, entry) => entry.encode(None),
+                };
+                self.graph
+                    .apply(index.0, &unfenced)
+                    .map_err(ApplyError::new)
+            }
             EntryPayload::Data(payload) => {
                 self.graph.apply(index.0, payload).map_err(ApplyError::new)
             }
@@ -162,6 +175,10 @@ impl ReplicatedMachine for Replica {
     /// The simulation cannot wait for it, so it is done beside.
     fn lead(&self, log: Arc<dyn Replicate>) -> Result<(), LeadError> {
         let this = self.clone();
+        let log = match self.plant {
+            Plant::Refusals | Plant::NoFence => Arc::new(Refusing::new(log)),
+            _ => log,
+        };
         tokio::spawn(async move {
             let _one_at_a_time = this.leading.lock().await;
             loop {

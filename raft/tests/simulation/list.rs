@@ -8,7 +8,7 @@ use retrograph_graph::apply::Verdict;
 use retrograph_graph::replicate::{LeadError, Replicate};
 use retrograph_raft::{ApplyError, EntryPayload, LogIndex, ReplicatedMachine, StateMachine, Term};
 
-use crate::cluster::{Machine, Time};
+use crate::cluster::{Machine, Plant, Time};
 
 /// The numbers, and the last entry that is in.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -52,7 +52,7 @@ fn set(value: &Mutex<Held>, held: Held) {
 impl Machine for Arc<List> {
     type Stored = Stored;
 
-    fn open(_: usize, _: &Arc<Time>, stored: &Stored) -> Self {
+    fn open(_: usize, _: &Arc<Time>, _: Plant, stored: &Stored) -> Self {
         Self::new(List {
             now: Mutex::new(locked(stored)),
             stored: Arc::clone(stored),

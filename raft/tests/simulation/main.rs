@@ -4,6 +4,7 @@
 //! Some replicate a list of [numbers], others a graph with [accounts]. `SIMULATION_SEEDS` says how many runs there are.
 
 #![allow(clippy::panic, reason = "a test fails by panicking")]
+#![allow(clippy::print_stdout, reason = "it says by what each fault was found")]
 
 mod accounts;
 mod cluster;
@@ -11,6 +12,7 @@ mod faults;
 mod graph;
 mod list;
 mod numbers;
+mod refusing;
 mod steps;
 
 use std::time::Duration;
@@ -79,6 +81,14 @@ fn transactions_are_one_after_the_other_whatever_breaks() {
 }
 
 #[test]
+fn an_entry_that_is_refused_between_others_halts_nobody() {
+    for seed in 0..5 {
+        let (_, held) = run(Replicated::Graph, seed, Plant::Refusals);
+        assert_eq!(held, Ok(()), "seed {seed}");
+    }
+}
+
+#[test]
 fn a_seed_gives_the_same_run_each_time() {
     for (what, seed) in [
         (Replicated::List, 0),
@@ -113,8 +123,11 @@ fn what_is_done_wrong_on_purpose_is_found() {
         (Replicated::Graph, Plant::StaleReads),
         (Replicated::Graph, Plant::NoCertification),
         (Replicated::Graph, Plant::OpenPast),
+        (Replicated::Graph, Plant::InFlightIgnored),
+        (Replicated::Graph, Plant::NoFence),
     ] {
-        let found = (0..200).find(|seed| run(what, *seed, plant).1.is_err());
-        assert!(found.is_some(), "{plant:?} is not found");
+        let found = (0..200).find_map(|seed| Some((seed, run(what, seed, plant).1.err()?)));
+        let (seed, violation) = found.unwrap_or_else(|| panic!("{plant:?} is not found"));
+        println!("{plant:?}, seed {seed}: {violation}");
     }
 }
