@@ -110,6 +110,20 @@ pub struct Notification {
     pub shown: String,
 }
 
+/// Which state an answer is about.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Consistency {
+    /// One with all that was acknowledged anywhere before the query, or its transaction, began.
+    #[default]
+    Linearizable,
+    /// One with all that the caller's bookmarks name; others may know of later ones.
+    Bookmark,
+    /// The version or moment that was asked for.
+    AsOf,
+    /// The latest that this member of a cluster has; the others could not be asked.
+    Local,
+}
+
 /// What a query reports besides its rows.
 #[derive(Clone, Debug)]
 pub struct Summary {
@@ -124,6 +138,8 @@ pub struct Summary {
     pub version: Option<Version>,
     /// The system time of `version`.
     pub time: Option<SystemTime>,
+    /// Why it is that version.
+    pub consistency: Consistency,
     /// The instant of valid time that the answer is about, where times were stated.
     pub valid_at: Option<SystemTime>,
     /// How far another run gives the same answer.

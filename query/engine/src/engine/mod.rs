@@ -229,7 +229,7 @@ impl OpenTransaction {
                     let mut attempts = self.attempts.into_inner();
                     let token = self.registration.token();
                     let is_over = || token.is_cancelled();
-                    let commit = options.commit.clone();
+                    let commit = options.commit_of(&transaction)?;
                     let committed = attempts.commit(transaction, commit, &is_over);
                     let lost = matches!(&committed, Err(error) if error.is_write_conflict());
                     if committed.is_err() {
@@ -427,7 +427,8 @@ impl Engine {
             prepared: &prepared,
             parameters: &parameters,
             limits: &scope.limits,
-            commits: prepared.plan.commits.then_some((graph, options)),
+            commits: prepared.plan.commits.then_some(graph),
+            options,
             caller: &caller,
             is_plan_cached,
             times: [started, compiled],
@@ -435,7 +436,7 @@ impl Engine {
             last: Version::MAX,
             is_anew: options.is_anew,
         };
-        told(graph, run.alone(graph, options, now, sink))
+        told(graph, run.alone(graph, now, sink))
     }
 
     /// Opens a transaction of several statements. With a state to read, or read-only, it cannot write.
@@ -550,6 +551,7 @@ impl Engine {
             parameters: &parameters,
             limits: &scope.limits,
             commits: None,
+            options: begun_with,
             caller: &caller,
             is_plan_cached,
             times: [started, compiled],

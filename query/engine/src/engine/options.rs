@@ -8,7 +8,7 @@ use std::time::Duration;
 use retrograph_admission::CancelToken;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_graph::{CommitInfo, Isolation};
+use retrograph_graph::{CommitError, CommitInfo, Isolation, Transaction};
 
 use super::execution::Listeners;
 use super::tickets::Tickets;
@@ -17,6 +17,7 @@ use crate::base::answers::Answers;
 use crate::base::authorizer::Authorizer;
 use crate::base::error::QueryError;
 use crate::base::host_info::Origin;
+use crate::base::summary::Consistency;
 
 /// The parameters of a query by name, without the dollar sign.
 pub type Parameters = BTreeMap<String, Value>;
@@ -38,6 +39,20 @@ pub trait CatchUp: Debug + Send + Sync {
     /// # Errors
     /// It is not known what that is.
     fn catch_up(&self) -> Result<(), QueryError>;
+
+    /// What the copy was sure to have when it had caught up last.
+    fn consistency(&self) -> Consistency {
+        Consistency::Linearizable
+    }
+}
+
+/// What lets another member [find out](retrograph_graph::Graph::outcome) whether a commit took place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fence {
+    /// The only leadership under which it may.
+    pub leadership: u64,
+    /// The token that it has.
+    pub token: [u8; 16],
 }
 
 /// What a caller says about a run or a transaction.
@@ -70,6 +85,8 @@ pub struct RunOptions {
     pub isolation: Isolation,
     /// What is recorded with the commit.
     pub commit: CommitInfo,
+    /// Binds the commit to a leadership. Commits of subqueries IN TRANSACTIONS are not bound.
+    pub fence: Option<Fence>,
     /// Where the run comes from, for those who ask what is running.
     pub origin: Origin,
     /// Decides whether the statement may run; everything may if absent, as for who owns the process.
@@ -86,5 +103,17 @@ impl RunOptions {
     /// Whether they name a state to read, so that nothing can be written.
     pub(super) const fn name_state(&self) -> bool {
         self.as_of.is_some() || self.valid_at.is_some()
+    }
+
+    /// What a transaction is committed with, if it may be.
+    pub(super) fn commit_of(&self, transaction: &Transaction) -> Result<CommitInfo, CommitError> {
+        let mut commit = self.commit.clone();
+        if let Some(fence) = self.fence.filter(|_| transaction.has_writes()) {
+            if transaction.leadership() != Some(fence.leadership) {
+                return Err(CommitError::NotLeading);
+            }
+            commit.token = Some(fence.token);
+        }
+        Ok(commit)
     }
 }

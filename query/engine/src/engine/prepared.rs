@@ -69,7 +69,13 @@ impl Prepared {
     pub(super) fn reads_latest(&self) -> bool {
         let plan = &self.plan;
         let is_run = self.mode != Some(StatementMode::Explain);
-        is_run && plan.view.is_none() && (plan.commits || plan.access == Access::Read)
+        is_run && !self.names_version() && (plan.commits || plan.access == Access::Read)
+    }
+
+    /// Whether the text says which version is read. One that names valid time alone reads the latest.
+    pub(super) fn names_version(&self) -> bool {
+        let view = self.plan.view.as_ref();
+        view.is_some_and(|view| view.system_time.is_some() || view.version.is_some())
     }
 
     /// Compiles a text.

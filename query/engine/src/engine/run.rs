@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use retrograph_admission::Reservation;
+use retrograph_cypher::Detail;
 use retrograph_cypher::ast::StatementMode;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
@@ -18,7 +19,7 @@ use super::{Engine, Inner, OpenTransaction, view_of};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
-use crate::base::summary::{Counters, StepProfile, Summary};
+use crate::base::summary::{Consistency, Counters, StepProfile, Summary};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Limits, Times, read_only};
 use crate::exec::pipeline::{Flow, Sink, run_nested};
@@ -48,7 +49,7 @@ pub(super) struct Run<'r> {
     pub parameters: &'r [Value],
     pub limits: &'r Limits,
     /// For a plan that commits as it goes.
-    pub commits: Option<(&'r Arc<Graph>, &'r RunOptions)>,
+    pub commits: Option<&'r Arc<Graph>>,
     pub caller: &'r Caller,
     pub is_plan_cached: bool,
     /// When it was taken up, and when it was compiled.
@@ -57,6 +58,8 @@ pub(super) struct Run<'r> {
     pub trace: Option<&'r Trace>,
     /// The last version that the text may name: in a transaction that of its view.
     pub last: Version,
+    /// What the statement, or its transaction, was begun with.
+    pub options: &'r RunOptions,
     /// Whether an answer that is known is to be found again.
     pub is_anew: bool,
 }
@@ -76,11 +79,10 @@ impl Run<'_> {
     pub fn alone(
         &self,
         graph: &Arc<Graph>,
-        options: &RunOptions,
         now: i64,
         sink: &mut dyn RowSink,
     ) -> Result<Summary, QueryError> {
-        let prepared = self.prepared;
+        let (prepared, options) = (self.prepared, self.options);
         if prepared.mode == Some(StatementMode::Explain) {
             sink.columns(prepared.explained_columns(self.caller))?;
             return Ok(self.summary(None, None));
@@ -99,8 +101,17 @@ impl Run<'_> {
             return Ok(self.summary(Some(outcome), at));
         }
         if prepared.plan.access == Access::Read {
-            let read = view_of(graph, options)?;
-            let read = self.resolve(read, now)?;
+            let view = || self.resolve(view_of(graph, options)?, now);
+            let read = match (view(), &options.catch_up) {
+                // Other members may have it.
+                (Err(QueryError::Compile(wrong)), Some(copy))
+                    if wrong.detail == Detail::TimeInFuture =>
+                {
+                    copy.catch_up()?;
+                    view()?
+                }
+                (read, _) => read?,
+            };
             let read_at = Some(prepared.moment(&read)?);
             let outcome = self.answer(read, [now, now], sink)?;
             return Ok(self.summary(Some(outcome), read_at));
@@ -112,7 +123,7 @@ impl Run<'_> {
         let mut copy = options.catch_up.as_deref();
         let mut lost = 0;
         loop {
-            match self.attempt(&mut attempts, &mut copy, graph, options, now, sink) {
+            match self.attempt(&mut attempts, &mut copy, graph, now, sink) {
                 Err(QueryError::Commit(error)) if error.is_write_conflict() => {
                     self.limits.check()?;
                     lost += 1;
@@ -312,7 +323,8 @@ impl Run<'_> {
         if prepared.mode == Some(StatementMode::Profile) {
             context.profile(count_steps(&plan.pipeline));
         }
-        context.commits = self.commits.map(|(graph, options)| Commits {
+        let options = self.options;
+        context.commits = self.commits.map(|graph| Commits {
             graph,
             isolation: options.isolation,
             commit: &options.commit,
@@ -428,11 +440,10 @@ impl Run<'_> {
         attempts: &mut Attempts,
         copy: &mut Option<&dyn CatchUp>,
         graph: &Arc<Graph>,
-        options: &RunOptions,
         now: i64,
         sink: &mut dyn RowSink,
     ) -> Result<Option<(Outcome, Committed)>, QueryError> {
-        let width = self.prepared.slots.len();
+        let (width, options) = (self.prepared.slots.len(), self.options);
         let transaction = attempts.begin(graph, options.isolation);
         let reservation = self.limits.account.reservation();
         let mut held: Vec<Value> = Vec::new();
@@ -478,7 +489,8 @@ impl Run<'_> {
         }
         let committed = measure(self.trace, Stage::Committing, || {
             let is_over = || self.limits.check().is_err();
-            attempts.commit(transaction, options.commit.clone(), &is_over)
+            let commit = options.commit_of(&transaction)?;
+            attempts.commit(transaction, commit, &is_over)
         })?;
         if let Some(ticket) = ticket {
             ticket.leave();
@@ -513,6 +525,11 @@ impl Run<'_> {
             access: prepared.plan.access,
             version: at.map(|(version, _)| version),
             time: at.map(|(_, time)| time),
+            consistency: match &self.options.catch_up {
+                _ if self.options.as_of.is_some() || prepared.names_version() => Consistency::AsOf,
+                Some(copy) => copy.consistency(),
+                None => Consistency::Linearizable,
+            },
             valid_at,
             repeats: prepared.repeats,
             answers: prepared.answers.clone(),
