@@ -116,7 +116,7 @@ pub use retry::RetryPolicy;
 pub use row::{FromRow, Row};
 pub use rows::Rows;
 pub use schema::{Constraint, Index};
-pub use summary::{Counters, Receipt, Summary};
+pub use summary::{Consistency, Counters, Receipt, Summary};
 pub use temporal::{
     Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Timestamp, TimestampError,
 };

@@ -18,6 +18,8 @@ pub struct Summary {
     pub version: Option<u64>,
     /// The system time of that version.
     pub time: Option<Timestamp>,
+    /// Why the answer is about that version; nothing from a server that does not say.
+    pub consistency: Option<Consistency>,
     /// Stands for that version in later queries and transactions, on whichever server they run.
     pub bookmark: Option<String>,
     /// What was changed.
@@ -32,6 +34,20 @@ pub struct Summary {
     pub run_time: Duration,
     /// What proves the answer, if that was asked for.
     pub receipt: Option<Receipt>,
+}
+
+/// Which state an answer is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Consistency {
+    /// One with all that was acknowledged anywhere before the query, or its transaction, began.
+    Linearizable,
+    /// One with all that the bookmarks name; other members of a cluster may know of later ones.
+    Bookmark,
+    /// The version or moment that was asked for.
+    AsOf,
+    /// The latest that the member has, as the others could not be asked. Only of the graph `system`.
+    Local,
 }
 
 /// What proves an answer. `retrograph verify` checks it, and other tools that know COSE.
@@ -108,6 +124,13 @@ impl Counters {
 impl From<v1::Summary> for Summary {
     fn from(summary: v1::Summary) -> Self {
         Self {
+            consistency: match summary.consistency() {
+                v1::Consistency::Unspecified => None,
+                v1::Consistency::Linearizable => Some(Consistency::Linearizable),
+                v1::Consistency::Bookmark => Some(Consistency::Bookmark),
+                v1::Consistency::AsOf => Some(Consistency::AsOf),
+                v1::Consistency::Local => Some(Consistency::Local),
+            },
             rows: summary.rows,
             version: summary.version,
             time: summary.time.map(wire::from_timestamp),

@@ -433,6 +433,9 @@ pub struct Summary {
     /// Who asked what, for whoever is to check more than the public part of the receipt. It is kept nowhere else.
     #[prost(bytes = "vec", tag = "14")]
     pub opening: ::prost::alloc::vec::Vec<u8>,
+    /// Why the answer is about its version.
+    #[prost(enumeration = "Consistency", tag = "15")]
+    pub consistency: i32,
 }
 /// What a query changed, counted by operations.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -556,6 +559,47 @@ impl Mode {
             "MODE_UNSPECIFIED" => Some(Self::Unspecified),
             "MODE_EXPLAIN" => Some(Self::Explain),
             "MODE_PROFILE" => Some(Self::Profile),
+            _ => None,
+        }
+    }
+}
+/// Which state an answer is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Consistency {
+    /// Not known.
+    Unspecified = 0,
+    /// One with all that was acknowledged anywhere before the query, or its transaction, began.
+    Linearizable = 1,
+    /// One with all that the bookmarks name; other members may know of later ones.
+    Bookmark = 2,
+    /// The version or moment that was asked for.
+    AsOf = 3,
+    /// The latest that the member has, as the others could not be asked. Only of the graph `system`.
+    Local = 4,
+}
+impl Consistency {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "CONSISTENCY_UNSPECIFIED",
+            Self::Linearizable => "CONSISTENCY_LINEARIZABLE",
+            Self::Bookmark => "CONSISTENCY_BOOKMARK",
+            Self::AsOf => "CONSISTENCY_AS_OF",
+            Self::Local => "CONSISTENCY_LOCAL",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "CONSISTENCY_UNSPECIFIED" => Some(Self::Unspecified),
+            "CONSISTENCY_LINEARIZABLE" => Some(Self::Linearizable),
+            "CONSISTENCY_BOOKMARK" => Some(Self::Bookmark),
+            "CONSISTENCY_AS_OF" => Some(Self::AsOf),
+            "CONSISTENCY_LOCAL" => Some(Self::Local),
             _ => None,
         }
     }

@@ -4,8 +4,8 @@ use retrograph_bolt::message::request::NotificationFilter;
 use retrograph_bolt::value::{Map, map};
 use retrograph_bolt::{Value, Version};
 use retrograph_cypher::ast::{Clause, Query, SchemaCommand, ShowSubject, StatementBody};
-use retrograph_engine::Summary;
 use retrograph_engine::plan::Access;
+use retrograph_engine::{Consistency, Summary};
 
 use super::notifications::{Notification, diagnostic_record};
 use super::plans;
@@ -59,6 +59,13 @@ pub fn of(
     if let Some(version) = summary.version {
         // What the answer is about, whoever asks for it again.
         metadata.insert("version".to_owned(), Value::Int(version.0.cast_signed()));
+        let consistency = match summary.consistency {
+            Consistency::Linearizable => "linearizable",
+            Consistency::Bookmark => "bookmark",
+            Consistency::AsOf => "as_of",
+            Consistency::Local => "local",
+        };
+        metadata.insert("consistency".to_owned(), consistency.into());
     }
     if summary.counters.contains_updates() {
         metadata.insert("stats".to_owned(), stats(summary).into());

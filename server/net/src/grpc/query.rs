@@ -5,7 +5,7 @@ use std::sync::Arc;
 use prost::Message as _;
 use retrograph_engine::plan::Access;
 use retrograph_engine::{
-    CancelToken, Control, QueryError, Reservation, RowSink, Summary, Ticket, Views,
+    CancelToken, Consistency, Control, QueryError, Reservation, RowSink, Summary, Ticket, Views,
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::value::Value;
@@ -274,7 +274,14 @@ pub fn summary_of(summary: &Summary, receipt: Option<Receipt>) -> v1::Summary {
         Access::Write => v1::Access::Write,
         Access::Schema => v1::Access::Schema,
     };
+    let consistency = match summary.consistency {
+        Consistency::Linearizable => v1::Consistency::Linearizable,
+        Consistency::Bookmark => v1::Consistency::Bookmark,
+        Consistency::AsOf => v1::Consistency::AsOf,
+        Consistency::Local => v1::Consistency::Local,
+    };
     v1::Summary {
+        consistency: consistency.into(),
         rows: summary.rows,
         access: access.into(),
         version: summary.version.map(|version| version.0),
