@@ -10,8 +10,8 @@ use retrograph_graph::graph::Closer;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_raft::{
-    Answering, GroupId, GroupOptions, LogOptions, LogStore, MemberId, Peer, ReadError, Request,
-    Response, Transport, TransportError, take_over,
+    Answering, GroupId, GroupOptions, LogError, LogOptions, LogStore, MemberId, Peer, ReadError,
+    Request, Response, Stamp, Transport, TransportError, take_over,
 };
 use tokio::runtime::Handle;
 
@@ -30,6 +30,9 @@ const UNKNOWN_GROUP_TIME: Duration = Duration::from_secs(1);
 
 /// How long a new group may take to elect its first leader before its maker goes on without.
 pub(crate) const FIRST_ELECTION_TIME: Duration = Duration::from_secs(10);
+
+/// How long a commit whose member stopped leading waits to hear what became of it.
+pub(crate) const OUTCOME_TIME: Duration = Duration::from_secs(3);
 
 /// How long the groups may take to let a member go.
 const REMOVAL_TIME: Duration = Duration::from_secs(10);
@@ -242,6 +245,23 @@ impl Database {
                 Err(_) => return refused("this member is stopping"),
             }
         }
+    }
+
+    /// What this member tells another so that an older copy of either is found. Requests about groups carry it, but
+    /// followers have none for each other.
+    ///
+    /// # Errors
+    /// If its log has stopped, or it is such a copy.
+    pub fn stamp(&self, member: MemberId, to: MemberId) -> Result<Stamp, LogError> {
+        self.log().stamp(member, to)
+    }
+
+    /// Takes note of the [stamp](Self::stamp) of another member.
+    ///
+    /// # Errors
+    /// If one of the two is an older copy. If it is this one, it takes no part any more.
+    pub fn check_stamp(&self, stamp: &Stamp) -> Result<(), LogError> {
+        self.log().check_stamp(stamp)
     }
 
     /// Opens the graph of a group if it is on the list, and to be here.

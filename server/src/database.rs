@@ -17,7 +17,7 @@ use retrograph_raft::{DriverOptions, GroupId, LogError, LogOptions, LogStore, Me
 
 use crate::caches::{Caches, SharedCaches};
 use crate::clock::MemberClock;
-use crate::cluster::SharedCloser;
+use crate::cluster::{OUTCOME_TIME, SharedCloser};
 use crate::copies::Others;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::fork::ForkError;
@@ -635,6 +635,7 @@ impl Opening<'_> {
                 ..ImageOptions::default()
             },
             closer: self.member.map(|_| self.closer.of(id)),
+            outcome_patience: self.member.map(|_| OUTCOME_TIME).unwrap_or_default(),
             ..GraphOptions::default()
         };
         let graph = Arc::new(Graph::open(store, options).map_err(unusable)?);

@@ -16,7 +16,7 @@ use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::entry::LEVEL;
 use retrograph_members::{AskError, MemberNetwork, MemberStream, Receive};
-use retrograph_raft::{MemberId, Peer};
+use retrograph_raft::{MemberId, Peer, Progress, Stamp, explain};
 use retrograph_server::{Database, Leader};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
@@ -30,9 +30,11 @@ mod answers;
 mod clocks;
 mod leaders;
 mod orders;
+mod outcomes;
 mod states;
 
 pub(crate) use leaders::Located;
+pub(crate) use outcomes::{Leadership, Outcome, Sent, Tag, commits_once};
 pub(crate) use states::MemberState;
 
 /// How often members exchange words.
@@ -78,6 +80,10 @@ mod topic {
     pub const CLOSE: &str = "close";
     /// A graph is to be copied.
     pub const COPY: &str = "copy";
+    /// Under which leadership the member writes a graph.
+    pub const LEADERSHIP: &str = "leadership";
+    /// What became of a write whose answer was lost.
+    pub const OUTCOME: &str = "outcome";
 }
 
 /// What a stream to another member is for.
@@ -109,6 +115,10 @@ struct Status {
     /// Which [entries](LEVEL) it can apply; programs before this was told can apply the least.
     #[serde(default)]
     level: u32,
+    /// Its [stamp](Stamp) for the member that asked: with how many syncs it began, its run and syncs, and those that it
+    /// has heard of. Older programs have none.
+    #[serde(default)]
+    stamp: Option<[u64; 5]>,
 }
 
 /// What was heard of another member.
@@ -130,6 +140,7 @@ pub struct Cluster {
     bolt: OnceLock<(Arc<bolt::Service>, watch::Receiver<bool>)>,
     grpc: OnceLock<(Arc<grpc::Service>, watch::Receiver<bool>)>,
     heard: Mutex<BTreeMap<MemberId, Heard>>,
+    leaderships: outcomes::Leaderships,
     /// Whether the leader does not know this member any more.
     is_removed: AtomicBool,
 }
@@ -162,6 +173,7 @@ impl Cluster {
             bolt: OnceLock::new(),
             grpc: OnceLock::new(),
             heard: Mutex::default(),
+            leaderships: outcomes::Leaderships::default(),
             is_removed: AtomicBool::new(false),
         });
         cluster
@@ -253,7 +265,35 @@ impl Cluster {
             led: Some(led.map(|(name, _)| name.to_string()).collect()),
             members: members.iter().map(|member| member.id.0).collect(),
             level: LEVEL,
+            stamp: None,
         }
+    }
+
+    /// What this member answers one that asks how it is. With a log that has stopped it is as good as down.
+    fn status_for(&self, other: MemberId) -> Result<Status, String> {
+        let stamp = self.database.stamp(self.member, other);
+        let Stamp {
+            began, own, heard, ..
+        } = stamp.map_err(|error| chain(&error))?;
+        Ok(Status {
+            stamp: Some([began, own.run, own.syncs, heard.run, heard.syncs]),
+            ..self.status()
+        })
+    }
+
+    /// Whether neither this member nor one that has answered is an older copy.
+    fn accepts_stamp(&self, member: MemberId, status: &Status) -> bool {
+        let Some([began, run, syncs, heard_run, heard_syncs]) = status.stamp else {
+            return true;
+        };
+        let progress = |run, syncs| Progress { run, syncs };
+        let stamp = Stamp {
+            member,
+            began,
+            own: progress(run, syncs),
+            heard: progress(heard_run, heard_syncs),
+        };
+        self.database.check_stamp(&stamp).is_ok()
     }
 
     /// Whether all members can apply the entries of a [level](LEVEL), as far as was heard of each.
@@ -337,6 +377,9 @@ impl Cluster {
         let answer = self.network.ask(peer, topic::STATUS, question.into());
         let answer = timeout(PATIENCE, answer).await.ok()?.ok()?;
         let status: Status = serde_json::from_slice(&answer).ok()?;
+        if !self.accepts_stamp(peer.member, &status) {
+            return None;
+        }
         if status.leads {
             let is_removed = !status.members.contains(&self.member.0);
             if is_removed && !self.is_removed.swap(is_removed, Ordering::Relaxed) {
@@ -422,12 +465,20 @@ const SYSTEM: &str = "system";
 /// Exchanges words with all others, for as long as the member runs.
 async fn listen_around(cluster: Weak<Cluster>) {
     let mut ticks = tokio::time::interval(PERIOD);
+    let mut is_told = false;
     loop {
         ticks.tick().await;
         let Some(cluster) = cluster.upgrade() else {
             return;
         };
         let compared = Arc::clone(&cluster);
+        if !is_told && let Err(error) = cluster.database.stamp(cluster.member, cluster.member) {
+            error!(
+                cause = explain(&error),
+                "this member takes no part any more"
+            );
+            is_told = true;
+        }
         let members = tokio::task::spawn_blocking(move || {
             compared.hand_over_if_drained();
             let members = compared.database.members();

@@ -7,8 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use retrograph_bolt::Failure;
-use retrograph_engine::{AsOf, CatchUp, Listener, Listeners, Origin, QueryError, RunOptions};
+use retrograph_engine::{
+    AsOf, CatchUp, Consistency, Listener, Listeners, Origin, QueryError, RunOptions,
+};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::commit::token_of;
 use retrograph_graph::ids::SystemTime;
@@ -18,7 +21,7 @@ use retrograph_graph::{CommitInfo, Graph, GraphError, Isolation};
 use retrograph_server::DatabaseError;
 
 use crate::admission::AdmissionController;
-use crate::cluster::{Cluster, Located};
+use crate::cluster::{Cluster, Located, Tag};
 use crate::identity::Identity;
 use crate::server::Shared;
 use crate::{bookmark, failures};
@@ -52,6 +55,8 @@ pub struct Terms {
     pub purpose: Option<Arc<str>>,
     /// The name of its commit: one that is repeated with the same name takes place once.
     pub token: Option<Arc<str>>,
+    /// By what the member that passed it on finds out whether it was committed.
+    pub tag: Option<Tag>,
     /// The user to act as.
     pub impersonated: Option<String>,
     /// What those are told who ask what is running.
@@ -105,6 +110,8 @@ struct Copy {
     /// The versions that suffice; what may write is to see the latest.
     bookmarks: Vec<String>,
     is_system: bool,
+    /// What sufficed last.
+    consistency: Mutex<Consistency>,
 }
 
 impl std::fmt::Debug for Copy {
@@ -119,14 +126,21 @@ impl CatchUp for Copy {
     /// Waits for what the bookmarks say, or else for all that was acknowledged anywhere. What is about the cluster can
     /// be asked without the others.
     fn catch_up(&self) -> Result<(), QueryError> {
-        if bookmark::is_reached(&self.graph, &self.bookmarks) {
-            return Ok(());
-        }
-        if self.is_system && self.cluster.leading_member().is_none() {
-            return Ok(());
-        }
-        let caught_up = self.cluster.catch_up(&self.graph);
-        caught_up.map_err(|reason| GraphError::NotCaughtUp { reason }.into())
+        let consistency = if bookmark::is_reached(&self.graph, &self.bookmarks) {
+            Consistency::Bookmark
+        } else if self.is_system && self.cluster.leading_member().is_none() {
+            Consistency::Local
+        } else {
+            let caught_up = self.cluster.catch_up(&self.graph);
+            caught_up.map_err(|reason| GraphError::NotCaughtUp { reason })?;
+            Consistency::Linearizable
+        };
+        *self.consistency.lock() = consistency;
+        Ok(())
+    }
+
+    fn consistency(&self) -> Consistency {
+        *self.consistency.lock()
     }
 }
 
@@ -164,6 +178,7 @@ impl Target {
                     false => Vec::new(),
                 },
                 is_system: self.is_system,
+                consistency: Mutex::default(),
             })
         });
         if let (Some(cluster), None, false) = (&self.cluster, as_of, terms.is_read_only) {
@@ -190,6 +205,13 @@ impl Target {
             Some(AsOf::Time(time)) => self.graph.resolve(time).map(|_| ()),
         };
         exists.map_err(|error| failures::of_graph(&error))?;
+        if let (Some(cluster), Some(tag)) = (&self.cluster, terms.tag) {
+            let tagged = cluster.database().graph_of(tag.group);
+            if tagged.is_none_or(|tagged| !Arc::ptr_eq(&tagged, &self.graph)) {
+                let message = format!("`{}` has just become the name of another graph", self.name);
+                return Err(Failure::new(ErrorCode::Unavailable, message));
+            }
+        }
         let client = self.turns.client(identity, &self.name);
         Ok(RunOptions {
             as_of,
@@ -211,6 +233,7 @@ impl Target {
                 token: terms.token.as_deref().map(token_of),
                 ..CommitInfo::default()
             },
+            fence: terms.tag.map(|tag| tag.fence),
             origin: Origin {
                 user: Some(identity.name()),
                 database: Some(Arc::clone(&self.name)),

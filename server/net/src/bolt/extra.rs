@@ -12,6 +12,7 @@
 //!
 //! Other keys are the client's own.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use opentelemetry::trace::SpanContext;
@@ -27,6 +28,9 @@ use retrograph_graph::value::Value;
 use super::parameters;
 use crate::target::{Terms, instant_of, read_instant};
 use crate::traces;
+
+/// The key under which a member that passes a transaction on says its [tag](crate::cluster::Tag).
+pub const TAG: &str = "retrograph.tag";
 
 /// The terms of a transaction.
 pub fn terms(extra: &Extra) -> Result<Terms, Failure> {
@@ -46,11 +50,15 @@ pub fn terms(extra: &Extra) -> Result<Terms, Failure> {
             return Err(bad("isolation", &problem));
         }
     };
-    let attached = metadata.iter().map(|(key, value)| {
-        let value = parameters::read(value.clone()).map_err(|problem| bad(key, &problem))?;
-        Ok((key.as_str().into(), value))
-    });
-    let attached = attached.collect::<Result<_, Failure>>()?;
+    let tag = text(metadata, TAG)?.map(|tag| tag.parse()).transpose();
+    let attached = metadata
+        .iter()
+        .filter(|(key, _)| *key != TAG)
+        .map(|(key, value)| {
+            let value = parameters::read(value.clone()).map_err(|problem| bad(key, &problem))?;
+            Ok((key.as_str().into(), value))
+        });
+    let attached = attached.collect::<Result<BTreeMap<_, _>, Failure>>()?;
     Ok(Terms {
         as_of: as_of.cloned().map(read_moment).transpose()?,
         valid_at: valid_at(metadata)?,
@@ -62,8 +70,9 @@ pub fn terms(extra: &Extra) -> Result<Terms, Failure> {
         activity: text(metadata, "activity")?,
         purpose: text(metadata, "purpose")?,
         token: text(metadata, "token")?,
+        tag: tag.map_err(|problem| bad(TAG, problem))?,
         impersonated: extra.impersonated.clone(),
-        metadata: (!metadata.is_empty()).then(|| Arc::new(attached)),
+        metadata: (!attached.is_empty()).then(|| Arc::new(attached)),
     })
 }
 

@@ -2,14 +2,15 @@
 //! not here.
 //!
 //! The worker hands over what its client wants as Bolt, to a connection that the other member serves like that of any
-//! client, and passes on what comes back. Who the client is was found out here; the other member is told.
+//! client, and passes on what comes back. Who the client is was found out here; the other member is told. If that
+//! member is lost before it has answered a commit, it is [found out](Cluster::find_out) here what became of that.
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_bolt::client::{Client, ClientError, anonymous};
-use retrograph_bolt::message::request::{Hello, Portion, Request};
+use retrograph_bolt::message::request::{Extra, Hello, Mode, Portion, Request};
 use retrograph_bolt::message::response::Received;
 use retrograph_bolt::value::Map;
 use retrograph_bolt::{Failure, Outcome, Value};
@@ -22,7 +23,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
 use super::worker::{Client as Caller, Command, Outbox, Reply};
-use crate::cluster::{About, Cluster, Located};
+use super::{extra, summaries};
+use crate::cluster::{self, About, Cluster, Leadership, Located, Sent, Tag};
 use crate::identity::Recognised;
 
 /// How often it is looked whether the client still wants an answer.
@@ -57,6 +59,19 @@ pub struct Relay {
     leader: MemberId,
     link: Client<Blocking>,
     open: Open,
+    /// That of the graph that the next transaction is about.
+    leadership: Option<Leadership>,
+    at_stake: AtStake,
+}
+
+/// What may have been committed if the way is lost now.
+enum AtStake {
+    Nothing,
+    /// A transaction is open, which commits when that is asked for.
+    Later(Option<Tag>),
+    Commit(Option<Sent>),
+    /// A statement by itself, with its text. It commits at some time between RUN and its last row.
+    Statement(Option<Sent>, String),
 }
 
 /// A stream as a thread reads and writes it, until the client does not want it any more.
@@ -175,6 +190,8 @@ impl Relay {
             leader,
             link,
             open: Open::Nothing,
+            leadership: None,
+            at_stake: AtStake::Nothing,
         })
     }
 
@@ -184,38 +201,97 @@ impl Relay {
         (self.leader == leader && self.link.stream().is_alive()).then_some(self)
     }
 
+    /// The same, for a transaction that is to commit under a leadership.
+    pub fn under(self, leadership: Option<Leadership>) -> Self {
+        Self { leadership, ..self }
+    }
+
     /// Whether something of the client is open there, so that it has to hear what comes next.
     pub fn is_open(&self) -> bool {
         self.open != Open::Nothing
     }
 
     /// Has the other member do what the client wants, and passes the answer on. False if the way is of no more use.
-    pub fn pass(&mut self, command: Command, outbox: &Outbox) -> Result<bool, QueryError> {
-        // Whether it took place is unknown if the answer is lost.
-        let is_commit = matches!(command, Command::Commit)
-            || matches!(command, Command::Run { .. }) && self.open == Open::Nothing;
+    pub fn pass(&mut self, mut command: Command, outbox: &Outbox) -> Result<bool, QueryError> {
+        if matches!(command, Command::Reset) {
+            self.open = Open::Nothing;
+            let is_usable = self.reset();
+            outbox.send(Vec::new(), Some(Outcome::Done(Map::new())))?;
+            return Ok(is_usable);
+        }
+        self.note(&mut command);
         let lost = match self.try_pass(command, outbox)? {
             Ok(()) => return Ok(true),
             Err(lost) => lost,
         };
         self.open = Open::Nothing;
-        let (failure, is_usable) = match lost {
-            Lost::Failed(failure) => (failure, self.reset()),
+        let (outcome, is_usable) = match lost {
+            Lost::Failed(failure) => (Outcome::Failed(failure), self.reset()),
             Lost::Gone(_) if self.link.stream().cancel.is_cancelled() => {
-                let message = "the request was interrupted";
-                (Failure::new(ErrorCode::Terminated, message), false)
+                let failure = Failure::new(ErrorCode::Terminated, "the request was interrupted");
+                (Outcome::Failed(failure), false)
             }
-            Lost::Gone(error) => {
-                let (leader, code) = match is_commit {
-                    true => (self.leader, ErrorCode::CommitOutcomeUnknown),
-                    false => (self.leader, ErrorCode::Unavailable),
-                };
-                let message = format!("member {leader}, which led the graph, was lost: {error}");
-                (Failure::new(code, message), false)
-            }
+            Lost::Gone(error) => (self.find_out(&error), false),
         };
-        outbox.send(Vec::new(), Some(Outcome::Failed(failure)))?;
+        outbox.send(Vec::new(), Some(outcome))?;
         Ok(is_usable)
+    }
+
+    /// Notes what is at stake with a command, and tags what it begins.
+    fn note(&mut self, command: &mut Command) {
+        let cluster = Arc::clone(&self.link.stream().cluster);
+        let sending = |tag| cluster.sending(tag);
+        self.at_stake = match (command, &self.at_stake) {
+            (Command::Run { run, .. }, _) if self.open != Open::Transaction => {
+                match run.extra.mode {
+                    Mode::Read => AtStake::Nothing,
+                    Mode::Write => {
+                        let sent = self.tag(&mut run.extra).map(sending);
+                        AtStake::Statement(sent, run.query.clone())
+                    }
+                }
+            }
+            (Command::Begin(extra), _) => match extra.mode {
+                Mode::Read => AtStake::Nothing,
+                Mode::Write => AtStake::Later(self.tag(extra)),
+            },
+            (Command::Commit, AtStake::Later(tag)) => AtStake::Commit(tag.map(sending)),
+            _ => return,
+        };
+    }
+
+    fn tag(&self, extra: &mut Extra) -> Option<Tag> {
+        let token = match extra.metadata.get("token") {
+            Some(Value::String(token)) => Some(token.as_str()),
+            _ => None,
+        };
+        let tag = self.leadership?.tag(token);
+        let text = Value::String(tag.to_string());
+        extra.metadata.insert(extra::TAG.to_owned(), text);
+        Some(tag)
+    }
+
+    /// What the client is told when the way is gone.
+    fn find_out(&mut self, error: &ClientError) -> Outcome {
+        let reason = format!(
+            "member {}, which led the graph, was lost: {error}",
+            self.leader
+        );
+        let cluster = Arc::clone(&self.link.stream().cluster);
+        let found = |sent: Option<Sent>| {
+            sent.map_or(cluster::Outcome::Unknown, |sent| cluster.find_out(sent))
+        };
+        let outcome = match &self.at_stake {
+            AtStake::Nothing | AtStake::Later(_) => cluster::Outcome::Never,
+            AtStake::Statement(sent, text) => found(sent.filter(|_| cluster::commits_once(text))),
+            AtStake::Commit(sent) => match found(*sent) {
+                cluster::Outcome::Committed {
+                    version, bookmark, ..
+                } => return Outcome::Done(summaries::of_commit(version, bookmark)),
+                outcome => outcome,
+            },
+        };
+        Outcome::Failed(outcome.failure(&reason))
     }
 
     fn try_pass(
@@ -236,21 +312,14 @@ impl Relay {
             Command::Begin(extra) => (Request::Begin(*extra), None),
             Command::Commit => (Request::Commit, None),
             Command::Rollback => (Request::Rollback, None),
-            Command::Reset => {
-                self.open = Open::Nothing;
-                let is_reset = self.reset();
-                outbox.send(Vec::new(), Some(Outcome::Done(Map::new())))?;
-                let gone = || ClientError::Protocol("it does not answer".to_owned());
-                return Ok(is_reset.then_some(()).ok_or_else(|| gone().into()));
-            }
             Command::Pull { .. } | Command::Discard { .. } => {
                 let Some(request) = portion(&command) else {
                     return Ok(Ok(()));
                 };
                 return self.rows(request, outbox);
             }
-            // Any member answers that.
-            Command::Route(_) => return Ok(Ok(())),
+            // These are not passed on as they are.
+            Command::Reset | Command::Route(_) => return Ok(Ok(())),
         };
         let opens = match request {
             Request::Run(_) if self.open != Open::Transaction => Open::Statement,

@@ -83,6 +83,15 @@ pub fn of(
     metadata
 }
 
+/// What COMMIT is answered.
+pub fn of_commit(version: u64, bookmark: Option<String>) -> Map {
+    let mut answer = map([("version", Value::Int(version.cast_signed()))]);
+    if let Some(bookmark) = bookmark {
+        answer.insert("bookmark".to_owned(), bookmark.into());
+    }
+    answer
+}
+
 fn kind(summary: &Summary, subject: Subject) -> &'static str {
     match (summary.access, subject) {
         (Access::Read, Subject::Data) => "r",

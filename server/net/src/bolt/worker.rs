@@ -442,10 +442,12 @@ impl Worker {
         }
         let known = Cell::new(self.relay.take());
         cluster.reach_leader(&graph, |leader| {
-            match known.take().and_then(|relay| relay.usable(leader, &graph)) {
-                Some(relay) => Ok(relay),
-                None => Relay::open(&cluster, leader, &graph, &self.client),
-            }
+            let leadership = cluster.leadership(leader, found.graph_name())?;
+            let relay = match known.take().and_then(|relay| relay.usable(leader, &graph)) {
+                Some(relay) => relay,
+                None => Relay::open(&cluster, leader, &graph, &self.client)?,
+            };
+            Ok(relay.under(leadership))
         })
     }
 
@@ -510,15 +512,8 @@ impl Worker {
         };
         let committed = transaction.open.commit();
         let committed = committed.map_err(|error| failures::of_query(&error, ""))?;
-        let mut answer = Map::new();
-        if let Some(bookmark) = bookmark::of(&transaction.target.graph, committed.version) {
-            answer.insert("bookmark".to_owned(), bookmark.into());
-        }
-        answer.insert(
-            "version".to_owned(),
-            Value::Int(committed.version.0.cast_signed()),
-        );
-        Ok(answer)
+        let bookmark = bookmark::of(&transaction.target.graph, committed.version);
+        Ok(summaries::of_commit(committed.version.0, bookmark))
     }
 
     fn route(&mut self, route: &Route) -> Result<Map, Failure> {

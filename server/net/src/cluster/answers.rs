@@ -26,7 +26,7 @@ impl Receive for Cluster {
 
     fn ask(
         &self,
-        _from: MemberId,
+        from: MemberId,
         topic: &str,
         question: bytes::Bytes,
     ) -> Answer<Result<bytes::Bytes, String>> {
@@ -38,7 +38,7 @@ impl Receive for Cluster {
         let topic = topic.to_owned();
         let answer = move || -> Result<bytes::Bytes, String> {
             if topic == topic::STATUS {
-                let status = serde_json::to_vec(&cluster.status());
+                let status = serde_json::to_vec(&cluster.status_for(from)?);
                 return Ok(status.map_err(|error| error.to_string())?.into());
             }
             if topic == topic::DIGEST {
@@ -59,6 +59,12 @@ impl Receive for Cluster {
                 let (name, reason) = question.split_once('\n').ok_or("no reason")?;
                 cluster.give_up(&cluster.graph(name)?, reason)?;
                 return Ok(bytes::Bytes::new());
+            }
+            if topic == topic::LEADERSHIP {
+                return Ok(cluster.tell_leadership(question)?.into());
+            }
+            if topic == topic::OUTCOME {
+                return Ok(cluster.tell_outcome(question)?.into());
             }
             if topic == topic::LEFT {
                 let left = about_group(question, |group, member| {

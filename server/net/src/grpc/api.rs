@@ -22,6 +22,7 @@ use super::responses::{RequestStream, ResponseSender, lost, pair};
 use super::service::Options;
 use super::status;
 use super::transactions::Open;
+use crate::cluster::Tag;
 use crate::identity::Identity;
 use crate::server::Shared;
 use crate::target::{Target, Terms};
@@ -73,6 +74,15 @@ const MEMBER_MARK: char = '@';
 pub fn member_of(id: &str) -> Option<MemberId> {
     let (_, member) = id.rsplit_once(MEMBER_MARK)?;
     member.parse().ok().map(MemberId)
+}
+
+/// What stands between the name of a transaction and its tag.
+pub const TAG_MARK: char = '~';
+
+/// The tag of the transaction that an id stands for, if another member passed it on.
+pub fn tag_of(id: &str) -> Option<Tag> {
+    let (name, _) = id.rsplit_once(MEMBER_MARK)?;
+    name.split_once(TAG_MARK)?.1.parse().ok()
 }
 
 impl Api {
@@ -189,6 +199,8 @@ impl Api {
             .map_err(refused)?;
         let found = call.session.targets.lock().find(named, &identity);
         let target = found.map_err(refused)?;
+        let tag = call.session.tag;
+        let terms = Terms { tag, ..terms };
         let mut options = target.options(terms, caller).map_err(refused)?;
         options.timeout = call.shorten(options.timeout);
         Ok((target, options, identity))

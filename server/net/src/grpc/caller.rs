@@ -17,6 +17,7 @@ use tonic::{Extensions, Request, Status};
 
 use super::opaque::Opaque;
 use super::status;
+use crate::cluster::Tag;
 use crate::identity::Identity;
 use crate::target::{Caller, Targets};
 
@@ -35,6 +36,8 @@ pub struct Session {
     pub targets: Arc<Mutex<Targets>>,
     /// The span of the call, if traces are kept.
     pub span: Option<SpanContext>,
+    /// The tag that the member gave the call which passed it on.
+    pub tag: Option<Tag>,
 }
 
 /// A call.

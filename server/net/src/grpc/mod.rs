@@ -13,6 +13,7 @@
 
 mod admin;
 mod api;
+mod awaited;
 mod caller;
 mod changes;
 mod elements;

@@ -15,6 +15,7 @@ use hyper::client::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use parking_lot::Mutex;
 use prost::Message;
+use retrograph_bolt::Failure;
 use retrograph_errors::ErrorCode;
 use retrograph_proto::v1;
 use retrograph_raft::MemberId;
@@ -25,19 +26,20 @@ use tonic::body::Body;
 use tonic::codegen::http;
 
 use super::api::{self, Api};
+use super::awaited::{AtStake, Awaited};
 use super::status;
-use crate::cluster::{About, Cluster, Located};
+use crate::cluster::{About, Cluster, Located, Tag};
 use crate::identity::Recognised;
 use crate::target::{Caller, Found, Targets};
 
 /// The header that says who calls.
 const HEADER: &str = "retrograph-caller";
 
+/// The header with the [tag](Tag) of a call that may write.
+const TAG_HEADER: &str = "retrograph-tag";
+
 /// How long a call waits for a member that leads.
 const ELECTION_TIME: Duration = Duration::from_secs(5);
-
-/// How often a call that waits for its answer looks whether that member still leads.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 const PAUSE: Duration = Duration::from_millis(5);
 
@@ -70,6 +72,11 @@ impl Introduction {
         let text = STANDARD.encode(serde_json::to_vec(&introduction).ok()?);
         http::HeaderValue::from_str(&text).ok()
     }
+}
+
+/// The tag that a member gave a call which it passed on.
+pub fn tag_in(headers: &http::HeaderMap) -> Option<Tag> {
+    headers.get(TAG_HEADER)?.to_str().ok()?.parse().ok()
 }
 
 type Link = http2::SendRequest<Body>;
@@ -167,28 +174,34 @@ impl Relay {
         parts.headers.remove(http::header::AUTHORIZATION);
         // The length of the body says it anew.
         parts.headers.remove(http::header::CONTENT_LENGTH);
-        let request = http::Request::from_parts(parts, body);
-        let answer = link.send_request(request);
-        let is_lost = || match &addressee {
-            Addressee::Leader(graph) => cluster.is_led_by_other_than(graph, member),
-            _ => !cluster.is_up(member),
+        let (tag, at_stake) = {
+            let (cluster, api, caller) = (Arc::clone(cluster), Arc::clone(api), caller.clone());
+            let find = move || method.at_stake(&cluster, &api, &caller, member, &message);
+            let found = tokio::task::spawn_blocking(find).await;
+            let found = found.map_err(|_| super::responses::lost())?;
+            found.map_err(|failure| status::of(&failure))?
         };
-        let lost = async {
-            while !is_lost() {
-                tokio::time::sleep(LOOK_EVERY).await;
-            }
-        };
-        let reason = tokio::select! {
-            answer = answer => match answer {
-                Ok(answer) => return Ok(Passed::Answered(answer.map(Body::new))),
-                Err(error) => error.to_string(),
+        parts.headers.remove(TAG_HEADER);
+        if let Some(tag) = tag.and_then(|tag| tag.to_string().try_into().ok()) {
+            parts.headers.insert(TAG_HEADER, tag);
+        }
+        let awaited = Awaited {
+            cluster: Arc::clone(cluster),
+            member,
+            led: match addressee {
+                Addressee::Leader(graph) => Some(graph),
+                _ => None,
             },
-            // One that is cut off or paused says nothing of it.
-            () = lost => "another one leads".to_owned(),
+            at_stake,
         };
-        self.0.lock().remove(&member);
-        let message = format!("the member that led the graph was lost: {reason}");
-        Err(status::of_call(method.if_lost(), message))
+        let answer = link.send_request(http::Request::from_parts(parts, body));
+        match awaited.beginning(answer).await {
+            Ok(answer) => Ok(Passed::Answered(answer.map(|body| awaited.rest(body)))),
+            Err(reason) => {
+                self.0.lock().remove(&member);
+                awaited.lost(&reason).await.map(Passed::Answered)
+            }
+        }
     }
 
     /// The way to a member; none if it cannot be reached.
@@ -381,12 +394,53 @@ impl Method {
             && v1::RunRequest::decode(message).is_ok_and(|it| is_system(it.options))
     }
 
-    /// What a client is told whose answer was lost on the way.
-    const fn if_lost(&self) -> ErrorCode {
-        match self {
-            Self::Run | Self::Commit | Self::Other => ErrorCode::CommitOutcomeUnknown,
+    /// The tag with which a message is passed on to a member, and what is at stake then. On a thread that may wait.
+    fn at_stake(
+        self,
+        cluster: &Cluster,
+        api: &Api,
+        caller: &Caller,
+        to: MemberId,
+        body: &Bytes,
+    ) -> Result<(Option<Tag>, AtStake), Failure> {
+        let message = body.get(PREFIX_BYTES..).unwrap_or_default();
+        let tag = |options: &v1::TransactionOptions| {
+            let texts = [&options.graph, &options.token, &options.impersonate];
+            let [graph, token, user] = texts.map(|text| (!text.is_empty()).then_some(&**text));
+            let found = caller.acting_as(user).and_then(|identity| {
+                Targets::new(Arc::clone(&api.shared)).locate(graph, &identity)
+            });
+            // What is wrong with it is told by whoever answers.
+            let Ok(found) = found else { return Ok(None) };
+            let leadership = cluster.leadership(to, found.graph_name());
+            leadership.map(|leadership| leadership.map(|leadership| leadership.tag(token)))
+        };
+        Ok(match self {
+            Self::Run => {
+                let run = v1::RunRequest::decode(message).unwrap_or_default();
+                let options = run.options.unwrap_or_default();
+                if options.read_only {
+                    return Ok((None, AtStake::Nothing));
+                }
+                let tag = tag(&options)?;
+                let statement = |tag| AtStake::Statement(cluster.sending(tag), run.query);
+                (tag, tag.map_or(AtStake::Untagged, statement))
+            }
+            Self::Begin => {
+                let begin = v1::BeginRequest::decode(message).unwrap_or_default();
+                match begin.options.unwrap_or_default() {
+                    options if options.read_only => (None, AtStake::Nothing),
+                    options => (tag(&options)?, AtStake::Nothing),
+                }
+            }
+            Self::Commit => {
+                let commit = v1::CommitRequest::decode(message).unwrap_or_default();
+                let sent = api::tag_of(&commit.transaction_id).map(|tag| cluster.sending(tag));
+                (None, sent.map_or(AtStake::Untagged, AtStake::Commit))
+            }
+            Self::Other => (None, AtStake::Untagged),
             // An import that is begun again goes on.
-            _ => ErrorCode::Unavailable,
-        }
+            _ => (None, AtStake::Nothing),
+        })
     }
 }

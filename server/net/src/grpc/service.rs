@@ -43,7 +43,7 @@ use super::caller::{Recognised, Session, authorization, credentials, hash};
 use super::methods::Methods;
 use super::observed::Observed;
 use super::opaque::Opaque;
-use super::relay::{Introduction, Passed, Relay};
+use super::relay::{self, Introduction, Passed, Relay};
 use super::status;
 use crate::client_certificate::Certified;
 use crate::connections::Refusal;
@@ -402,6 +402,7 @@ impl Connection {
                         caller,
                         targets,
                         span,
+                        tag: relay::tag_in(request.headers()).filter(|_| self.is_of_member),
                     });
                     request.extensions_mut().insert(session);
                 }

@@ -46,6 +46,7 @@ pub fn read(options: Option<v1::TransactionOptions>) -> Result<(String, Terms), 
         activity: text(options.activity),
         purpose: text(options.purpose),
         token: text(options.token),
+        tag: None,
         impersonated: (!options.impersonate.is_empty()).then_some(options.impersonate),
         metadata,
     };

@@ -16,7 +16,7 @@ use retrograph_proto::v1::transactions_server::Transactions;
 use retrograph_server::Scope;
 use tonic::{Request, Response, Status};
 
-use super::api::Api;
+use super::api::{Api, TAG_MARK};
 use super::caller::Call;
 use super::query::{Rows, Text, part, summary_of};
 use super::responses::RequestStream;
@@ -240,7 +240,12 @@ impl Transactions for Api {
                 .map_err(|error| status::of_query(&error, ""))?;
             let mut bytes = [0; 16];
             rand::fill(&mut bytes);
-            let id = api.named(format!("{:032x}", u128::from_be_bytes(bytes)));
+            let name = format!("{:032x}", u128::from_be_bytes(bytes));
+            // Its commit may be asked for through any member.
+            let id = api.named(match call.session.tag {
+                Some(tag) => format!("{name}{TAG_MARK}{tag}"),
+                None => name,
+            });
             let response = v1::BeginResponse {
                 transaction_id: id.clone(),
                 graph: target.name.to_string(),
