@@ -1,5 +1,9 @@
 //! Several servers as one: the real command in processes of their own, through every protocol.
 
+mod copies;
+mod outcomes;
+mod reads;
+#[path = "../support/mod.rs"]
 mod support;
 
 use std::io::{BufRead, BufReader, Read, Write as _};
@@ -14,6 +18,7 @@ use retrograph_bolt::message::request::{AuthToken, Extra, Mode, Request, Run};
 use retrograph_bolt::value::Map;
 use retrograph_bolt::{Value, Version};
 use retrograph_graph::kv::{Family, OrderedStore as _, RocksOptions, RocksStore, WriteBatch};
+use retrograph_jepsen::fault;
 use support::{Outcome, Retrograph, interrupt};
 
 /// Far more than anything takes: whoever waits this long waits for something that does not come.
@@ -105,6 +110,16 @@ impl Member {
         said
     }
 
+    /// Has it do nothing while its connections stay, or go on.
+    fn pause(&self, is_paused: bool) {
+        let process = self.running().child.id();
+        let done = match is_paused {
+            true => fault::freeze(process),
+            false => fault::signal(process, "CONT"),
+        };
+        done.expect("it is signalled");
+    }
+
     fn kill(&mut self) {
         if let Some(mut running) = self.running.take() {
             let _ = running.child.kill();
@@ -126,7 +141,11 @@ struct Cluster {
 
 impl Cluster {
     fn of_three() -> Self {
-        let mut first = Member::new();
+        Self::around(Member::new())
+    }
+
+    /// Three members, of which the first keeps what its directory has.
+    fn around(mut first: Member) -> Self {
         let address = first.address.clone();
         let init = ["cluster", "init", "--address", &address];
         first.retrograph.run(&init).success();
@@ -157,7 +176,8 @@ impl Cluster {
         };
         eventually("all are up and have everything", || {
             let listed = cluster.run(0, &["cluster", "status", "--output", "csv"]);
-            let rows = listed.out.lines().filter(|line| line.contains(",true,"));
+            let rows = listed.out.lines();
+            let rows = rows.filter(|line| line.contains(",true,") && !line.contains(",joining,"));
             (rows.filter(|row| row.contains("{}")).count() == 3).then_some(())
         });
         cluster
@@ -180,15 +200,29 @@ impl Cluster {
         self.run(member, &["query", "neo4j", text, "--output", "csv"])
     }
 
+    /// The user that the first member made, and the password.
+    fn user(&self) -> (String, String) {
+        let credential = std::fs::read_to_string(&self.credential).expect("it is there");
+        let (user, password) = credential.trim().split_once(':').expect("a password");
+        (user.to_owned(), password.to_owned())
+    }
+
+    /// The client for Rust at a member.
+    async fn grpc(&self, member: usize) -> retrograph_client::Graph {
+        let (user, password) = self.user();
+        let builder = retrograph_client::Client::builder().user(user, password);
+        let client = builder.endpoint(&self.members[member].running().grpc);
+        client.connect().await.expect("it is let in").graph("neo4j")
+    }
+
     /// A driver at a member.
     fn connect(&self, member: usize) -> Client<TcpStream> {
         let stream = TcpStream::connect(&self.members[member].running().bolt);
-        let credential = std::fs::read_to_string(&self.credential).expect("it is there");
-        let (user, password) = credential.trim().split_once(':').expect("a password");
+        let (user, password) = self.user();
         let auth = AuthToken {
             scheme: "basic".to_owned(),
-            principal: Some(user.to_owned()),
-            credentials: Some(password.to_owned()),
+            principal: Some(user),
+            credentials: Some(password),
             ..AuthToken::default()
         };
         let version = Version::new(5, 4);
@@ -663,6 +697,39 @@ fn a_copy_that_differs_from_most_is_taken_out_of_use() {
     member.kill();
     let refused = member.retrograph.run(&["serve"]).failure(3);
     assert!(refused.contains("join anew"), "{refused}");
+}
+
+#[test]
+fn an_entry_that_cannot_be_applied_stops_its_graph_and_no_other() {
+    let mut cluster = Cluster::of_three();
+    cluster.query(0, "CREATE (:N), (:N)").success();
+    cluster.query(0, "CREATE DATABASE other").success();
+    let damaged = (cluster.leader(0) + 1) % 3;
+    let read = |cluster: &Cluster, graph: &str, text: &str| {
+        let mut read = run(text, Mode::Read);
+        read.extra.database = Some(graph.to_owned());
+        let mut client = cluster.connect(damaged);
+        client.ask(read).expect("sent");
+        client.answer().expect("it is read").0
+    };
+    read(&cluster, "neo4j", "MATCH (n) RETURN n");
+    let mut running = cluster.members[damaged].running.take().expect("it runs");
+    interrupt(&running.child);
+    assert!(running.child.wait().expect("it ends").success());
+    damage(&cluster.members[damaged]);
+    cluster.members[damaged].start();
+
+    cluster.query(damaged, "MATCH (n) SET n.x = 1").success();
+    eventually("it says what is wrong", || {
+        let said = cluster.members[damaged].health();
+        (said.contains("neo4j") && said.contains("cannot be applied")).then_some(())
+    });
+    let count = "MATCH (n) RETURN count(n)";
+    let before = read(&cluster, "neo4j", &format!("AS OF VERSION 1 {count}"));
+    assert_eq!(only(&before), Some(&Value::Int(2)));
+    let written = cluster.run(damaged, &["query", "other", "CREATE (:N)"]);
+    written.success();
+    assert_eq!(only(&read(&cluster, "other", count)), Some(&Value::Int(1)));
 }
 
 #[test]
