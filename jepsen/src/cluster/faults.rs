@@ -38,6 +38,10 @@ pub enum Fault {
     Blackout,
     /// Its disk has no more room; once there is some, it is started again.
     FullDisk,
+    /// Its syncs fail; once they work, it is started again.
+    FailingSync,
+    /// It is killed, and started again when the leader can only send it an image of the graph.
+    Image,
     /// It is killed and leaves the cluster, and a new member joins in its place.
     Replace,
     /// The graph is moved away from it, and back.
@@ -50,9 +54,9 @@ impl Fault {
         matches!(self, Self::PowerCut | Self::Blackout | Self::FullDisk)
     }
 
-    /// Whether each member needs a clock of its own for it.
-    pub(crate) const fn needs_clock(self) -> bool {
-        matches!(self, Self::Ahead | Self::Behind)
+    /// Whether each member needs a clock and syncs of its own for it.
+    pub(crate) const fn needs_preload(self) -> bool {
+        matches!(self, Self::Ahead | Self::Behind | Self::FailingSync)
     }
 
     /// Whether it needs a line whose width can be set.
@@ -76,7 +80,8 @@ impl Fault {
     ) -> Result<()> {
         let mut others = network.hosts.iter().filter(|host| **host != victim);
         match self {
-            Self::Kill => members.kill(victim),
+            Self::Kill | Self::Image => members.kill(victim),
+            Self::FailingSync => members.member(victim)?.preload()?.set_syncs_failing(true),
             Self::Pause => members.pause(victim),
             Self::Partition => others.try_for_each(|&other| {
                 network.cut(victim, other)?;
@@ -89,8 +94,8 @@ impl Fault {
                 network.lose_some(other, victim)
             }),
             Self::Late => network::narrow(victim),
-            Self::Ahead => members.member(victim)?.set_clock(CLOCK_JUMP),
-            Self::Behind => members.member(victim)?.set_clock(-CLOCK_JUMP),
+            Self::Ahead => members.member(victim)?.preload()?.set_clock(CLOCK_JUMP),
+            Self::Behind => members.member(victim)?.preload()?.set_clock(-CLOCK_JUMP),
             Self::PowerCut | Self::Blackout => {
                 // It must not say anything after the last moment of the disk.
                 members.pause(victim)?;
@@ -111,7 +116,7 @@ impl Fault {
             Self::Kill | Self::Pause => members.resume(victim),
             Self::Partition | Self::Mute | Self::Deaf | Self::Loss => network.heal(),
             Self::Late => network::widen(victim),
-            Self::Ahead | Self::Behind => members.member(victim)?.set_clock(0),
+            Self::Ahead | Self::Behind => members.member(victim)?.preload()?.set_clock(0),
             Self::PowerCut | Self::Blackout => {
                 members.member(victim)?.disk()?.remount_after_power_cut()?;
                 members.resume(victim)
@@ -121,6 +126,16 @@ impl Fault {
                 members.kill(victim)?;
                 members.resume(victim)
             }
+            Self::FailingSync => {
+                members.await_stop(victim)?;
+                members
+                    .member(victim)?
+                    .preload()?
+                    .set_syncs_failing(false)?;
+                members.kill(victim)?;
+                members.resume(victim)
+            }
+            Self::Image => members.resume_by_image(victim),
             Self::Replace => members.join(victim),
             Self::Move => members.move_graph(None),
         }

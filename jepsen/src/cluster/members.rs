@@ -1,5 +1,6 @@
 //! The members: the real program, each on a host of its own.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
@@ -11,9 +12,9 @@ use retrograph_bolt::Value;
 use retrograph_bolt::message::request::{AuthToken, Extra, Mode};
 use retrograph_bolt::value::Map;
 
-use super::clock::Clock;
 use super::network::{self, Host};
-use super::session::{GRAPH, Session};
+use super::preload::Preload;
+use super::session::{GRAPH, Session, extra};
 use crate::fault::{self, Mounted};
 use crate::soak::CACHES;
 use crate::violation::hold;
@@ -26,6 +27,25 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// How large the file system of a member is.
 const DISK_MIB: u64 = 1_024;
 
+/// So many commits of a mebibyte are more than a member leaves unflushed. A follower purges its log at each flush.
+const BALLAST: usize = 70;
+
+/// How long a member may take to notice that it is to flush, and to do so.
+const FLUSH_TIME: Duration = Duration::from_secs(3);
+
+/// Waits until something is so.
+fn await_that(what: &str, mut is_so: impl FnMut() -> Result<bool>) -> Result<()> {
+    let begun = Instant::now();
+    while !is_so()? {
+        hold!(
+            begun.elapsed() < PATIENCE,
+            "not within {PATIENCE:?}: {what}"
+        );
+        thread::sleep(PAUSE);
+    }
+    Ok(())
+}
+
 /// A member, running or not.
 pub(crate) struct Member {
     pub(crate) host: Host,
@@ -33,8 +53,8 @@ pub(crate) struct Member {
     folder: PathBuf,
     /// The file system in it, if it has one of its own.
     disk: Option<Mounted>,
-    /// Its clock, if it has one of its own.
-    clock: Option<Clock>,
+    /// Its clock and syncs, if it has its own.
+    preload: Option<Preload>,
     /// How many members were on this host before.
     predecessors: u32,
     process: Option<Child>,
@@ -55,12 +75,21 @@ impl Member {
         disk.context("the member has no file system of its own")
     }
 
-    /// Sets its clock so many seconds ahead of that of the machine.
-    pub(crate) fn set_clock(&self, ahead: i64) -> Result<()> {
-        let clock = self.clock.as_ref();
-        clock
-            .context("the member has no clock of its own")?
-            .set(ahead)
+    pub(crate) fn preload(&self) -> Result<&Preload> {
+        let preload = self.preload.as_ref();
+        preload.context("the member has no clock and syncs of its own")
+    }
+
+    /// The stores that it has in place of those it made itself: each image gives a new one.
+    fn images(&self) -> Result<BTreeSet<String>> {
+        let mut images = BTreeSet::new();
+        for file in fs::read_dir(self.data().join("groups"))? {
+            let path = file?.path();
+            if path.extension().is_some_and(|end| end == "store") {
+                images.insert(fs::read_to_string(path)?);
+            }
+        }
+        Ok(images)
     }
 
     /// Ends the process, without a chance to write anything.
@@ -78,8 +107,8 @@ impl Member {
 pub(crate) struct Own {
     /// Each has a file system.
     pub(crate) disks: bool,
-    /// Each has a clock.
-    pub(crate) clocks: bool,
+    /// Each has a clock and syncs.
+    pub(crate) preloads: bool,
 }
 
 /// What a member says about one of all.
@@ -116,12 +145,12 @@ impl Members {
             let folder = directory.join(format!("member{host}"));
             fs::create_dir(&folder)?;
             let disk = own.disks.then(|| Mounted::ext4_image(&folder, DISK_MIB));
-            let clock = own.clocks.then(|| Clock::new(&folder));
+            let preload = own.preloads.then(|| Preload::new(&folder));
             members.all.push(Member {
                 host,
                 folder,
                 disk: disk.transpose()?,
-                clock: clock.transpose()?,
+                preload: preload.transpose()?,
                 predecessors: 0,
                 process: None,
             });
@@ -201,7 +230,7 @@ impl Members {
             .arg("--grpc-listen")
             .arg(network::grpc(host).to_string())
             .envs(CACHES)
-            .envs(member.clock.iter().flat_map(Clock::environment))
+            .envs(member.preload.iter().flat_map(Preload::environment))
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)
             .stderr(log);
@@ -222,6 +251,59 @@ impl Members {
             Some(process) => fault::freeze(process.id()),
             None => bail!("there is no member on host {host} that runs"),
         }
+    }
+
+    /// Waits until another member does not count on one any more whose log has failed.
+    pub(crate) fn await_stop(&self, host: Host) -> Result<()> {
+        let address = network::between(host).to_string();
+        await_that("a member whose syncs fail stops", || {
+            let others = self.all.iter().filter(|other| other.host != host);
+            let mut said = others.flat_map(|other| self.ask(other.host)).flatten();
+            Ok(said.any(|member| member.address == address && !member.is_up))
+        })
+    }
+
+    /// Starts a member once what it lacks is gone from the log of the leader, and waits until it has been sent an image.
+    pub(crate) fn resume_by_image(&mut self, host: Host) -> Result<()> {
+        let mut leader = None;
+        await_that("another member leads", || {
+            leader = self.leader().filter(|leader| *leader != host);
+            Ok(leader.is_some())
+        })?;
+        let mut hosts = self.all.iter().map(|member| member.host);
+        let follower = hosts.find(|other| *other != host && Some(*other) != leader);
+        let follower = follower.context("there is no third member")?;
+        let mut session = Session::open(network::bolt(follower), &self.user)?;
+        let mut written = 0;
+        await_that("ballast is written", || {
+            while written < BALLAST {
+                let text = format!("{written:08}").repeat(1 << 17);
+                let parameters = Map::from([("text".to_owned(), Value::String(text))]);
+                let write = "MERGE (b:Ballast) SET b.text = $text";
+                if session.run(write, parameters, extra(Mode::Write)).is_err() {
+                    return Ok(false);
+                }
+                written += 1;
+            }
+            Ok(true)
+        })?;
+        thread::sleep(FLUSH_TIME);
+        // A leader keeps what a member lacks; this one did not lead when it flushed.
+        let address = network::between(follower).to_string();
+        await_that("the follower leads", || {
+            self.have_done(Some(host), |said| {
+                let found = said.iter().find(|member| member.address == address)?;
+                Some(format!("CALL cluster.transferLeader({})", found.id))
+            })?;
+            Ok(self.leader() == Some(follower))
+        })?;
+        // The graph follows `system`.
+        thread::sleep(FLUSH_TIME / 3);
+        let before = self.member(host)?.images()?;
+        self.resume(host)?;
+        await_that("it is sent an image", || {
+            Ok(self.member(host)?.images()? != before)
+        })
     }
 
     /// Takes a member that does not run out of the cluster.
@@ -297,16 +379,10 @@ impl Members {
     }
 
     fn await_bolt(&mut self, host: Host) -> Result<()> {
-        let begun = Instant::now();
-        while std::net::TcpStream::connect(network::bolt(host)).is_err() {
+        await_that("a member listens", || {
             self.check()?;
-            hold!(
-                begun.elapsed() < PATIENCE,
-                "member {host} does not listen within {PATIENCE:?}"
-            );
-            thread::sleep(PAUSE);
-        }
-        Ok(())
+            Ok(std::net::TcpStream::connect(network::bolt(host)).is_ok())
+        })
     }
 
     /// Who leads, if anybody knows.

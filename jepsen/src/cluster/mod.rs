@@ -7,7 +7,6 @@
 
 mod append;
 mod bank;
-mod clock;
 mod counter;
 mod faults;
 mod links;
@@ -16,6 +15,7 @@ mod matrix;
 mod members;
 mod network;
 mod past;
+mod preload;
 mod register;
 mod session;
 mod set;
@@ -187,7 +187,11 @@ impl Trial {
                 Fault::needs_disk,
                 power_cut_obstacle,
             ),
-            ("clocks that jump", Fault::needs_clock, clock::obstacle),
+            (
+                "clocks that jump and syncs that fail",
+                Fault::needs_preload,
+                preload::obstacle,
+            ),
             ("late packets", Fault::needs_line, network::line_obstacle),
         ];
         for (what, is_needed, obstacle) in needs {
@@ -206,7 +210,7 @@ impl Trial {
         let has = |need: fn(Fault) -> bool| self.faults.iter().any(|fault| need(*fault));
         let own = Own {
             disks: has(Fault::needs_disk),
-            clocks: has(Fault::needs_clock),
+            preloads: has(Fault::needs_preload),
         };
         let mut members = Members::start(self.program.clone(), directory, &HOSTS, own)?;
         let workloads = self.workloads.iter().map(|kind| kind.workload());
