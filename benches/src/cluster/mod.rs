@@ -1,5 +1,5 @@
-//! What replication costs: statements that write one node, at a server alone, at a cluster of three, and keys at three members
-//! of etcd.
+//! What replication costs: statements that write one node, at a server alone, at clusters of three and of one, and keys at
+//! three members of etcd.
 //!
 //! All are processes of this machine, which share its processors and its disk with the clients. Each write is on the disks of a
 //! majority before it is acknowledged.
@@ -35,13 +35,31 @@ pub struct Settings {
     pub seconds: f64,
 }
 
+/// In how many parts the time of a measurement is taken.
+const TURNS: u32 = 10;
+
 /// Writes something once, and waits until that is acknowledged.
 type Writer = Box<dyn FnMut() -> anyhow::Result<()> + Send>;
 
 /// What many clients did together.
 struct Written {
-    rate: f64,
+    /// For how long.
+    time: Duration,
     times_ns: Histogram<u64>,
+}
+
+impl Written {
+    fn nothing() -> anyhow::Result<Self> {
+        Ok(Self {
+            time: Duration::ZERO,
+            times_ns: Histogram::new_with_bounds(1, 3_600_000_000_000, 3)?,
+        })
+    }
+
+    #[allow(clippy::cast_precision_loss, reason = "a rate")]
+    fn rate(&self) -> f64 {
+        self.times_ns.len() as f64 / self.time.as_secs_f64()
+    }
 }
 
 /// What was measured: for each number of clients, each system.
@@ -60,13 +78,14 @@ impl fmt::Display for Report {
         writeln!(f, "  {:>12}", "three / one")?;
         for (clients, written) in &self.rows {
             write!(f, "{clients:>8}")?;
-            for Written { rate, times_ns } in written {
+            for one in written {
+                let (rate, times_ns) = (one.rate(), &one.times_ns);
                 let at = |quantile| times_ns.value_at_quantile(quantile) as f64 / 1e6;
                 let (median, slow) = (at(0.5), at(0.99));
                 write!(f, "  {rate:>8.0}/s {median:>7.2} ms p99 {slow:>7.2} ms")?;
             }
             match &written[..] {
-                [one, three, ..] => writeln!(f, "  {:>12.2}", three.rate / one.rate)?,
+                [one, three, ..] => writeln!(f, "  {:>12.2}", three.rate() / one.rate())?,
                 _ => writeln!(f)?,
             }
         }
@@ -84,39 +103,49 @@ pub fn run(settings: &Settings) -> anyhow::Result<Report> {
         None => std::env::current_exe()?.with_file_name("retrograph"),
     };
     let most = settings.clients.iter().copied().max().unwrap_or_default();
-    let mut systems = Vec::new();
-    let mut columns = Vec::new();
-    for (name, members) in [("one server", 1), ("three members", 3)] {
-        let servers = servers::Servers::start(&program, members)?;
-        let writers = (0..most)
-            .map(|_| servers.writer())
-            .collect::<Result<_, _>>()?;
-        systems.push(name);
-        columns.push(measure(settings, writers)?);
+    let alone = servers::Servers::start(&program, 0)?;
+    let one = servers::Servers::start(&program, 1)?;
+    let three = servers::Servers::start(&program, 3)?;
+    let etcd = etcd::Etcd::start(&settings.etcd)?;
+    let mut systems = vec!["one server", "three members", "a cluster of one"];
+    let mut writers = Vec::new();
+    for servers in [&alone, &three, &one] {
+        let all = (0..most).map(|_| servers.writer());
+        writers.push(all.collect::<Result<_, _>>()?);
     }
-    if let Some(cluster) = etcd::Etcd::start(&settings.etcd)? {
-        let writers = (0..most).map(|number| cluster.writer(number));
+    if let Some(etcd) = &etcd {
         systems.push("etcd, three members");
-        columns.push(measure(settings, writers.collect::<Result<_, _>>()?)?);
+        let all = (0..most).map(|number| etcd.writer(number));
+        writers.push(all.collect::<Result<_, _>>()?);
     }
-    let mut columns: Vec<_> = columns.into_iter().map(Vec::into_iter).collect();
-    let rows = settings.clients.iter().map(|clients| {
-        let written = columns.iter_mut().filter_map(Iterator::next).collect();
-        (*clients, written)
-    });
-    let rows = rows.collect();
+    let time = Duration::from_secs_f64(settings.seconds);
+    let rows = settings.clients.iter();
+    let rows = rows.map(|&clients| Ok((clients, measure(&mut writers, clients, time)?)));
+    let rows = rows.collect::<anyhow::Result<_>>()?;
     Ok(Report { systems, rows })
 }
 
-fn measure(settings: &Settings, mut writers: Vec<Writer>) -> anyhow::Result<Vec<Written>> {
-    let time = Duration::from_secs_f64(settings.seconds);
-    let clients = settings.clients.iter();
-    let measured = clients.map(|clients| {
-        let writers = &mut writers[..*clients];
-        write(writers, time / 5)?;
-        write(writers, time)
-    });
-    measured.collect()
+/// Has so many writers of each system write for a time. The systems take turns, for the speed of a machine changes from one
+/// second to the next.
+fn measure(
+    systems: &mut [Vec<Writer>],
+    clients: usize,
+    time: Duration,
+) -> anyhow::Result<Vec<Written>> {
+    let mut all = Vec::new();
+    for writers in &mut *systems {
+        // To warm up.
+        write(&mut writers[..clients], time / TURNS)?;
+        all.push(Written::nothing()?);
+    }
+    for _ in 0..TURNS {
+        for (writers, sum) in systems.iter_mut().zip(&mut all) {
+            let turn = write(&mut writers[..clients], time / TURNS)?;
+            sum.time += turn.time;
+            sum.times_ns.add(turn.times_ns)?;
+        }
+    }
+    Ok(all)
 }
 
 /// Has all write as often as they can for a time.
@@ -127,17 +156,18 @@ fn write(writers: &mut [Writer], time: Duration) -> anyhow::Result<Written> {
             .iter_mut()
             .map(|writer| {
                 let barrier = &barrier;
-                scope.spawn(move || -> anyhow::Result<Histogram<u64>> {
-                    let mut times_ns = Histogram::new_with_bounds(1, 3_600_000_000_000, 3)?;
+                scope.spawn(move || -> anyhow::Result<Written> {
+                    let mut written = Written::nothing()?;
                     barrier.wait();
                     let begun = Instant::now();
                     while begun.elapsed() < time {
                         let before = Instant::now();
                         writer()?;
                         let took = u64::try_from(before.elapsed().as_nanos());
-                        times_ns.saturating_record(took.unwrap_or(u64::MAX));
+                        written.times_ns.saturating_record(took.unwrap_or(u64::MAX));
                     }
-                    Ok(times_ns)
+                    written.time = begun.elapsed();
+                    Ok(written)
                 })
             })
             .collect();
@@ -146,11 +176,11 @@ fn write(writers: &mut [Writer], time: Duration) -> anyhow::Result<Written> {
             .map(thread::ScopedJoinHandle::join)
             .collect()
     });
-    let mut times_ns = Histogram::new_with_bounds(1, 3_600_000_000_000, 3)?;
+    let mut all = Written::nothing()?;
     for part in parts {
-        times_ns.add(part.map_err(|_| anyhow!("a client's thread panicked"))??)?;
+        let part = part.map_err(|_| anyhow!("a client's thread panicked"))??;
+        all.time = all.time.max(part.time);
+        all.times_ns.add(part.times_ns)?;
     }
-    #[allow(clippy::cast_precision_loss, reason = "a rate")]
-    let rate = times_ns.len() as f64 / time.as_secs_f64();
-    Ok(Written { rate, times_ns })
+    Ok(all)
 }

@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use retrograph_bolt::client::Client;
+use retrograph_bolt::client::{Client, ClientError};
 use retrograph_bolt::message::request::{AuthToken, Run};
 use retrograph_bolt::value::map;
 use retrograph_bolt::{Value, Version};
@@ -18,6 +18,9 @@ use super::Writer;
 
 /// How long a server may take to start.
 const PATIENCE: Duration = Duration::from_secs(60);
+
+/// How long a client waits that was turned away.
+const TURNED_AWAY: Duration = Duration::from_millis(20);
 
 /// Processes that end with this.
 pub(super) struct Processes(pub(super) Vec<Child>);
@@ -55,14 +58,15 @@ pub(super) struct Servers {
 }
 
 impl Servers {
+    /// Starts so many members of a cluster, or for none a server that belongs to no cluster.
     pub(super) fn start(program: &Path, members: usize) -> anyhow::Result<Self> {
         let directory = tempfile::tempdir()?;
         let mut processes = Processes(Vec::new());
         // Where the others reach the first, and where drivers do.
         let (mut first, mut first_bolt) = (None::<String>, None);
-        for number in 0..members {
+        for number in 0..members.max(1) {
             let data = directory.path().join(number.to_string());
-            if members > 1 {
+            if members > 0 {
                 let address = free_address()?.to_string();
                 let mut command = Command::new(program);
                 command.arg("cluster");
@@ -103,14 +107,14 @@ impl Servers {
 
     /// Waits until all members have what there is.
     fn await_members(&self, members: usize) -> anyhow::Result<()> {
-        if members == 1 {
+        if members == 0 {
             return Ok(());
         }
         let mut client = self.connect()?;
         let begun = Instant::now();
         loop {
             client.ask(Run {
-                query: "CALL cluster.members() YIELD isUp, behind WHERE isUp AND behind = {} RETURN isUp"
+                query: "CALL cluster.members() YIELD isUp, behind, role WHERE isUp AND behind = {} AND role <> 'joining' RETURN isUp"
                     .to_owned(),
                 ..Run::default()
             })?;
@@ -148,13 +152,22 @@ impl Servers {
         let mut written = 0;
         Ok(Box::new(move || {
             written += 1;
-            client.ask(Run {
-                query: "CREATE (:Event {number: $number})".to_owned(),
-                parameters: map([("number", Value::Int(written))]),
-                ..Run::default()
-            })?;
-            client.count_rows()?;
-            Ok(())
+            loop {
+                client.ask(Run {
+                    query: "CREATE (:Event {number: $number})".to_owned(),
+                    parameters: map([("number", Value::Int(written))]),
+                    ..Run::default()
+                })?;
+                match client.answer() {
+                    // More wait than a tenant may have wait. A driver tries again, too; the time counts.
+                    Err(ClientError::Failed { code, .. })
+                        if code.ends_with("NoThreadsAvailable") =>
+                    {
+                        thread::sleep(TURNED_AWAY);
+                    }
+                    answered => return Ok(answered.map(drop)?),
+                }
+            }
         }))
     }
 }
