@@ -53,6 +53,11 @@ struct Known {
 type Shared = Rc<RefCell<Known>>;
 
 impl Known {
+    /// Whether something was acknowledged, and something said of the past.
+    fn is_told(&self) -> bool {
+        self.acknowledged.iter().sum::<i64>() > 0 && !self.past.is_empty()
+    }
+
     /// Checks what somebody saw who asked when so much was acknowledged.
     fn check(&mut self, who: &str, seen: &[i64], acknowledged: [i64; CLIENTS]) {
         let (accounts, clients) = seen.split_at(ACCOUNTS.min(seen.len()));
@@ -270,7 +275,7 @@ async fn judge(cluster: &Cluster<'_>, known: &Shared) -> Result<(), String> {
     settle(cluster, |replica| replica.graph.latest()).await?;
     let mut known = known.borrow_mut();
     let acknowledged = known.acknowledged;
-    if acknowledged.iter().sum::<i64>() == 0 || known.past.is_empty() {
+    if !known.is_told() {
         return Err("nothing was ever acknowledged, or said of the past".to_owned());
     }
     for at in 0..ALL.len() {
@@ -302,7 +307,7 @@ pub async fn run(cluster: &Cluster<'_>, seed: u64, end: Instant) -> Result<(), S
     }
     let known = Shared::default();
     tokio::join!(
-        crate::faults::strike(cluster, seed, end),
+        crate::faults::strike(cluster, seed, end, || known.borrow().is_told()),
         write(cluster, &known, seed, 0, end),
         write(cluster, &known, seed, 1, end),
         write(cluster, &known, seed, 2, end),

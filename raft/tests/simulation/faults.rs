@@ -14,8 +14,17 @@ pub const PATIENCE: Duration = Duration::from_secs(3);
 /// How long the members may take to agree once nothing is wrong.
 const RECOVERY: Duration = Duration::from_secs(30);
 
-/// Has faults drawn from a seed strike until an instant.
-pub async fn strike<M: Machine>(cluster: &Cluster<'_, M>, seed: u64, end: Instant) {
+/// Has faults drawn from a seed strike until an instant. They begin once clients have been told something that could be
+/// lost: the first fault may last to the end.
+pub async fn strike<M: Machine>(
+    cluster: &Cluster<'_, M>,
+    seed: u64,
+    end: Instant,
+    is_told: impl Fn() -> bool,
+) {
+    while !is_told() && Instant::now() < end {
+        sleep(Duration::from_millis(10)).await;
+    }
     let mut chance = chance(seed, 51);
     while Instant::now() < end {
         sleep(Duration::from_millis(chance.random_range(50..1_200))).await;

@@ -106,7 +106,10 @@ async fn judge(cluster: &Cluster<'_>, known: &Shared) -> Result<(), String> {
 pub async fn run(cluster: &Cluster<'_>, seed: u64, end: Instant) -> Result<(), String> {
     let known = Shared::default();
     tokio::join!(
-        crate::faults::strike(cluster, seed, end),
+        crate::faults::strike(cluster, seed, end, || !known
+            .borrow()
+            .acknowledged
+            .is_empty()),
         write(cluster, &known, seed, 1, end),
         write(cluster, &known, seed, 2, end),
         write(cluster, &known, seed, 3, end),
