@@ -45,33 +45,34 @@ test: setup network-tools test-rust tck drivers drivers-cluster tiles receipts m
 test-rust:
 	$(CARGO) test --workspace --no-fail-fast
 
-tck: setup ## Run the openCypher TCK scenarios under TCK_DIR with the strict comparator
-	$(CARGO) run -p retrograph-tck -- --dir "$(TCK_DIR)" --json $(TARGET)/tck.json
+# The features of dependencies follow from what is built together, and with others all is compiled anew. So the programs
+# that tests run are built as `cargo test --workspace` builds them.
+.PHONY: test-programs
+test-programs: setup
+	$(CARGO) build --workspace --bins --examples
+
+tck: test-programs ## Run the openCypher TCK scenarios under TCK_DIR with the strict comparator
+	$(TARGET)/debug/retrograph-tck --dir "$(TCK_DIR)" --json $(TARGET)/tck.json
 
 differential: setup ## Compare the engine with a naive evaluator on COUNT random queries from SEED
 	$(CARGO) run --release -p retrograph-differential -- --seed $(SEED) --count $(COUNT)
 
-drivers: setup ## Run the drivers and tools of examples/ against a server
-	$(CARGO) build -p retrograph-cli
+drivers: test-programs ## Run the drivers and tools of examples/ against a server
 	scripts/test_drivers.sh $(TARGET)/debug/retrograph
 
 .PHONY: drivers-cluster
-drivers-cluster: setup ## Run the drivers through a cluster whose leader is killed
-	$(CARGO) build -p retrograph-cli
+drivers-cluster: test-programs ## Run the drivers through a cluster whose leader is killed
 	scripts/test_drivers_cluster.sh $(TARGET)/debug/retrograph
 
 .PHONY: tiles receipts
-tiles: setup ## Read a published ledger with tools of others
-	$(CARGO) build -p retrograph-heads --example publish_log
+tiles: test-programs ## Read a published ledger with tools of others
 	scripts/python.sh scripts/test_tiles.py --program $(TARGET)/debug/examples/publish_log
 
-receipts: setup ## Have tools of others check receipts
-	$(CARGO) build -p retrograph-receipt --example receipt
+receipts: test-programs ## Have tools of others check receipts
 	scripts/python.sh scripts/test_receipts.py $(TARGET)/debug/examples/receipt
 
 .PHONY: manifests
-manifests: setup ## Have tools of others read what imports say of themselves
-	$(CARGO) build -p retrograph-cli
+manifests: test-programs ## Have tools of others read what imports say of themselves
 	REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh scripts/lineage/check.py $(TARGET)/debug/retrograph
 
 neo4j: build ## Copy a real Neo4j and compare every element (takes a JDK from 17 on, Maven and Python)
@@ -86,12 +87,10 @@ crash: setup ## Long crash tests: kill, power cut and full disk (as root), bit r
 
 .PHONY: jepsen jepsen-long network-tools
 
-jepsen: setup network-tools ## Three members of a cluster under faults drawn from SEED (as root on Linux)
-	$(CARGO) build -p retrograph-cli -p retrograph-jepsen
+jepsen: test-programs network-tools ## Three members of a cluster under faults drawn from SEED (as root on Linux)
 	$(TARGET)/debug/retrograph-jepsen --seed $(SEED) cluster
 
-jepsen-long: setup network-tools ## The same for each fault by itself, and a table of what held
-	$(CARGO) build -p retrograph-cli -p retrograph-jepsen
+jepsen-long: test-programs network-tools ## The same for each fault by itself, and a table of what held
 	$(TARGET)/debug/retrograph-jepsen --seed $(SEED) cluster --matrix --seconds 20
 
 # Where they cannot be installed, the tester says that it does not run.
@@ -100,7 +99,7 @@ network-tools:
 
 .PHONY: simulate
 simulate: setup ## Groups of members under faults in simulated time, from each of SEEDS seeds
-	SIMULATION_SEEDS=$(SEEDS) $(CARGO) test -p retrograph-raft --test simulation
+	SIMULATION_SEEDS=$(SEEDS) $(CARGO) test --workspace --test simulation
 
 soak: setup ## Clients against a server that is killed and started again, for MINUTES
 	$(CARGO) build --release -p retrograph-cli -p retrograph-jepsen
