@@ -41,6 +41,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::base::BoxFuture;
 use openraft::{Config, Instant, Raft, RaftState, SnapshotPolicy};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::replicate::Replicate;
@@ -145,12 +146,12 @@ impl Drop for Pause {
 /// The replication of a group on this member.
 ///
 /// It is to be [closed](Self::close) before the log store is.
-pub struct ReplicatedGroup<M: ReplicatedMachine> {
-    raft: Raft<Types, Machine<M>>,
-    state: Arc<State<M>>,
+pub struct ReplicatedGroup {
+    raft: Raft<Types, Machine>,
+    state: Arc<State>,
     proposals: Arc<Proposals>,
     failure: Arc<Failure>,
-    receiver: Receiver<M>,
+    receiver: Receiver,
     network: Network,
     member: MemberId,
     options: GroupOptions,
@@ -158,7 +159,7 @@ pub struct ReplicatedGroup<M: ReplicatedMachine> {
     leading: parking_lot::Mutex<Option<JoinHandle<()>>>,
 }
 
-impl<M: ReplicatedMachine> ReplicatedGroup<M> {
+impl ReplicatedGroup {
     /// Opens a group. Images lie in `directory`, which belongs to it alone and should be on the volume of the
     /// state.
     ///
@@ -167,11 +168,25 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
     ///
     /// # Errors
     /// The log cannot be read, is another member's, or does not belong to the state.
-    pub async fn open(
+    pub fn open(
         log: Arc<LogStore>,
         group: GroupId,
         member: MemberId,
-        machine: M,
+        machine: Arc<dyn ReplicatedMachine>,
+        directory: PathBuf,
+        transport: Arc<dyn Transport>,
+        options: GroupOptions,
+    ) -> BoxFuture<'static, Result<Self, OpenError>> {
+        // Behind a box, openraft is compiled once with this crate, and not again with each that waits for this.
+        let opening = Self::opened(log, group, member, machine, directory, transport, options);
+        Box::pin(opening)
+    }
+
+    async fn opened(
+        log: Arc<LogStore>,
+        group: GroupId,
+        member: MemberId,
+        machine: Arc<dyn ReplicatedMachine>,
         directory: PathBuf,
         transport: Arc<dyn Transport>,
         options: GroupOptions,
@@ -218,6 +233,7 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
             queued,
             raft.clone(),
             Arc::clone(&network.sleep),
+            network.rows.clone(),
         ));
         let leading = Leading {
             raft: raft.clone(),
@@ -271,11 +287,6 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         Arc::clone(&metrics.membership_config)
-    }
-
-    /// The state machine.
-    pub fn machine(&self) -> &M {
-        &self.state.machine
     }
 
     /// The log to write to while this member leads. The state machine gets it too, when it is told to lead.
@@ -448,7 +459,7 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
     }
 }
 
-impl<M: ReplicatedMachine> Drop for ReplicatedGroup<M> {
+impl Drop for ReplicatedGroup {
     fn drop(&mut self) {
         if self.leading.lock().is_some() {
             self.failure.set(StopCause::Closed);

@@ -82,28 +82,6 @@ pub trait ReplicatedMachine: StateMachine {
     fn resign(&self);
 }
 
-impl<M: ReplicatedMachine> ReplicatedMachine for Arc<M> {
-    fn flush(&self) -> Result<(), ApplyError> {
-        (**self).flush()
-    }
-
-    fn checkpoint(&self, directory: &Path) -> Result<(), ApplyError> {
-        (**self).checkpoint(directory)
-    }
-
-    fn install(&self, directory: &Path) -> Result<(), ApplyError> {
-        (**self).install(directory)
-    }
-
-    fn lead(&self, log: Arc<dyn Replicate>) -> Result<(), LeadError> {
-        (**self).lead(log)
-    }
-
-    fn resign(&self) {
-        (**self).resign();
-    }
-}
-
 impl<M: StateMachine> StateMachine for Arc<M> {
     fn applied_index(&self) -> LogIndex {
         (**self).applied_index()

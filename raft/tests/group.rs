@@ -111,11 +111,10 @@ impl ReplicatedMachine for GraphMachine {
     }
 }
 
-type Group = ReplicatedGroup<Arc<GraphMachine>>;
-
 /// Three members in one process.
 struct Cluster {
-    running: BTreeMap<MemberId, Arc<Group>>,
+    running: BTreeMap<MemberId, Arc<ReplicatedGroup>>,
+    machines: BTreeMap<MemberId, Arc<GraphMachine>>,
     disks: BTreeMap<MemberId, MemoryDisk>,
     network: MemoryNetwork,
     options: GroupOptions,
@@ -132,6 +131,7 @@ impl Cluster {
             .build();
         let mut cluster = Cluster {
             running: BTreeMap::new(),
+            machines: BTreeMap::new(),
             disks: ALL.map(|member| (member, MemoryDisk::new())).into(),
             network: MemoryNetwork::new(1),
             options,
@@ -153,20 +153,23 @@ impl Cluster {
         cluster
     }
 
-    fn open(&self, member: MemberId) -> Result<Group, OpenError> {
+    fn open(&mut self, member: MemberId) -> Result<ReplicatedGroup, OpenError> {
         let directory = self.directory.path().join(member.to_string());
         fs::create_dir_all(&directory).expect("made");
         let log = LogStore::in_memory(&self.disks[&member], LogOptions::default());
         let log = Arc::new(log.expect("the log opens"));
-        self.runtime.block_on(ReplicatedGroup::open(
+        let machine = GraphMachine::open(&directory);
+        let group = self.runtime.block_on(ReplicatedGroup::open(
             log,
             GROUP,
             member,
-            GraphMachine::open(&directory),
+            Arc::<GraphMachine>::clone(&machine),
             directory.join("images"),
             self.network.transport(member),
             self.options.clone(),
-        ))
+        ))?;
+        self.machines.insert(member, machine);
+        Ok(group)
     }
 
     fn start(&mut self, member: MemberId) {
@@ -187,7 +190,7 @@ impl Cluster {
     fn close(&mut self, member: MemberId) {
         let group = self.running.remove(&member).expect("it runs");
         self.runtime.block_on(group.close());
-        let machine = Arc::downgrade(group.machine());
+        let machine = Arc::downgrade(&self.machines.remove(&member).expect("it runs"));
         drop(group);
         eventually("the files are closed", || {
             (machine.strong_count() == 0).then_some(())
@@ -195,7 +198,7 @@ impl Cluster {
     }
 
     fn graph(&self, member: MemberId) -> &Arc<Graph> {
-        &self.running[&member].machine().graph
+        &self.machines[&member].graph
     }
 
     /// The member whose graph can be written, if one was found.
@@ -459,7 +462,7 @@ fn a_group_sleeps_until_something_happens() {
     let mut cluster = Cluster::new(GroupOptions::default());
     let until_asleep = |cluster: &Cluster| {
         eventually("all sleep", || {
-            cluster.running.values().for_each(Group::rest);
+            cluster.running.values().for_each(ReplicatedGroup::rest);
             let mut running = cluster.running.values();
             running.all(|group| group.is_asleep()).then_some(())
         });
@@ -558,7 +561,7 @@ fn install_an_image(options: GroupOptions) {
     acknowledged.extend((0..10).map(|_| cluster.commit()));
     cluster.network.lose(0);
     cluster.check(&acknowledged);
-    let installed = &cluster.running[&behind].machine().installed;
+    let installed = &cluster.machines[&behind].installed;
     assert!(installed.load(Ordering::SeqCst) > 0);
 
     // It goes on from there after a restart, and can lead.

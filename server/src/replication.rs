@@ -30,7 +30,7 @@ pub(crate) enum Replication {
 /// The replication of a group among the members of a cluster.
 pub(crate) struct Shared {
     opening: Opening,
-    group: Mutex<Arc<ReplicatedGroup<GraphMachine>>>,
+    group: Mutex<Arc<ReplicatedGroup>>,
 }
 
 /// With what the replication is opened, and opened again.
@@ -43,12 +43,12 @@ struct Opening {
 }
 
 impl Opening {
-    fn open(&self) -> Result<Arc<ReplicatedGroup<GraphMachine>>, GroupError> {
+    fn open(&self) -> Result<Arc<ReplicatedGroup>, GroupError> {
         let opened = ReplicatedGroup::open(
             Arc::clone(&self.log),
             self.id,
             self.member.id,
-            self.machine.clone(),
+            Arc::new(self.machine.clone()),
             self.images.clone(),
             Arc::clone(&self.member.transport),
             self.member.options.clone(),
@@ -152,7 +152,7 @@ impl Replication {
 }
 
 impl Shared {
-    pub(crate) fn group(&self) -> Arc<ReplicatedGroup<GraphMachine>> {
+    pub(crate) fn group(&self) -> Arc<ReplicatedGroup> {
         Arc::clone(&self.group.lock())
     }
 
@@ -164,7 +164,7 @@ impl Shared {
     /// Asks something of the group, on a thread that may wait. `None` if the runtime has ended.
     pub(crate) fn ask<F: Future<Output: Send + 'static> + Send + 'static>(
         &self,
-        question: impl FnOnce(Arc<ReplicatedGroup<GraphMachine>>) -> F,
+        question: impl FnOnce(Arc<ReplicatedGroup>) -> F,
     ) -> Option<F::Output> {
         wait(&self.opening.member.runtime, question(self.group()))
     }

@@ -10,7 +10,6 @@ use tokio::sync::oneshot;
 use super::ReadError;
 use super::machine::Machine;
 use super::types::{self, Types};
-use crate::replication::ReplicatedMachine;
 use crate::types::LogPosition;
 
 type Confirmed = Result<LogPosition, ReadError>;
@@ -30,10 +29,7 @@ struct Waiting {
 impl Confirmation {
     /// The last entry that may have been acknowledged, once a majority has confirmed after this call that this member
     /// leads.
-    pub(crate) async fn ask<M: ReplicatedMachine>(
-        &self,
-        raft: &Raft<Types, Machine<M>>,
-    ) -> Confirmed {
+    pub(crate) async fn ask(&self, raft: &Raft<Types, Machine>) -> Confirmed {
         let (asker, answer) = oneshot::channel();
         let is_first = {
             let mut waiting = self.0.lock();
@@ -47,7 +43,7 @@ impl Confirmation {
     }
 
     /// Asks a majority, round after round, for as long as somebody waits.
-    async fn confirm<M: ReplicatedMachine>(self, raft: Raft<Types, Machine<M>>) {
+    async fn confirm(self, raft: Raft<Types, Machine>) {
         loop {
             let askers = {
                 let mut waiting = self.0.lock();

@@ -16,7 +16,7 @@ use super::machine::{Machine, State};
 use super::proposals::Proposals;
 use super::sleep::Sleep;
 use super::types::Types;
-use crate::replication::{Leadership, ReplicatedMachine, StopCause};
+use crate::replication::{Leadership, StopCause};
 use crate::simulation;
 use crate::types::{MemberId, Term};
 
@@ -24,9 +24,9 @@ use crate::types::{MemberId, Term};
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 /// The task that has the state machine lead and stop leading.
-pub(crate) struct Leading<M: ReplicatedMachine> {
-    pub(crate) raft: Raft<Types, Machine<M>>,
-    pub(crate) state: Arc<State<M>>,
+pub(crate) struct Leading {
+    pub(crate) raft: Raft<Types, Machine>,
+    pub(crate) state: Arc<State>,
     pub(crate) proposals: Arc<Proposals>,
     pub(crate) failure: Arc<Failure>,
     pub(crate) sleep: Arc<Sleep>,
@@ -37,7 +37,7 @@ pub(crate) struct Leading<M: ReplicatedMachine> {
 type Acknowledged = SerdeInstantOf<Types>;
 type Metrics = WatchReceiverOf<Types, openraft::metrics::RaftServerMetrics<Types>>;
 
-impl<M: ReplicatedMachine> Leading<M> {
+impl Leading {
     /// Runs until the group is closed or has failed.
     pub(crate) async fn run(self) {
         let mut metrics = self.raft.server_metrics();

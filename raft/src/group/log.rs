@@ -11,7 +11,7 @@ use std::sync::Arc;
 use openraft::LogState;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::{Notify, oneshot, watch};
 
 use super::failure::Failure;
 use super::recent::Recent;
@@ -34,6 +34,8 @@ pub(crate) struct GroupRows {
     /// Up to where the log is durable; `None` once it has failed.
     durable: Arc<watch::Sender<Option<LogIndex>>>,
     recent: Arc<Mutex<Recent>>,
+    /// The log is committed further.
+    has_committed: Arc<Notify>,
 }
 
 impl GroupRows {
@@ -49,6 +51,7 @@ impl GroupRows {
             failure,
             durable: Arc::new(watch::Sender::new(Some(last.index))),
             recent: Arc::default(),
+            has_committed: Arc::default(),
         })
     }
 
@@ -60,6 +63,18 @@ impl GroupRows {
     /// The last entry that was appended since it was opened.
     pub(crate) fn appended(&self) -> LogIndex {
         self.recent.lock().last()
+    }
+
+    /// Waits until all that is appended now is committed.
+    pub(crate) async fn until_committed(&self) {
+        let last = self.appended();
+        loop {
+            let has_committed = self.has_committed.notified();
+            if self.committed() >= last {
+                return;
+            }
+            has_committed.await;
+        }
     }
 
     /// Waits until an entry is durable on this member. One that a majority has is committed before that, but the
@@ -192,6 +207,7 @@ impl RaftLogStorage<Types> for GroupRows {
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         let index = types::position(committed).index;
         self.recent.lock().commit(index);
+        self.has_committed.notify_waiters();
         let saved = self.store.save_committed(self.group, index);
         saved.map_err(|error| self.failed(error))
     }

@@ -32,8 +32,8 @@ use crate::transport::ImageManifest;
 use crate::types::{LogIndex, LogPosition, MemberId, Payload};
 
 /// The state machine of a group, with what openraft asks about it.
-pub(crate) struct State<M> {
-    pub(crate) machine: M,
+pub(crate) struct State {
+    pub(crate) machine: Arc<dyn ReplicatedMachine>,
     rows: GroupRows,
     /// Where images are written.
     directory: PathBuf,
@@ -60,10 +60,10 @@ impl Held {
     }
 }
 
-impl<M: ReplicatedMachine> State<M> {
+impl State {
     /// Finds out what the state of `machine` holds.
     pub(crate) async fn open(
-        machine: M,
+        machine: Arc<dyn ReplicatedMachine>,
         rows: GroupRows,
         member: MemberId,
         directory: PathBuf,
@@ -245,7 +245,7 @@ pub(crate) async fn blocking<T: Send + 'static>(
     simulation::blocking(work).await?
 }
 
-impl<M: ReplicatedMachine> MakeImage for State<M> {
+impl MakeImage for State {
     fn make(&self) -> io::Result<ImageFiles> {
         let number = self.images.fetch_add(1, Ordering::Relaxed);
         let directory = self.directory.join(format!("image-{number}"));
@@ -267,9 +267,9 @@ impl<M: ReplicatedMachine> MakeImage for State<M> {
 }
 
 /// The state machine in the hands of openraft.
-pub(crate) struct Machine<M>(pub(crate) Arc<State<M>>);
+pub(crate) struct Machine(pub(crate) Arc<State>);
 
-impl<M: ReplicatedMachine> Machine<M> {
+impl Machine {
     fn snapshot(&self) -> SnapshotOf<Types, Image> {
         let state = Arc::clone(&self.0);
         SnapshotOf::<Types, Image> {
@@ -279,7 +279,7 @@ impl<M: ReplicatedMachine> Machine<M> {
     }
 }
 
-impl<M: ReplicatedMachine> RaftSnapshotBuilder<Types> for Machine<M> {
+impl RaftSnapshotBuilder<Types> for Machine {
     type SnapshotData = Image;
 
     async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<Types, Image>> {
@@ -288,7 +288,7 @@ impl<M: ReplicatedMachine> RaftSnapshotBuilder<Types> for Machine<M> {
     }
 }
 
-impl<M: ReplicatedMachine> RaftStateMachine<Types> for Machine<M> {
+impl RaftStateMachine<Types> for Machine {
     type SnapshotData = Image;
     type SnapshotBuilder = Self;
 

@@ -9,10 +9,9 @@ use openraft::{BasicNode, ChangeMembers};
 use super::ReplicatedGroup;
 use super::types::{self, Types};
 use crate::members::Members;
-use crate::replication::ReplicatedMachine;
 use crate::types::MemberId;
 
-impl<M: ReplicatedMachine> ReplicatedGroup<M> {
+impl ReplicatedGroup {
     /// Makes the group, with these members and where they are reached; all vote. To be done on one of them, whose
     /// log is empty.
     ///

@@ -26,7 +26,6 @@ use super::reads::ReadError;
 use super::sleep::{self, Sleep};
 use super::types::{self, RaftVote, SnapshotMeta, Types};
 use crate::error::LogError;
-use crate::replication::ReplicatedMachine;
 use crate::transport::{
     Append, Appended, Candidacy, ImageManifest, Peer, Request, Response, Transfer, Transferred,
     Transport, TransportError,
@@ -342,14 +341,14 @@ fn voted(response: VoteResponse<Types>) -> Response {
 }
 
 /// What answers the other members.
-pub(crate) struct Receiver<M: ReplicatedMachine> {
-    pub(crate) raft: Raft<Types, Machine<M>>,
+pub(crate) struct Receiver {
+    pub(crate) raft: Raft<Types, Machine>,
     pub(crate) incoming: Arc<Incoming>,
     pub(crate) confirmation: Confirmation,
     pub(crate) network: Network,
 }
 
-impl<M: ReplicatedMachine> Receiver<M> {
+impl Receiver {
     /// Answers another member. Nothing is done for it if one of the two is an older copy.
     pub(crate) async fn answer(&self, request: Request) -> Response {
         let refused = |reason| Response::Refused { reason };

@@ -9,6 +9,9 @@
 //!   follower is among the quick from then on.
 //!
 //! Neither holds while a read at another member waits for entries.
+//!
+//! A follower is sent one request at a time, so what is proposed while entries wait for their majority could not be sent
+//! anyway. The leader [collects](collect) it meanwhile, and has one sync for it in place of many.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -24,13 +27,21 @@ use crate::types::{LogEntry, LogIndex};
 
 /// For how long something is held back at a time, and how often.
 const PAUSE: Duration = Duration::from_millis(2);
-const PAUSES_MAX: usize = 6;
+const PAUSES_MAX: u32 = 6;
 
 /// A follower that is sent so many entries or bytes at once has no time to lose.
 const MANY_ENTRIES: usize = 128;
 const MANY_BYTES: usize = 128 << 10;
 
 type Append = AppendEntriesRequest<Types>;
+
+/// Waits until the entries in the log have their majority, or for as long as a follower may be kept waiting.
+pub(crate) async fn collect(rows: &GroupRows) {
+    if rows.committed() < rows.appended() {
+        // Without a majority the next are appended all the same.
+        let _ = tokio::time::timeout(PAUSE * PAUSES_MAX, rows.until_committed()).await;
+    }
+}
 
 /// What reads at other members wait for.
 #[derive(Default)]

@@ -32,11 +32,13 @@ use tokio::sync::Notify;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::failure::Failure;
+use super::log::GroupRows;
 use super::machine::Machine;
+use super::pace;
 use super::sleep::Sleep;
 use super::types::{Callback, Proposed, Types};
 use crate::answer::{Answer, Answered, answer};
-use crate::replication::{Leadership, ReplicatedMachine, StopCause};
+use crate::replication::{Leadership, StopCause};
 use crate::room::{Full, Queue};
 
 /// How often it is looked whether proposals may go on.
@@ -211,13 +213,22 @@ impl Proposals {
 }
 
 /// Hands proposals to openraft until there will be no more.
-pub(crate) async fn hand_on<M: ReplicatedMachine>(
+pub(crate) async fn hand_on(
     proposals: Weak<Proposals>,
     mut queued: UnboundedReceiver<Queued>,
-    raft: Raft<Types, Machine<M>>,
+    raft: Raft<Types, Machine>,
     sleep: Arc<Sleep>,
+    rows: GroupRows,
 ) {
+    // How many more were collected with the last one.
+    let mut collected = 0;
     while let Some(next) = queued.recv().await {
+        if collected == 0 {
+            pace::collect(&rows).await;
+            collected = queued.len();
+        } else {
+            collected -= 1;
+        }
         let Some(to_answer) = proposals.upgrade() else {
             return;
         };

@@ -1,11 +1,10 @@
 //! Reads that see everything acknowledged before they began, on any member.
 
 use super::ReplicatedGroup;
-use crate::replication::ReplicatedMachine;
 use crate::transport::{Peer, Request, Response};
 use crate::types::{LogIndex, LogPosition, MemberId};
 
-impl<M: ReplicatedMachine> ReplicatedGroup<M> {
+impl ReplicatedGroup {
     /// Waits until this member's state has everything that was acknowledged anywhere before the call. Returns up
     /// to which entry that is.
     ///

@@ -16,7 +16,6 @@ use tokio::time::Instant;
 use super::ReplicatedGroup;
 use super::machine::Machine;
 use super::types::{self, Types};
-use crate::replication::ReplicatedMachine;
 use crate::transport::{Peer, Request, Response};
 use crate::types::{LogPosition, MemberId, Vote};
 
@@ -61,7 +60,7 @@ impl Default for Sleep {
 
 impl Sleep {
     /// Gives it the clock of the group.
-    pub(crate) fn connect<M: ReplicatedMachine>(&self, raft: Raft<Types, Machine<M>>) {
+    pub(crate) fn connect(&self, raft: Raft<Types, Machine>) {
         let runtime = Handle::current();
         self.state.lock().clock = Some(Box::new(move |runs| {
             raft.runtime_config().tick(runs);
@@ -92,7 +91,7 @@ impl Sleep {
     }
 
     /// Wakes a leader, and has a majority confirm that it leads: openraft takes nothing from it before.
-    pub(crate) async fn rouse<M: ReplicatedMachine>(&self, raft: &Raft<Types, Machine<M>>) {
+    pub(crate) async fn rouse(&self, raft: &Raft<Types, Machine>) {
         let is_unconfirmed = {
             let mut state = self.state.lock();
             state.wake();
@@ -161,7 +160,7 @@ impl State {
     }
 }
 
-impl<M: ReplicatedMachine> ReplicatedGroup<M> {
+impl ReplicatedGroup {
     /// Whether this member sleeps, so that it would not notice if the leader was gone.
     pub fn is_asleep(&self) -> bool {
         self.network.sleep.is_asleep()
@@ -240,9 +239,9 @@ impl<M: ReplicatedMachine> ReplicatedGroup<M> {
 }
 
 /// Has a member sleep whom the leader asks to, if it follows that leader and has everything.
-pub(crate) fn obey<M: ReplicatedMachine>(
+pub(crate) fn obey(
     sleep: &Sleep,
-    raft: &Raft<Types, Machine<M>>,
+    raft: &Raft<Types, Machine>,
     vote: Vote,
     last: LogPosition,
 ) -> Response {

@@ -130,11 +130,11 @@ impl RaftLogStorage<Types> for Log {
 }
 
 /// A state machine that is given every entry.
-struct Filled(Machine<Counter>);
+struct Filled(Machine);
 
 impl RaftStateMachine<Types> for Filled {
     type SnapshotData = Image;
-    type SnapshotBuilder = Machine<Counter>;
+    type SnapshotBuilder = Machine;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
         self.0.applied_state().await
@@ -159,7 +159,7 @@ impl RaftStateMachine<Types> for Filled {
         Ok(())
     }
 
-    async fn get_snapshot_builder(&mut self) -> Machine<Counter> {
+    async fn get_snapshot_builder(&mut self) -> Machine {
         self.0.get_snapshot_builder().await
     }
 
@@ -182,7 +182,7 @@ impl StoreBuilder<Types, Log, Filled, TempDir> for Builder {
         let rows = GroupRows::open(store, GroupId(1), Arc::default()).expect("the log is read");
         // What is applied in these tests need not be in the log.
         let applied = rows.without_waiting();
-        let machine = Counter::default();
+        let machine = Arc::new(Counter::default());
         let images = directory.path().to_owned();
         let state = State::open(machine, applied, MemberId(0), images).await;
         let log = Log {

@@ -2,15 +2,13 @@
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
-use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::{Answering, Peer, Request, Response, Transport, TransportError};
+use super::{Answering, Peer, Request, Transport, TransportError};
 use crate::group::ReplicatedGroup;
-use crate::replication::ReplicatedMachine;
 use crate::types::{GroupId, MemberId};
 
 /// A network in memory between the members of groups. Links can be cut in one direction or both, messages be
@@ -23,23 +21,12 @@ pub struct MemoryNetwork(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
-    members: HashMap<(MemberId, GroupId), Weak<dyn Answer>>,
+    members: HashMap<(MemberId, GroupId), Weak<ReplicatedGroup>>,
     /// From whom to whom nothing gets through.
     cut: HashSet<(MemberId, MemberId)>,
     lost_percent: u64,
     delay: Range<Duration>,
     chance: u64,
-}
-
-/// A member that answers requests.
-trait Answer: Send + Sync {
-    fn answer(self: Arc<Self>, request: Request) -> Pin<Box<dyn Future<Output = Response> + Send>>;
-}
-
-impl<M: ReplicatedMachine> Answer for ReplicatedGroup<M> {
-    fn answer(self: Arc<Self>, request: Request) -> Pin<Box<dyn Future<Output = Response> + Send>> {
-        Box::pin(async move { ReplicatedGroup::answer(&self, request).await })
-    }
 }
 
 /// The network as one member sees it.
@@ -66,14 +53,8 @@ impl MemoryNetwork {
     }
 
     /// Has a group of a member answer from now on, for as long as it exists.
-    pub fn connect<M: ReplicatedMachine>(
-        &self,
-        member: MemberId,
-        group: GroupId,
-        replication: &Arc<ReplicatedGroup<M>>,
-    ) {
-        let answers: Arc<dyn Answer> = Arc::<ReplicatedGroup<M>>::clone(replication);
-        let answers = Arc::downgrade(&answers);
+    pub fn connect(&self, member: MemberId, group: GroupId, replication: &Arc<ReplicatedGroup>) {
+        let answers = Arc::downgrade(replication);
         self.0.lock().members.insert((member, group), answers);
     }
 
@@ -163,7 +144,7 @@ impl Transport for Port {
                 return Err(TransportError::Unreachable { member: to, reason });
             };
             // Once it has arrived, it is done whether its answer is waited for or not.
-            let answered = tokio::spawn(member.answer(request)).await;
+            let answered = tokio::spawn(async move { member.answer(request).await }).await;
             let answer = answered.map_err(|error| TransportError::Lost {
                 member: to,
                 reason: error.to_string(),

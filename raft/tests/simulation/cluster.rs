@@ -1,7 +1,7 @@
 //! Three members in one thread, whose time, chance, network and disks follow from a seed.
 
 use std::cell::RefCell;
-use std::ops::Range;
+use std::ops::{Deref, Range};
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -55,7 +55,25 @@ pub trait Machine: ReplicatedMachine + Sized {
     fn copy(stored: &Self::Stored) -> Self::Stored;
 }
 
-pub type Group<M> = ReplicatedGroup<M>;
+/// A group on a member, with its state machine.
+pub struct Group<M> {
+    replication: Arc<ReplicatedGroup>,
+    machine: Arc<M>,
+}
+
+impl<M> Group<M> {
+    pub fn machine(&self) -> &M {
+        &self.machine
+    }
+}
+
+impl<M> Deref for Group<M> {
+    type Target = ReplicatedGroup;
+
+    fn deref(&self) -> &ReplicatedGroup {
+        &self.replication
+    }
+}
 
 const GROUP: GroupId = GroupId(1);
 pub const ALL: [MemberId; 3] = [MemberId(1), MemberId(2), MemberId(3)];
@@ -192,21 +210,26 @@ impl<'d, M: Machine> Cluster<'d, M> {
                 sleep(Duration::from_micros(chance.random_range(WRITE_TIME))).await;
             }
         });
+        let machine = Arc::new(M::open(at, &self.time, self.plant, &stored));
         let opened = ReplicatedGroup::open(
             log,
             GROUP,
             ALL[at],
-            M::open(at, &self.time, self.plant, &stored),
+            Arc::<M>::clone(&machine),
             self.directory.join(at.to_string()),
             self.network.transport(ALL[at]),
             GroupOptions::default(),
         );
-        let group = match opened.await {
+        let replication = match opened.await {
             Ok(group) => Arc::new(group),
             // Its disk has lost what it had synced.
             Err(error) => return self.note(|| format!("{at} does not start: {error}")),
         };
-        self.network.connect(ALL[at], GROUP, &group);
+        self.network.connect(ALL[at], GROUP, &replication);
+        let group = Arc::new(Group {
+            replication,
+            machine,
+        });
         self.note(|| format!("{at} starts"));
         self.members.borrow_mut()[at].running = Some(Running { group, flusher });
     }

@@ -49,14 +49,14 @@ fn set(value: &Mutex<Held>, held: Held) {
     *value.lock().unwrap_or_else(PoisonError::into_inner) = held;
 }
 
-impl Machine for Arc<List> {
+impl Machine for List {
     type Stored = Stored;
 
     fn open(_: usize, _: &Arc<Time>, _: Plant, stored: &Stored) -> Self {
-        Self::new(List {
+        Self {
             now: Mutex::new(locked(stored)),
             stored: Arc::clone(stored),
-        })
+        }
     }
 
     fn copy(stored: &Stored) -> Stored {

@@ -4,7 +4,6 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 
 use rand::RngExt;
@@ -15,7 +14,7 @@ use crate::cluster::{ALL, Plant, chance};
 use crate::faults::{PATIENCE, settle};
 use crate::list::List;
 
-type Cluster<'d> = crate::cluster::Cluster<'d, Arc<List>>;
+type Cluster<'d> = crate::cluster::Cluster<'d, List>;
 
 /// What clients know.
 #[derive(Default)]

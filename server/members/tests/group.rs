@@ -78,10 +78,8 @@ impl ReplicatedMachine for Notes {
     }
 }
 
-type Group = ReplicatedGroup<Arc<Notes>>;
-
 /// Answers requests about a member's only group.
-struct Receiver(Arc<Group>);
+struct Receiver(Arc<ReplicatedGroup>);
 
 impl Receive for Receiver {
     fn answer(
@@ -110,7 +108,8 @@ impl Receive for Receiver {
 /// A member that runs.
 struct Running {
     network: Arc<MemberNetwork>,
-    group: Arc<Group>,
+    group: Arc<ReplicatedGroup>,
+    notes: Arc<Notes>,
     _receiver: Arc<dyn Receive>,
 }
 
@@ -127,11 +126,12 @@ impl Cluster {
         let credentials = self.authority.issue().expect("credentials");
         let network = listen(credentials, member, address).expect("the address is free");
         let log = LogStore::in_memory(&self.disks[&member], LogOptions::default());
-        let group = Group::open(
+        let notes = Arc::new(Notes::default());
+        let group = ReplicatedGroup::open(
             Arc::new(log.expect("the log opens")),
             GROUP,
             MemberId(member),
-            Arc::new(Notes::default()),
+            Arc::<Notes>::clone(&notes),
             self.directory.path().join(member.to_string()),
             network.transport(),
             GroupOptions::default(),
@@ -142,6 +142,7 @@ impl Cluster {
         let running = Running {
             network,
             group,
+            notes,
             _receiver: receiver,
         };
         self.running.insert(member, running);
@@ -149,7 +150,7 @@ impl Cluster {
 
     fn leader(&self) -> Option<(u64, Arc<dyn Replicate>)> {
         self.running.iter().find_map(|(member, running)| {
-            let log = running.group.machine().log.lock().clone();
+            let log = running.notes.log.lock().clone();
             Some((*member, log?))
         })
     }
@@ -166,10 +167,7 @@ impl Cluster {
 
     /// Checks that all members come to the same notes, among them all that were acknowledged.
     async fn check(&self, acknowledged: &[String]) {
-        let notes = |member: u64| {
-            let group = &self.running[&member].group;
-            group.machine().state.lock().1.clone()
-        };
+        let notes = |member: u64| self.running[&member].notes.state.lock().1.clone();
         let all = eventually("all members have the same notes", async || {
             let first = notes(1);
             let last = acknowledged.last().expect("there are some");
