@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use retrograph_graph::graph::Closer;
+use retrograph_graph::graph::{CanApply, Closer};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_raft::{
@@ -68,6 +68,17 @@ impl SharedCloser {
             Some(close) => close(group, time),
             None => Err("the other members cannot be asked yet".to_owned()),
         })
+    }
+}
+
+/// Tells whether all members can apply the entries of a level, once they can be asked.
+#[derive(Clone, Default)]
+pub(crate) struct Levels(Arc<OnceLock<CanApply>>);
+
+impl Levels {
+    pub(crate) fn for_graph(&self) -> CanApply {
+        let levels = self.clone();
+        Arc::new(move |level| levels.0.get().is_some_and(|can_apply| can_apply(level)))
     }
 }
 
@@ -430,6 +441,12 @@ impl Database {
     ) {
         // It is said once, by who connects the members.
         let _ = self.closer.0.set(Box::new(close));
+    }
+
+    /// Says how it is found out whether all members can apply the entries of a level.
+    pub fn ask_levels_by(&self, can_apply: impl Fn(u32) -> bool + Send + Sync + 'static) {
+        // It is said once, by who connects the members.
+        let _ = self.levels.0.set(Arc::new(can_apply));
     }
 
     /// The graph of a group that is open here.

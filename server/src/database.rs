@@ -17,7 +17,7 @@ use retrograph_raft::{DriverOptions, GroupId, LogError, LogOptions, LogStore, Me
 
 use crate::caches::{Caches, SharedCaches};
 use crate::clock::MemberClock;
-use crate::cluster::{OUTCOME_TIME, SharedCloser};
+use crate::cluster::{Levels, OUTCOME_TIME, SharedCloser};
 use crate::copies::Others;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::fork::ForkError;
@@ -268,6 +268,7 @@ pub struct Database {
     pub(crate) member: Option<Member>,
     clock: Arc<MemberClock>,
     pub(crate) closer: SharedCloser,
+    pub(crate) levels: Levels,
     pub(crate) others: Others,
     pub(crate) leaving: Leaving,
     pub(crate) moved: Mutex<Moved>,
@@ -365,7 +366,7 @@ impl Database {
         let log = Arc::new(log);
         let caches = SharedCaches::new(&options.caches);
         let notifier = Notifier::default();
-        let closer = SharedCloser::default();
+        let (closer, levels) = (SharedCloser::default(), Levels::default());
         let clock = Arc::new(MemberClock::default());
         let opening = Opening {
             directory: &directory,
@@ -375,6 +376,7 @@ impl Database {
             member: member.as_ref(),
             clock: &clock,
             closer: &closer,
+            levels: &levels,
         };
         let system = opening.open(SYSTEM_GROUP, SYSTEM)?;
         let groups: Groups = Arc::default();
@@ -417,6 +419,7 @@ impl Database {
             member,
             clock,
             closer,
+            levels,
             others: Others::default(),
             leaving: Leaving::default(),
             moved: Mutex::default(),
@@ -589,6 +592,7 @@ impl Database {
             member: self.member.as_ref(),
             clock: &self.clock,
             closer: &self.closer,
+            levels: &self.levels,
         };
         let group = opening.open(id, &info.name)?;
         self.groups.lock().insert(id, group.clone());
@@ -609,6 +613,7 @@ struct Opening<'a> {
     member: Option<&'a Member>,
     clock: &'a Arc<MemberClock>,
     closer: &'a SharedCloser,
+    levels: &'a Levels,
 }
 
 impl Opening<'_> {
@@ -635,6 +640,7 @@ impl Opening<'_> {
                 ..ImageOptions::default()
             },
             closer: self.member.map(|_| self.closer.of(id)),
+            can_apply: self.member.map(|_| self.levels.for_graph()),
             outcome_patience: self.member.map(|_| OUTCOME_TIME).unwrap_or_default(),
             ..GraphOptions::default()
         };

@@ -188,6 +188,11 @@ impl Cluster {
             cluster.ask_leader_of(&Located::Here(Arc::clone(&graph)), topic::CLOSE, question)?;
             cluster.catch_up(&graph)
         });
+        let hearing = Weak::clone(&cluster.this);
+        cluster.database.ask_levels_by(move |level| {
+            let cluster = hearing.upgrade();
+            cluster.is_some_and(|cluster| cluster.can_apply(level))
+        });
         let leaving = Weak::clone(&cluster.this);
         cluster.database.hear_of_leaving_by(move |group| {
             let cluster = leaving.upgrade();

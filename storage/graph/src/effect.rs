@@ -8,6 +8,7 @@
 //! effect := tag(1) …     01 node put       id previous length record    (record with from = 0)
 //!                        02 node delete    id previous
 //!                        03 relationship put     04 relationship delete  (likewise)
+//!                        05 node delete    id previous source activity purpose     06 relationship delete
 //!                        10 token          kind(1) id name
 //!                        11 create index   id label key flags(1) name    1: unique, 2: built in steps;
 //!                                          only older programs wrote it, see RuleDefinition::is_by_property
@@ -16,7 +17,7 @@
 //! ```
 //!
 //! **Root.** The `effects_root` of a commit is the RFC 9162 root over one leaf per effect. The leaf
-//! of a catalog effect is its bytes; the leaf of an element effect is
+//! of a catalog effect, and of a deletion that says where it comes from, is its bytes; that of another element effect is
 //!
 //! ```text
 //! tag(1) id previous  [count label…]  [type start end]  count (key hash(32))…
@@ -41,6 +42,7 @@ use crate::encoding::record::{ElementState, RecordRef, encode_record};
 use crate::encoding::varint::{Reader, put_u64};
 use crate::encoding::{DecodeError, EncodeError};
 use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, Version};
+use crate::provenance::Provenance;
 use crate::rows::meta::TokenKind;
 use crate::rows::{element_key, put_bytes, read_bytes, read_text};
 use crate::rule::RuleDefinition;
@@ -49,6 +51,8 @@ const NODE_PUT: u8 = 0x01;
 const NODE_DELETE: u8 = 0x02;
 const RELATIONSHIP_PUT: u8 = 0x03;
 const RELATIONSHIP_DELETE: u8 = 0x04;
+const NODE_DELETION: u8 = 0x05;
+const RELATIONSHIP_DELETION: u8 = 0x06;
 const TOKEN: u8 = 0x10;
 const CREATE_INDEX: u8 = 0x11;
 const DROP_INDEX: u8 = 0x12;
@@ -97,6 +101,38 @@ pub enum Effect {
         /// The state after; `None` for a deletion.
         state: Option<ElementState>,
     },
+    /// An element is deleted, and it is said where that comes from.
+    Deletion {
+        /// Which.
+        element: ElementId,
+        /// The `from` of the version it ends.
+        previous: Version,
+        /// What is said.
+        provenance: Provenance,
+    },
+}
+
+impl Effect {
+    /// The effect on an element; `provenance` counts where it is deleted.
+    pub(crate) fn on(
+        element: ElementId,
+        previous: Option<Version>,
+        state: Option<ElementState>,
+        provenance: Option<Provenance>,
+    ) -> Self {
+        match (previous, state, provenance) {
+            (Some(previous), None, Some(provenance)) => Self::Deletion {
+                element,
+                previous,
+                provenance,
+            },
+            (previous, state, _) => Self::Element {
+                element,
+                previous,
+                state,
+            },
+        }
+    }
 }
 
 /// An effect in borrowed bytes.
@@ -142,6 +178,15 @@ pub enum EffectRef<'a> {
         /// The record after, with from = 0.
         record: Option<&'a [u8]>,
     },
+    /// See [`Effect::Deletion`].
+    Deletion {
+        /// Which.
+        element: ElementId,
+        /// The `from` of the version it ends.
+        previous: Version,
+        /// What is said.
+        provenance: Provenance,
+    },
 }
 
 impl EffectRef<'_> {
@@ -170,6 +215,15 @@ impl EffectRef<'_> {
                 name: name.into(),
             },
             Self::DropIndex { id } => Effect::DropIndex { id },
+            Self::Deletion {
+                element,
+                previous,
+                provenance,
+            } => Effect::Deletion {
+                element,
+                previous,
+                provenance,
+            },
             Self::Element {
                 element,
                 previous,
@@ -230,6 +284,20 @@ pub fn encode_effect(effect: &Effect, out: &mut Vec<u8>) -> Result<(), EncodeErr
                 encode_record(Version(0), state, &mut record)?;
                 put_bytes(&record, out);
             }
+        }
+        Effect::Deletion {
+            element,
+            previous,
+            provenance,
+        } => {
+            let (tag, id) = match element {
+                ElementId::Node(id) => (NODE_DELETION, id.0),
+                ElementId::Relationship(id) => (RELATIONSHIP_DELETION, id.0),
+            };
+            out.push(tag);
+            put_u64(id, out);
+            put_u64(previous.0, out);
+            provenance.encode(out);
         }
     }
     Ok(())
@@ -315,6 +383,17 @@ pub fn decode_effect<'a>(reader: &mut Reader<'a>) -> Result<EffectRef<'a>, Decod
                 element,
                 previous,
                 record,
+            })
+        }
+        NODE_DELETION | RELATIONSHIP_DELETION => {
+            let id = reader.varint("element id")?;
+            Ok(EffectRef::Deletion {
+                element: match tag {
+                    NODE_DELETION => NodeId(id).into(),
+                    _ => RelationshipId(id).into(),
+                },
+                previous: Version(reader.varint("previous version")?),
+                provenance: Provenance::decode(reader)?,
             })
         }
         found => Err(DecodeError::Unknown {

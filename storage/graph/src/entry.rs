@@ -38,7 +38,8 @@ pub const FORMAT: u8 = 2;
 ///
 /// 1: bulk batches whose files come with the log.
 /// 2: tokens of commits are remembered for a time, so that one that is not found never was.
-pub const LEVEL: u32 = 2;
+/// 3: deletions that say where they come from.
+pub const LEVEL: u32 = 3;
 
 /// The format of entries that name no leadership.
 const FORMAT_UNNAMED: u8 = 1;

@@ -51,6 +51,8 @@ pub struct GraphOptions {
     pub index_builder: Option<BuildWaker>,
     /// Asked for instants that are not final yet, where another member leads; without it they cannot be read there.
     pub closer: Option<Closer>,
+    /// Asked before something is written that other members may not know; without it there are none.
+    pub can_apply: Option<CanApply>,
     /// How long a commit whose leadership ends under it waits for the next one, which tells whether it took place.
     pub outcome_patience: Duration,
 }
@@ -60,6 +62,9 @@ const CLOCK_OFFSET_MAX: i64 = 500_000;
 
 /// Has the member that leads make history final up to an instant, and this member's copy reach that.
 pub type Closer = Arc<dyn Fn(SystemTime) -> Result<(), String> + Send + Sync>;
+
+/// Whether all members can apply the entries of a [level](crate::entry::LEVEL).
+pub type CanApply = Arc<dyn Fn(u32) -> bool + Send + Sync>;
 
 /// What a new graph is made with.
 #[derive(Clone)]
@@ -97,6 +102,7 @@ impl Default for GraphOptions {
             images: ImageOptions::default(),
             index_builder: None,
             closer: None,
+            can_apply: None,
             outcome_patience: Duration::ZERO,
         }
     }

@@ -25,6 +25,8 @@ struct Known {
     /// By the time of the commit: that of the next one, and the version.
     stretches: BTreeMap<SystemTime, (SystemTime, Version)>,
     times: HashMap<Version, SystemTime, RandomState>,
+    /// The latest version whose time is known. Its stretch has no end yet.
+    latest: Option<(Version, SystemTime)>,
 }
 
 impl Moments {
@@ -37,7 +39,17 @@ impl Moments {
 
     /// When a version was committed.
     pub fn time_of(&self, version: Version) -> Option<SystemTime> {
-        self.known.read().times.get(&version).copied()
+        let known = self.known.read();
+        match known.latest {
+            Some((latest, time)) if latest == version => Some(time),
+            _ => known.times.get(&version).copied(),
+        }
+    }
+
+    /// Remembers when a version was committed, unless that is known of a later one.
+    pub fn note_latest(&self, version: Version, time: SystemTime) {
+        let latest = &mut self.known.write().latest;
+        *latest = (*latest).max(Some((version, time)));
     }
 
     /// Remembers that a version held from its commit up to the next one.

@@ -12,9 +12,10 @@ use std::sync::Arc;
 
 use crate::encoding::record::ElementState;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
+use crate::provenance::Provenance;
 use crate::rows::meta::TokenKind;
 use crate::rows::{AdjacencyKey, Key};
-use crate::transaction::Sequence;
+use crate::transaction::{Sequence, Writing};
 use crate::value::{Value, Vector};
 
 /// About what an entry of a set of candidates takes beside its key.
@@ -45,17 +46,23 @@ struct OwnState {
     noted: usize,
     /// `None` is deleted.
     state: Option<Arc<ElementState>>,
+    /// Where a deletion comes from; a state says so itself.
+    provenance: Option<Arc<Provenance>>,
 }
 
 impl OwnState {
     /// About what it takes in an effect.
     fn bytes(&self) -> usize {
-        12 + self.state.as_deref().map_or(0, size_of_state)
+        12 + self.state.as_deref().map_or(0, size_of_state) + self.provenance_bytes()
     }
 
     /// About what it takes in memory.
     fn memory(&self) -> usize {
-        STATE_MEMORY + self.state.as_deref().map_or(0, memory_of_state)
+        STATE_MEMORY + self.state.as_deref().map_or(0, memory_of_state) + self.provenance_bytes()
+    }
+
+    fn provenance_bytes(&self) -> usize {
+        self.provenance.as_deref().map_or(0, Provenance::bytes)
     }
 }
 
@@ -84,6 +91,11 @@ impl Written {
             + base.map_or(0, |(_, state)| {
                 size_of::<ElementState>() + memory_of_state(state)
             })
+    }
+
+    /// Where its deletion comes from, if that is the last write and it was said.
+    pub fn provenance_of_deletion(&self) -> Option<&Provenance> {
+        self.states.last()?.provenance.as_deref()
     }
 
     /// The state with all writes.
@@ -229,18 +241,19 @@ impl Overlay {
     }
 
     /// Gives an element a state. Its base must have been noted.
-    pub fn put(&mut self, element: ElementId, sequence: Sequence, state: Option<ElementState>) {
+    pub fn put(&mut self, element: ElementId, writing: &Writing, state: Option<ElementState>) {
         if let Some(state) = &state {
             self.note_candidates(element, state);
-            self.bytes += size_of_state(state);
         }
-        self.bytes += 12;
+        let sequence = writing.sequence;
         self.note_base(element, None);
         let mut own = OwnState {
             sequence,
             noted: self.journal.len(),
+            provenance: writing.provenance.clone().filter(|_| state.is_none()),
             state: state.map(Arc::new),
         };
+        self.bytes += own.bytes();
         self.memory += own.memory();
         let Some(written) = self.elements.get_mut(&element) else {
             return;
@@ -444,7 +457,7 @@ mod tests {
             (ElementId::Node(NodeId(id)), Some(state))
         };
         let put = |overlay: &mut Overlay, (element, state), clause| {
-            overlay.put(element, Sequence::new(0, clause), state);
+            overlay.put(element, &Sequence::new(0, clause).into(), state);
         };
         put(&mut overlay, node(1, "a text"), 1);
         let kept = (overlay.bytes, overlay.memory);

@@ -1,13 +1,20 @@
 //! Where single changes come from: what a statement says of its writes, beside what is recorded of the whole commit.
 //!
 //! The record that a change makes keeps it as one more property, under a key that no name has, so the hash of the effect
-//! covers it and it lasts as long as that version of the element. A deletion leaves no record, and so nothing but what
-//! its commit says.
+//! covers it and it lasts as long as that version of the element. A deletion leaves no record: its effect says where it
+//! comes from, and a [row of its own](crate::rows::entry) keeps that until the horizon passes it.
 
 use std::sync::Arc;
 
+use crate::encoding::DecodeError;
 use crate::encoding::record::{ElementState, set_property};
-use crate::ids::KeyId;
+use crate::encoding::varint::Reader;
+use crate::error::GraphError;
+use crate::ids::{ElementId, KeyId, Version};
+use crate::kv::Family;
+use crate::replica::Replica;
+use crate::rows::entry::deletion_key;
+use crate::rows::{put_bytes, read_text};
 use crate::value::Value;
 
 /// The key of the property that keeps it. Names are numbered from 0 on and never come to it.
@@ -41,10 +48,52 @@ impl Provenance {
         })
     }
 
+    /// Source, activity and purpose; empty where nothing is said.
+    fn parts(&self) -> [Arc<str>; 3] {
+        [&self.source, &self.activity, &self.purpose].map(|part| part.clone().unwrap_or_default())
+    }
+
     fn value(&self) -> Value {
-        let parts = [&self.source, &self.activity, &self.purpose];
-        let parts = parts.map(|part| Value::String(part.clone().unwrap_or_default()));
-        Value::List(parts.into_iter().collect())
+        Value::List(self.parts().map(Value::String).into())
+    }
+
+    /// About what it takes in an effect.
+    pub(crate) fn bytes(&self) -> usize {
+        self.parts().iter().map(|part| 2 + part.len()).sum()
+    }
+
+    /// Appends the bytes that a deletion has of it.
+    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        for part in self.parts() {
+            put_bytes(part.as_bytes(), out);
+        }
+    }
+
+    pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let mut part = || {
+            let text = read_text(reader, "provenance")?;
+            Ok::<_, DecodeError>((!text.is_empty()).then(|| text.into()))
+        };
+        Ok(Self {
+            source: part()?,
+            activity: part()?,
+            purpose: part()?,
+        })
+    }
+}
+
+impl Replica {
+    /// Where a deletion comes from, if the commit deleted the element and that was said.
+    pub(crate) fn provenance_of_deletion(
+        &self,
+        version: Version,
+        element: ElementId,
+    ) -> Result<Option<Provenance>, GraphError> {
+        let row = self
+            .store
+            .get(Family::Entry, &deletion_key(version, element))?;
+        let decode = |row: Vec<u8>| Provenance::decode(&mut Reader::new(&row));
+        Ok(row.map(decode).transpose()?)
     }
 }
 

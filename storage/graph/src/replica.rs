@@ -5,7 +5,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
 use parking_lot::{Condvar, Mutex, RwLock};
@@ -19,13 +19,15 @@ use crate::error::GraphError;
 use crate::graph::{Applied, CommitRecord, GraphOptions};
 use crate::ids::{ElementId, IndexId, KeyId, LabelId, SystemTime, Version};
 use crate::image::{Everything, Images, ValuesOf};
-use crate::kv::{Family, OrderedStore};
+use crate::kv::{Family, OrderedStore, WriteBatch};
 use crate::migration::migrate;
 use crate::moments::Moments;
 use crate::retention::read_horizon;
 use crate::rows::closed::version_in;
 use crate::rows::entry::{CommitRow, Touched, commit_key, read_time_key, time_key, time_prefix};
-use crate::rows::meta::{Identity, Statistic, TokenKind, read_integer};
+use crate::rows::meta::{
+    FORMAT_KEY, Identity, Statistic, TokenKind, format_value, read_format, read_integer,
+};
 use crate::rows::prefix_end;
 use crate::stated::StatedTimes;
 use crate::stored::Stored;
@@ -44,6 +46,8 @@ pub(crate) struct Replica {
     pub writing: Arc<AtomicU64>,
     /// The oldest version that can be read.
     pub horizon: AtomicU64,
+    /// The format of the store; 0 before its first entry.
+    format: AtomicU32,
     pub moments: Moments,
     pub stated: StatedTimes,
     /// The latest version that views may see.
@@ -56,6 +60,8 @@ impl Replica {
     /// Opens the rows in a store; an empty store is an empty graph.
     pub fn open(store: Arc<dyn OrderedStore>, options: &GraphOptions) -> Result<Self, GraphError> {
         migrate(store.as_ref())?;
+        let format = store.get(Family::Meta, &FORMAT_KEY)?;
+        let format = format.map_or(Ok(0), |format| read_format(&format))?;
         let (machine, counts) = Machine::load(store.as_ref())?;
         let catalog = Catalog::load(store.as_ref())?;
         let blocks = Blocks::load(store.as_ref())?;
@@ -81,6 +87,7 @@ impl Replica {
             images,
             writing,
             horizon: AtomicU64::new(read_horizon(store.as_ref())?.0),
+            format: AtomicU32::new(format),
             moments: Moments::default(),
             stated: StatedTimes::load(store.as_ref())?,
             version: AtomicU64::new(applied.version.0),
@@ -91,6 +98,18 @@ impl Replica {
         replica.clean_ingest_directory(false)?;
         replica.expect_images();
         Ok(replica)
+    }
+
+    /// The format of the store.
+    pub fn format(&self) -> u32 {
+        self.format.load(Ordering::Relaxed)
+    }
+
+    /// Has a batch bring the store to a format, unless it has that or a later one.
+    pub fn raise_format(&self, format: u32, batch: &mut WriteBatch) {
+        if self.format.fetch_max(format, Ordering::Relaxed) < format {
+            batch.put(Family::Meta, &FORMAT_KEY, &format_value(format));
+        }
     }
 
     /// How far the log has been applied.
@@ -194,7 +213,12 @@ impl Replica {
             return Ok(time);
         }
         match self.commit_header(version)? {
-            Some(header) => Ok(header.time),
+            Some(header) => {
+                if version == self.latest() {
+                    self.moments.note_latest(version, header.time);
+                }
+                Ok(header.time)
+            }
             None => Ok(self
                 .identity()
                 .map_or(SystemTime(0), |identity| identity.created)),

@@ -15,6 +15,7 @@ use crate::ids::{SystemTime, Version};
 use crate::kv::{Family, OrderedStore, WriteBatch};
 use crate::replica::Replica;
 use crate::rows::closed::{segment_offset, trailing_version, version_in};
+use crate::rows::entry::deletions_prefix;
 use crate::rows::meta::{HORIZON_KEY, SWEPT_KEY, integer_value, read_integer};
 use crate::rows::{Key, VERSION_BYTES, prefix_end, read_element_key, version_bytes};
 
@@ -94,6 +95,8 @@ impl Replica {
             removed += piece.rows;
             piece.elements.write(store, &mut piece.batch)?;
             if is_done {
+                let [first, end] = [Version(0), horizon.next()].map(deletions_prefix);
+                piece.batch.delete_range(Family::Entry, &first, &end);
                 piece
                     .batch
                     .put(Family::Meta, &SWEPT_KEY, &integer_value(horizon.0));

@@ -72,11 +72,11 @@ impl Replica {
             if state.is_none() && previous.is_none() {
                 return Err(lost(version, format!("{element:?}")));
             }
-            effects.push(Effect::Element {
-                element,
-                previous,
-                state,
-            });
+            let provenance = match state {
+                None => self.provenance_of_deletion(version, element)?,
+                Some(_) => None,
+            };
+            effects.push(Effect::on(element, previous, state, provenance));
         }
         Ok(effects)
     }

@@ -402,6 +402,21 @@ fn run(steps: &[Step]) {
             check(&view, world, place, &names, &what);
         }
     }
+    // With half of the history given up, what is not refused is as it was.
+    let horizon = worlds.len() / 2;
+    graph.retain_from(Version(horizon as u64)).unwrap();
+    graph.sweep(&|| true).unwrap();
+    let kept_from = graph.version_time(Version(horizon as u64)).unwrap();
+    for (version, world) in worlds.iter().enumerate().skip(horizon.max(1)) {
+        let read = graph.read_at(Version(version as u64)).unwrap();
+        for place in (1..INSTANTS).step_by(5) {
+            let what = format!("at {} in version {version} of {horizon} on", instant(place));
+            match read.valid_at(instant(place)) {
+                Ok(view) => check(&view, world, place, &names, &what),
+                Err(error) => assert!(instant(place) < kept_from, "{what}: {error}"),
+            }
+        }
+    }
 }
 
 proptest! {

@@ -1,6 +1,7 @@
 //! Several servers as one: the real command in processes of their own, through every protocol.
 
 mod copies;
+mod history;
 mod outcomes;
 mod reads;
 #[path = "../support/mod.rs"]

@@ -19,10 +19,10 @@ use crate::kv::{Family, WriteBatch};
 use crate::read::place;
 use crate::replica::Replica;
 use crate::rows::closed::{SetRange, closed_element_key};
-use crate::rows::entry::{CommitRow, Touched, commit_key, time_key};
+use crate::rows::entry::{CommitRow, Touched, commit_key, deletion_key, time_key};
 use crate::rows::meta::{
-    FORMAT_KEY, Statistic, TIMELINE_FORMAT, format_value, integer_value, job_step_key,
-    job_step_value, token_key, token_value,
+    DELETION_FORMAT, Statistic, TIMELINE_FORMAT, integer_value, job_step_key, job_step_value,
+    token_key, token_value,
 };
 use crate::rows::{
     ADJACENCY_TYPE_PREFIX_BYTES, AdjacencyKey, Key, adjacency_type_prefix, element_key, from_value,
@@ -189,7 +189,9 @@ impl Replica {
             self.catalog.store(Arc::new(catalog));
         }
         self.begin_writing(version);
-        Ok(self.store.write(batch)?)
+        self.store.write(batch)?;
+        self.moments.note_latest(version, header.time);
+        Ok(())
     }
 
     /// Notes the times that a commit states; the first bring the store to its format.
@@ -199,8 +201,8 @@ impl Replica {
         told: &[(Space, u64, Told)],
         batch: &mut WriteBatch,
     ) {
-        if !told.is_empty() && self.stated.get().is_none() {
-            batch.put(Family::Meta, &FORMAT_KEY, &format_value(TIMELINE_FORMAT));
+        if !told.is_empty() {
+            self.raise_format(TIMELINE_FORMAT, batch);
         }
         self.stated.note(version, told, batch);
     }
@@ -270,6 +272,18 @@ impl Application<'_> {
                 previous,
                 record,
             } => self.element(element, previous, record),
+            EffectRef::Deletion {
+                element,
+                previous,
+                provenance,
+            } => {
+                let mut row = Vec::new();
+                provenance.encode(&mut row);
+                let key = deletion_key(self.version, element);
+                self.batch.put(Family::Entry, &key, &row);
+                self.replica.raise_format(DELETION_FORMAT, &mut self.batch);
+                self.element(element, Some(previous), None)
+            }
         }
     }
 

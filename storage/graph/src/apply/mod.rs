@@ -40,9 +40,9 @@ use crate::replica::Replica;
 use crate::retention::read_horizon;
 use crate::rows::entry::{log_index_key, statement_key};
 use crate::rows::meta::{
-    APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, FORMAT_KEY, HORIZON_FORMAT, HORIZON_KEY,
-    IDENTITY_KEY, Identity, STORE_FORMAT, Statistic, block_key, blocks_given_value, format_value,
-    integer_value, part_key, part_prefix, put_owner, read_integer, statistic_prefix,
+    APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, HORIZON_FORMAT, HORIZON_KEY, IDENTITY_KEY, Identity,
+    STORE_FORMAT, Statistic, block_key, blocks_given_value, integer_value, part_key, part_prefix,
+    put_owner, read_integer, statistic_prefix,
 };
 use crate::rows::{prefix_end, put_bytes};
 use crate::stated::StatedTimes;
@@ -320,7 +320,7 @@ impl Replica {
                 let mut value = Vec::new();
                 identity.encode(&mut value);
                 batch.put(Family::Meta, &IDENTITY_KEY, &value);
-                batch.put(Family::Meta, &FORMAT_KEY, &format_value(STORE_FORMAT));
+                self.raise_format(STORE_FORMAT, &mut batch);
                 machine.identity = Some(Arc::new(identity));
                 machine.applied.time = SystemTime(i64::MIN);
                 machine.append_leaf(payload, &mut batch);
@@ -409,9 +409,7 @@ impl Replica {
                 machine.put_position(kind, &mut batch);
                 let horizon = version.max(self.horizon());
                 batch.put(Family::Meta, &HORIZON_KEY, &integer_value(horizon.0));
-                if self.stated.get().is_none() {
-                    batch.put(Family::Meta, &FORMAT_KEY, &format_value(HORIZON_FORMAT));
-                }
+                self.raise_format(HORIZON_FORMAT, &mut batch);
                 self.store.write(batch)?;
                 self.horizon.store(horizon.0, Ordering::Release);
             }

@@ -241,10 +241,14 @@ impl GraphRead {
         }
     }
 
-    /// Where the state of an element comes from that the view's rows have, if whoever wrote it said so.
+    /// Where the state of an element comes from that the view's rows have, if whoever wrote it said so; for one that the
+    /// commit of these rows deleted, where that comes from.
     pub fn provenance(&self, element: ElementId) -> Result<Option<Provenance>> {
         let value = self.record(element, |record| Ok(record.property(PROVENANCE_KEY)?))?;
-        Ok(Provenance::of(value.flatten()))
+        match value {
+            Some(value) => Ok(Provenance::of(value)),
+            None => self.replica.provenance_of_deletion(self.rows, element),
+        }
     }
 
     /// The labels of a node, ascending; `None` if it does not exist.
@@ -283,10 +287,11 @@ impl GraphRead {
             true => self.replica.images.label(label, self.rows),
             false => None,
         };
+        let numbers = || ids.iter().map(|id| id.0);
         if let Some(found) = &page
             && self.own.is_none()
-            && let (Some(first), Some(last)) = (ids.iter().min(), ids.iter().max())
-            && found.page.covers(*first, *last)
+            && let (Some(first), Some(last)) = (numbers().min(), numbers().max())
+            && found.page.covers(NodeId(first), NodeId(last))
         {
             return Ok(());
         }

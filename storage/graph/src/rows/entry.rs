@@ -1,20 +1,22 @@
-//! The rows about entries: commits by version, entries by log index, versions by time, statements by id.
+//! The rows about entries: commits by version, entries by log index, versions by time, statements by id, and where
+//! deletions come from.
 //!
 //! ```text
 //! commit    0 ‖ version(6)     → format(1) log index, leaf, header (length before), touched
 //! log index 1 ‖ index(8)       → kind(1) version
 //! time      2 ‖ time(8)        → version
 //! statement 3 ‖ id(16)         → leaf, public part (length before), private part
+//! deletion  4 ‖ version(6) ‖ element(9) → source, activity, purpose (length before each)
 //! touched   := tokens, schema changes, nodes, relationships, each a count and then
 //!              token: kind(1) id    schema change: index id, dropped(1)    id - id before
 //! ```
 //!
 //! The effects of a commit are not stored: they follow from the rows of what it touched.
 
-use super::{Key, read_bytes, read_u64, version_bytes};
+use super::{Key, element_key, read_bytes, read_u64, version_bytes};
 use crate::encoding::DecodeError;
 use crate::encoding::varint::{Reader, put_u64};
-use crate::ids::{IndexId, NodeId, RelationshipId, SystemTime, Version};
+use crate::ids::{ElementId, IndexId, NodeId, RelationshipId, SystemTime, Version};
 use crate::rows::meta::TokenKind;
 
 /// The format of commit rows written today.
@@ -24,6 +26,7 @@ const COMMIT: u8 = 0;
 const LOG_INDEX: u8 = 1;
 const TIME: u8 = 2;
 const STATEMENT: u8 = 3;
+const DELETION: u8 = 4;
 
 /// Key of the row of a commit.
 #[must_use]
@@ -60,6 +63,22 @@ pub fn statement_key(id: &[u8; 16]) -> [u8; 17] {
 /// Reads the id from the key of the row of a statement.
 pub fn read_statement_key(key: &[u8]) -> Result<[u8; 16], DecodeError> {
     Reader::at(key, 1).array("id of a statement")
+}
+
+/// The common start of the keys of the deletions of a commit.
+#[must_use]
+pub fn deletions_prefix(version: Version) -> Key {
+    let mut key = Key::from_slice(&[DELETION]);
+    key.extend_from_slice(&version_bytes(version));
+    key
+}
+
+/// Key of the row that says where the deletion of an element comes from.
+#[must_use]
+pub fn deletion_key(version: Version, element: ElementId) -> Key {
+    let mut key = deletions_prefix(version);
+    key.extend_from_slice(&element_key(element));
+    key
 }
 
 /// The least key of all time rows.

@@ -41,8 +41,11 @@ pub const STORE_FORMAT: u32 = 2;
 /// The same where history has a horizon, which older programs would not see.
 pub const HORIZON_FORMAT: u32 = 3;
 
-/// The same where times were stated, with a horizon or without. The newest that this program reads.
+/// The same where times were stated, with a horizon or without.
 pub const TIMELINE_FORMAT: u32 = 4;
+
+/// The same where a deletion says where it comes from. The newest that this program reads.
+pub const DELETION_FORMAT: u32 = 5;
 
 /// Key of the applied position.
 pub const APPLIED_KEY: [u8; 1] = [0];

@@ -1,5 +1,6 @@
 //! From own writes to a commit: effects in their order, the keys they write, and the proposal.
 
+use std::cell::LazyCell;
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -16,12 +17,15 @@ use crate::ids::{ElementId, LabelId};
 use crate::leader::Leader;
 use crate::overlay::both_ways;
 use crate::replicate::Pending;
-use crate::rows::meta::TokenKind;
+use crate::rows::meta::{DELETION_FORMAT, TokenKind};
 use crate::rows::{Key, label_key};
 use crate::rule::Target;
 use crate::rule::fulltext::text_fact;
 use crate::sequencer::{Body, Proposal};
 use crate::timeline::TIMELINE_KEY;
+
+/// The [level](crate::entry::LEVEL) from which on deletions say where they come from.
+const DELETION_LEVEL: u32 = 3;
 
 /// A commit on its way, of a transaction that goes on.
 #[must_use = "the commit is durable only once it was waited for"]
@@ -152,6 +156,13 @@ impl Transaction {
         }))
     }
 
+    /// Whether all members can apply a deletion that says where it comes from. If not, it has what its commit says.
+    fn keeps_provenance_of_deletions(&self) -> bool {
+        let can_apply = self.state.graph.options.can_apply.as_ref();
+        self.state.replica.format() >= DELETION_FORMAT
+            || can_apply.is_none_or(|can_apply| can_apply(DELETION_LEVEL))
+    }
+
     /// The effects in their order, and the keys they write. Adds to the footprint what every
     /// commit is certified against.
     fn effects(&self) -> Result<(Vec<Effect>, WriteKeys)> {
@@ -167,6 +178,7 @@ impl Transaction {
         let mut keys = Vec::with_capacity(changed.len() * 4);
         let mut used: HashSet<(TokenKind, u32)> = HashSet::new();
         let mut effects = Vec::with_capacity(changed.len() + 4);
+        let keeps_deletions = LazyCell::new(|| self.keeps_provenance_of_deletions());
         for (element, written) in changed {
             let before = written.before().map(|(_, state)| &**state);
             let after = written.latest().map(|state| &**state);
@@ -183,11 +195,10 @@ impl Transaction {
                     used.insert((TokenKind::Type, type_id.0));
                 }
             }
-            effects.push(Effect::Element {
-                element,
-                previous: written.before().map(|(from, _)| *from),
-                state: after.cloned(),
-            });
+            let provenance = written.provenance_of_deletion();
+            let provenance = provenance.filter(|_| *keeps_deletions).cloned();
+            let previous = written.before().map(|(from, _)| *from);
+            effects.push(Effect::on(element, previous, after.cloned(), provenance));
         }
         let schema = self.state.schema.lock();
         let mut first = Vec::new();

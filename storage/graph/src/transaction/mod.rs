@@ -483,7 +483,7 @@ impl Transaction {
                 }
             }
         }
-        overlay.put(element, writing.sequence, state);
+        overlay.put(element, writing, state);
         self.state.has_writes.store(true, Ordering::Relaxed);
         Ok(())
     }
