@@ -12,7 +12,7 @@ use smallvec::SmallVec;
 use crate::encoding::varint::Reader;
 use crate::entry::Grant;
 use crate::error::GraphError;
-use crate::ids::{ElementId, NodeId, RelationshipId, TypeId, Version};
+use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::{Family, OrderedStore, WriteBatch};
 use crate::rows::closed::closed_element_key;
 use crate::rows::meta::{
@@ -107,6 +107,12 @@ impl Blocks {
         for grant in grants {
             self.add(grant);
         }
+    }
+
+    /// How many blocks were granted to nodes that are made with a label.
+    pub fn count_of(&self, label: LabelId) -> u64 {
+        let owners = self.owners[Space::Nodes as usize].values();
+        owners.filter(|owner| owner.contains(&label.0)).count() as u64
     }
 
     /// The first granted block of nodes from a block on.

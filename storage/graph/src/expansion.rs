@@ -53,23 +53,35 @@ impl GraphRead {
     ) -> Result<(), GraphError> {
         let mut page = None;
         let mut page_block = None;
-        for &node in nodes {
-            let block = node.0 / BLOCK_IDS;
+        // Nodes that follow one another in a block are counted at once.
+        let follows = |node: &NodeId, next: &NodeId| {
+            node.0.wrapping_add(1) == next.0 && !next.0.is_multiple_of(BLOCK_IDS)
+        };
+        for run in nodes.chunk_by(follows) {
+            let block = run[0].0 / BLOCK_IDS;
             if page_block != Some(block) {
                 page_block = Some(block);
                 page = match self.is_plain(Space::Relationships) {
-                    true => self.images().adjacency(node, self.rows),
+                    true => self.images().degrees(run[0], run.len(), self.rows),
                     false => None,
                 };
             }
-            out.push(match (&page, direction) {
-                (Some(found), Some(direction)) => {
-                    self.note_adjacency(node, direction, types, None);
-                    let (local, version) = (node.0 % BLOCK_IDS, self.rows.0);
-                    found.page.count(local, direction, types, version)
+            let (Some(found), Some(direction)) = (&page, direction) else {
+                for node in run {
+                    out.push(self.degree(*node, direction, types)?);
                 }
-                _ => self.degree(node, direction, types)?,
-            });
+                continue;
+            };
+            if self.notes_reads() {
+                for node in run {
+                    self.note_adjacency(*node, direction, types, None);
+                }
+            }
+            let (known, local) = (out.len(), run[0].0 % BLOCK_IDS);
+            out.resize(known + run.len(), 0);
+            let counts = &mut out[known..];
+            let versions = found.from.0..=self.rows.0;
+            found.page.count(local, direction, types, versions, counts);
         }
         Ok(())
     }

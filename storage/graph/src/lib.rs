@@ -26,6 +26,7 @@ pub mod catalog;
 pub mod clock;
 pub mod column;
 pub mod commit;
+mod condition;
 mod digest;
 pub mod effect;
 pub mod encoding;
@@ -68,6 +69,7 @@ pub use bulk::BulkLoader;
 pub use catalog::ReadCatalog;
 pub use column::{Bitmap, Column, NULL_CODE};
 pub use commit::{CommitHeader, CommitInfo, Committed, JobStep};
+pub use condition::Condition;
 pub use digest::{Stretch, StretchEnd};
 pub use encoding::record::{ElementState, set_property};
 pub use error::{ApplyError, CommitError, GraphError};
@@ -79,8 +81,8 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Found, GraphRead, Holding, Life, NextProperty, NodeData, RelationshipData, RelationshipRow,
-    RowsSought, ScanCursor, Sought, TextIndex, TextSearch,
+    Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, RelationshipData,
+    RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex, TextSearch,
 };
 pub use rule::{
     FULLTEXT_KEYS_MAX, Fulltext, IndexSort, PropertyTypes, RuleDefinition, RuleKind, Target,

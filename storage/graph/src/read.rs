@@ -10,6 +10,7 @@
 //! Scans fill a caller's buffer in batches and remember where they stand as plain data in a
 //! [`ScanCursor`], so nothing is held between batches.
 
+mod churn;
 mod columns;
 mod counts;
 mod elements;
@@ -22,6 +23,7 @@ mod rules;
 mod sample;
 mod scans;
 mod seeks;
+mod selection;
 mod since;
 mod valid;
 
@@ -45,11 +47,13 @@ use crate::statistics::Estimates;
 use crate::stored::Stored;
 use crate::transaction::{OwnWrites, Sequence};
 
+pub use churn::Churn;
 pub use elements::{NodeData, RelationshipData};
 pub use fulltext::{TextIndex, TextSearch};
 pub use nearest::{Found, Sought};
 pub use rules::{NextProperty, RowsSought};
 pub use scans::{RelationshipRow, ScanCursor};
+pub use selection::Selection;
 pub use since::Life;
 pub use valid::Holding;
 pub(crate) use valid::{LateElements, Moment};
@@ -156,6 +160,11 @@ impl GraphRead {
     /// Own writes, if there are any.
     pub(crate) fn written(&self) -> Option<&OwnWrites> {
         self.own.as_ref().filter(|own| own.exist())
+    }
+
+    /// Whether it is the view of a transaction, which may have to know what it has read.
+    pub(crate) const fn notes_reads(&self) -> bool {
+        self.own.is_some()
     }
 
     fn note_point(&self, key: impl FnOnce() -> Key) {

@@ -288,10 +288,41 @@ fn eager(store: Arc<impl OrderedStore + 'static>, memory: ImageMemory) -> Arc<Gr
     Graph::loopback(store, options).unwrap()
 }
 
-/// A store that counts how often it is asked.
+/// A store that counts how often it is asked, and how many rows its cursors pass.
+#[derive(Default)]
 struct Counting {
     store: MemoryStore,
     asked: AtomicU64,
+    passed: AtomicU64,
+}
+
+struct CountingCursor<'s>(Box<dyn RowCursor + 's>, &'s AtomicU64);
+
+impl RowCursor for CountingCursor<'_> {
+    fn valid(&self) -> bool {
+        self.0.valid()
+    }
+
+    fn key(&self) -> &[u8] {
+        self.0.key()
+    }
+
+    fn value(&self) -> &[u8] {
+        self.0.value()
+    }
+
+    fn next(&mut self) {
+        self.1.fetch_add(1, Ordering::Relaxed);
+        self.0.next();
+    }
+
+    fn seek(&mut self, key: &[u8]) {
+        self.0.seek(key);
+    }
+
+    fn status(&self) -> Result<(), StoreError> {
+        self.0.status()
+    }
 }
 
 impl OrderedStore for Counting {
@@ -313,7 +344,8 @@ impl OrderedStore for Counting {
         reverse: bool,
     ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
         self.asked.fetch_add(1, Ordering::Relaxed);
-        self.store.scan(family, lower, upper, reverse)
+        let cursor = self.store.scan(family, lower, upper, reverse)?;
+        Ok(Box::new(CountingCursor(cursor, &self.passed)))
     }
 
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
@@ -409,10 +441,7 @@ fn read_everything(read: &GraphRead, people: &[NodeId]) -> usize {
 
 #[test]
 fn warm_reads_do_not_touch_the_store() {
-    let store = Arc::new(Counting {
-        store: MemoryStore::new(),
-        asked: AtomicU64::new(0),
-    });
+    let store = Arc::new(Counting::default());
     let graph = eager(Arc::clone(&store), ImageMemory::default());
     let transaction = graph.begin(Isolation::Snapshot);
     let label = transaction.label_id("Person").unwrap();
@@ -611,10 +640,7 @@ fn graphs_that_share_memory_let_go_of_what_was_used_least_lately_in_any_of_them(
 #[test]
 fn a_page_of_the_past_holds_a_stretch_of_a_long_history_within_its_memory() {
     const TURNS: u64 = 1_500;
-    let store = Arc::new(Counting {
-        store: MemoryStore::new(),
-        asked: AtomicU64::new(0),
-    });
+    let store = Arc::new(Counting::default());
     let graph = eager(Arc::clone(&store), ImageMemory::new(400_000));
     let transaction = graph.begin(Isolation::Snapshot);
     let key = transaction.key_id("turn").unwrap();
@@ -671,6 +697,56 @@ fn a_page_of_the_past_holds_a_stretch_of_a_long_history_within_its_memory() {
 
 /// A property that nothing has ever had costs nothing, whatever its number.
 #[test]
+fn the_page_of_a_label_is_built_from_the_rows_of_its_stretch() {
+    const TURNS: usize = 1_000;
+    const EACH: usize = 20;
+    let store = Arc::new(Counting::default());
+    let graph = eager(Arc::clone(&store), ImageMemory::new(200_000));
+    // By version: one node that stays, and those that the next commit replaces.
+    let mut labelled: Vec<Vec<NodeId>> = vec![Vec::new()];
+    for turn in 0..TURNS {
+        let transaction = graph.begin(Isolation::Snapshot);
+        let label = transaction.label_id("Lit").unwrap();
+        let mut nodes = labelled[turn].clone();
+        for node in nodes.split_off(nodes.len().min(1)) {
+            transaction.delete_node(SEQ, node).unwrap();
+        }
+        nodes.extend((0..EACH).map(|_| transaction.create_node(SEQ, &[label], vec![]).unwrap()));
+        transaction.commit(CommitInfo::default()).unwrap();
+        labelled.push(nodes);
+    }
+    // Returns how often the store was asked.
+    let check = |version: usize| {
+        let read = graph.read_at(Version(version as u64)).unwrap();
+        let label = read.catalog().label("Lit").unwrap();
+        let (before, mut found) = (store.asked.load(Ordering::Relaxed), Vec::new());
+        read.scan_label(label, &mut ScanCursor::default(), 100, &mut found)
+            .unwrap();
+        assert_eq!(found, labelled[version], "{version}");
+        store.asked.load(Ordering::Relaxed) - before
+    };
+    for version in [TURNS / 2, 1, TURNS - 70] {
+        check(version);
+        store.passed.store(0, Ordering::Relaxed);
+        graph.build_images().unwrap();
+        let passed = store.passed.load(Ordering::Relaxed);
+        assert!(
+            passed < (TURNS * EACH / 4) as u64,
+            "{passed} rows for {version}"
+        );
+        let around = version.saturating_sub(70).max(1)..version + 70;
+        let answered = around.filter(|version| check(*version) == 0).count();
+        assert!(
+            answered > 10,
+            "the page of {version} answers {answered} versions"
+        );
+        graph.clear_images();
+        graph.build_images().unwrap();
+        graph.clear_images();
+    }
+}
+
+#[test]
 fn a_key_without_a_name_has_no_pages() {
     let graph = Graph::in_memory().unwrap();
     let transaction = graph.begin(Isolation::Snapshot);
@@ -683,4 +759,55 @@ fn a_key_without_a_name_has_no_pages() {
     }
     graph.build_images().unwrap();
     assert!(graph.image_statistics().bytes < 1 << 20);
+}
+
+/// Pages have their successors made while large commits are half way into their deltas.
+#[test]
+fn no_part_of_a_commit_is_lost_between_a_page_and_its_successor() {
+    let images = ImageOptions {
+        delta_rows: 4,
+        ..ImageOptions::default()
+    };
+    let options = GraphOptions {
+        images,
+        ..GraphOptions::default()
+    };
+    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
+    let mut nodes: Vec<NodeId> = Vec::new();
+    for turn in 0..12 {
+        let transaction = graph.begin(Isolation::Snapshot);
+        let label = transaction.label_id("N").unwrap();
+        let (to, key) = (
+            transaction.type_id("TO").unwrap(),
+            transaction.key_id("n").unwrap(),
+        );
+        for _ in 0..300 {
+            let properties = vec![(key, Value::Int(nodes.len() as i64))];
+            nodes.push(transaction.create_node(SEQ, &[label], properties).unwrap());
+            transaction
+                .create_relationship(SEQ, to, nodes[nodes.len() - 1], nodes[0], vec![])
+                .unwrap();
+        }
+        transaction.commit(CommitInfo::default()).unwrap();
+        if turn == 0 {
+            graph.warm().unwrap();
+        }
+        let read = graph.read_latest();
+        let (mut labelled, mut column, mut degrees) = (Vec::new(), Column::default(), Vec::new());
+        read.scan_label(label, &mut ScanCursor::default(), 10_000, &mut labelled)
+            .unwrap();
+        assert_eq!(labelled, nodes);
+        read.node_properties(&nodes, key, &mut column).unwrap();
+        read.degrees(&nodes, Some(Direction::Outgoing), &[to], &mut degrees)
+            .unwrap();
+        for (at, node) in nodes.iter().enumerate() {
+            assert_eq!(
+                (column.get(at), degrees[at]),
+                (Value::Int(at as i64), 1),
+                "turn {turn}"
+            );
+            assert!(read.node_exists(*node).unwrap());
+        }
+    }
+    assert!(graph.image_statistics().built > 0);
 }

@@ -5,16 +5,20 @@
 //! themselves one after another, sorted by neighbour and relationship.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
 use smallvec::SmallVec;
 
 use super::delta::Delta;
-use super::directory::Page;
-use super::ids::{Ids, Life};
+use super::directory::{Absorb, Page};
+use super::ids::{Ids, Life, calm};
+use super::stages::{Change, Stages};
 use crate::blocks::BLOCK_IDS;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
+
+/// Going through so many changes of a page takes about as long as counting a list that has some.
+const CHANGES_PER_LIST: usize = 32;
 
 /// A relationship that came or went, as seen from one of its ends.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +47,53 @@ struct Lists {
     neighbours: Ids,
     relationships: Ids,
     /// In a page of an interval.
-    lives: Option<Box<[Life]>>,
+    past: Option<Box<Past>>,
+}
+
+/// When the relationships of some lists were there.
+struct Past {
+    /// The first version of the page.
+    from: u64,
+    /// From and up to when each was there, counted from that version on.
+    spans: Box<[[u32; 2]]>,
+    /// How many each node had.
+    degrees: Stages<Vec<u32>>,
+}
+
+impl Past {
+    fn new(locals: &[u16], lives: &[Life], stretch: &Range<u64>) -> Self {
+        let within = |version: u64| version.clamp(stretch.start, stretch.end);
+        let mut steps = Vec::new();
+        for (local, life) in locals.iter().zip(lives) {
+            steps.push((*local, within(life.from), 1));
+            steps.extend((life.to < stretch.end).then_some((*local, life.to, -1)));
+        }
+        steps.sort_unstable();
+        let mut changes = Vec::new();
+        for of_node in steps.chunk_by(|one, next| one.0 == next.0) {
+            let mut value = 0_u32;
+            for of_version in of_node.chunk_by(|one, next| one.1 == next.1) {
+                let (local, version, _) = of_version[0];
+                value = value.wrapping_add_signed(of_version.iter().map(|step| step.2).sum());
+                changes.push(Change {
+                    version,
+                    local,
+                    value,
+                });
+            }
+        }
+        let counted = |version| (within(version) - stretch.start) as u32;
+        let spans = lives.iter().map(|life| [life.from, life.to].map(counted));
+        Self {
+            from: stretch.start,
+            spans: spans.collect(),
+            degrees: Stages::new(changes, <[u32]>::to_vec),
+        }
+    }
+
+    fn bytes(&self) -> usize {
+        size_of_val::<[[u32; 2]]>(&self.spans) + self.degrees.bytes(|degrees| 4 * degrees.len())
+    }
 }
 
 impl Page for AdjacencyPage {
@@ -58,10 +108,7 @@ impl Page for AdjacencyPage {
             lists.starts.len() * 4
                 + lists.neighbours.bytes()
                 + lists.relationships.bytes()
-                + lists
-                    .lives
-                    .as_ref()
-                    .map_or(0, |lives| size_of_val::<[Life]>(lives))
+                + lists.past.as_deref().map_or(0, Past::bytes)
                 + size_of::<Lists>()
         };
         self.lists.iter().map(of).sum()
@@ -72,6 +119,13 @@ impl Page for AdjacencyPage {
     }
 }
 
+impl Absorb for AdjacencyPage {
+    fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
+        let (page, _) = self.at(version);
+        Some(Self { delta, ..page })
+    }
+}
+
 type Row = (TypeId, NodeId, RelationshipId);
 
 impl Lists {
@@ -79,6 +133,34 @@ impl Lists {
         match self.starts.get(local..local + 2) {
             Some(&[start, end]) => start as usize..end as usize,
             _ => 0..0,
+        }
+    }
+
+    /// Adds the lengths of the lists of nodes, from one on, to their counts.
+    fn add_degrees(&self, first: usize, version: u64, counts: &mut [u64]) {
+        let Some(past) = &self.past else {
+            let starts = self.starts[first..].iter().zip(&self.starts[first + 1..]);
+            for (count, (start, end)) in counts.iter_mut().zip(starts) {
+                *count += u64::from(end - start);
+            }
+            return;
+        };
+        let Some(stage) = past.degrees.at(version) else {
+            return;
+        };
+        if let [count] = counts {
+            *count += stage.entry(first).map_or(0, |at| stage.entries[at].into());
+            return;
+        }
+        let locals = first..first + counts.len();
+        let base = locals.start.min(stage.width)..locals.end.min(stage.width);
+        let mut degrees = stage.entries[base].to_vec();
+        degrees.resize(counts.len(), 0);
+        stage.each_change(locals, |local, at| {
+            degrees[local - first] = stage.entries[at]
+        });
+        for (count, degree) in counts.iter_mut().zip(degrees) {
+            *count += u64::from(degree);
         }
     }
 
@@ -101,13 +183,19 @@ impl Lists {
 
     #[inline]
     fn each(&self, range: Range<usize>, version: u64, mut f: impl FnMut(NodeId, RelationshipId)) {
-        if let Some(lives) = &self.lives {
-            for at in range {
-                if lives[at].holds(version) {
-                    f(
-                        NodeId(self.neighbours.get(at)),
-                        RelationshipId(self.relationships.get(at)),
-                    );
+        if let Some(past) = &self.past {
+            // Which were there is not to be foreseen, so they are picked out without a branch.
+            let now = (version - past.from) as u32;
+            let mut there = [(0, 0); 32];
+            for first in range.clone().step_by(there.len()) {
+                let mut count = 0;
+                let spans = &past.spans[first..range.end.min(first + there.len())];
+                for (at, [from, to]) in (first..).zip(spans) {
+                    there[count % 32] = (self.neighbours.get(at), self.relationships.get(at));
+                    count += usize::from((*from <= now) & (now < *to));
+                }
+                for (neighbour, id) in &there[..count] {
+                    f(NodeId(*neighbour), RelationshipId(*id));
                 }
             }
             return;
@@ -259,7 +347,7 @@ impl AdjacencyPage {
         }
         for lists in self.of(direction, types) {
             let range = lists.range(local as usize);
-            match (&lists.lives, &mut relationships) {
+            match (&lists.past, &mut relationships) {
                 (None, Some(relationships)) => {
                     lists.neighbours.extend(range.clone(), NodeId, neighbours);
                     lists
@@ -278,27 +366,62 @@ impl AdjacencyPage {
         neighbours.len() - before
     }
 
-    /// The number of relationships that [`visit`](Self::visit) would visit.
-    pub fn count(&self, local: u64, direction: Direction, types: &[TypeId], version: u64) -> u64 {
-        let mut count = 0;
-        if self.delta.touches(local) || self.lists.iter().any(|lists| lists.lives.is_some()) {
-            self.visit(local, direction, types, None, version, |_, _, _| count += 1);
-            return count;
+    /// Sets the count of each node, from one on, to the number of relationships that [`visit`](Self::visit) would visit at
+    /// the last of some versions. The first is that from which the page answers.
+    pub fn count(
+        &self,
+        first: u64,
+        direction: Direction,
+        types: &[TypeId],
+        versions: RangeInclusive<u64>,
+        counts: &mut [u64],
+    ) {
+        let (from, version) = versions.into_inner();
+        counts.fill(0);
+        for lists in self.of(direction, types) {
+            lists.add_degrees(first as usize, version, counts);
         }
-        self.of(direction, types)
-            .map(|lists| lists.range(local as usize).len() as u64)
-            .sum()
+        let recount = |local: u64, count: &mut u64| {
+            *count = 0;
+            self.visit(local, direction, types, None, version, |_, _, _| {
+                *count += 1
+            });
+        };
+        if counts.len() * CHANGES_PER_LIST < self.delta.len() as usize {
+            for (local, count) in (first..).zip(counts) {
+                if self.delta.touches(local) {
+                    recount(local, count);
+                }
+            }
+            return;
+        }
+        // The base may have what changed up to its version, and has nothing of what came later.
+        let mut unsure = Vec::new();
+        for (local, changed, change) in self.delta.dated(version) {
+            let count = local
+                .checked_sub(first)
+                .and_then(|at| counts.get_mut(at as usize));
+            let is_wanted = change.direction == direction
+                && (types.is_empty() || types.contains(&change.type_id));
+            match count.filter(|_| is_wanted) {
+                None => {}
+                Some(_) if changed <= from => unsure.push(local),
+                Some(count) => {
+                    *count = count.wrapping_add_signed(if change.is_there { 1 } else { -1 })
+                }
+            }
+        }
+        unsure.sort_unstable();
+        unsure.dedup();
+        for local in unsure {
+            recount(local, &mut counts[(local - first) as usize]);
+        }
     }
 
-    /// All lives, for finding where nothing happens.
-    pub(super) fn lives(&self) -> impl Iterator<Item = &[Life]> {
-        self.lists.iter().filter_map(|lists| lists.lives.as_deref())
-    }
-
-    /// The page of one moment.
-    pub fn at(&self, version: u64) -> Self {
-        let mut rows = AdjacencyRows::new(false);
-        let life = Life { from: 0, to: 0 };
+    /// The page of one moment, and the versions around it in which the base does not change.
+    pub fn at(&self, version: u64) -> (Self, Range<u64>) {
+        let mut rows = AdjacencyRows::new(None);
+        let life = Life::ALWAYS;
         for direction in [Direction::Outgoing, Direction::Incoming] {
             for local in 0..BLOCK_IDS {
                 self.visit(
@@ -313,14 +436,20 @@ impl AdjacencyPage {
                 );
             }
         }
-        rows.finish(Arc::default())
+        let pasts = self.lists.iter().filter_map(|lists| lists.past.as_deref());
+        let edges = pasts.flat_map(|past| {
+            let edges = past.spans.as_flattened().iter();
+            edges.map(|edge| past.from + u64::from(*edge))
+        });
+        (rows.finish(Arc::default()), calm(edges, version))
     }
 }
 
 /// The rows of a page to be.
 pub(super) struct AdjacencyRows {
     lists: BTreeMap<(TypeId, Direction), Rows>,
-    is_interval: bool,
+    /// The versions of a page of an interval.
+    stretch: Option<Range<u64>>,
 }
 
 #[derive(Default)]
@@ -332,10 +461,10 @@ struct Rows {
 }
 
 impl AdjacencyRows {
-    pub fn new(is_interval: bool) -> Self {
+    pub fn new(stretch: Option<Range<u64>>) -> Self {
         Self {
             lists: BTreeMap::new(),
-            is_interval,
+            stretch,
         }
     }
 
@@ -353,27 +482,28 @@ impl AdjacencyRows {
         rows.locals.push(local as u16);
         rows.neighbours.push(neighbour.0);
         rows.relationships.push(relationship.0);
-        if self.is_interval {
+        if self.stretch.is_some() {
             rows.lives.push(life);
         }
     }
 
     pub fn finish(self, delta: Arc<Delta<AdjacencyChange>>) -> AdjacencyPage {
-        let is_interval = self.is_interval;
+        let stretch = self.stretch;
         let lists = self
             .lists
             .into_iter()
             .map(|((type_id, direction), mut rows)| {
-                if is_interval {
+                let past = stretch.as_ref().map(|stretch| {
                     rows.sort();
-                }
+                    Box::new(Past::new(&rows.locals, &rows.lives, stretch))
+                });
                 Lists {
                     type_id,
                     direction,
                     starts: starts(&rows.locals),
                     neighbours: Ids::new(&rows.neighbours),
                     relationships: Ids::new(&rows.relationships),
-                    lives: is_interval.then(|| rows.lives.into_boxed_slice()),
+                    past,
                 }
             });
         AdjacencyPage {

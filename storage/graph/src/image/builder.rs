@@ -1,19 +1,21 @@
-//! Building pages, off the threads that read.
+//! Building pages, and letting them go. Which and when is up to the [requests](super::requests).
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use smallvec::SmallVec;
-
+use super::adjacency::AdjacencyPage;
 use super::column::ColumnPage;
-use super::directory::{Dated, Directory, Page};
+use super::delta::Delta;
+use super::directory::{Absorb, Dated, Directory, Page};
+use super::ends::EndsPage;
 use super::gather::Bounds;
-use super::ids::{Life, calm};
+use super::ids::calm;
+use super::label::LabelPage;
 use super::scan::{Interval, Scanner};
-use super::{Images, Shared, ValuesOf, VectorsOf, What, When};
-use crate::background;
+use super::vector::VectorPage;
+use super::{Shared, ValuesOf, VectorsOf, What, When};
 use crate::blocks::Space;
 use crate::error::GraphError;
 use crate::ids::{IndexId, KeyId, LabelId, Version};
@@ -24,30 +26,14 @@ use crate::rows::meta::{TokenKind, token_key};
 
 type Result<T> = std::result::Result<T, GraphError>;
 
-/// More misses than this are not remembered; then all are forgotten.
-const MISSES_MAX: usize = 1 << 16;
 /// Rows put into a graph of neighbours before other pages have their turn.
 const NEIGHBOURS_SLICE: u32 = 256;
 /// Where pages of intervals make way for each other, building one is followed by so many times as long without.
 const REST: u32 = 4;
-/// When memory is short, a page must be missed so many times as often as otherwise.
-const SHORTAGE: u32 = 16;
 
-/// What readers would like to have.
-#[derive(Default)]
-pub(super) struct Requests {
-    misses: HashMap<(What, When), u32>,
-    queue: VecDeque<(What, When, Version)>,
-    queued: HashSet<(What, When)>,
-    /// What there is to be built once somebody reads.
-    expected: Option<Everything>,
-    /// What is built of the present when nobody waits for anything else.
-    later: VecDeque<Task>,
-    /// How many of the latter are being built.
-    building: usize,
-    /// What gets no page of an interval before an instant.
-    resting: HashMap<What, Instant>,
-}
+/// For how long a page waits for a commit to be in the deltas before it is built from rows, and how often it looks.
+const RECORDING_PATIENCE: Duration = Duration::from_millis(500);
+const RECORDING_PAUSE: Duration = Duration::from_micros(200);
 
 impl Shared {
     pub fn bytes(&self) -> usize {
@@ -80,155 +66,7 @@ impl Shared {
         self.counts.clear();
     }
 
-    pub fn stop(&self) {
-        self.stop.store(true, Ordering::Relaxed);
-        // Taken so that the thread is not between looking and going to sleep.
-        drop(self.requests.lock());
-        self.wake.notify_all();
-    }
-
-    /// Counts a miss. Returns whether something is to be built now.
-    pub(super) fn miss(&self, what: What, when: When, version: Version) -> bool {
-        let mut requests = self.requests.lock();
-        if requests.queued.contains(&(what, when)) || requests.rests(what, when) {
-            return false;
-        }
-        if requests.misses.len() >= MISSES_MAX {
-            requests.misses.clear();
-        }
-        let is_short = self.options.memory.is_short();
-        let needed = self
-            .options
-            .misses
-            .saturating_mul(if is_short { SHORTAGE } else { 1 });
-        let misses = requests.misses.entry((what, when)).or_default();
-        *misses += 1;
-        if *misses < needed {
-            return false;
-        }
-        requests.misses.remove(&(what, when));
-        requests.queued.insert((what, when));
-        requests.queue.push_back((what, when, version));
-        if let Some(everything) = requests.expected.take()
-            && !is_short
-        {
-            requests.later = everything.tasks();
-        }
-        self.wake.notify_one();
-        true
-    }
-
-    /// Has something built whatever the number of misses.
-    pub(super) fn request(&self, what: What, when: When, version: Version) {
-        let mut requests = self.requests.lock();
-        if requests.queued.insert((what, when)) {
-            requests.queue.push_back((what, when, version));
-            self.wake.notify_one();
-        }
-    }
-
-    fn run(&self) {
-        loop {
-            let mut requests = self.requests.lock();
-            let request = loop {
-                if self.stop.load(Ordering::Relaxed) {
-                    return;
-                }
-                if let Some(request) = requests.queue.pop_front() {
-                    break Ok(request);
-                }
-                match requests.take_later() {
-                    Some(task) => break Err(task),
-                    None => self.wake.wait(&mut requests),
-                }
-            };
-            drop(requests);
-            // A failure of the store is for the reads to report, which go on without the page.
-            let _ = match request {
-                Ok(request) => self.build(request),
-                Err(task) => self.perform(&task),
-            };
-        }
-    }
-
-    /// Does what was taken from the list of what is to be built later.
-    fn perform(&self, task: &Task) -> Result<()> {
-        let result = match self.options.memory.has_room() {
-            true => self.build_task(task),
-            false => {
-                self.requests.lock().later.clear();
-                Ok(())
-            }
-        };
-        self.requests.lock().building -= 1;
-        self.idle.notify_all();
-        result
-    }
-
-    fn build_task(&self, task: &Task) -> Result<()> {
-        match task {
-            Task::Page(what) => {
-                let is_there = match *what {
-                    What::Adjacency(block) => self.adjacency.is_settled(block),
-                    What::Records(space, block) => self.records[space as usize].is_settled(block),
-                    What::Ends(block) => self.ends.is_settled(block),
-                    What::Label(label) => self.labels.is_settled(label.0.into()),
-                    What::Index(of) => self.indexes.is_settled(of.index.0.into()),
-                    What::Vectors(of) => self.vectors.has_present(of.index.0.into()),
-                    What::Neighbours(_) => false,
-                    What::Column(space, key, block) => self.has_column(space, key, block),
-                };
-                match is_there {
-                    true => Ok(()),
-                    false => self.build((*what, When::Present, self.recorded())),
-                }
-            }
-            Task::Columns(space, block, keys) => {
-                let mut missing: SmallVec<[KeyId; 16]> = keys.iter().copied().collect();
-                missing.retain(|key| !self.has_column(*space, *key, *block));
-                if !missing.is_empty() {
-                    self.present_columns(*space, *block, &missing)?;
-                    self.options.memory.built();
-                }
-                Ok(())
-            }
-        }
-    }
-
-    /// Whether there is a column without changes.
-    fn has_column(&self, space: Space, key: KeyId, block: u64) -> bool {
-        self.column_directory(space, key)
-            .is_some_and(|directory| directory.is_settled(block))
-    }
-
-    /// Builds what is missing of the present, or has changed, in this thread and that of the graph, and waits for
-    /// the last page.
-    fn build_everything(&self, everything: Everything) -> Result<()> {
-        let mut requests = self.requests.lock();
-        requests.expected = None;
-        requests.later = everything.tasks();
-        self.wake.notify_one();
-        while let Some(task) = requests.take_later() {
-            drop(requests);
-            self.perform(&task)?;
-            requests = self.requests.lock();
-        }
-        while requests.building > 0 {
-            self.idle.wait(&mut requests);
-        }
-        Ok(())
-    }
-
-    pub fn build_requested(&self) -> Result<()> {
-        loop {
-            let Some(request) = self.requests.lock().queue.pop_front() else {
-                return Ok(());
-            };
-            self.build(request)?;
-        }
-    }
-
-    fn build(&self, (what, when, version): (What, When, Version)) -> Result<()> {
+    pub(super) fn build(&self, (what, when, version): (What, When, Version)) -> Result<()> {
         let none = |()| None;
         let result = match what {
             What::Adjacency(block) => self.build_adjacency(block, when, version).map(none),
@@ -244,7 +82,7 @@ impl Shared {
             What::Vectors(of) => self.build_vectors(of, when),
             What::Neighbours(index) => Ok(self.grow_neighbours(index)),
         };
-        self.requests.lock().queued.remove(&(what, when));
+        self.requests.lock().built(what, when);
         let more = result?;
         if let Some(more) = more {
             self.request(more, When::Present, self.recorded());
@@ -287,17 +125,55 @@ impl Shared {
         }
     }
 
-    fn recorded(&self) -> Version {
+    pub(super) fn recorded(&self) -> Version {
         Version(self.recorded.load(Ordering::Acquire))
     }
 
-    /// Builds a page of the present.
-    fn present<P: Page>(
+    /// Has a page of the present follow from the one there is, and what `absorb` makes of that up to a version. Returns
+    /// whether it did.
+    fn succeed<P: Page>(
         &self,
         directory: &Directory<P>,
         at: u64,
-        scan: impl FnOnce(Arc<super::delta::Delta<P::Change>>) -> Result<(Version, P)>,
+        absorb: impl FnOnce(&P, u64, Arc<Delta<P::Change>>) -> Option<P>,
+    ) -> bool {
+        let Some(found) = directory.present(at) else {
+            return false;
+        };
+        let delta = directory.begin(at);
+        // The new delta lacks the beginning of a commit that is being recorded; the old one is to have all of it.
+        let version = Version(self.writing.load(Ordering::SeqCst));
+        let deadline = Instant::now() + RECORDING_PATIENCE;
+        while self.recorded() < version && Instant::now() < deadline {
+            std::thread::sleep(RECORDING_PAUSE);
+        }
+        // A page that was let go meanwhile has heard of nothing since.
+        let is_whole = self.recorded() >= version
+            && directory
+                .present(at)
+                .is_some_and(|now| Arc::ptr_eq(&now, &found));
+        match is_whole
+            .then(|| absorb(&found.page, version.0, delta))
+            .flatten()
+        {
+            Some(page) => directory.install(at, version, self.recorded(), page),
+            None => {
+                directory.abandon(at);
+                false
+            }
+        }
+    }
+
+    /// Builds a page of the present: from the one there is, else from rows.
+    fn present<P: Absorb>(
+        &self,
+        directory: &Directory<P>,
+        at: u64,
+        scan: impl FnOnce(Arc<Delta<P::Change>>) -> Result<(Version, P)>,
     ) -> Result<()> {
+        if self.succeed(directory, at, P::absorb) {
+            return Ok(());
+        }
         let delta = directory.begin(at);
         match scan(delta) {
             Ok((from, page)) => {
@@ -331,7 +207,7 @@ impl Shared {
             // The history is too long for the pages that there may be: reads of all of it would have the thread
             // build without end, at the cost of those reads.
             let end = Instant::now() + began.elapsed() * REST;
-            self.requests.lock().resting.insert(what, end);
+            self.requests.lock().rest(what, end);
         }
         Ok(())
     }
@@ -342,7 +218,7 @@ impl Shared {
         directory: &Directory<P>,
         at: u64,
         version: Version,
-        filter: impl FnOnce(&P) -> (P, Vec<Life>),
+        filter: impl FnOnce(&P, u64) -> (P, Range<u64>),
     ) {
         // What is in no delta yet when this is read may change the page afterwards.
         let recorded = self.recorded();
@@ -356,10 +232,10 @@ impl Shared {
             return;
         }
         let to = found.to().0.min(recorded.0 + 1);
-        let (page, mut lives) = filter(&found.page);
-        lives.extend(delta.versions().map(|at| Life { from: at, to: at }));
-        let (from, to) = calm(&lives, version.0, found.from.0, to);
-        let moment = Dated::new(Version(from), Version(to), false, page);
+        let (page, of_base) = filter(&found.page, version.0);
+        let edges = [found.from.0, to, of_base.start, of_base.end];
+        let calm = calm(delta.versions().chain(edges), version.0);
+        let moment = Dated::new(Version(calm.start), Version(calm.end), false, page);
         directory.install_past(at, moment);
     }
 
@@ -380,12 +256,7 @@ impl Shared {
                 |version, recorded| self.scanner().adjacency_interval(block, version, recorded),
             ),
             When::Moment(version) => {
-                self.moment(directory, block, version, |page| {
-                    (
-                        page.at(version.0),
-                        page.lives().flatten().copied().collect(),
-                    )
-                });
+                self.moment(directory, block, version, AdjacencyPage::at);
                 Ok(())
             }
         }
@@ -431,8 +302,10 @@ impl Shared {
                 version,
                 |version, recorded| self.scanner().ends_interval(block, version, recorded),
             ),
-            // An entry has one life, which is looked at as quickly as a bit.
-            When::Moment(_) => Ok(()),
+            When::Moment(version) => {
+                self.moment(directory, block, version, EndsPage::at);
+                Ok(())
+            }
         }
     }
 
@@ -456,6 +329,7 @@ impl Shared {
         }
         let directory = self.make_column_directory(space, key);
         match when {
+            When::Present if self.succeed(&directory, block, ColumnPage::absorb) => Ok(()),
             When::Present => self.present_columns(space, block, &[key]),
             When::Interval => self.interval(
                 What::Column(space, key, block),
@@ -468,16 +342,14 @@ impl Shared {
                 },
             ),
             When::Moment(version) => {
-                self.moment(&directory, block, version, |page| {
-                    (page.at(version.0), page.lives().to_vec())
-                });
+                self.moment(&directory, block, version, ColumnPage::at);
                 Ok(())
             }
         }
     }
 
     /// Builds several columns of a block from one pass over its records.
-    fn present_columns(&self, space: Space, block: u64, keys: &[KeyId]) -> Result<()> {
+    pub(super) fn present_columns(&self, space: Space, block: u64, keys: &[KeyId]) -> Result<()> {
         let directories = keys
             .iter()
             .map(|key| self.make_column_directory(space, *key));
@@ -520,9 +392,7 @@ impl Shared {
                 |version, recorded| self.scanner().label_interval(&set, version, recorded),
             ),
             When::Moment(version) => {
-                self.moment(directory, at, version, |page| {
-                    (page.at(version.0), page.lives().collect())
-                });
+                self.moment(directory, at, version, LabelPage::at);
                 Ok(())
             }
         }
@@ -557,18 +427,14 @@ impl Shared {
         let from = self.options.neighbours_from;
         // Before the page begins, so that no commit looks for it in vain.
         self.vector_definitions.lock().insert(of.index, of);
-        let delta = directory.begin(at);
-        // What was recorded before the new delta began is in the old one, whole.
-        let recorded = self.recorded();
-        let next = directory
-            .present(at)
-            .and_then(|present| present.page.absorb(recorded, from, Arc::clone(&delta)));
-        let built = match next {
-            Some(page) => Ok(Some((recorded, page))),
-            None => self
-                .scanner()
-                .vectors(&of, self.options.memory.bytes_max() / 2, from, delta),
-        };
+        let absorb = |page: &VectorPage, version, delta| page.absorb(Version(version), from, delta);
+        if self.succeed(directory, at, absorb) {
+            return Ok(Some(What::Neighbours(of.index)));
+        }
+        let bytes_max = self.options.memory.bytes_max() / 2;
+        let built = self
+            .scanner()
+            .vectors(&of, bytes_max, from, directory.begin(at));
         match built {
             Ok(Some((version, page))) => {
                 directory.install(at, version, self.recorded(), page);
@@ -657,114 +523,6 @@ impl Shared {
             What::Vectors(VectorsOf { index, .. }) | What::Neighbours(index) => {
                 self.vectors.evict(index.0.into());
             }
-        }
-    }
-}
-
-/// What there is to build pages of.
-pub(crate) struct Everything {
-    /// The blocks of nodes and of relationships.
-    pub blocks: [Vec<u64>; 2],
-    pub keys: Vec<KeyId>,
-    pub labels: Vec<LabelId>,
-    pub indexes: Vec<ValuesOf>,
-}
-
-/// One thing to be built of the present, if it is not there as it is now.
-enum Task {
-    Page(What),
-    /// The columns of a block, from one pass over its records.
-    Columns(Space, u64, Arc<[KeyId]>),
-}
-
-impl Everything {
-    /// All pages of the present: first what most reads need.
-    fn tasks(self) -> VecDeque<Task> {
-        let [nodes, relationships] = self.blocks;
-        let keys: Arc<[KeyId]> = self.keys.into();
-        let mut tasks = VecDeque::new();
-        let indexes = self.indexes.into_iter();
-        tasks.extend(indexes.map(|of| Task::Page(What::Index(of))));
-        let labels = self.labels.into_iter();
-        tasks.extend(labels.map(|label| Task::Page(What::Label(label))));
-        for block in &nodes {
-            tasks.push_back(Task::Columns(Space::Nodes, *block, Arc::clone(&keys)));
-            tasks.push_back(Task::Page(What::Records(Space::Nodes, *block)));
-        }
-        tasks.extend(
-            nodes
-                .iter()
-                .map(|block| Task::Page(What::Adjacency(*block))),
-        );
-        for block in &relationships {
-            tasks.push_back(Task::Page(What::Ends(*block)));
-            let keys = Arc::clone(&keys);
-            tasks.push_back(Task::Columns(Space::Relationships, *block, keys));
-        }
-        let records = |block: &u64| Task::Page(What::Records(Space::Relationships, *block));
-        tasks.extend(relationships.iter().map(records));
-        tasks
-    }
-}
-
-impl Requests {
-    fn rests(&mut self, what: What, when: When) -> bool {
-        if when != When::Interval {
-            return false;
-        }
-        let Some(end) = self.resting.get(&what) else {
-            return false;
-        };
-        let rests = Instant::now() < *end;
-        if !rests {
-            self.resting.remove(&what);
-        }
-        rests
-    }
-
-    /// The next thing to be built later, which is then being built.
-    fn take_later(&mut self) -> Option<Task> {
-        let task = self.later.pop_front()?;
-        self.building += 1;
-        Some(task)
-    }
-}
-
-impl Images {
-    /// Says what there is, and that no page of it has been built: the thread builds all of it, as
-    /// far as the memory reaches, once repeated reads show that the graph is in use.
-    pub fn expect(&self, everything: Everything) {
-        if self.are_on() {
-            let mut requests = self.shared.requests.lock();
-            requests.later.clear();
-            requests.expected = Some(everything);
-        }
-    }
-
-    /// Builds every page of the present that is missing or has changed, as far as the memory reaches, and waits
-    /// until all stand.
-    pub fn warm(&self, everything: Everything) -> Result<()> {
-        if !self.are_on() {
-            return Ok(());
-        }
-        // It helps, and builds anew what changes from now on.
-        self.ensure_thread();
-        self.shared.build_everything(everything)
-    }
-
-    /// Starts the thread that builds pages, unless it runs or there is to be none.
-    pub fn ensure_thread(&self) {
-        if !self.shared.options.background {
-            return;
-        }
-        let mut thread = self.thread.lock();
-        if thread
-            .as_ref()
-            .is_none_or(std::thread::JoinHandle::is_finished)
-        {
-            let shared = Arc::clone(&self.shared);
-            // Without a thread there are no pages, and reads go on.
-            *thread = background::start("images", move || shared.run()).ok();
         }
     }
 }

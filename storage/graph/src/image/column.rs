@@ -1,51 +1,26 @@
-//! Column pages: one property of a block of elements, in the narrowest array that holds it.
+//! Column pages: one property of a block of elements, in [stages](super::stages) of [arrays](super::values).
 
-use std::collections::HashMap;
+use std::convert::identity;
 use std::ops::Range;
 use std::sync::Arc;
 
 use super::delta::Delta;
-use super::directory::Page;
-use super::ids::{Intervals, Life, entry_at};
+use super::directory::{Absorb, Page};
+use super::ids::Life;
+use super::mask::{Mask, each_set, is_set};
+use super::stages::{StageAt, Stages, changes};
+use super::values::{Entries, Values};
 use crate::blocks::BLOCK_IDS;
 use crate::column::{Bitmap, Column, NULL_CODE};
+use crate::condition::Condition;
 use crate::ids::{ElementId, NodeId, RelationshipId};
-use crate::instants::ShownIn;
 use crate::value::Value;
 
 /// One property of the elements of a block.
 #[derive(Default)]
 pub(crate) struct ColumnPage {
-    values: Values,
-    /// Which entries are null, one bit each; nothing if none is.
-    nulls: Option<Box<[u64]>>,
-    /// In a page of an interval: where the entries of each element start, and their lives. Else an
-    /// element's number is that of its entry.
-    intervals: Option<Intervals>,
+    stages: Stages<Entries>,
     delta: Arc<Delta<Value>>,
-}
-
-/// The values of a page; what stands where an entry is null says nothing.
-#[derive(Debug, Default)]
-enum Values {
-    /// All entries are null.
-    #[default]
-    None,
-    Int8(Box<[i8]>),
-    Int16(Box<[i16]>),
-    Int32(Box<[i32]>),
-    Int64(Box<[i64]>),
-    Float(Box<[f64]>),
-    Bool(Box<[bool]>),
-    /// Datetimes that are shown in the same zone.
-    DateTime(Box<[i64]>, ShownIn),
-    /// Numbers of distinct values; strings are kept once each.
-    Dictionary {
-        codes: Box<[u16]>,
-        values: Arc<[Value]>,
-    },
-    /// More distinct values than a dictionary has numbers for.
-    Any(Box<[Value]>),
 }
 
 impl Page for ColumnPage {
@@ -56,165 +31,19 @@ impl Page for ColumnPage {
     }
 
     fn bytes(&self) -> usize {
-        let of = |values: &[Value]| -> usize {
-            values
-                .iter()
-                .map(|value| size_of::<Value>() + heap_bytes(value))
-                .sum()
-        };
-        let values = match &self.values {
-            Values::None => 0,
-            Values::Int8(values) => values.len(),
-            Values::Int16(values) => values.len() * 2,
-            Values::Int32(values) => values.len() * 4,
-            Values::Int64(values) => values.len() * 8,
-            Values::Float(values) => values.len() * 8,
-            Values::Bool(values) => values.len(),
-            Values::DateTime(values, _) => values.len() * 8,
-            Values::Dictionary { codes, values } => codes.len() * 2 + of(values),
-            Values::Any(values) => of(values),
-        };
-        let intervals = self.intervals.as_ref();
-        values
-            + self.nulls.as_ref().map_or(0, |nulls| nulls.len() * 8)
-            + intervals.map_or(0, |(starts, lives)| {
-                starts.len() * 4 + size_of_val::<[Life]>(lives)
-            })
+        self.stages.bytes(Entries::bytes)
     }
 
     fn rows(&self) -> usize {
-        self.len()
+        self.stages.width()
     }
 }
 
-/// Bytes that a value has elsewhere.
-pub(super) fn heap_bytes(value: &Value) -> usize {
-    match value {
-        Value::String(text) => text.len() + 16,
-        Value::Bytes(bytes) => bytes.len() + 16,
-        Value::List(items) => {
-            16 + items
-                .iter()
-                .map(|item| size_of::<Value>() + heap_bytes(item))
-                .sum::<usize>()
-        }
-        Value::Null | Value::Bool(_) | Value::Int(_) | Value::Float(_) => 0,
-        _ => 64,
+impl Absorb for ColumnPage {
+    fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
+        let (page, _) = self.at(version);
+        Some(Self { delta, ..page })
     }
-}
-
-impl Values {
-    fn new(values: &[Value]) -> Self {
-        let mut present = values.iter().filter(|value| !matches!(value, Value::Null));
-        let Some(first) = present.next() else {
-            return Self::None;
-        };
-        let like = |value: &Value| std::mem::discriminant(value) == std::mem::discriminant(first);
-        if !present.all(like) {
-            return Self::dictionary(values);
-        }
-        match first {
-            Value::Int(_) => Self::integers(values),
-            Value::Float(_) => Self::Float(each(values, |value| match value {
-                Value::Float(value) => *value,
-                _ => 0.0,
-            })),
-            Value::Bool(_) => Self::Bool(each(values, |value| matches!(value, Value::Bool(true)))),
-            Value::DateTime(time) => Self::datetimes(values, ShownIn::of(time))
-                .unwrap_or_else(|| Self::dictionary(values)),
-            _ => Self::dictionary(values),
-        }
-    }
-
-    /// Datetimes as numbers, if all are shown so.
-    fn datetimes(values: &[Value], shown: ShownIn) -> Option<Self> {
-        let number = |value: &Value| match value {
-            Value::DateTime(time) => shown.number(time),
-            _ => Some(0),
-        };
-        let numbers: Option<_> = values.iter().map(number).collect();
-        Some(Self::DateTime(numbers?, shown))
-    }
-
-    fn integers(values: &[Value]) -> Self {
-        let ints: Box<[i64]> = each(values, |value| match value {
-            Value::Int(value) => *value,
-            _ => 0,
-        });
-        // Zero is within, so that it can stand where an entry is null.
-        let min = ints.iter().copied().min().unwrap_or(0).min(0);
-        let max = ints.iter().copied().max().unwrap_or(0).max(0);
-        let fits = |low: i64, high: i64| low <= min && max <= high;
-        if fits(i8::MIN.into(), i8::MAX.into()) {
-            Self::Int8(ints.iter().map(|value| *value as i8).collect())
-        } else if fits(i16::MIN.into(), i16::MAX.into()) {
-            Self::Int16(ints.iter().map(|value| *value as i16).collect())
-        } else if fits(i32::MIN.into(), i32::MAX.into()) {
-            Self::Int32(ints.iter().map(|value| *value as i32).collect())
-        } else {
-            Self::Int64(ints)
-        }
-    }
-
-    fn dictionary(values: &[Value]) -> Self {
-        let mut known: HashMap<Arc<str>, u16> = HashMap::new();
-        let mut distinct: Vec<Value> = Vec::new();
-        let mut codes = Vec::with_capacity(values.len());
-        for value in values {
-            let next = u16::try_from(distinct.len());
-            let code = match (value, next) {
-                (Value::Null, _) => 0,
-                (Value::String(text), _) if known.contains_key(text) => known[text],
-                (_, Err(_)) => return Self::Any(values.into()),
-                (value, Ok(next)) => {
-                    if let Value::String(text) = value {
-                        known.insert(Arc::clone(text), next);
-                    }
-                    distinct.push(value.clone());
-                    next
-                }
-            };
-            codes.push(code);
-        }
-        Self::Dictionary {
-            codes: codes.into(),
-            values: distinct.into(),
-        }
-    }
-
-    fn len(&self) -> usize {
-        match self {
-            Self::None => 0,
-            Self::Int8(values) => values.len(),
-            Self::Int16(values) => values.len(),
-            Self::Int32(values) => values.len(),
-            Self::Int64(values) => values.len(),
-            Self::Float(values) => values.len(),
-            Self::Bool(values) => values.len(),
-            Self::DateTime(values, _) => values.len(),
-            Self::Dictionary { codes, .. } => codes.len(),
-            Self::Any(values) => values.len(),
-        }
-    }
-
-    fn get(&self, entry: usize) -> Value {
-        match self {
-            Self::None => Value::Null,
-            Self::Int8(values) => Value::Int(values[entry].into()),
-            Self::Int16(values) => Value::Int(values[entry].into()),
-            Self::Int32(values) => Value::Int(values[entry].into()),
-            Self::Int64(values) => Value::Int(values[entry]),
-            Self::Float(values) => Value::Float(values[entry]),
-            Self::Bool(values) => Value::Bool(values[entry]),
-            Self::DateTime(values, shown) => shown.value(values[entry]),
-            Self::Dictionary { codes, values } => values[usize::from(codes[entry])].clone(),
-            Self::Any(values) => values[entry].clone(),
-        }
-    }
-}
-
-fn each<T>(values: &[Value], f: impl Fn(&Value) -> T) -> Box<[T]> {
-    values.iter().map(f).collect()
 }
 
 /// Numbers of elements within their block.
@@ -291,103 +120,126 @@ impl<T: Copy + Into<ElementId>> Locals for Scattered<'_, T> {
 impl ColumnPage {
     /// A page of one moment, of the values of the elements by their number.
     pub fn new(mut values: Vec<Value>, delta: Arc<Delta<Value>>) -> Self {
-        while values
-            .last()
-            .is_some_and(|value| matches!(value, Value::Null))
-        {
+        while values.last().is_some_and(Value::is_null) {
             values.pop();
         }
-        Self {
-            values: Values::new(&values),
-            nulls: nulls(&values),
-            intervals: None,
-            delta,
-        }
+        let stages = Stages::constant(values.len(), Entries::new(&values));
+        Self { stages, delta }
     }
 
-    /// A page of an interval, of entries ordered by element, with the starts of each element's.
-    pub(super) fn of_interval(values: &[Value], starts: Box<[u32]>, lives: Vec<Life>) -> Self {
+    /// The page of a stretch of versions, from when elements had which value.
+    pub(super) fn of_interval(entries: Vec<((u16, Value), Life)>, stretch: &Range<u64>) -> Self {
+        // A change of another property does not end a value.
+        let changes = changes(entries, stretch, same);
         Self {
-            values: Values::new(values),
-            nulls: nulls(values),
-            intervals: Some((starts, lives.into())),
+            stages: Stages::new(changes, Entries::new),
             delta: Arc::default(),
         }
     }
 
-    fn len(&self) -> usize {
-        self.values.len()
-    }
-
+    /// What the delta says of an element, if anything.
     #[inline]
-    fn is_null(&self, entry: usize) -> bool {
-        self.nulls
-            .as_ref()
-            .is_some_and(|nulls| is_set(nulls, entry))
-    }
-
-    /// Whether one of some entries is null. What is not there is too, so a page has nulls where no value is missing.
-    fn has_null(&self, locals: &impl Locals) -> bool {
-        let mut any = false;
-        if let Some(nulls) = &self.nulls {
-            // Looking at all is quicker than stopping early.
-            let locals = locals.clone();
-            locals.for_each(|local| any |= is_set(nulls, local as usize));
+    fn changed(&self, local: u64, version: u64) -> Option<&Value> {
+        match self.delta.touches(local) {
+            true => self.delta.changes(local, version).next(),
+            false => None,
         }
-        any
-    }
-
-    /// The entry of an element in the base, unless it is null.
-    #[inline]
-    fn entry(&self, local: u64, version: u64) -> Option<usize> {
-        let local = local as usize;
-        let entry = match &self.intervals {
-            None => Some(local),
-            Some((starts, lives)) => {
-                let of = starts.get(local..local + 2)?;
-                entry_at(lives, of[0] as usize..of[1] as usize, version)
-            }
-        };
-        entry.filter(|entry| *entry < self.len() && !self.is_null(*entry))
     }
 
     /// The value of an element; null if it has none.
     pub fn value(&self, local: u64, version: u64) -> Value {
-        if self.delta.touches(local)
-            && let Some(value) = self.delta.changes(local, version).next()
-        {
+        if let Some(value) = self.changed(local, version) {
             return value.clone();
         }
-        self.entry(local, version)
-            .map_or(Value::Null, |entry| self.values.get(entry))
+        let stage = self.stages.at(version);
+        stage.map_or(Value::Null, |stage| stage.value(local))
+    }
+
+    /// The elements that meet a condition.
+    pub fn meeting(&self, condition: &Condition, version: u64) -> Mask {
+        let mut mask = match self.stages.at(version) {
+            Some(stage) => stage.mask(&stage.entries.meeting(condition)),
+            None => Mask::default(),
+        };
+        for (local, value) in self.delta.all(version) {
+            mask.set(local as usize, condition.holds(value));
+        }
+        mask
     }
 
     /// Appends the values of some elements of the block to a column, which will have about `rows`
     /// rows in the end. Elements that follow one another are given as a range.
     pub fn gather<L: Locals>(&self, locals: L, version: u64, rows: usize, out: &mut Column) {
-        self.shape(rows, out);
         let first = out.len();
-        match (&self.values, &mut *out) {
+        let stage = self.stages.at(version);
+        if !stage.is_some_and(|stage| stage.gather(locals.clone(), rows, out)) {
+            return locals.for_each(|local| out.push(self.value(local, version)));
+        }
+        if self.delta.is_empty() {
+            return;
+        }
+        let mut row = first;
+        locals.for_each(|local| {
+            if let Some(value) = self.changed(local, version) {
+                out.set(row, value.clone());
+            }
+            row += 1;
+        });
+    }
+
+    /// The page of one moment, and the versions around it in which the base does not change.
+    pub fn at(&self, version: u64) -> (Self, Range<u64>) {
+        let values = (0..BLOCK_IDS).map(|local| self.value(local, version));
+        let page = Self::new(values.collect(), Arc::default());
+        (page, self.stages.calm(version))
+    }
+}
+
+/// Whether two values are the same in every respect; when in doubt they are not.
+fn same(a: &Value, b: &Value) -> bool {
+    match (a, b) {
+        (Value::Int(a), Value::Int(b)) => a == b,
+        (Value::Bool(a), Value::Bool(b)) => a == b,
+        (Value::Float(a), Value::Float(b)) => a.to_bits() == b.to_bits(),
+        (Value::String(a), Value::String(b)) => a == b,
+        _ => false,
+    }
+}
+
+impl StageAt<'_, Entries> {
+    /// The entry of an element, unless it is null.
+    #[inline]
+    fn known(&self, local: u64) -> Option<usize> {
+        let entry = self.entry(local as usize);
+        entry.filter(|entry| !self.entries.is_null(*entry))
+    }
+
+    fn value(&self, local: u64) -> Value {
+        let entry = self.known(local);
+        entry.map_or(Value::Null, |entry| self.entries.values.get(entry))
+    }
+
+    /// Appends the values of some elements to a column, if it is of the type of the entries. Returns whether it did.
+    fn gather(&self, locals: impl Locals, rows: usize, out: &mut Column) -> bool {
+        self.shape(rows, out);
+        match (&self.entries.values, &mut *out) {
             (Values::Int8(from), Column::Int { values, nulls }) => {
-                let widen = |value: &_| i64::from(*value);
-                self.copy(from, locals.clone(), version, widen, values, nulls);
+                self.copy(from, locals, i64::from, values, nulls);
             }
             (Values::Int16(from), Column::Int { values, nulls }) => {
-                let widen = |value: &_| i64::from(*value);
-                self.copy(from, locals.clone(), version, widen, values, nulls);
+                self.copy(from, locals, i64::from, values, nulls);
             }
             (Values::Int32(from), Column::Int { values, nulls }) => {
-                let widen = |value: &_| i64::from(*value);
-                self.copy(from, locals.clone(), version, widen, values, nulls);
+                self.copy(from, locals, i64::from, values, nulls);
             }
             (Values::Int64(from), Column::Int { values, nulls }) => {
-                self.copy(from, locals.clone(), version, |value| *value, values, nulls);
+                self.copy(from, locals, identity, values, nulls);
             }
             (Values::Float(from), Column::Float { values, nulls }) => {
-                self.copy(from, locals.clone(), version, |value| *value, values, nulls);
+                self.copy(from, locals, identity, values, nulls);
             }
             (Values::Bool(from), Column::Bool { values, nulls }) => {
-                self.copy(from, locals.clone(), version, |value| *value, values, nulls);
+                self.copy(from, locals, identity, values, nulls);
             }
             (
                 Values::DateTime(from, own),
@@ -396,9 +248,7 @@ impl ColumnPage {
                     nulls,
                     shown,
                 },
-            ) if own == shown => {
-                self.copy(from, locals.clone(), version, |value| *value, values, nulls);
-            }
+            ) if own == shown => self.copy(from, locals, identity, values, nulls),
             (
                 Values::Dictionary {
                     codes: from,
@@ -416,42 +266,27 @@ impl ColumnPage {
                     offset = values.len() as u32;
                     *values = values.iter().chain(distinct.iter()).cloned().collect();
                 }
-                locals.clone().for_each(|local| {
-                    let entry = self.entry(local, version);
-                    codes.push(entry.map_or(NULL_CODE, |entry| offset + u32::from(from[entry])));
-                });
-            }
-            (
-                Values::Dictionary {
+                let (first, mut nulls) = (codes.len(), None);
+                self.copy(
+                    from,
+                    locals,
+                    |code| offset + u32::from(code),
                     codes,
-                    values: distinct,
-                },
-                Column::Any(_) | Column::Dictionary { .. },
-            ) => {
+                    &mut nulls,
+                );
+                if let Some(nulls) = nulls {
+                    for row in (first..codes.len()).filter(|row| nulls.contains(*row)) {
+                        codes[row] = NULL_CODE;
+                    }
+                }
+            }
+            (Values::Dictionary { .. }, Column::Any(_) | Column::Dictionary { .. }) => {
                 let values = out.any();
-                locals.clone().for_each(|local| {
-                    let entry = self.entry(local, version);
-                    let value = entry.map(|entry| distinct[usize::from(codes[entry])].clone());
-                    values.push(value.unwrap_or_default());
-                });
+                locals.for_each(|local| values.push(self.value(local)));
             }
-            _ => {
-                locals.for_each(|local| out.push(self.value(local, version)));
-                return;
-            }
+            _ => return false,
         }
-        if self.delta.is_empty() {
-            return;
-        }
-        let mut row = first;
-        locals.for_each(|local| {
-            if self.delta.touches(local)
-                && let Some(value) = self.delta.changes(local, version).next()
-            {
-                out.set(row, value.clone());
-            }
-            row += 1;
-        });
+        true
     }
 
     /// Gives a column that is still empty the type of the page.
@@ -459,7 +294,7 @@ impl ColumnPage {
         if !out.is_empty() {
             return;
         }
-        match &self.values {
+        match &self.entries.values {
             Values::Int8(_) | Values::Int16(_) | Values::Int32(_) | Values::Int64(_) => {
                 *out = Column::Int {
                     values: Vec::with_capacity(rows),
@@ -486,40 +321,77 @@ impl ColumnPage {
                 };
             }
             // Few values for many rows; a column of a single row is a value.
-            Values::Dictionary { values, .. }
-                if values.len() <= rows / 2 && self.intervals.is_none() =>
-            {
+            Values::Dictionary { values, .. } if values.len() <= rows / 2 => {
                 *out = Column::Dictionary {
                     codes: Vec::with_capacity(rows),
                     values: Arc::clone(values),
                 };
             }
-            Values::None | Values::Dictionary { .. } | Values::Any(_) => {}
+            Values::None | Values::Dictionary { .. } => {}
         }
     }
 
+    /// Appends what some elements have in the base, and puts what has changed since over it.
     #[inline]
-    fn copy<A, B: Copy + Default>(
+    fn copy<A: Copy, B: Copy + Default>(
         &self,
         from: &[A],
         locals: impl Locals,
-        version: u64,
-        widen: impl Fn(&A) -> B,
+        widen: impl Fn(A) -> B,
         values: &mut Vec<B>,
         nulls: &mut Option<Bitmap>,
     ) {
-        if self.intervals.is_none()
-            && let Some(range) = locals.range()
-        {
-            let known = range.start.min(from.len())..range.end.min(from.len());
+        let first = values.len();
+        self.copy_base(&from[..self.width], locals.clone(), &widen, values, nulls);
+        if self.is_constant() {
+            return;
+        }
+        let mut change = |row: usize, entry: usize| {
+            if self.entries.is_null(entry) {
+                values[row] = B::default();
+                return nulls.get_or_insert_default().set(row);
+            }
+            values[row] = widen(from[entry]);
+            if let Some(nulls) = nulls {
+                nulls.unset(row);
+            }
+        };
+        match locals.range() {
+            Some(range) => self.each_change(range.clone(), |local, entry| {
+                change(first + (local - range.start), entry);
+            }),
+            None => {
+                let mut row = first;
+                locals.for_each(|local| {
+                    if let Some(entry) = self.changed(local as usize) {
+                        change(row, entry);
+                    }
+                    row += 1;
+                });
+            }
+        }
+        nulls.take_if(|nulls| nulls.is_empty());
+    }
+
+    #[inline]
+    fn copy_base<A: Copy, B: Copy + Default>(
+        &self,
+        base: &[A],
+        locals: impl Locals,
+        widen: impl Fn(A) -> B,
+        values: &mut Vec<B>,
+        nulls: &mut Option<Bitmap>,
+    ) {
+        if let Some(range) = locals.range() {
+            let known = range.start.min(base.len())..range.end.min(base.len());
             let first = values.len();
-            values.extend(from[known.clone()].iter().map(widen));
-            if let Some(of_page) = &self.nulls {
-                for entry in known.clone().filter(|entry| is_set(of_page, *entry)) {
+            values.extend(base[known.clone()].iter().copied().map(widen));
+            if let Some(of_page) = &self.entries.nulls {
+                each_set(of_page, known.clone(), |entry| {
                     let row = first + (entry - known.start);
                     nulls.get_or_insert_default().set(row);
                     values[row] = B::default();
-                }
+                });
             }
             for row in values.len()..first + range.len() {
                 nulls.get_or_insert_default().set(row);
@@ -527,48 +399,29 @@ impl ColumnPage {
             values.resize(first + range.len(), B::default());
             return;
         }
-        if self.intervals.is_none() && locals.are_below(from.len()) && !self.has_null(&locals) {
-            locals.append(values, |local| widen(&from[local]));
-            return;
+        if locals.are_below(base.len()) && !self.has_null(&locals) {
+            return locals.append(values, |local| widen(base[local]));
         }
-        locals.for_each(|local| match self.entry(local, version) {
-            Some(entry) => values.push(widen(&from[entry])),
-            None => {
+        locals.for_each(|local| match base.get(local as usize) {
+            Some(value) if !self.entries.is_null(local as usize) => values.push(widen(*value)),
+            _ => {
                 nulls.get_or_insert_default().set(values.len());
                 values.push(B::default());
             }
         });
     }
 
-    /// All lives, for finding where nothing happens.
-    pub(super) fn lives(&self) -> &[Life] {
-        self.intervals.as_ref().map_or(&[], |(_, lives)| lives)
+    /// Whether the base has null for one of some elements. What is not there is too, so a page has nulls where no value is
+    /// missing.
+    fn has_null(&self, locals: &impl Locals) -> bool {
+        let mut any = false;
+        if let Some(nulls) = &self.entries.nulls {
+            // Looking at all is quicker than stopping early.
+            let locals = locals.clone();
+            locals.for_each(|local| any |= is_set(nulls, local as usize));
+        }
+        any
     }
-
-    /// The page of one moment.
-    pub fn at(&self, version: u64) -> Self {
-        let values = (0..BLOCK_IDS)
-            .map(|local| self.value(local, version))
-            .collect();
-        Self::new(values, Arc::default())
-    }
-}
-
-#[inline]
-fn is_set(nulls: &[u64], entry: usize) -> bool {
-    nulls[entry / 64] >> (entry % 64) & 1 == 1
-}
-
-fn nulls(values: &[Value]) -> Option<Box<[u64]>> {
-    let is_null = |value: &Value| matches!(value, Value::Null);
-    if !values.iter().any(is_null) {
-        return None;
-    }
-    let mut words = vec![0_u64; values.len().div_ceil(64)];
-    for (entry, value) in values.iter().enumerate() {
-        words[entry / 64] |= u64::from(is_null(value)) << (entry % 64);
-    }
-    Some(words.into())
 }
 
 #[cfg(test)]
@@ -606,11 +459,8 @@ mod tests {
         ];
         for (kind, values) in cases {
             let page = ColumnPage::new(values.clone(), Arc::default());
-            assert!(
-                format!("{:?}", page.values).starts_with(kind),
-                "{kind} {:?}",
-                page.values
-            );
+            let found = format!("{:?}", Entries::new(&values).values);
+            assert!(found.starts_with(kind), "{kind} {found}");
             let mut column = Column::default();
             page.gather(0..values.len() + 2, 1, 8, &mut column);
             for at in 0..column.len() {
@@ -619,8 +469,8 @@ mod tests {
                 assert!(column.get(at).equivalent(&expected), "{kind} {at}");
             }
         }
-        let page = ColumnPage::new(vec![text("a"), text("b"), text("a")], Arc::default());
-        assert!(matches!(&page.values, Values::Dictionary { values, .. } if values.len() == 2));
+        let entries = Entries::new(&[text("a"), text("b"), text("a")]);
+        assert!(matches!(&entries.values, Values::Dictionary { values, .. } if values.len() == 2));
     }
 
     #[test]
@@ -714,19 +564,55 @@ mod tests {
     #[test]
     fn a_page_of_an_interval_answers_each_of_its_versions() {
         let life = |from, to| Life { from, to };
-        let lives = vec![life(1, 4), life(4, 9), life(2, 3)];
-        let values = [Value::Int(10), Value::Int(20), text("x")];
-        let page = ColumnPage::of_interval(&values, [0, 2, 2, 3].into(), lives);
+        let entries = vec![
+            ((0, Value::Int(10)), life(1, 4)),
+            ((0, Value::Int(20)), life(4, 9)),
+            ((2, text("x")), life(2, 3)),
+        ];
+        let page = ColumnPage::of_interval(entries, &(0..12));
         let at = |local, version| page.value(local, version);
         assert!(matches!(at(0, 0), Value::Null));
         assert!(matches!(at(0, 3), Value::Int(10)));
         assert!(matches!(at(0, 4), Value::Int(20)));
         assert!(matches!(at(1, 4), Value::Null));
         assert!(matches!(at(2, 3), Value::Null));
-        let moment = page.at(2);
-        assert!(moment.intervals.is_none());
+        let (moment, calm) = page.at(2);
+        assert_eq!(calm, 2..3);
         for local in 0..3 {
             assert!(moment.value(local, 2).equivalent(&at(local, 2)));
+        }
+    }
+
+    #[test]
+    fn many_elements_of_an_interval_are_read_as_each_by_itself() {
+        let kinds: [fn(u64) -> Value; 2] = [
+            |number| Value::Int(number.cast_signed()),
+            |number| text(["a", "b", "c"][number as usize % 3]),
+        ];
+        for kind in kinds {
+            // Elements come one after the other, change three times, and have nothing for a while.
+            let entries = (0..500_u64).flat_map(|local| {
+                let (born, step) = (local / 20, 1 + local % 13);
+                [0, 1, 3].map(|turn| {
+                    let from = born + turn * step;
+                    let life = Life {
+                        from,
+                        to: from + step,
+                    };
+                    ((local as u16, kind(local + turn)), life)
+                })
+            });
+            let page = ColumnPage::of_interval(entries.collect(), &(0..90));
+            for version in 0..90 {
+                let mut column = Column::default();
+                let ids: Vec<_> = (0..520).rev().step_by(3).map(NodeId).collect();
+                page.gather(7..510, version, 1_000, &mut column);
+                page.gather(Scattered(&ids), version, 1_000, &mut column);
+                for (row, local) in (7..510).chain(ids.iter().map(|id| id.0)).enumerate() {
+                    let expected = page.value(local, version);
+                    assert!(column.get(row).equivalent(&expected), "{version} {local}");
+                }
+            }
         }
     }
 }

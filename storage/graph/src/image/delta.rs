@@ -129,8 +129,7 @@ impl<T> Delta<T> {
             return false;
         };
         if places.end.saturating_sub(places.start) >= BUCKETS as u64 {
-            let mut all = (0..self.len()).map_while(|number| self.entry(number));
-            return all.any(|entry| places.contains(&entry.place));
+            return self.entries().any(|entry| places.contains(&entry.place));
         }
         places.clone().any(|place| {
             let mut next = inner.heads[bucket(place)].load(Ordering::Acquire);
@@ -147,6 +146,13 @@ impl<T> Delta<T> {
     fn entry(&self, number: u32) -> Option<&Entry<T>> {
         let (chunk, at) = locate(number);
         self.inner.get()?.chunks[chunk].get()?[at].get()
+    }
+
+    /// All entries, the oldest first.
+    fn entries(&self) -> impl Iterator<Item = &Entry<T>> {
+        let chunks = self.inner.get().into_iter().flat_map(|inner| &inner.chunks);
+        let slots = chunks.map_while(OnceLock::get).flatten();
+        slots.take(self.len() as usize).map_while(OnceLock::get)
     }
 
     /// The changes of a place up to a version, the newest first.
@@ -166,17 +172,19 @@ impl<T> Delta<T> {
 
     /// The versions of all changes, ascending.
     pub fn versions(&self) -> impl Iterator<Item = u64> {
-        (0..self.len())
-            .map_while(|number| self.entry(number))
-            .map(|entry| entry.version)
+        self.entries().map(|entry| entry.version)
     }
 
     /// All changes up to a version, the oldest first.
     pub fn all(&self, version: u64) -> impl Iterator<Item = (u64, &T)> {
-        (0..self.len())
-            .map_while(|number| self.entry(number))
+        self.dated(version).map(|(place, _, item)| (place, item))
+    }
+
+    /// The same with the version of each, behind its place.
+    pub fn dated(&self, version: u64) -> impl Iterator<Item = (u64, u64, &T)> {
+        self.entries()
             .take_while(move |entry| entry.version <= version)
-            .map(|entry| (entry.place, &entry.item))
+            .map(|entry| (entry.place, entry.version, &entry.item))
     }
 }
 

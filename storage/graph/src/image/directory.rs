@@ -23,10 +23,15 @@ use crate::ids::Version;
 
 /// A slot whose number is larger is never imaged: 2⁶⁴ ids have more blocks than an array can hold.
 pub(super) const SLOTS_MAX: u64 = 1 << 24;
-/// How many pages of the past a slot keeps: of moments, replaced ones, of intervals.
-const PAST_MAX: [usize; 3] = [8, 4, 16];
+/// How many pages of the past a slot keeps: of moments, of intervals, replaced ones.
+const PAST_MAX: [usize; 3] = [8, 16, 4];
 /// A page that has not been changed for so long is worth building anew if it is read.
 const CALM_SECONDS: u64 = 2;
+
+/// A page of a moment is missed by a version that leads by one read for so many rows, within these bounds.
+const ROWS_PER_READ: usize = 128;
+const LEAD_MIN: u64 = 32;
+const LEAD_MAX: u64 = u16::MAX as u64;
 
 /// What every kind of page has.
 pub(crate) trait Page: Default + Send + Sync + 'static {
@@ -46,15 +51,23 @@ pub(crate) trait Page: Default + Send + Sync + 'static {
     fn rows(&self) -> usize;
 }
 
+/// A page of the present whose successor can be made from it, without a look at the rows.
+pub(crate) trait Absorb: Page {
+    /// The page that has as its base what this one shows at a version; none if it cannot be had so.
+    fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self>;
+}
+
 /// A page and the versions it answers.
 pub(crate) struct Dated<P> {
     pub from: Version,
     /// The first version it does not answer any more.
     to: AtomicU64,
-    /// How often it was used; counted for pages of intervals, and for those with changes.
+    /// How often it was used; counted for pages with changes.
     hits: AtomicU32,
     /// How many changes it had when that was last looked at, and, in the upper half, since which second it has them.
     calm: AtomicU64,
+    /// The version that is asked for most lately, and in the upper 16 bits by how many reads it leads.
+    favourite: AtomicU64,
     /// Whether the entries of the page have intervals of their own.
     pub is_interval: bool,
     pub page: P,
@@ -67,6 +80,7 @@ impl<P> Dated<P> {
             to: AtomicU64::new(to.0),
             hits: AtomicU32::new(0),
             calm: AtomicU64::new(0),
+            favourite: AtomicU64::new(0),
             is_interval,
             page,
         }
@@ -88,6 +102,24 @@ impl<P> Dated<P> {
 }
 
 impl<P: Page> Dated<P> {
+    /// Counts some reads for the version that leads, or against it. Returns whether theirs has got so far ahead that a page of
+    /// its moment would pay, which takes longer for a large page; then the count begins anew.
+    pub fn votes_for(&self, version: Version, reads: u64) -> bool {
+        let needed = ((self.page.rows() / ROWS_PER_READ) as u64).clamp(LEAD_MIN, LEAD_MAX);
+        let seen = self.favourite.load(Ordering::Relaxed);
+        let (favourite, lead) = match (seen << 16 >> 16, seen >> 48) {
+            (favourite, lead) if favourite == version.0 => (favourite, lead + reads),
+            (favourite, lead) if lead >= reads => (favourite, lead - reads),
+            _ => (version.0, 0),
+        };
+        let has_won = lead >= needed;
+        let lead = if has_won { 0 } else { lead };
+        // Of votes at the same time one may be lost.
+        self.favourite
+            .store(lead << 48 | favourite, Ordering::Relaxed);
+        has_won
+    }
+
     /// Whether nothing has been changed for a while. Asked now and then: the first time it is not known yet.
     pub fn is_calm(&self) -> bool {
         static BEGUN: LazyLock<Instant> = LazyLock::new(Instant::now);
@@ -374,12 +406,13 @@ impl<P: Page> Directory<P> {
 
 /// Adds a page of the past, and lets go of those of intervals that it makes superfluous and of the oldest of its
 /// kind if there are many; returns whether there were many of intervals. The quickest come first: pages of one
-/// moment, then pages of the present that were replaced, which have changes to look through, then pages of
-/// intervals.
+/// moment, then pages of intervals, then pages of the present that were replaced, which have changes to look
+/// through.
 fn put_past<P: Page>(slot: &Slot<P>, dated: Arc<Dated<P>>) -> bool {
     let rank = |dated: &Dated<P>| match dated.is_interval {
-        true => 2,
-        false => usize::from(!dated.page.delta().is_empty()),
+        true => 1,
+        false if dated.page.delta().is_empty() => 0,
+        false => 2,
     };
     let is_superfluous = |old: &Dated<P>| {
         let is_within = dated.from <= old.from && old.to() <= dated.to();
@@ -397,5 +430,5 @@ fn put_past<P: Page>(slot: &Slot<P>, dated: Arc<Dated<P>>) -> bool {
         counts[rank] <= PAST_MAX[rank]
     });
     slot.past.store(Arc::new(past));
-    counts[2] > PAST_MAX[2]
+    counts[1] > PAST_MAX[1]
 }

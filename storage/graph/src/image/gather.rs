@@ -4,12 +4,17 @@
 //! rows in two weeks. So a page takes in rows only of a stretch of versions around the one that is asked for,
 //! and the stretch becomes shorter as rows come in; how many there are need not be known before.
 
+use std::ops::Range;
+
 use super::ids::Life;
 use crate::error::GraphError;
 use crate::ids::Version;
 
 /// Rows take so many bytes before a stretch becomes shorter.
 const BYTES_MAX: usize = 64 << 20;
+
+/// A stretch reaches no further from its version, so that pages can count its versions in 32 bits.
+const REACH: u64 = 1 << 30;
 
 /// How much memory rows may take.
 #[derive(Clone, Copy, Debug)]
@@ -58,14 +63,24 @@ impl<T> Gathering<T> {
     pub fn new(version: Version, recorded: Version, bounds: Bounds, heap: fn(&T) -> usize) -> Self {
         Self {
             version: version.0,
-            from: 0,
-            to: recorded.0 + 1,
+            from: version.0.saturating_sub(REACH),
+            to: recorded.0.min(version.0 + REACH) + 1,
             bounds,
             rows: Vec::new(),
             heap,
             bytes: 0,
             bytes_at: 0,
         }
+    }
+
+    /// The version that is asked for.
+    pub const fn version(&self) -> Version {
+        Version(self.version)
+    }
+
+    /// The versions that it is about by now.
+    pub const fn stretch(&self) -> Range<u64> {
+        self.from..self.to
     }
 
     /// Whether a row of this life would not be taken in.

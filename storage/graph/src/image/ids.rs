@@ -72,6 +72,12 @@ pub(super) struct Life {
 pub(super) type Intervals = (Box<[u32]>, Box<[Life]>);
 
 impl Life {
+    /// That of every entry in a page of one moment.
+    pub const ALWAYS: Self = Self {
+        from: 0,
+        to: u64::MAX,
+    };
+
     #[inline]
     pub const fn holds(self, version: u64) -> bool {
         self.from <= version && version < self.to
@@ -111,18 +117,12 @@ fn begun_by(lives: &[Life], version: u64) -> usize {
     low + lives[low..high].partition_point(has_begun)
 }
 
-/// The versions around one in which nothing begins or ends, within bounds.
-pub(super) fn calm(lives: &[Life], version: u64, mut from: u64, mut to: u64) -> (u64, u64) {
-    for life in lives {
-        for edge in [life.from, life.to] {
-            if edge <= version {
-                from = from.max(edge);
-            } else {
-                to = to.min(edge);
-            }
-        }
-    }
-    (from, to)
+/// The versions around one between two edges, at which something begins or ends.
+pub(super) fn calm(edges: impl Iterator<Item = u64>, version: u64) -> Range<u64> {
+    edges.fold(0..u64::MAX, |calm, edge| match edge <= version {
+        true => calm.start.max(edge)..calm.end,
+        false => calm.start..calm.end.min(edge),
+    })
 }
 
 #[cfg(test)]
@@ -173,15 +173,10 @@ mod tests {
 
     #[test]
     fn a_calm_is_bounded_by_the_nearest_edges() {
-        let lives = [
-            Life { from: 3, to: 9 },
-            Life { from: 5, to: 7 },
-            Life { from: 12, to: 99 },
-        ];
-        assert_eq!(calm(&lives, 6, 0, 50), (5, 7));
-        assert_eq!(calm(&lives, 8, 0, 50), (7, 9));
-        assert_eq!(calm(&lives, 10, 0, 50), (9, 12));
-        assert_eq!(calm(&lives, 20, 0, 50), (12, 50));
-        assert_eq!(calm(&lives, 1, 0, 50), (0, 3));
+        let around = |version| calm([3, 9, 5, 7, 12].into_iter(), version);
+        assert_eq!(around(6), 5..7);
+        assert_eq!(around(9), 9..12);
+        assert_eq!(around(20), 12..u64::MAX);
+        assert_eq!(around(1), 0..3);
     }
 }

@@ -1,5 +1,6 @@
 //! Index pages: which nodes have a value, found by the hash of its key bytes.
 
+use std::collections::BTreeSet;
 use std::hash::BuildHasher;
 use std::sync::Arc;
 
@@ -8,7 +9,7 @@ use hashbrown::HashTable;
 use smallvec::SmallVec;
 
 use super::delta::Delta;
-use super::directory::Page;
+use super::directory::{Absorb, Page};
 use super::ids::{Ids, Life};
 use crate::ids::NodeId;
 use crate::rows::Key;
@@ -65,6 +66,24 @@ impl Page for IndexPage {
     }
 }
 
+impl Absorb for IndexPage {
+    fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
+        let changed = self.delta.all(version).map(|(_, change)| &change.key[..]);
+        let new: BTreeSet<&[u8]> = changed
+            .filter(|key| self.range(key, hash(key)).is_empty())
+            .collect();
+        let known = (0..self.ends.len() as u32).map(|number| self.key(number));
+        let mut rows = IndexRows::default();
+        for key in known.chain(new) {
+            self.find(key, version, |node| {
+                rows.push(key, node, Life::ALWAYS);
+                true
+            });
+        }
+        rows.finish(false, delta)
+    }
+}
+
 /// The rows of a page to be.
 #[derive(Default)]
 pub(super) struct IndexRows {
@@ -82,7 +101,8 @@ impl IndexRows {
         is_interval: bool,
         delta: Arc<Delta<IndexChange>>,
     ) -> Option<IndexPage> {
-        self.rows.sort_unstable();
+        // They come in long runs, which this sort merges.
+        self.rows.sort();
         self.rows.dedup_by(|next, before| {
             next.0 == before.0 && next.1 == before.1 && next.2.from == before.2.from
         });

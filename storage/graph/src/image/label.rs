@@ -7,9 +7,11 @@ use std::sync::Arc;
 use roaring::RoaringTreemap;
 
 use super::delta::Delta;
-use super::directory::Page;
-use super::ids::Life;
+use super::directory::{Absorb, Page};
+use super::ids::{Life, calm};
+use super::mask::Mask;
 use super::node_set::NodeSet;
+use crate::blocks::BLOCK_IDS;
 use crate::ids::NodeId;
 
 /// Nodes that follow one another and had the label from one version to another, all alike. A node has one life at a
@@ -47,6 +49,13 @@ impl Page for LabelPage {
 
     fn rows(&self) -> usize {
         self.count as usize
+    }
+}
+
+impl Absorb for LabelPage {
+    fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
+        let (page, _) = self.at(version);
+        Some(Self { delta, ..page })
     }
 }
 
@@ -96,6 +105,53 @@ impl LabelPage {
         &self.runs[self.runs.partition_point(|run| run.start < start)..]
     }
 
+    /// The runs of a page of an interval that hold at a version, without what lies before `first`.
+    fn holding(&self, first: u64, version: u64) -> impl Iterator<Item = Range<u64>> {
+        let runs = self.runs_from(first).iter();
+        let runs = runs.filter(move |run| run.life.holds(version) && first < run.end);
+        runs.map(move |run| run.start.max(first)..run.end)
+    }
+
+    /// The nodes from `first` on that follow one another in the base, all or more than `limit` of them, and whether they are
+    /// its last. `None` if there are none, or that is not known without a look at each.
+    fn run_from(&self, first: u64, limit: usize, version: u64) -> Option<(Range<u64>, bool)> {
+        if self.runs.is_empty() {
+            return self.nodes.run_from(first);
+        }
+        let mut runs = self.holding(first, version);
+        let mut found = runs.next()?;
+        for run in runs {
+            if run.start > found.end || found.end - found.start > limit as u64 {
+                return Some((found, false));
+            }
+            found.end = run.end;
+        }
+        Some((found, true))
+    }
+
+    /// The first block with nodes from `first` on, and these nodes of it.
+    pub fn block_from(&self, first: NodeId, version: u64) -> Option<(u64, Mask)> {
+        let (mut block, mut mask) = (None, Mask::default());
+        let mut add = |run: Range<u64>| {
+            let start = *block.get_or_insert(run.start / BLOCK_IDS) * BLOCK_IDS;
+            let local = |id: u64| (id - start).min(BLOCK_IDS) as usize;
+            mask.set_all(local(run.start)..local(run.end), true);
+            run.end < start + BLOCK_IDS
+        };
+        let run_from = |first| self.run_from(first, BLOCK_IDS as usize, version);
+        match run_from(first.0).filter(|_| self.delta.is_empty()) {
+            Some((mut run, _)) => {
+                while add(run.clone())
+                    && let Some((next, _)) = run_from(run.end)
+                {
+                    run = next;
+                }
+            }
+            None => self.scan(first, version, |id| add(id.0..id.0 + 1)),
+        }
+        Some((block?, mask))
+    }
+
     /// Whether a node has the label.
     pub fn contains(&self, node: NodeId, version: u64) -> bool {
         if self.delta.touches(node.0)
@@ -137,11 +193,8 @@ impl LabelPage {
 
     /// The next nodes from `first` on, at most `limit`, if they follow one another without a gap and
     /// are as many as wanted or the last of a run at the end; and whether there may be more.
-    pub fn run(&self, first: NodeId, limit: usize) -> Option<(Range<u64>, bool)> {
-        let (mut run, is_last) = match self.runs.is_empty() {
-            true => self.nodes.run_from(first.0)?,
-            false => return None,
-        };
+    pub fn run(&self, first: NodeId, limit: usize, version: u64) -> Option<(Range<u64>, bool)> {
+        let (mut run, is_last) = self.run_from(first.0, limit, version)?;
         let end = run.end.min(run.start.saturating_add(limit as u64));
         let is_whole = end < run.end || end - run.start == limit as u64;
         if !is_whole && !is_last {
@@ -159,16 +212,8 @@ impl LabelPage {
     /// Visits the nodes from `first` on, ascending, until `visit` returns false.
     pub fn scan(&self, first: NodeId, version: u64, mut visit: impl FnMut(NodeId) -> bool) {
         if !self.runs.is_empty() {
-            for run in self.runs_from(first.0) {
-                if !run.life.holds(version) {
-                    continue;
-                }
-                for id in run.start.max(first.0)..run.end {
-                    if !visit(NodeId(id)) {
-                        return;
-                    }
-                }
-            }
+            let mut nodes = self.holding(first.0, version).flatten();
+            nodes.all(|id| visit(NodeId(id)));
             return;
         }
         if self.delta.is_empty() {
@@ -205,19 +250,18 @@ impl LabelPage {
         }
     }
 
-    /// All lives, for finding where nothing happens.
-    pub(super) fn lives(&self) -> impl Iterator<Item = Life> {
-        self.runs.iter().map(|run| run.life)
-    }
-
-    /// The page of one moment.
-    pub fn at(&self, version: u64) -> Self {
+    /// The page of one moment, and the versions around it in which the base does not change.
+    pub fn at(&self, version: u64) -> (Self, Range<u64>) {
         let mut nodes = RoaringTreemap::new();
         self.scan(NodeId(0), version, |id| {
             nodes.insert(id.0);
             true
         });
-        Self::new(nodes, Arc::default())
+        let edges = self
+            .runs
+            .iter()
+            .flat_map(|run| [run.life.from, run.life.to]);
+        (Self::new(nodes, Arc::default()), calm(edges, version))
     }
 }
 
@@ -235,6 +279,11 @@ mod tests {
             .filter(|id| page.contains(NodeId(*id), version))
             .collect();
         assert_eq!(found, all, "scan and test agree at {version}");
+        let mut of_block = Vec::new();
+        if let Some((_, mask)) = page.block_from(NodeId(first), version) {
+            mask.extend(usize::MAX, |local| local as u64, &mut of_block);
+        }
+        assert_eq!(of_block, found);
         for limit in 1..5 {
             let mut filled = Vec::new();
             let is_cut = page.fill(NodeId(first), limit, version, &mut filled);
@@ -245,7 +294,7 @@ mod tests {
                     .map(|id| id.0)
                     .eq(found.iter().copied().take(limit))
             );
-            if let Some((run, is_cut)) = page.run(NodeId(first), limit) {
+            if let Some((run, is_cut)) = page.run(NodeId(first), limit, version) {
                 let count = (run.end - run.start) as usize;
                 assert!(count <= limit && run.eq(found.iter().copied().take(count)));
                 assert!(is_cut || found.len() == count);
@@ -275,7 +324,7 @@ mod tests {
     #[test]
     fn runs_are_given_whole_where_nothing_has_changed() {
         let page = LabelPage::new((10..20).chain(30..35).collect(), Arc::default());
-        let run = |first, limit| page.run(NodeId(first), limit);
+        let run = |first, limit| page.run(NodeId(first), limit, 5);
         assert_eq!(run(0, 4), Some((10..14, true)));
         assert_eq!(run(14, 6), Some((14..20, true)));
         assert_eq!(run(14, 7), None, "a gap lies within");
@@ -297,7 +346,7 @@ mod tests {
     fn nodes_that_fill_whole_containers_are_all_found() {
         let every: RoaringTreemap = (10..200_010).collect();
         let built = LabelPage::new(every, Arc::default());
-        for page in [&built, &built.at(1)] {
+        for page in [&built, &built.at(1).0] {
             let mut found = Vec::new();
             let mut first = NodeId(0);
             while page.fill(first, 2_048, 1, &mut found) {
@@ -324,7 +373,7 @@ mod tests {
         assert_eq!(scan(&page, 0, 0), []);
         assert_eq!(scan(&page, 0, 2), [2, 4]);
         assert_eq!(scan(&page, 0, 4), [2]);
-        assert_eq!(scan(&page.at(5), 0, 5), [2, 4]);
+        assert_eq!(scan(&page.at(5).0, 0, 5), [2, 4]);
     }
 
     #[test]

@@ -15,14 +15,14 @@
 //!
 //! **Pages of the present never go stale.** A page is a base, built from rows by [`scan`], and a
 //! [`delta`] to which [`follow`] appends every commit before its version is published. A reader
-//! takes the base and what the delta has up to its version. When a delta has grown too long, the
-//! page is built anew beside it and swapped in ([`directory`]).
+//! takes the base and what the delta has up to its version. When a delta has grown too long, a new
+//! base is made of both, and swapped in ([`directory`]).
 //!
 //! **Pages of the past are pages of intervals**: their entries carry the versions from and to which
-//! they held, so one page answers every version in a stretch of time. One that is read often at the
-//! same place gets a page of that moment.
+//! they held, or lie in [`stages`] where whole blocks are read, so one page answers every version in a stretch of
+//! time. One that is read steadily at the same version gets a page of that moment.
 //!
-//! Pages are built after repeated misses by one thread of the graph ([`builder`]), which then also lets go of
+//! Pages are built after repeated misses by one thread of the graph ([`requests`], [`builder`]), which then also lets go of
 //! those used least lately, so that the pages of all graphs stay within one budget ([`memory`]). Nobody waits for it: a
 //! read that finds no page reads rows. Nothing here decides what is true; with images switched off
 //! every answer is the same.
@@ -39,11 +39,16 @@ mod gather;
 mod ids;
 pub(crate) mod index;
 pub(crate) mod label;
+pub(crate) mod mask;
 mod memory;
 mod node_set;
 pub(crate) mod record;
+mod requests;
 mod scan;
+mod sets;
+mod stages;
 mod sync;
+mod values;
 pub(crate) mod vector;
 
 use std::collections::HashMap;
@@ -65,8 +70,6 @@ use crate::rows::{property_prefix, rule_prefix};
 use crate::rule::{RuleDefinition, Target};
 use crate::vector::VectorSettings;
 use adjacency::AdjacencyPage;
-pub(crate) use builder::Everything;
-use builder::Requests;
 use column::ColumnPage;
 use count::Counts;
 use directory::{Directory, Found, Page};
@@ -75,6 +78,8 @@ use index::IndexPage;
 use label::LabelPage;
 pub use memory::ImageMemory;
 use record::RecordPage;
+pub(crate) use requests::Everything;
+use requests::Requests;
 use vector::{VectorChange, VectorPage};
 
 /// How read images are kept.
@@ -210,9 +215,6 @@ enum When {
 /// A view older than the latest version by less than this rather gets a page of the present than
 /// one of the past.
 const PRESENT_VERSIONS: u64 = 64;
-/// Every so many uses of a page of an interval, or of one that has changed since the version that
-/// is read, count as one miss for a page of the moment.
-const HITS_PER_MISS: u32 = 64;
 
 /// How many uses of a page with changes pass between two looks at whether it is still being changed.
 const HITS_PER_LOOK: u32 = 16;
@@ -310,6 +312,19 @@ impl Images {
         })
     }
 
+    /// The same, for the degrees of so many nodes from that one on.
+    pub fn degrees(
+        &self,
+        first: NodeId,
+        count: usize,
+        version: Version,
+    ) -> Option<Found<AdjacencyPage>> {
+        let (block, reads) = (first.0 / BLOCK_IDS, count.div_ceil(64) as u64);
+        self.find_for(reads, &self.shared.adjacency, block, version, || {
+            What::Adjacency(block)
+        })
+    }
+
     /// The page with the record of an element.
     #[inline]
     pub fn records(&self, space: Space, id: u64, version: Version) -> Option<Found<RecordPage>> {
@@ -378,6 +393,19 @@ impl Images {
         version: Version,
         what: impl FnOnce() -> What,
     ) -> Option<Found<P>> {
+        self.find_for(1, directory, at, version, what)
+    }
+
+    /// Finds a page for as much work as so many reads are.
+    #[inline]
+    fn find_for<P: Page>(
+        &self,
+        reads: u64,
+        directory: &Directory<P>,
+        at: u64,
+        version: Version,
+        what: impl FnOnce() -> What,
+    ) -> Option<Found<P>> {
         if !self.are_on() {
             return None;
         }
@@ -387,10 +415,11 @@ impl Images {
         match directory.find(at, version, is_latest, tick) {
             Some(found) => {
                 let is_dear = found.is_interval || (!is_latest && !found.page.delta().is_empty());
-                if is_dear && found.hit() % HITS_PER_MISS == HITS_PER_MISS - 1 {
-                    self.ask_for(what(), When::Moment(version), version);
-                } else if !is_dear
-                    && !found.page.delta().is_empty()
+                if is_dear {
+                    if found.votes_for(version, reads) {
+                        self.ask_for(what(), When::Moment(version), version);
+                    }
+                } else if !found.page.delta().is_empty()
                     && found.hit() % HITS_PER_LOOK == HITS_PER_LOOK - 1
                     && found.is_calm()
                 {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::delta::Delta;
-use super::directory::Page;
+use super::directory::{Absorb, Page};
 use super::ids::{Intervals, Life, entry_at};
 use crate::blocks::BLOCK_IDS;
 
@@ -37,6 +37,18 @@ impl Page for RecordPage {
 
     fn rows(&self) -> usize {
         self.starts.len()
+    }
+}
+
+impl Absorb for RecordPage {
+    fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
+        let mut records = Records::default();
+        let fits = self.scan(0, version, |local| {
+            let absent = local as usize - records.len();
+            (0..absent).all(|_| records.push(&[]))
+                && records.push(self.get(local, version).unwrap_or_default())
+        });
+        fits.then(|| records.finish(None, delta))
     }
 }
 

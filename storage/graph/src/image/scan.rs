@@ -17,7 +17,7 @@ use roaring::RoaringTreemap;
 
 use super::VectorsOf;
 use super::adjacency::{AdjacencyChange, AdjacencyPage, AdjacencyRows, starts};
-use super::column::{ColumnPage, heap_bytes};
+use super::column::ColumnPage;
 use super::delta::Delta;
 use super::ends::{EndsChange, EndsPage, EndsRows};
 use super::gather::{Bounds, Gathering, Outside};
@@ -25,6 +25,7 @@ use super::ids::Life;
 use super::index::{IndexChange, IndexPage, IndexRows};
 use super::label::LabelPage;
 use super::record::{RecordPage, Records};
+use super::values::heap_bytes;
 use super::vector::{VectorChange, VectorPage};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::DecodeError;
@@ -47,7 +48,7 @@ type Result<T> = std::result::Result<T, GraphError>;
 const USELESS_MAX: u32 = 16;
 
 /// A life that has not ended.
-const FOREVER: u64 = u64::MAX;
+pub(super) const FOREVER: u64 = u64::MAX;
 
 /// A change of a record: the record after it.
 pub(super) type RecordChange = Option<Arc<[u8]>>;
@@ -70,7 +71,7 @@ pub(super) struct Interval<P> {
 }
 
 impl Scanner<'_> {
-    fn check_stop(&self) -> Result<()> {
+    pub(super) fn check_stop(&self) -> Result<()> {
         if self.stop.load(Ordering::Relaxed) {
             return Err(GraphError::corrupt("image", "building was stopped"));
         }
@@ -78,7 +79,7 @@ impl Scanner<'_> {
     }
 
     /// Visits rows; the second argument of `visit` is the row's value.
-    fn each(
+    pub(super) fn each(
         &self,
         mut cursor: Box<dyn RowCursor + '_>,
         mut visit: impl FnMut(&[u8], &[u8]) -> Result<()>,
@@ -135,11 +136,8 @@ impl Scanner<'_> {
         delta: Arc<Delta<AdjacencyChange>>,
     ) -> Result<(Version, AdjacencyPage)> {
         let (lower, upper) = node_range(block);
-        let mut rows = AdjacencyRows::new(false);
-        let life = Life {
-            from: 0,
-            to: FOREVER,
-        };
+        let mut rows = AdjacencyRows::new(None);
+        let life = Life::ALWAYS;
         let from = self.current(Family::Adjacency, &lower, &upper, |key, value, version| {
             if read_from(value)? <= version {
                 let key = AdjacencyKey::read(key)?;
@@ -189,7 +187,7 @@ impl Scanner<'_> {
             push(&current, value, to)
         })?;
         let (gathered, from, to) = gathering.finish();
-        let mut rows = AdjacencyRows::new(true);
+        let mut rows = AdjacencyRows::new(Some(from.0..to.0));
         for (key, life) in gathered {
             let local = (key.node.0 % BLOCK_IDS) as usize;
             rows.push(
@@ -332,15 +330,11 @@ impl Scanner<'_> {
 
     pub fn ends(&self, block: u64, delta: Arc<Delta<EndsChange>>) -> Result<(Version, EndsPage)> {
         let mut rows = EndsRows::default();
-        let life = Life {
-            from: 0,
-            to: FOREVER,
-        };
         let from = self.records_now(Space::Relationships, block, |local, record| {
-            rows.push(local, record.ends().ok_or_else(no_ends)?, life);
+            rows.push(local, record.ends().ok_or_else(no_ends)?);
             Ok(())
         })?;
-        Ok((from, rows.finish(false, delta)))
+        Ok((from, rows.finish(delta)))
     }
 
     pub fn ends_interval(
@@ -354,11 +348,7 @@ impl Scanner<'_> {
             |local, record: &RecordRef<'_>| Ok(Some((local, record.ends().ok_or_else(no_ends)?)));
         self.gather_records(Space::Relationships, block, &mut gathering, pick)?;
         let (gathered, from, to) = gathering.finish();
-        let mut rows = EndsRows::default();
-        for ((local, ends), life) in gathered {
-            rows.push(local, ends, life);
-        }
-        let page = rows.finish(true, Arc::default());
+        let page = EndsPage::of_interval(gathered, &(from.0..to.0));
         Ok(Interval { page, from, to })
     }
 
@@ -416,21 +406,8 @@ impl Scanner<'_> {
             let value = record.property(key)?;
             Ok(value.map(|value| (local as u16, value)))
         })?;
-        let (mut entries, from, to) = gathering.finish();
-        entries.sort_unstable_by_key(|((local, _), life)| (*local, *life));
-        entries.dedup_by_key(|((local, _), life)| (*local, life.from));
-        // A change of another property does not end a value.
-        entries.dedup_by(|((next, value), next_life), ((local, before), life)| {
-            let goes_on = next == local && next_life.from == life.to && same(value, before);
-            if goes_on {
-                life.to = next_life.to;
-            }
-            goes_on
-        });
-        let locals: Vec<u16> = entries.iter().map(|((local, _), _)| *local).collect();
-        let lives = entries.iter().map(|(_, life)| *life).collect();
-        let values: Vec<Value> = entries.into_iter().map(|((_, value), _)| value).collect();
-        let page = ColumnPage::of_interval(&values, starts(&locals), lives);
+        let (entries, from, to) = gathering.finish();
+        let page = ColumnPage::of_interval(entries, &(from.0..to.0));
         Ok(Interval { page, from, to })
     }
 
@@ -453,9 +430,7 @@ impl Scanner<'_> {
         recorded: Version,
     ) -> Result<Interval<LabelPage>> {
         let mut gathering = Gathering::new(version, recorded, self.bounds, |_| 0);
-        self.set_ever(set, |rest, life| {
-            gathering.push(read_trailing_node(rest)?.0, life)
-        })?;
+        self.gather_set(set, &mut gathering, |rest| Ok(read_trailing_node(rest)?.0))?;
         let (entries, from, to) = gathering.finish();
         Ok(Interval {
             page: LabelPage::of_interval(entries),
@@ -470,10 +445,7 @@ impl Scanner<'_> {
         delta: Arc<Delta<IndexChange>>,
     ) -> Result<(Version, IndexPage)> {
         let mut rows = IndexRows::default();
-        let life = Life {
-            from: 0,
-            to: FOREVER,
-        };
+        let life = Life::ALWAYS;
         let end = prefix_end(&set.prefix);
         let skip = set.prefix.len();
         let from = self.current(set.family, &set.prefix, &end, |key, value, version| {
@@ -542,9 +514,9 @@ impl Scanner<'_> {
     ) -> Result<Interval<IndexPage>> {
         let heap = |(key, _): &(Key, NodeId)| if key.spilled() { key.len() } else { 0 };
         let mut gathering = Gathering::new(version, recorded, self.bounds, heap);
-        self.set_ever(set, |rest, life| {
+        self.gather_set(set, &mut gathering, |rest| {
             let key = Key::from_slice(&rest[..rest.len() - 8]);
-            gathering.push((key, read_trailing_node(rest)?), life)
+            Ok((key, read_trailing_node(rest)?))
         })?;
         let (gathered, from, to) = gathering.finish();
         let mut rows = IndexRows::default();
@@ -553,32 +525,6 @@ impl Scanner<'_> {
         }
         let page = rows.finish(true, Arc::default()).ok_or_else(too_large)?;
         Ok(Interval { page, from, to })
-    }
-
-    /// Visits the rows of a label or an index as they ever were: what follows the common start.
-    fn set_ever(
-        &self,
-        set: &SetRange,
-        mut visit: impl FnMut(&[u8], Life) -> Result<()>,
-    ) -> Result<()> {
-        let skip = set.prefix.len();
-        let mut give = |rest: &[u8], value: &[u8], to: u64| {
-            let from = read_from(value)?.0;
-            visit(rest, Life { from, to })
-        };
-        let end = prefix_end(&set.prefix);
-        self.current(set.family, &set.prefix, &end, |key, value, _| {
-            give(&key[skip..], value, FOREVER)
-        })?;
-        let (first, end) = set.closed_bounds();
-        let before = first.len() + VERSION_BYTES;
-        let closed = self.store.scan(Family::Closed, &first, &end, false)?;
-        self.each(closed, |key, value| {
-            match ended(key, before + 8 + VERSION_BYTES)? {
-                Some(to) => give(&key[before..key.len() - VERSION_BYTES], value, to),
-                None => Ok(()),
-            }
-        })
     }
 }
 
@@ -592,23 +538,12 @@ fn ended(key: &[u8], length: usize) -> Result<Option<u64>> {
     Ok((to != Version::MAX).then_some(to.0))
 }
 
-/// Whether two values are the same in every respect; when in doubt they are not.
-fn same(a: &Value, b: &Value) -> bool {
-    match (a, b) {
-        (Value::Int(a), Value::Int(b)) => a == b,
-        (Value::Bool(a), Value::Bool(b)) => a == b,
-        (Value::Float(a), Value::Float(b)) => a.to_bits() == b.to_bits(),
-        (Value::String(a), Value::String(b)) => a == b,
-        _ => false,
-    }
-}
-
 /// What a value of a column takes beside its own size.
 fn heap_of_value((_, value): &(u16, Value)) -> usize {
     heap_bytes(value)
 }
 
-fn too_short() -> GraphError {
+pub(super) fn too_short() -> GraphError {
     GraphError::corrupt("closed row", "its key is too short")
 }
 

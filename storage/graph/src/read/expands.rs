@@ -107,9 +107,11 @@ impl GraphRead {
             && let Some(page) = self.replica.images.adjacency(node, self.rows)
         {
             self.note_adjacency(node, direction, types, None);
-            return Ok(page
-                .page
-                .count(node.0 % BLOCK_IDS, direction, types, self.rows.0));
+            let (local, mut count) = (node.0 % BLOCK_IDS, [0]);
+            let versions = page.from.0..=self.rows.0;
+            page.page
+                .count(local, direction, types, versions, &mut count);
+            return Ok(count[0]);
         }
         let mut count = 0;
         let mut add = |_: TypeId, _: NodeId, _: RelationshipId| count += 1;

@@ -192,7 +192,7 @@ impl GraphRead {
         }
         let found = self.replica.images.label(label, self.rows)?;
         let first = NodeId(cursor.next_id());
-        let (run, is_cut) = found.page.run(first, limit.max(1))?;
+        let (run, is_cut) = found.page.run(first, limit.max(1), self.rows.0)?;
         let set = SetRange::new(Family::Index, label_prefix(label));
         let lower = cursor.next_key();
         cursor.advance(Some(&(run.end - 1).to_be_bytes()), !is_cut);
@@ -346,20 +346,7 @@ impl GraphRead {
         ids: &mut Vec<RelationshipId>,
         mut both: Option<[&mut Vec<NodeId>; 2]>,
     ) -> Result<()> {
-        let first = cursor.next_id();
-        let is_plain = !cursor.done && self.own.is_none() && self.is_plain(Space::Relationships);
-        let block = match is_plain {
-            true => {
-                let blocks = self.replica.blocks.read();
-                blocks.relationships_from(first / BLOCK_IDS, types)
-            }
-            false => None,
-        };
-        let page = block.and_then(|block| {
-            let found = self.replica.images.ends(block, self.rows)?;
-            Some((block * BLOCK_IDS, found))
-        });
-        let Some((block_start, found)) = page else {
+        let Some(next) = self.next_relationships(types, cursor) else {
             return self.visit_relationships(types, cursor, limit, |(id, _, start, end)| {
                 ids.push(id);
                 if let Some([starts, ends]) = &mut both {
@@ -368,17 +355,12 @@ impl GraphRead {
                 }
             });
         };
-        let (page, version, known) = (&found.page, self.rows.0, ids.len());
-        let local = first.max(block_start) - block_start;
-        let is_whole = page.ids((block_start, local), types, version, limit.max(1), ids);
-        if let Some([starts, ends]) = both {
-            let locals = ids[known..].iter().map(|id| (id.0 - block_start) as usize);
-            page.copy(locals, version, starts, ends);
-        }
+        let limit = limit.max(1);
+        next.relationships(limit, ids, both);
         // The next call finds whether there is another block.
-        let last = match is_whole {
-            true => block_start + BLOCK_IDS - 1,
-            false => ids.last().map_or(block_start, |last| last.0),
+        let last = match ids.last() {
+            Some(last) if next.count() > limit => last.0,
+            _ => next.last_of_block(),
         };
         cursor.advance(Some(&last.to_be_bytes()), false);
         Ok(())

@@ -1,0 +1,50 @@
+//! A comparison of a property with one value, which scans can make for a whole block at once.
+
+use std::cmp::Ordering;
+use std::ops::RangeInclusive;
+
+use crate::ids::KeyId;
+use crate::value::Value;
+
+/// What a property has to be: `<`, `<=`, `=`, `>=` or `>` a value, as the language compares.
+#[derive(Clone, Debug)]
+pub struct Condition {
+    /// The property.
+    pub key: KeyId,
+    /// How it has to stand to the value.
+    pub side: Ordering,
+    /// Whether one that is neither less nor greater will do, too.
+    pub or_equal: bool,
+    /// What it is compared with.
+    pub value: Value,
+}
+
+impl Condition {
+    /// Whether the comparison is true of a property; it never is of null.
+    #[must_use]
+    pub fn holds(&self, property: &Value) -> bool {
+        // Whole deltas of these are gone through.
+        if let (Value::Int(own), Value::Int(other)) = (property, &self.value) {
+            return (own.cmp(other) == self.side) | (self.or_equal & (own == other));
+        }
+        let truth = match (self.side, self.or_equal) {
+            (Ordering::Equal, _) => property.equals(&self.value),
+            (Ordering::Less, false) => property.compare(&self.value).is_lt(),
+            (Ordering::Less, true) => property.compare(&self.value).is_le(),
+            (Ordering::Greater, false) => property.compare(&self.value).is_gt(),
+            (Ordering::Greater, true) => property.compare(&self.value).is_ge(),
+        };
+        truth == Some(true)
+    }
+
+    /// The numbers for which it holds, where those below `pivot` stand for what is less than the value, those above for
+    /// what is greater, and `pivot` itself for `at_pivot`.
+    pub(crate) fn around(&self, pivot: i64, at_pivot: &Value) -> RangeInclusive<i128> {
+        let (pivot, gap) = (i128::from(pivot), i128::from(!self.holds(at_pivot)));
+        match self.side {
+            Ordering::Less => i128::MIN..=pivot - gap,
+            Ordering::Equal => pivot + gap..=pivot,
+            Ordering::Greater => pivot + gap..=i128::MAX,
+        }
+    }
+}

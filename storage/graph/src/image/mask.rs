@@ -1,0 +1,198 @@
+//! Sets of the elements of one block, a bit for each.
+
+use std::ops::{BitAndAssign, Range};
+
+use crate::blocks::BLOCK_IDS;
+
+const WORDS: usize = BLOCK_IDS as usize / 64;
+
+/// Some elements of a block, by their numbers within it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Mask([u64; WORDS]);
+
+impl Default for Mask {
+    fn default() -> Self {
+        Self([0; WORDS])
+    }
+}
+
+impl Mask {
+    /// The set of the first `count` bits of some words.
+    pub fn of(words: &[u64], count: usize) -> Self {
+        let mut mask = Self::default();
+        for (own, word) in mask.0.iter_mut().zip(words) {
+            *own = *word;
+        }
+        mask.set_all(count..BLOCK_IDS as usize, false);
+        mask
+    }
+
+    #[inline]
+    pub fn contains(&self, local: usize) -> bool {
+        is_set(&self.0, local)
+    }
+
+    #[inline]
+    pub fn set(&mut self, local: usize, is_in: bool) {
+        let word = &mut self.0[local / 64];
+        *word = *word & !(1 << (local % 64)) | u64::from(is_in) << (local % 64);
+    }
+
+    pub fn set_all(&mut self, locals: Range<usize>, is_in: bool) {
+        let mut next = locals.start;
+        while next < locals.end {
+            let end = locals.end.min((next / 64 + 1) * 64);
+            let bits = u64::MAX >> (64 - (end - next)) << (next % 64);
+            match is_in {
+                true => self.0[next / 64] |= bits,
+                false => self.0[next / 64] &= !bits,
+            }
+            next = end;
+        }
+    }
+
+    pub fn count(&self) -> usize {
+        self.0.iter().map(|word| word.count_ones() as usize).sum()
+    }
+
+    /// Visits the numbers, ascending, until `visit` returns false. Returns whether it came to the end.
+    #[inline]
+    pub fn all(&self, mut visit: impl FnMut(usize) -> bool) -> bool {
+        for (at, word) in self.0.iter().enumerate() {
+            let mut word = *word;
+            while word != 0 {
+                if !visit(at * 64 + word.trailing_zeros() as usize) {
+                    return false;
+                }
+                word &= word - 1;
+            }
+        }
+        true
+    }
+
+    /// Appends what `make` makes of the first `limit` numbers.
+    #[inline]
+    pub fn extend<T: Copy>(&self, limit: usize, make: impl Fn(usize) -> T, out: &mut Vec<T>) {
+        let mut left = limit.min(self.count());
+        out.reserve(left);
+        for (at, word) in self.0.iter().enumerate() {
+            let count = left.min(word.count_ones() as usize);
+            left -= count;
+            if count == 64 {
+                out.extend((at * 64..at * 64 + 64).map(&make));
+                continue;
+            }
+            let mut word = *word;
+            out.extend((0..count).map(|_| {
+                let local = at * 64 + word.trailing_zeros() as usize;
+                word &= word - 1;
+                make(local)
+            }));
+        }
+    }
+}
+
+impl BitAndAssign<&Self> for Mask {
+    fn bitand_assign(&mut self, other: &Self) {
+        for (own, other) in self.0.iter_mut().zip(&other.0) {
+            *own &= other;
+        }
+    }
+}
+
+/// Whether a bit of some words is set; those behind them are not.
+#[inline]
+pub(super) fn is_set(words: &[u64], bit: usize) -> bool {
+    let word = words.get(bit / 64);
+    word.is_some_and(|word| word >> (bit % 64) & 1 == 1)
+}
+
+/// Visits the bits of a range that are set.
+#[inline]
+pub(super) fn each_set(words: &[u64], bits: Range<usize>, mut visit: impl FnMut(usize)) {
+    let within = words.iter().enumerate().take(bits.end.div_ceil(64));
+    for (at, word) in within.skip(bits.start / 64) {
+        let mut word = *word;
+        while word != 0 {
+            let bit = at * 64 + word.trailing_zeros() as usize;
+            if bits.contains(&bit) {
+                visit(bit);
+            }
+            word &= word - 1;
+        }
+    }
+}
+
+/// A bit for each value: whether it passes a test.
+#[inline]
+pub(super) fn bits<T>(values: &[T], passes: impl Fn(&T) -> bool) -> Vec<u64> {
+    bits_but(&[], values, passes)
+}
+
+/// The same, but for those whose bit is set in `left_out`.
+#[inline]
+pub(super) fn bits_but<T>(left_out: &[u64], values: &[T], passes: impl Fn(&T) -> bool) -> Vec<u64> {
+    let (whole, rest) = values.as_chunks::<64>();
+    let kept = |at: usize| !left_out.get(at).copied().unwrap_or_default();
+    let mut words = Vec::with_capacity(whole.len() + 1);
+    words.extend(
+        (0..)
+            .zip(whole)
+            .map(|(at, values)| word(values, &passes) & kept(at)),
+    );
+    words.extend((!rest.is_empty()).then(|| word(rest, &passes) & kept(whole.len())));
+    words
+}
+
+/// The bits of up to 64 values, in the way that the processor makes most of at a time.
+#[inline]
+fn word<T>(values: &[T], passes: impl Fn(&T) -> bool) -> u64 {
+    if size_of::<T>() >= size_of::<u64>() {
+        let bits = values.iter().enumerate();
+        return bits.fold(0, |word, (at, value)| word | u64::from(passes(value)) << at);
+    }
+    let mut bytes = [0_u8; 64];
+    for (byte, value) in bytes.iter_mut().zip(values) {
+        *byte = u8::from(passes(value));
+    }
+    // One product gathers eight of them.
+    let eights = bytes.as_chunks::<8>().0.iter().enumerate();
+    eights.fold(0, |word, (at, eight)| {
+        let bits = u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
+        word | bits << (8 * at)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_way_to_read_a_mask_says_what_was_put_in() {
+        let is_in = |local: &usize| local.is_multiple_of(3) || (128..300).contains(local);
+        let locals: Vec<usize> = (0..5_000).collect();
+        for count in [0, 1, 63, 64, 65, 1_000, 4_096] {
+            let mut mask = Mask::of(&bits(&locals, is_in), count);
+            mask.set_all(60..70, false);
+            mask.set_all(4_090..4_096, true);
+            mask.set(7, true);
+            let expected: Vec<usize> = (0..4_096)
+                .filter(|local| match local {
+                    60..70 => false,
+                    7 | 4_090.. => true,
+                    _ => *local < count && is_in(local),
+                })
+                .collect();
+            assert_eq!(mask.count(), expected.len());
+            let contained = (0..4_096).filter(|local| mask.contains(*local));
+            assert!(contained.eq(expected.iter().copied()));
+            let mut next = expected.iter();
+            assert!(mask.all(|local| next.next() == Some(&local)) && next.next().is_none());
+            for limit in [0, 1, 100, usize::MAX] {
+                let mut found = Vec::new();
+                mask.extend(limit, |local| local, &mut found);
+                assert!(found.iter().eq(expected.iter().take(limit)));
+            }
+        }
+    }
+}

@@ -1,0 +1,306 @@
+//! Which pages are built, and when: those that readers miss first, then all of the present. A thread of the graph does it,
+//! so that no reader waits.
+
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use smallvec::SmallVec;
+
+use super::{Images, Shared, ValuesOf, What, When};
+use crate::background;
+use crate::blocks::Space;
+use crate::error::GraphError;
+use crate::ids::{KeyId, LabelId, Version};
+
+type Result<T> = std::result::Result<T, GraphError>;
+
+/// More misses than this are not remembered; then all are forgotten.
+const MISSES_MAX: usize = 1 << 16;
+/// When memory is short, a page must be missed so many times as often as otherwise.
+const SHORTAGE: u32 = 16;
+
+/// What readers would like to have.
+#[derive(Default)]
+pub(super) struct Requests {
+    misses: HashMap<(What, When), u32>,
+    queue: VecDeque<(What, When, Version)>,
+    queued: HashSet<(What, When)>,
+    /// What there is to be built once somebody reads.
+    expected: Option<Everything>,
+    /// What is built of the present when nobody waits for anything else.
+    later: VecDeque<Task>,
+    /// How many of the latter are being built.
+    building: usize,
+    /// What gets no page of an interval before an instant.
+    resting: HashMap<What, Instant>,
+}
+
+impl Shared {
+    pub fn stop(&self) {
+        self.stop.store(true, Ordering::Relaxed);
+        // Taken so that the thread is not between looking and going to sleep.
+        drop(self.requests.lock());
+        self.wake.notify_all();
+    }
+
+    /// Counts a miss. Returns whether something is to be built now.
+    pub(super) fn miss(&self, what: What, when: When, version: Version) -> bool {
+        let mut requests = self.requests.lock();
+        if requests.queued.contains(&(what, when)) || requests.rests(what, when) {
+            return false;
+        }
+        if requests.misses.len() >= MISSES_MAX {
+            requests.misses.clear();
+        }
+        let is_short = self.options.memory.is_short();
+        let needed = self
+            .options
+            .misses
+            .saturating_mul(if is_short { SHORTAGE } else { 1 });
+        let misses = requests.misses.entry((what, when)).or_default();
+        *misses += 1;
+        if *misses < needed {
+            return false;
+        }
+        requests.misses.remove(&(what, when));
+        requests.queued.insert((what, when));
+        requests.queue.push_back((what, when, version));
+        if let Some(everything) = requests.expected.take()
+            && !is_short
+        {
+            requests.later = everything.tasks();
+        }
+        self.wake.notify_one();
+        true
+    }
+
+    /// Has something built whatever the number of misses.
+    pub(super) fn request(&self, what: What, when: When, version: Version) {
+        let mut requests = self.requests.lock();
+        if requests.queued.insert((what, when)) {
+            requests.queue.push_back((what, when, version));
+            self.wake.notify_one();
+        }
+    }
+
+    fn run(&self) {
+        loop {
+            let mut requests = self.requests.lock();
+            let request = loop {
+                if self.stop.load(Ordering::Relaxed) {
+                    return;
+                }
+                if let Some(request) = requests.queue.pop_front() {
+                    break Ok(request);
+                }
+                match requests.take_later() {
+                    Some(task) => break Err(task),
+                    None => self.wake.wait(&mut requests),
+                }
+            };
+            drop(requests);
+            // A failure of the store is for the reads to report, which go on without the page.
+            let _ = match request {
+                Ok(request) => self.build(request),
+                Err(task) => self.perform(&task),
+            };
+        }
+    }
+
+    /// Does what was taken from the list of what is to be built later.
+    fn perform(&self, task: &Task) -> Result<()> {
+        let result = match self.options.memory.has_room() {
+            true => self.build_task(task),
+            false => {
+                self.requests.lock().later.clear();
+                Ok(())
+            }
+        };
+        self.requests.lock().building -= 1;
+        self.idle.notify_all();
+        result
+    }
+
+    fn build_task(&self, task: &Task) -> Result<()> {
+        match task {
+            Task::Page(what) => {
+                let is_there = match *what {
+                    What::Adjacency(block) => self.adjacency.is_settled(block),
+                    What::Records(space, block) => self.records[space as usize].is_settled(block),
+                    What::Ends(block) => self.ends.is_settled(block),
+                    What::Label(label) => self.labels.is_settled(label.0.into()),
+                    What::Index(of) => self.indexes.is_settled(of.index.0.into()),
+                    What::Vectors(of) => self.vectors.has_present(of.index.0.into()),
+                    What::Neighbours(_) => false,
+                    What::Column(space, key, block) => self.has_column(space, key, block),
+                };
+                match is_there {
+                    true => Ok(()),
+                    false => self.build((*what, When::Present, self.recorded())),
+                }
+            }
+            Task::Columns(space, block, keys) => {
+                let mut missing: SmallVec<[KeyId; 16]> = keys.iter().copied().collect();
+                missing.retain(|key| !self.has_column(*space, *key, *block));
+                if !missing.is_empty() {
+                    self.present_columns(*space, *block, &missing)?;
+                    self.options.memory.built();
+                }
+                Ok(())
+            }
+        }
+    }
+
+    /// Whether there is a column without changes.
+    fn has_column(&self, space: Space, key: KeyId, block: u64) -> bool {
+        self.column_directory(space, key)
+            .is_some_and(|directory| directory.is_settled(block))
+    }
+
+    /// Builds what is missing of the present, or has changed, in this thread and that of the graph, and waits for
+    /// the last page.
+    fn build_everything(&self, everything: Everything) -> Result<()> {
+        let mut requests = self.requests.lock();
+        requests.expected = None;
+        requests.later = everything.tasks();
+        self.wake.notify_one();
+        while let Some(task) = requests.take_later() {
+            drop(requests);
+            self.perform(&task)?;
+            requests = self.requests.lock();
+        }
+        while requests.building > 0 {
+            self.idle.wait(&mut requests);
+        }
+        Ok(())
+    }
+
+    pub fn build_requested(&self) -> Result<()> {
+        loop {
+            let Some(request) = self.requests.lock().queue.pop_front() else {
+                return Ok(());
+            };
+            self.build(request)?;
+        }
+    }
+}
+
+/// What there is to build pages of.
+pub(crate) struct Everything {
+    /// The blocks of nodes and of relationships.
+    pub blocks: [Vec<u64>; 2],
+    pub keys: Vec<KeyId>,
+    pub labels: Vec<LabelId>,
+    pub indexes: Vec<ValuesOf>,
+}
+
+/// One thing to be built of the present, if it is not there as it is now.
+enum Task {
+    Page(What),
+    /// The columns of a block, from one pass over its records.
+    Columns(Space, u64, Arc<[KeyId]>),
+}
+
+impl Everything {
+    /// All pages of the present: first what most reads need.
+    fn tasks(self) -> VecDeque<Task> {
+        let [nodes, relationships] = self.blocks;
+        let keys: Arc<[KeyId]> = self.keys.into();
+        let mut tasks = VecDeque::new();
+        let indexes = self.indexes.into_iter();
+        tasks.extend(indexes.map(|of| Task::Page(What::Index(of))));
+        let labels = self.labels.into_iter();
+        tasks.extend(labels.map(|label| Task::Page(What::Label(label))));
+        for block in &nodes {
+            tasks.push_back(Task::Columns(Space::Nodes, *block, Arc::clone(&keys)));
+            tasks.push_back(Task::Page(What::Records(Space::Nodes, *block)));
+        }
+        tasks.extend(
+            nodes
+                .iter()
+                .map(|block| Task::Page(What::Adjacency(*block))),
+        );
+        for block in &relationships {
+            tasks.push_back(Task::Page(What::Ends(*block)));
+            let keys = Arc::clone(&keys);
+            tasks.push_back(Task::Columns(Space::Relationships, *block, keys));
+        }
+        let records = |block: &u64| Task::Page(What::Records(Space::Relationships, *block));
+        tasks.extend(relationships.iter().map(records));
+        tasks
+    }
+}
+
+impl Requests {
+    /// Notes that a page is not being built any more.
+    pub fn built(&mut self, what: What, when: When) {
+        self.queued.remove(&(what, when));
+    }
+
+    /// Lets no page of an interval be built of something before an instant.
+    pub fn rest(&mut self, what: What, end: Instant) {
+        self.resting.insert(what, end);
+    }
+
+    fn rests(&mut self, what: What, when: When) -> bool {
+        if when != When::Interval {
+            return false;
+        }
+        let Some(end) = self.resting.get(&what) else {
+            return false;
+        };
+        let rests = Instant::now() < *end;
+        if !rests {
+            self.resting.remove(&what);
+        }
+        rests
+    }
+
+    /// The next thing to be built later, which is then being built.
+    fn take_later(&mut self) -> Option<Task> {
+        let task = self.later.pop_front()?;
+        self.building += 1;
+        Some(task)
+    }
+}
+
+impl Images {
+    /// Says what there is, and that no page of it has been built: the thread builds all of it, as
+    /// far as the memory reaches, once repeated reads show that the graph is in use.
+    pub fn expect(&self, everything: Everything) {
+        if self.are_on() {
+            let mut requests = self.shared.requests.lock();
+            requests.later.clear();
+            requests.expected = Some(everything);
+        }
+    }
+
+    /// Builds every page of the present that is missing or has changed, as far as the memory reaches, and waits
+    /// until all stand.
+    pub fn warm(&self, everything: Everything) -> Result<()> {
+        if !self.are_on() {
+            return Ok(());
+        }
+        // It helps, and builds anew what changes from now on.
+        self.ensure_thread();
+        self.shared.build_everything(everything)
+    }
+
+    /// Starts the thread that builds pages, unless it runs or there is to be none.
+    pub fn ensure_thread(&self) {
+        if !self.shared.options.background {
+            return;
+        }
+        let mut thread = self.thread.lock();
+        if thread
+            .as_ref()
+            .is_none_or(std::thread::JoinHandle::is_finished)
+        {
+            let shared = Arc::clone(&self.shared);
+            // Without a thread there are no pages, and reads go on.
+            *thread = background::start("images", move || shared.run()).ok();
+        }
+    }
+}

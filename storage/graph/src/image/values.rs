@@ -1,0 +1,352 @@
+//! The entries of a column page: values in the narrowest array that holds them.
+
+use std::collections::HashMap;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use super::mask::{bits, bits_but, is_set};
+use crate::condition::Condition;
+use crate::instants::{ShownIn, nanoseconds};
+use crate::value::Value;
+
+/// Values, of which some may be null.
+#[derive(Default)]
+pub(super) struct Entries {
+    pub values: Values,
+    /// Which are null, one bit each; nothing if none is.
+    pub nulls: Option<Box<[u64]>>,
+}
+
+/// The values of a stage; what stands where an entry is null says nothing.
+#[derive(Debug, Default)]
+pub(super) enum Values {
+    /// All entries are null.
+    #[default]
+    None,
+    Int8(Box<[i8]>),
+    Int16(Box<[i16]>),
+    Int32(Box<[i32]>),
+    Int64(Box<[i64]>),
+    Float(Box<[f64]>),
+    Bool(Box<[bool]>),
+    /// Datetimes that are shown in the same zone.
+    DateTime(Box<[i64]>, ShownIn),
+    /// Numbers of distinct values; strings are kept once each.
+    Dictionary {
+        codes: Box<[u16]>,
+        values: Arc<[Value]>,
+    },
+}
+
+impl Entries {
+    pub fn new(values: &[Value]) -> Self {
+        let has_nulls = values.iter().any(Value::is_null);
+        Self {
+            values: Values::new(values),
+            nulls: has_nulls.then(|| bits(values, Value::is_null).into()),
+        }
+    }
+
+    pub fn bytes(&self) -> usize {
+        let values = match &self.values {
+            Values::None => 0,
+            Values::Int8(values) => values.len(),
+            Values::Int16(values) => values.len() * 2,
+            Values::Int32(values) => values.len() * 4,
+            Values::Int64(values) | Values::DateTime(values, _) => values.len() * 8,
+            Values::Float(values) => values.len() * 8,
+            Values::Bool(values) => values.len(),
+            Values::Dictionary { codes, values } => {
+                let heap: usize = values.iter().map(heap_bytes).sum();
+                codes.len() * 2 + size_of_val::<[Value]>(values) + heap
+            }
+        };
+        values + self.nulls.as_ref().map_or(0, |nulls| nulls.len() * 8)
+    }
+
+    #[inline]
+    pub fn is_null(&self, entry: usize) -> bool {
+        let nulls = self.nulls.as_ref();
+        nulls.is_some_and(|nulls| is_set(nulls, entry))
+    }
+
+    /// A bit for each entry: whether it meets a condition.
+    pub fn meeting(&self, condition: &Condition) -> Vec<u64> {
+        let nulls = self.nulls.as_deref().unwrap_or_default();
+        let numbers = self.values.numbers_meeting(condition, nulls);
+        numbers.unwrap_or_else(|| self.values.meeting(condition, nulls))
+    }
+}
+
+/// Bytes that a value has elsewhere.
+pub(super) fn heap_bytes(value: &Value) -> usize {
+    match value {
+        Value::String(text) => text.len() + 16,
+        Value::Bytes(bytes) => bytes.len() + 16,
+        Value::List(items) => {
+            16 + items
+                .iter()
+                .map(|item| size_of::<Value>() + heap_bytes(item))
+                .sum::<usize>()
+        }
+        Value::Null | Value::Bool(_) | Value::Int(_) | Value::Float(_) => 0,
+        _ => 64,
+    }
+}
+
+impl Values {
+    fn new(values: &[Value]) -> Self {
+        let mut present = values.iter().filter(|value| !matches!(value, Value::Null));
+        let Some(first) = present.next() else {
+            return Self::None;
+        };
+        let like = |value: &Value| std::mem::discriminant(value) == std::mem::discriminant(first);
+        if !present.all(like) {
+            return Self::dictionary(values);
+        }
+        match first {
+            Value::Int(_) => Self::integers(values),
+            Value::Float(_) => Self::Float(each(values, |value| match value {
+                Value::Float(value) => *value,
+                _ => 0.0,
+            })),
+            Value::Bool(_) => Self::Bool(each(values, |value| matches!(value, Value::Bool(true)))),
+            Value::DateTime(time) => Self::datetimes(values, ShownIn::of(time))
+                .unwrap_or_else(|| Self::dictionary(values)),
+            _ => Self::dictionary(values),
+        }
+    }
+
+    /// Datetimes as numbers, if all are shown so.
+    fn datetimes(values: &[Value], shown: ShownIn) -> Option<Self> {
+        let number = |value: &Value| match value {
+            Value::DateTime(time) => shown.number(time),
+            _ => Some(0),
+        };
+        let numbers: Option<_> = values.iter().map(number).collect();
+        Some(Self::DateTime(numbers?, shown))
+    }
+
+    fn integers(values: &[Value]) -> Self {
+        let ints: Box<[i64]> = each(values, |value| match value {
+            Value::Int(value) => *value,
+            _ => 0,
+        });
+        // Zero is within, so that it can stand where an entry is null.
+        let min = ints.iter().copied().min().unwrap_or(0).min(0);
+        let max = ints.iter().copied().max().unwrap_or(0).max(0);
+        let fits = |low: i64, high: i64| low <= min && max <= high;
+        if fits(i8::MIN.into(), i8::MAX.into()) {
+            Self::Int8(ints.iter().map(|value| *value as i8).collect())
+        } else if fits(i16::MIN.into(), i16::MAX.into()) {
+            Self::Int16(ints.iter().map(|value| *value as i16).collect())
+        } else if fits(i32::MIN.into(), i32::MAX.into()) {
+            Self::Int32(ints.iter().map(|value| *value as i32).collect())
+        } else {
+            Self::Int64(ints)
+        }
+    }
+
+    fn dictionary(values: &[Value]) -> Self {
+        let mut known: HashMap<Arc<str>, u16> = HashMap::new();
+        let mut distinct: Vec<Value> = Vec::new();
+        let mut codes = Vec::with_capacity(values.len());
+        for value in values {
+            // A stage has fewer entries than there are codes.
+            let next = distinct.len() as u16;
+            let code = match value {
+                Value::Null => 0,
+                Value::String(text) => *known.entry(Arc::clone(text)).or_insert(next),
+                _ => next,
+            };
+            if code == next && !value.is_null() {
+                distinct.push(value.clone());
+            }
+            codes.push(code);
+        }
+        Self::Dictionary {
+            codes: codes.into(),
+            values: distinct.into(),
+        }
+    }
+
+    pub fn len(&self) -> usize {
+        match self {
+            Self::None => 0,
+            Self::Int8(values) => values.len(),
+            Self::Int16(values) => values.len(),
+            Self::Int32(values) => values.len(),
+            Self::Int64(values) => values.len(),
+            Self::Float(values) => values.len(),
+            Self::Bool(values) => values.len(),
+            Self::DateTime(values, _) => values.len(),
+            Self::Dictionary { codes, .. } => codes.len(),
+        }
+    }
+
+    pub fn get(&self, entry: usize) -> Value {
+        match self {
+            Self::None => Value::Null,
+            Self::Int8(values) => Value::Int(values[entry].into()),
+            Self::Int16(values) => Value::Int(values[entry].into()),
+            Self::Int32(values) => Value::Int(values[entry].into()),
+            Self::Int64(values) => Value::Int(values[entry]),
+            Self::Float(values) => Value::Float(values[entry]),
+            Self::Bool(values) => Value::Bool(values[entry]),
+            Self::DateTime(values, shown) => shown.value(values[entry]),
+            Self::Dictionary { codes, values } => values[usize::from(codes[entry])].clone(),
+        }
+    }
+
+    /// A bit for each value that is not null and meets a condition, which is asked once of each that is kept.
+    fn meeting(&self, condition: &Condition, nulls: &[u64]) -> Vec<u64> {
+        if let Self::Dictionary { codes, values } = self {
+            let meets: Vec<bool> = values.iter().map(|value| condition.holds(value)).collect();
+            return bits_but(nulls, codes, |code| meets[usize::from(*code)]);
+        }
+        let meets = (0..self.len()).map(|entry| condition.holds(&self.get(entry)));
+        bits_but(nulls, &meets.collect::<Vec<_>>(), |meets| *meets)
+    }
+
+    /// The same by comparing the array itself, where it has numbers and so has the condition.
+    fn numbers_meeting(&self, condition: &Condition, nulls: &[u64]) -> Option<Vec<u64>> {
+        let integers = || {
+            let pivot = match condition.value {
+                Value::Int(number) => number,
+                Value::Float(number) if !number.is_nan() => number.floor() as i64,
+                _ => return None,
+            };
+            Some(condition.around(pivot, &Value::Int(pivot)))
+        };
+        Some(match (self, &condition.value) {
+            (Self::Int8(values), _) => within(nulls, values, integers()?, i8::MIN..=i8::MAX),
+            (Self::Int16(values), _) => within(nulls, values, integers()?, i16::MIN..=i16::MAX),
+            (Self::Int32(values), _) => within(nulls, values, integers()?, i32::MIN..=i32::MAX),
+            (Self::Int64(values), _) => within(nulls, values, integers()?, i64::MIN..=i64::MAX),
+            (Self::DateTime(values, shown), Value::DateTime(time)) => {
+                let pivot = nanoseconds(time)?;
+                let wanted = condition.around(pivot, &shown.value(pivot));
+                within(nulls, values, wanted, i64::MIN..=i64::MAX)
+            }
+            (Self::Float(values), other) => {
+                let pivot = match *other {
+                    Value::Float(number) => number,
+                    Value::Int(number) => number as f64,
+                    _ => return None,
+                };
+                // No float lies between an integer and the nearest one.
+                let is_at = condition.holds(&Value::Float(pivot));
+                let (is_below, is_above) = (condition.side.is_lt(), condition.side.is_gt());
+                bits_but(nulls, values, |value| {
+                    is_below & (*value < pivot)
+                        | is_at & (*value == pivot)
+                        | is_above & (*value > pivot)
+                })
+            }
+            _ => return None,
+        })
+    }
+}
+
+fn each<T>(values: &[Value], f: impl Fn(&Value) -> T) -> Box<[T]> {
+    values.iter().map(f).collect()
+}
+
+/// A bit for each value that is not null and lies in a range; `all` are those that its type has.
+fn within<T>(
+    nulls: &[u64],
+    values: &[T],
+    wanted: RangeInclusive<i128>,
+    all: RangeInclusive<T>,
+) -> Vec<u64>
+where
+    T: Copy + Ord + Into<i128> + TryFrom<i128>,
+{
+    let least = T::try_from((*wanted.start()).max((*all.start()).into()));
+    let most = T::try_from((*wanted.end()).min((*all.end()).into()));
+    match (least, most) {
+        (Ok(least), Ok(most)) => {
+            bits_but(nulls, values, |value| (least <= *value) & (*value <= most))
+        }
+        _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cmp::Ordering;
+
+    use super::*;
+    use crate::ids::KeyId;
+    use crate::value::temporal::DateTime;
+
+    #[test]
+    fn arrays_meet_a_condition_as_their_values_do() {
+        let ints = |numbers: &[i64]| numbers.iter().copied().map(Value::Int).collect::<Vec<_>>();
+        let time = |epoch_second, offset_seconds| {
+            Value::DateTime(Arc::new(DateTime {
+                epoch_second,
+                nanosecond: 0,
+                offset_seconds,
+                zone: None,
+            }))
+        };
+        let (odd, infinite) = ((1 << 53) + 1, f64::INFINITY);
+        let floats = [
+            -infinite,
+            -1e30,
+            -1.5,
+            -0.0,
+            0.0,
+            1.0,
+            126.5,
+            odd as f64,
+            1e30,
+            infinite,
+            f64::NAN,
+        ];
+        let kinds = [
+            ints(&[-128, -1, 0, 1, 127]),
+            ints(&[-32_768, -129, 128, 32_767]),
+            ints(&[i32::MIN.into(), 40_000, i32::MAX.into()]),
+            ints(&[i64::MIN, odd - 1, odd, i64::MAX]),
+            floats.map(Value::Float).to_vec(),
+            vec![Value::Bool(false), Value::Bool(true)],
+            vec![time(-1, 0), time(0, 0), time(1, 0)],
+            vec![time(0, -3_600), time(0, 3_600), time(i64::MAX / 2, 0)],
+            vec![
+                Value::String("a".into()),
+                Value::String("b".into()),
+                Value::Int(1),
+            ],
+            vec![Value::Null],
+        ];
+        for kind in &kinds {
+            let values: Vec<Value> = kind
+                .iter()
+                .chain([&Value::Null])
+                .cycle()
+                .take(70)
+                .cloned()
+                .collect();
+            let entries = Entries::new(&values);
+            for value in kinds.iter().flatten() {
+                for side in [Ordering::Less, Ordering::Equal, Ordering::Greater] {
+                    for or_equal in [false, true] {
+                        let condition = Condition {
+                            key: KeyId(0),
+                            side,
+                            or_equal,
+                            value: value.clone(),
+                        };
+                        let found = entries.meeting(&condition);
+                        for (entry, value) in values.iter().enumerate() {
+                            let expected = condition.holds(value);
+                            assert_eq!(is_set(&found, entry), expected, "{value:?} {condition:?}");
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

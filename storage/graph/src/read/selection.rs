@@ -1,0 +1,148 @@
+//! Scans with conditions, a block at a time: the arrays of the pages are compared, and only what is left gets an id.
+//!
+//! That takes the pages of the block, and a view that neither notes what it reads nor has stated times to ask. Where these
+//! give nothing, the usual [scans](super::scans) go on with the same cursor.
+
+use smallvec::SmallVec;
+
+use super::{GraphRead, ScanCursor};
+use crate::blocks::{BLOCK_IDS, Space};
+use crate::condition::Condition;
+use crate::ids::{LabelId, NodeId, RelationshipId, TypeId};
+use crate::image::directory::Found;
+use crate::image::ends::EndsPage;
+use crate::image::mask::Mask;
+
+/// The elements of one block that a scan has found.
+pub struct Selection {
+    block: u64,
+    mask: Mask,
+    /// How many there were before each condition.
+    tested: SmallVec<[usize; 4]>,
+    /// Of relationships: where their ends are, and at which version.
+    ends: Option<(Found<EndsPage>, u64)>,
+}
+
+impl Selection {
+    /// How many they are.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.mask.count()
+    }
+
+    /// For each condition, how many elements had met those before it.
+    #[must_use]
+    pub fn tested(&self) -> &[usize] {
+        &self.tested
+    }
+
+    /// Appends them, if they are nodes.
+    pub fn nodes(&self, out: &mut Vec<NodeId>) {
+        let first = self.block * BLOCK_IDS;
+        let id = |local: usize| NodeId(first + local as u64);
+        self.mask.extend(usize::MAX, id, out);
+    }
+
+    /// Appends the first `limit`, if they are relationships; and their starts and ends if these are wanted.
+    pub fn relationships(
+        &self,
+        limit: usize,
+        ids: &mut Vec<RelationshipId>,
+        both: Option<[&mut Vec<NodeId>; 2]>,
+    ) {
+        let first = self.block * BLOCK_IDS;
+        let id = |local: usize| RelationshipId(first + local as u64);
+        self.mask.extend(limit, id, ids);
+        if let (Some((found, version)), Some(both)) = (&self.ends, both) {
+            found.page.copy(&self.mask, limit, *version, both);
+        }
+    }
+
+    pub(super) const fn last_of_block(&self) -> u64 {
+        (self.block + 1) * BLOCK_IDS - 1
+    }
+}
+
+impl GraphRead {
+    /// The nodes of a label in the next block that has any, as far as they meet all conditions.
+    pub fn select_label(
+        &self,
+        label: LabelId,
+        conditions: &[Condition],
+        cursor: &mut ScanCursor,
+    ) -> Option<Selection> {
+        if !self.reads_whole_blocks(Space::Nodes, cursor) {
+            return None;
+        }
+        let found = self.replica.images.label(label, self.rows)?;
+        let first = NodeId(cursor.next_id());
+        let (block, mask) = found.page.block_from(first, self.rows.0)?;
+        let all = Selection {
+            block,
+            mask,
+            tested: SmallVec::new(),
+            ends: None,
+        };
+        self.select(Space::Nodes, all, conditions, cursor)
+    }
+
+    /// The relationships of some types, of all if none is given, in the next block, as far as they meet all conditions.
+    pub fn select_relationships(
+        &self,
+        types: &[TypeId],
+        conditions: &[Condition],
+        cursor: &mut ScanCursor,
+    ) -> Option<Selection> {
+        let all = self.next_relationships(types, cursor)?;
+        self.select(Space::Relationships, all, conditions, cursor)
+    }
+
+    /// What a scan has not given yet of the next block of relationships.
+    pub(super) fn next_relationships(
+        &self,
+        types: &[TypeId],
+        cursor: &ScanCursor,
+    ) -> Option<Selection> {
+        if !self.reads_whole_blocks(Space::Relationships, cursor) {
+            return None;
+        }
+        let first = cursor.next_id();
+        let blocks = self.replica.blocks.read();
+        let block = blocks.relationships_from(first / BLOCK_IDS, types)?;
+        drop(blocks);
+        let found = self.replica.images.ends(block, self.rows)?;
+        let local = first.saturating_sub(block * BLOCK_IDS);
+        Some(Selection {
+            block,
+            mask: found.page.mask(local, types, self.rows.0),
+            tested: SmallVec::new(),
+            ends: Some((found, self.rows.0)),
+        })
+    }
+
+    fn reads_whole_blocks(&self, space: Space, cursor: &ScanCursor) -> bool {
+        !cursor.is_done() && self.own.is_none() && self.is_plain(space)
+    }
+
+    /// Keeps what meets the conditions, and has the cursor go on behind the block.
+    fn select(
+        &self,
+        space: Space,
+        mut selection: Selection,
+        conditions: &[Condition],
+        cursor: &mut ScanCursor,
+    ) -> Option<Selection> {
+        let (images, block) = (&self.replica.images, selection.block);
+        for condition in conditions {
+            let left = selection.count();
+            selection.tested.push(left);
+            if left > 0 {
+                let found = images.column(space, condition.key, block, self.rows)?;
+                selection.mask &= &found.page.meeting(condition, self.rows.0);
+            }
+        }
+        // The next call finds whether there is another block.
+        cursor.advance(Some(&selection.last_of_block().to_be_bytes()), false);
+        Some(selection)
+    }
+}
