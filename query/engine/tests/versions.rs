@@ -176,3 +176,40 @@ fn what_is_asked_of_valid_time_begins_at_the_horizon() {
     world.rows("CALL graph.restore('n:0', 3)");
     assert_eq!(world.rows(all), kept);
 }
+
+#[test]
+fn a_pattern_begins_where_the_history_is_shortest() {
+    let world = World::new();
+    world.rows(
+        "CREATE (:Changed {n: 0}), (:Refilled) FOREACH (i IN range(1, 100) | CREATE (:Calm))",
+    );
+    let first = |labels: [&str; 2]| {
+        let text = format!(
+            "EXPLAIN FOR SYSTEM_TIME ALL MATCH (a:{})-->(b:{}) RETURN a, b",
+            labels[0], labels[1]
+        );
+        let (engine, mut found) = (Engine::new(EngineSettings::default()), Collected::default());
+        let summary = engine.run(
+            &world.graph,
+            &text,
+            &Parameters::new(),
+            &RunOptions::default(),
+            &mut found,
+        );
+        let plan = summary.unwrap().plan.unwrap();
+        labels
+            .into_iter()
+            .min_by_key(|label| plan.find(label).unwrap())
+            .unwrap()
+            .to_owned()
+    };
+    for label in ["Changed", "Refilled"] {
+        assert_eq!(first(["Calm", label]), label);
+    }
+    for _ in 0..150 {
+        world.rows("MATCH (c:Changed), (r:Refilled) SET c.n = c.n + 1 DELETE r CREATE (:Refilled)");
+    }
+    for label in ["Changed", "Refilled"] {
+        assert_eq!(first([label, "Calm"]), "Calm");
+    }
+}

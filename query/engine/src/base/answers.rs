@@ -4,15 +4,15 @@
 //! its plan, whoever is to repeat it needs to know what they were.
 //!
 //! ```text
-//! answers := format(1) nodes relationships shares indexes rows ends   each a count and then:
-//! nodes, relationships := 1 + label or type, 0 for all; how many
+//! answers := format(1) nodes relationships shares indexes rows ends versions   each a count and then:
+//! nodes, relationships, versions := 1 + label or type, 0 for all; how many
 //! shares  := type label is start(1) known(1) share(8)
 //! indexes := label key; 1 + index, 0 for none; different values
 //! rows    := kind(1) label or type; count: index, entries, count of different values and these
 //! ends    := type is start(1); 1 + nodes, 0 if that is not known
 //! ```
 //!
-//! Format 1 has no ends.
+//! Format 1 has no ends. Format 2 has no versions, and is written where there are none.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ use retrograph_graph::encoding::varint::{Reader, put_u64};
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
 
 /// The number of this format.
-const FORMAT: u8 = 2;
+const FORMAT: u8 = 3;
 
 /// An index with how many different values it had.
 type Index = (IndexId, u64);
@@ -39,13 +39,14 @@ pub struct Answers {
     pub(crate) indexes: BTreeMap<(LabelId, KeyId), Option<Index>>,
     pub(crate) rows: BTreeMap<Target, Vec<Rows>>,
     pub(crate) ends: BTreeMap<(TypeId, bool), Option<u64>>,
+    pub(crate) versions: BTreeMap<Option<LabelId>, u64>,
 }
 
 impl Answers {
     /// Their bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = vec![FORMAT];
+        let mut out = vec![FORMAT - u8::from(self.versions.is_empty())];
         put_counts(
             self.nodes.iter().map(|(of, n)| (of.map(|of| of.0), *n)),
             &mut out,
@@ -90,6 +91,10 @@ impl Answers {
             put_u64(type_id.0.into(), &mut out);
             out.push(u8::from(*is_start));
             put_u64(nodes.map_or(0, |nodes| nodes.saturating_add(1)), &mut out);
+        }
+        if !self.versions.is_empty() {
+            let versions = self.versions.iter();
+            put_counts(versions.map(|(of, n)| (of.map(|of| of.0), *n)), &mut out);
         }
         out
     }
@@ -157,6 +162,11 @@ impl Answers {
                 answers.ends.insert((type_id, is_start), nodes);
             }
         }
+        if found >= 3 {
+            for (of, count) in read_counts(reader)? {
+                answers.versions.insert(of.map(LabelId), count);
+            }
+        }
         Ok(answers)
     }
 }
@@ -199,6 +209,7 @@ mod tests {
             .into(),
             rows: [(Target::Type(TypeId(4)), vec![(IndexId(3), 9, vec![2, 5])])].into(),
             ends: [((TypeId(4), true), Some(6)), ((TypeId(4), false), None)].into(),
+            versions: BTreeMap::new(),
         };
         let bytes = answers.encode();
         assert_eq!(bytes[..6], [2, 2, 0, 0xac, 2, 1]);
@@ -207,6 +218,13 @@ mod tests {
         for end in 0..bytes.len() {
             assert!(Answers::decode(&bytes[..end]).is_err());
         }
+        let with_versions = Answers {
+            versions: [(Some(LabelId(0)), 90)].into(),
+            ..answers.clone()
+        };
+        let longer = with_versions.encode();
+        assert_eq!(longer, [&[3], &bytes[1..], &[1, 1, 90]].concat());
+        assert_eq!(Answers::decode(&longer).expect("answers"), with_versions);
         // As they were before.
         let older = [&[1], &bytes[1..bytes.len() - 7]].concat();
         let ends = BTreeMap::new();

@@ -320,16 +320,16 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
         }
     }
 
-    /// How many nodes a start has to look at.
+    /// How many versions of nodes a start has to look at.
     fn cost(&self, node: &PatternNode) -> u64 {
         if self.index(node).is_some() {
             return 0;
         }
         let schema = self.binder.schema;
         let labels = node.labels.iter().filter_map(|label| label.id);
-        let fewest = labels.map(|label| schema.nodes(Some(label))).min();
+        let fewest = labels.map(|label| schema.node_versions(Some(label))).min();
         fewest
-            .unwrap_or_else(|| schema.nodes(None))
+            .unwrap_or_else(|| schema.node_versions(None))
             .saturating_add(1)
     }
 

@@ -135,6 +135,16 @@ impl Schema for ViewSchema {
         }
     }
 
+    fn node_versions(&self, label: Option<LabelId>) -> u64 {
+        // All nodes never have fewer than those of a label, which is all that a plan asks.
+        let Some(label) = label else { return u64::MAX };
+        match self.read.churn(label) {
+            Ok(churn) => (churn.nodes_ever as f64 * churn.versions_per_node) as u64,
+            // As for the labels of ends.
+            Err(_) => self.nodes(Some(label)),
+        }
+    }
+
     fn relationships(&self, type_id: Option<TypeId>) -> u64 {
         match type_id {
             None => self.estimates.relationships,

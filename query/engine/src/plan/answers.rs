@@ -91,6 +91,15 @@ impl Schema for NotedSchema<'_> {
         count
     }
 
+    fn node_versions(&self, label: Option<LabelId>) -> u64 {
+        // Planners that knew nothing of versions went by the nodes.
+        let given = self.given.versions.get(&label);
+        let given = given.or_else(|| self.given.nodes.get(&label)).copied();
+        let count = given.unwrap_or_else(|| self.schema.node_versions(label));
+        self.noted.borrow_mut().versions.insert(label, count);
+        count
+    }
+
     fn relationships(&self, type_id: Option<TypeId>) -> u64 {
         let given = self.given.relationships.get(&type_id).copied();
         let count = given.unwrap_or_else(|| self.schema.relationships(type_id));

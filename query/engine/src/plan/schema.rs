@@ -63,6 +63,10 @@ pub trait Schema {
     fn rows(&self, target: Target) -> Vec<RowsInfo>;
     /// About how many nodes there are, in all or with a label.
     fn nodes(&self, label: Option<LabelId>) -> u64;
+    /// About how many versions of nodes the history has, in all or of those that ever had a label.
+    fn node_versions(&self, label: Option<LabelId>) -> u64 {
+        self.nodes(label)
+    }
     /// About how many relationships there are, in all or of a type.
     fn relationships(&self, type_id: Option<TypeId>) -> u64;
     /// About what share of the relationships of a type start, or else end, at a node with a label, if that is known.
