@@ -519,7 +519,7 @@ fn take(
                         });
                     }
                     argument if *aggregator == Aggregator::Count => {
-                        let count = (0..rows).filter(|row| !argument.is_null(*row)).count();
+                        let count = argument.count_known(rows);
                         groups[0].push_rows(count as u64);
                         return Ok(0);
                     }

@@ -157,15 +157,13 @@ pub(crate) fn has_labels(
     if let (Vector::Nodes { ids: nodes, view }, Some(labels)) = (of, &ids)
         && !context.is_of_another_graph(*view)
     {
-        let nulls: Vec<bool> = nodes.iter().map(|id| id.0 == NULL_ID).collect();
-        let mut has: Vec<bool> = nulls.iter().map(|is_null| !is_null).collect();
+        let mut has: Vec<bool> = nodes.iter().map(|id| id.0 != NULL_ID).collect();
+        let has_nulls = !has.iter().fold(true, |all, is_node| all & is_node);
+        let nulls = has_nulls.then(|| has.iter().map(|is_node| !is_node).collect());
         for &label in labels {
             context.read_in(*view).have_label(nodes, label, &mut has)?;
         }
-        return Ok(Vector::Bool {
-            values: has,
-            nulls: nulls.contains(&true).then_some(nulls),
-        });
+        return Ok(Vector::Bool { values: has, nulls });
     }
     per_row(
         if matches!(of, Vector::Constant(_)) {

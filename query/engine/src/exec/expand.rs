@@ -4,7 +4,7 @@ use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::{RelationshipRef, Value};
 use smallvec::SmallVec;
 
-use super::batch::Batch;
+use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
@@ -280,6 +280,10 @@ fn count_only(
 
 /// The nodes of a column that are not null, and their rows.
 fn nodes_of(column: &Vector, rows: usize) -> Result<(Vec<NodeId>, Vec<u32>), QueryError> {
+    if let Vector::NodeRange { first, .. } = column {
+        let nodes = (first.0..first.0 + rows as u64).map(NodeId);
+        return Ok((nodes.collect(), all_rows(rows)));
+    }
     let mut nodes = Vec::with_capacity(rows);
     let mut places = Vec::with_capacity(rows);
     for (row, number) in (0..rows).zip(0u32..) {
@@ -331,9 +335,11 @@ pub(crate) fn degree(
         .read()
         .degrees(&nodes, walk.direction, &types, &mut degrees)?;
     context.tick(batch.rows)?;
-    let mut found = degrees.iter();
-    rows.retain(|_| found.next().is_some_and(|degree| *degree > 0));
-    degrees.retain(|degree| *degree > 0);
+    if degrees.contains(&0) {
+        let mut found = degrees.iter();
+        rows.retain(|_| found.next().is_some_and(|degree| *degree > 0));
+        degrees.retain(|degree| *degree > 0);
+    }
     if rows.len() < batch.rows {
         batch = batch.gather(&rows, live);
     }

@@ -85,7 +85,7 @@ pub(crate) fn eval<'b>(
         Expression::In(item, list) => {
             let item = eval(item, batch, context)?;
             let list = eval(list, batch, context)?;
-            Cow::Owned(map_pairs(&item, &list, batch.rows, operators::is_in)?)
+            Cow::Owned(kernels::is_in(&item, &list, batch.rows)?)
         }
         Expression::StringTest(test, left, right) => {
             let left = eval(left, batch, context)?;

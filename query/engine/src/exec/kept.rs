@@ -30,7 +30,7 @@ pub(crate) fn filters_on(slot: Slot, steps: &[Step]) -> Vec<&Expression> {
 }
 
 /// Whether an expression has the same value whenever it is computed for the same row.
-fn is_steady(expression: &Expression) -> bool {
+pub(super) fn is_steady(expression: &Expression) -> bool {
     let mut steady = match expression {
         Expression::Call(function, _) => function.is_deterministic,
         Expression::Subquery(..) => false,

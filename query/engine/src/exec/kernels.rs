@@ -276,6 +276,29 @@ pub(crate) fn compare(
     }
 }
 
+/// IN.
+pub(crate) fn is_in(item: &Vector, list: &Vector, rows: usize) -> Result<Vector, QueryError> {
+    let int = |item: &Value| match item {
+        Value::Int(number) => Some(*number),
+        _ => None,
+    };
+    // Of an empty list even null is known not to be in it.
+    if let (Vector::Int { values, nulls }, Vector::Constant(Value::List(items))) = (item, list)
+        && !items.is_empty()
+        && let Some(mut wanted) = items.iter().map(int).collect::<Option<Vec<i64>>>()
+    {
+        wanted.sort_unstable();
+        let values = values
+            .iter()
+            .map(|value| wanted.binary_search(value).is_ok());
+        return Ok(Vector::Bool {
+            values: values.collect(),
+            nulls: nulls.clone(),
+        });
+    }
+    map_pairs(item, list, rows, operators::is_in)
+}
+
 /// Integer arithmetic that is checked; `None` where it overflows or is not total, so that the
 /// operator itself says what is wrong.
 fn int_loop(
@@ -603,6 +626,14 @@ mod tests {
                 for row in 0..ROWS {
                     let expected = operators::compare(comparison, &left.get(row), &right.get(row));
                     prop_assert!(same(&found, row, &expected), "{comparison:?} {row}");
+                }
+            }
+            for length in 0..ROWS {
+                let list = Value::list((0..length).map(|row| right.get(row)).collect::<Vec<_>>());
+                let found = is_in(&left, &Vector::Constant(list.clone()), ROWS).unwrap();
+                for row in 0..ROWS {
+                    let expected = operators::is_in(&left.get(row), &list).unwrap();
+                    prop_assert!(same(&found, row, &expected), "IN {length} {row}");
                 }
             }
             for operator in [

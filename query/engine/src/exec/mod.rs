@@ -4,8 +4,8 @@
 //! | --- | --- |
 //! | `vector`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
 //! | `context`, `account` | views, limits, counters and the transaction of an execution; what it has used |
-//! | `pipeline` | pushing batches through steps; the dispatch over operators |
-//! | `scan`, `kept`, `seek_rows`, `expand`, `trail`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
+//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `seek_rows`, `expand`, `trail`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `distinct`, `sort`, `held` | operators that hold rows back |
 //! | `inner` | queries that a procedure is given as text |
 //! | `nested`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
@@ -25,6 +25,7 @@ pub(crate) mod batch;
 mod by_length;
 pub(crate) mod context;
 mod csv;
+mod dispatch;
 mod distinct;
 mod elements;
 mod expand;
@@ -42,8 +43,10 @@ mod moment;
 mod nested;
 mod path;
 pub(crate) mod pipeline;
+mod pushdown;
 mod row_expander;
 mod scan;
+mod scan_relationships;
 mod schema;
 mod schema_errors;
 mod seek_rows;

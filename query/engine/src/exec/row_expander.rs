@@ -97,6 +97,11 @@ impl<'b> RowExpander<'b> {
         self.origins.len() >= self.limit
     }
 
+    /// Whether batches have grown to their full size, and all that was collected has been pushed on.
+    pub(crate) fn is_between_full_batches(&self) -> bool {
+        self.limit == BATCH_ROWS_MAX && self.origins.is_empty()
+    }
+
     /// How many rows are wanted before the next push.
     pub(crate) fn wanted(&self) -> usize {
         self.limit.saturating_sub(self.origins.len()).max(1)
@@ -153,9 +158,9 @@ impl<'b> RowExpander<'b> {
         }
     }
 
-    /// `count` rows that all extend one row of the input.
-    fn repeated(&self, row: usize, count: usize) -> Batch {
-        let mut batch = self.batch.row(row, self.live);
+    /// `count` rows that all extend one row of the input, with its columns in `live`.
+    pub(crate) fn repeated(&self, row: usize, count: usize, live: &[Slot]) -> Batch {
+        let mut batch = self.batch.row(row, live);
         batch.tags = self.batch.tags.as_ref().map(|tags| vec![tags[row]; count]);
         batch.rows = count;
         batch
@@ -172,7 +177,7 @@ impl<'b> RowExpander<'b> {
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
         let count = usize::try_from(nodes.end - nodes.start).unwrap_or(usize::MAX);
-        let mut batch = self.repeated(row, count);
+        let mut batch = self.repeated(row, count, self.live);
         if self.live.contains(&slot) {
             let (first, view) = (NodeId(nodes.start), self.view);
             let vector = match count {
@@ -223,7 +228,7 @@ impl<'b> RowExpander<'b> {
             };
             rows = rows.end..rows.end + count;
             let mut batch = if self.batch.rows == 1 {
-                self.repeated(0, count)
+                self.repeated(0, count, self.live)
             } else {
                 self.batch.gather(&origins[rows.clone()], self.live)
             };

@@ -1,4 +1,4 @@
-//! Sources: scans and seeks.
+//! Sources of nodes: scans and seeks.
 //!
 //! A runtime error belongs to the row whose predicate raises it. What a seek looks for is computed ahead of
 //! the predicates that guard it; if that fails, the seek finds all that it might be about, and the
@@ -9,7 +9,7 @@ use std::cell::Cell;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use retrograph_graph::ids::{IndexId, LabelId, NodeId, RelationshipId, TypeId};
+use retrograph_graph::ids::{IndexId, LabelId, NodeId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphError, GraphRead, ScanCursor};
 
@@ -18,11 +18,12 @@ use super::context::Context;
 use super::expression::eval;
 use super::kept::{KeptScan, filters_on};
 use super::pipeline::{Flow, Rest};
+use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::internal::names_of;
-use crate::plan::expression::{KeyToken, LabelToken, TypeToken};
+use crate::plan::expression::{KeyToken, LabelToken};
 use crate::plan::operator::{Seek, StoredCount};
 use crate::plan::{Expression, Slot};
 
@@ -144,7 +145,13 @@ pub(super) fn draw_label(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let mut cursor = ScanCursor::default();
+    let mut pushdown = Pushdown::on(node);
     while !cursor.is_done() {
+        match pushdown.nodes(label, (expander, row), &mut cursor, context, rest)? {
+            Some(Flow::More) => continue,
+            Some(Flow::Stop) => return Ok(Flow::Stop),
+            None => {}
+        }
         if expander.origins.is_empty()
             && let Some(run) = context
                 .read()
@@ -173,32 +180,6 @@ pub(super) fn draw_label(
     Ok(Flow::More)
 }
 
-/// Draws the relationships of these types, all if there are none, into an expander of relationships and ends.
-pub(super) fn draw_relationships(
-    expander: &mut RowExpander<'_>,
-    row: u32,
-    types: &[TypeId],
-    is_directed: bool,
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let mut cursor = ScanCursor::default();
-    while !cursor.is_done() {
-        let limit = expander.wanted();
-        let mut found = 0;
-        let read = context.read();
-        read.visit_relationships(types, &mut cursor, limit, |(id, _, start, end)| {
-            found += 1;
-            expander.add_relationship(row, id, [start, end], is_directed);
-        })?;
-        context.tick(found)?;
-        if expander.flush_full(context, rest)? == Flow::Stop {
-            return Ok(Flow::Stop);
-        }
-    }
-    Ok(Flow::More)
-}
-
 /// What a seek computes; none if a value was wrong.
 pub(super) fn known<T>(computed: Result<T, QueryError>) -> Result<Option<T>, QueryError> {
     match computed {
@@ -209,14 +190,14 @@ pub(super) fn known<T>(computed: Result<T, QueryError>) -> Result<Option<T>, Que
 }
 
 /// The values of an expression for the rows of a batch.
-enum Computed {
+pub(super) enum Computed {
     All(Vector),
     /// None where a value was wrong.
     Each(Vec<Option<Value>>),
 }
 
 impl Computed {
-    fn of(
+    pub(super) fn of(
         expression: &Expression,
         batch: &Batch,
         context: &mut Context<'_>,
@@ -234,7 +215,7 @@ impl Computed {
     }
 
     /// The value for a row; none if one was wrong.
-    fn get(&self, row: usize) -> Option<Value> {
+    pub(super) fn get(&self, row: usize) -> Option<Value> {
         match self {
             Self::All(vector) => Some(vector.get(row)),
             Self::Each(values) => values[row].clone(),
@@ -610,7 +591,7 @@ pub(crate) fn by_id(
 }
 
 /// Reads an id, given as a number or, with this prefix, as text.
-fn id_in(value: &Value, prefix: &str) -> Option<u64> {
+pub(super) fn id_in(value: &Value, prefix: &str) -> Option<u64> {
     match value {
         Value::Int(id) => u64::try_from(*id).ok(),
         Value::Float(id) => {
@@ -624,10 +605,6 @@ fn id_in(value: &Value, prefix: &str) -> Option<u64> {
 
 fn node_id(value: &Value) -> Option<NodeId> {
     id_in(value, "n:").map(NodeId)
-}
-
-fn relationship_id(value: &Value) -> Option<RelationshipId> {
-    id_in(value, "r:").map(RelationshipId)
 }
 
 /// A count as the store keeps it.
@@ -654,142 +631,4 @@ pub(crate) fn stored_count(
         },
     };
     Ok(Value::Int(i64::try_from(count).unwrap_or(i64::MAX)))
-}
-
-/// Where the relationships of a scan go.
-pub(crate) struct RelationshipScan {
-    pub(crate) relationship: Slot,
-    pub(crate) start: Slot,
-    pub(crate) end: Slot,
-    pub(crate) is_directed: bool,
-}
-
-/// Every relationship of these types.
-pub(crate) fn relationships(
-    scan: &RelationshipScan,
-    types: &[TypeToken],
-    batch: &Batch,
-    live: &[Slot],
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let Some(types): Option<Vec<TypeId>> = context.types(types) else {
-        return Ok(Flow::More);
-    };
-    let is_live = |slot: Slot| live.contains(&slot);
-    let mut added = Vec::with_capacity(3);
-    if is_live(scan.relationship) {
-        added.push(Added::Relationships(scan.relationship, Vec::new()));
-    }
-    for end in [scan.start, scan.end] {
-        if is_live(end) {
-            added.push(Added::Nodes(end, Vec::new()));
-        }
-    }
-    let needs_ends = !scan.is_directed || is_live(scan.start) || is_live(scan.end);
-    let mut expander = RowExpander::new(batch, live, context.view, added);
-    let (mut ids, mut starts, mut ends) = (Vec::new(), Vec::new(), Vec::new());
-    for (_, row) in (0..batch.rows).zip(0u32..) {
-        let mut cursor = ScanCursor::default();
-        while !cursor.is_done() {
-            ids.clear();
-            starts.clear();
-            ends.clear();
-            let both = needs_ends.then_some([&mut starts, &mut ends]);
-            let (read, limit) = (context.read(), expander.wanted());
-            read.scan_relationship_columns(&types, &mut cursor, limit, &mut ids, both)?;
-            if !scan.is_directed {
-                add_other_way(&mut ids, &mut starts, &mut ends);
-            }
-            context.tick(ids.len())?;
-            let rows = expander.origins.len() + ids.len();
-            expander.origins.resize(rows, row);
-            for added in &mut expander.added {
-                match added {
-                    Added::Relationships(_, found) => found.extend_from_slice(&ids),
-                    Added::Nodes(slot, found) => found.extend_from_slice(match *slot {
-                        slot if slot == scan.start => &starts,
-                        _ => &ends,
-                    }),
-                    Added::Values(..) => {}
-                }
-            }
-            if expander.flush_full(context, rest)? == Flow::Stop {
-                return Ok(Flow::Stop);
-            }
-        }
-    }
-    expander.flush(context, rest)
-}
-
-/// Has each relationship stand twice, once each way, but for those from a node to itself.
-fn add_other_way(ids: &mut Vec<RelationshipId>, starts: &mut Vec<NodeId>, ends: &mut Vec<NodeId>) {
-    let given = std::mem::take(ids).into_iter();
-    let given = given.zip(std::mem::take(starts)).zip(std::mem::take(ends));
-    for ((id, start), end) in given {
-        let ways = [(start, end), (end, start)];
-        for &(start, end) in &ways[..1 + usize::from(start != end)] {
-            ids.push(id);
-            starts.push(start);
-            ends.push(end);
-        }
-    }
-}
-
-/// The relationships with these ids.
-pub(crate) fn relationships_by_id(
-    scan: &RelationshipScan,
-    ids: &Expression,
-    types: &[TypeToken],
-    batch: &Batch,
-    live: &[Slot],
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let Some(types): Option<Vec<TypeId>> = context.types(types) else {
-        return Ok(Flow::More);
-    };
-    let ids = Computed::of(ids, batch, context)?;
-    let added = vec![
-        Added::Relationships(scan.relationship, Vec::new()),
-        Added::Nodes(scan.start, Vec::new()),
-        Added::Nodes(scan.end, Vec::new()),
-    ];
-    let mut expander = RowExpander::new(batch, live, context.view, added);
-    for (row, number) in (0..batch.rows).zip(0u32..) {
-        let mut wanted: Vec<RelationshipId> = match ids.get(row) {
-            Some(Value::List(items)) => items.iter().filter_map(relationship_id).collect(),
-            Some(value) => relationship_id(&value).into_iter().collect(),
-            None => {
-                let drawn = draw_relationships(
-                    &mut expander,
-                    number,
-                    &types,
-                    scan.is_directed,
-                    context,
-                    rest,
-                );
-                if drawn? == Flow::Stop {
-                    return Ok(Flow::Stop);
-                }
-                continue;
-            }
-        };
-        wanted.sort_unstable();
-        wanted.dedup();
-        for id in wanted {
-            let Some((type_id, start, end)) = context.read().ends(id)? else {
-                continue;
-            };
-            if !types.is_empty() && !types.contains(&type_id) {
-                continue;
-            }
-            expander.add_relationship(number, id, [start, end], scan.is_directed);
-            context.tick(1)?;
-            if expander.flush_full(context, rest)? == Flow::Stop {
-                return Ok(Flow::Stop);
-            }
-        }
-    }
-    expander.flush(context, rest)
 }

@@ -12,6 +12,7 @@
 //! a product of nodes with themselves would be missing without notice.
 
 use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
 use retrograph_graph::ids::{Direction, NodeId, RelationshipId};
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
@@ -109,14 +110,17 @@ impl Side {
         );
     }
 
-    /// Goes one level further; the new frontier is what was reached.
+    /// Goes one level further; the new frontier is what was reached. Returns those of its nodes that the other side knows;
+    /// if one path is wanted, it stops at the first.
     fn advance(
         &mut self,
+        other: &Self,
         is_backward: bool,
         wants_all: bool,
         adjacent: &dyn Adjacent,
         context: &mut Context<'_>,
-    ) -> Result<(), QueryError> {
+    ) -> Result<Vec<NodeId>, QueryError> {
+        let mut met = Vec::new();
         let frontier = std::mem::take(&mut self.frontier);
         self.depth += 1;
         let depth = self.depth;
@@ -125,21 +129,27 @@ impl Side {
             steps.clear();
             adjacent.of(node, is_backward, &mut steps, context)?;
             for &(neighbour, id) in &steps {
-                match self.reached.get_mut(&neighbour) {
-                    None => {
+                match self.reached.entry(neighbour) {
+                    Entry::Vacant(place) => {
                         let parents = SmallVec::from_buf([(node, id)]);
-                        self.reached.insert(neighbour, Reached { depth, parents });
+                        place.insert(Reached { depth, parents });
                         self.frontier.push(neighbour);
+                        met.extend(other.reached.contains_key(&neighbour).then_some(neighbour));
                     }
-                    Some(known) if wants_all && known.depth == depth => {
-                        known.parents.push((node, id));
+                    Entry::Occupied(mut known) if wants_all && known.get().depth == depth => {
+                        known.get_mut().parents.push((node, id));
                     }
-                    Some(_) => {}
+                    Entry::Occupied(_) => {}
                 }
+            }
+            if !wants_all && !met.is_empty() {
+                met.truncate(1);
+                break;
             }
         }
         let bytes = self.reached.len() * (size_of::<Reached>() + size_of::<NodeId>());
-        context.charge_at_least("ShortestPath", bytes)
+        context.charge_at_least("ShortestPath", bytes)?;
+        Ok(met)
     }
 
     /// The relationships of all (or one of the) ways from the origin of this side to a node, from
@@ -501,20 +511,10 @@ fn meet(
         && !forward.frontier.is_empty()
         && !backward.frontier.is_empty()
     {
-        let (ahead, behind) = if forward.frontier.len() <= backward.frontier.len() {
-            forward.advance(false, all, adjacent, context)?;
-            (&*forward, &*backward)
-        } else {
-            backward.advance(true, all, adjacent, context)?;
-            (&*backward, &*forward)
+        let met = match forward.frontier.len() <= backward.frontier.len() {
+            true => forward.advance(backward, false, all, adjacent, context)?,
+            false => backward.advance(forward, true, all, adjacent, context)?,
         };
-        let mut met = ahead
-            .frontier
-            .iter()
-            .copied()
-            .filter(|node| behind.reached.contains_key(node));
-        let count = if all { usize::MAX } else { 1 };
-        let met: Vec<NodeId> = met.by_ref().take(count).collect();
         if met.is_empty() {
             continue;
         }

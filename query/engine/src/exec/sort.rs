@@ -1,18 +1,23 @@
 //! ORDER BY, with or without a limit.
 //!
 //! Rows are kept in columns next to the columns of their keys; sorting permutes row numbers. With a
-//! limit, whatever cannot be among the first rows any more is dropped now and then.
+//! limit, whatever cannot be among the first rows any more is dropped now and then; from then on, rows whose first key
+//! is a number or a datetime behind that of the last row kept are not taken in.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use retrograph_graph::value::Value;
+use smallvec::SmallVec;
 
 use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
 use super::expression::eval;
+use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest, row_count};
 use super::vector::Vector;
 use crate::base::error::QueryError;
+use crate::plan::expression::Comparison;
 use crate::plan::operator::SortKey;
 use crate::plan::{Expression, Slot};
 
@@ -22,8 +27,13 @@ pub(crate) struct SortState {
     rows: Batch,
     keys: Vec<Vector>,
     limit: Option<usize>,
+    /// The first key of the last row that was within the limit when rows were dropped.
+    last_kept: Option<Value>,
     charged: usize,
 }
+
+/// With a limit, rows are dropped once there are twice as many, and so many more.
+const SPARE_ROWS: usize = 256;
 
 impl SortState {
     /// Forgets everything.
@@ -47,24 +57,59 @@ impl SortState {
                 self.limit = Some(usize::try_from(limit).unwrap_or(usize::MAX));
             }
         }
+        let values = keys.iter().map(|key| eval(&key.expression, batch, context));
+        let mut values = values.collect::<Result<SmallVec<[_; 4]>, _>>()?;
+        let mut batch = Cow::Borrowed(batch);
+        if let Selected::Some(rows) = self.within_limit(keys, &values, batch.rows)? {
+            if rows.is_empty() {
+                return Ok(());
+            }
+            batch = Cow::Owned(batch.gather(&rows, live));
+            for values in &mut values {
+                *values = Cow::Owned(values.gather(&rows));
+            }
+        }
         let mut bytes = batch.rows * 4;
-        for (column, key) in self.keys.iter_mut().zip(keys) {
-            let values = eval(&key.expression, batch, context)?;
+        for (column, values) in self.keys.iter_mut().zip(&values) {
             bytes += values.bytes(batch.rows);
-            column.append(self.rows.rows, &values, batch.rows);
+            column.append(self.rows.rows, values, batch.rows);
         }
         for slot in live {
             bytes += batch.column(*slot).bytes(batch.rows);
         }
         context.charge("Sort", bytes)?;
         self.charged += bytes;
-        self.rows.append(batch, live);
+        self.rows.append(&batch, live);
         if let Some(limit) = self.limit
-            && self.rows.rows > limit.saturating_mul(2).saturating_add(4 * BATCH_ROWS_MAX)
+            && self.rows.rows > limit.saturating_mul(2).saturating_add(SPARE_ROWS)
         {
             self.prune(keys, limit, live, context);
         }
         Ok(())
+    }
+
+    /// The rows of a batch that may come to be within the limit, by the values of their keys.
+    fn within_limit(
+        &self,
+        keys: &[SortKey],
+        values: &[Cow<'_, Vector>],
+        rows: usize,
+    ) -> Result<Selected, QueryError> {
+        let (Some(last), [key, ..], [first, ..]) = (&self.last_kept, keys, values) else {
+            return Ok(Selected::All);
+        };
+        // These compare as they are ordered.
+        match (&**first, last) {
+            (Vector::Int { nulls: None, .. }, Value::Int(_))
+            | (Vector::DateTime { nulls: None, .. }, Value::DateTime(_)) => {}
+            _ => return Ok(Selected::All),
+        }
+        let comparison = match key.descending {
+            true => Comparison::GreaterOrEqual,
+            false => Comparison::LessOrEqual,
+        };
+        let last = Vector::Constant(last.clone());
+        kernels::selected(&kernels::compare(comparison, first, &last, rows), rows)
     }
 
     /// The row numbers in order; only the first `limit` if there is one.
@@ -105,6 +150,8 @@ impl SortState {
     fn prune(&mut self, keys: &[SortKey], limit: usize, live: &[Slot], context: &mut Context<'_>) {
         let mut order = self.order(keys);
         order.truncate(limit);
+        let last = order.last().zip(self.keys.first());
+        self.last_kept = last.map(|(row, first)| first.get(*row as usize));
         // Back to the order of arrival, so that ties still resolve by it.
         order.sort_unstable();
         self.keys = self

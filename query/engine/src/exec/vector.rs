@@ -284,6 +284,16 @@ impl Vector {
         }
     }
 
+    /// How many of the `rows` rows are not null.
+    pub(crate) fn count_known(&self, rows: usize) -> usize {
+        match self {
+            Self::NodeRange { .. } => rows,
+            Self::Nodes { ids, .. } => ids.iter().filter(|id| id.0 != NULL_ID).count(),
+            Self::Relationships { ids, .. } => ids.iter().filter(|id| id.0 != NULL_ID).count(),
+            _ => (0..rows).filter(|row| !self.is_null(*row)).count(),
+        }
+    }
+
     /// The boolean of a row: `Some(None)` for null, `None` if it is no boolean.
     pub(crate) fn ternary_at(&self, row: usize) -> Option<Option<bool>> {
         match self {

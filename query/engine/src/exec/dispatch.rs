@@ -1,0 +1,454 @@
+//! What each operator does with a batch: the small ones stand here, the others in modules of their own.
+
+use std::borrow::Cow;
+
+use super::batch::Batch;
+use super::context::Context;
+use super::expression::eval;
+use super::kernels::Selected;
+use super::pipeline::{Flow, Kind, Rest, State, row_count};
+use super::scan_relationships::{self, RelationshipScan};
+use super::vector::Vector;
+use super::{
+    csv, expand, kernels, nested, path, scan, schema, schema_errors, seek_rows, shortest, trail,
+    unwind, versions, write,
+};
+use crate::base::error::QueryError;
+use crate::plan::{Operator, Step};
+
+/// Lets a step do for one half of a batch after the other what failed for the whole of it. The error is raised by the
+/// row that it belongs to, when the rows before have gone on.
+fn in_parts(
+    error: QueryError,
+    step: &Step,
+    state: &mut State,
+    context: &mut Context<'_>,
+    batch: &Batch,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    if batch.rows < 2 || !matches!(error, QueryError::Runtime(_)) {
+        return Err(error);
+    }
+    let rows = super::batch::all_rows(batch.rows);
+    let (first, second) = rows.split_at(batch.rows / 2);
+    for part in [first, second] {
+        if operate(step, state, context, batch.gather_all(part), rest)? == Flow::Stop {
+            return Ok(Flow::Stop);
+        }
+    }
+    Ok(Flow::More)
+}
+
+/// Has a step do its work for a batch, and push on what comes of it.
+pub(super) fn operate(
+    step: &Step,
+    state: &mut State,
+    context: &mut Context<'_>,
+    mut batch: Batch,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let State { live, kind } = state;
+    match &step.operator {
+        Operator::Unit | Operator::Argument => rest.push(context, batch),
+        Operator::ScanNodes { node, label } => {
+            scan::nodes(*node, label.as_ref(), &batch, live, context, rest)
+        }
+        Operator::SeekNodes {
+            node,
+            index,
+            seek,
+            label,
+            key,
+        } => {
+            let sought = scan::Sought {
+                index: *index,
+                label,
+                key,
+            };
+            scan::seek(*node, &sought, seek, &batch, live, context, rest)
+        }
+        Operator::SeekRows(seek) => seek_rows::seek(seek, &batch, live, context, rest),
+        Operator::ScanLabels { node, names, any } => {
+            scan::labelled(*node, names, *any, &batch, live, context, rest)
+        }
+        Operator::SeekNodeIds { node, ids } => scan::by_id(*node, ids, &batch, live, context, rest),
+        Operator::CountStore { slot, count } => {
+            let count = scan::stored_count(count, context)?;
+            batch.set(*slot, Vector::Constant(count));
+            rest.push(context, batch)
+        }
+        Operator::ScanRelationships {
+            relationship,
+            start,
+            end,
+            types,
+            directed,
+        } => {
+            let scan = RelationshipScan {
+                relationship: *relationship,
+                start: *start,
+                end: *end,
+                is_directed: *directed,
+            };
+            scan_relationships::relationships(&scan, types, &batch, live, context, rest)
+        }
+        Operator::SeekRelationshipIds {
+            ids,
+            relationship,
+            start,
+            end,
+            types,
+            directed,
+        } => {
+            let scan = RelationshipScan {
+                relationship: *relationship,
+                start: *start,
+                end: *end,
+                is_directed: *directed,
+            };
+            scan_relationships::relationships_by_id(&scan, ids, types, &batch, live, context, rest)
+        }
+        Operator::Degree {
+            walk,
+            slot,
+            keeps_all: true,
+        } => {
+            let degrees = expand::degrees(walk, &batch, context)?;
+            batch.retain(live);
+            batch.set(*slot, Vector::ints(degrees));
+            rest.push(context, batch)
+        }
+        Operator::Degree { walk, slot, .. } => {
+            expand::degree(walk, *slot, batch, live, context, rest)
+        }
+        Operator::Expand { walk, relationship } => {
+            expand::expand(walk, *relationship, &batch, live, context, rest)
+        }
+        Operator::ExpandVariable {
+            walk,
+            relationships,
+            reversed,
+            min,
+            max,
+            each,
+            ends_only,
+        } => {
+            let range = trail::Range {
+                min: *min,
+                max: max.unwrap_or(u32::MAX),
+            };
+            let trails = trail::Trails {
+                walk,
+                relationships: *relationships,
+                is_reversed: *reversed,
+                range,
+                each,
+                only_ends: *ends_only,
+            };
+            trail::expand(&trails, &batch, live, context, rest)
+        }
+        Operator::BindEnds {
+            relationship,
+            walk,
+            from_bound,
+        } => expand::bind_ends(
+            *relationship,
+            walk,
+            *from_bound,
+            &batch,
+            live,
+            context,
+            rest,
+        ),
+        Operator::BindWalk {
+            relationships,
+            walk,
+            min,
+            max,
+        } => {
+            let range = trail::Range {
+                min: *min,
+                max: max.unwrap_or(u32::MAX),
+            };
+            expand::bind_walk(*relationships, walk, range, &batch, live, context, rest)
+        }
+        Operator::ShortestPath {
+            walk,
+            relationships,
+            min,
+            max,
+            all,
+            each,
+            whole,
+        } => {
+            let search = shortest::Search {
+                walk,
+                relationships: *relationships,
+                range: trail::Range {
+                    min: *min,
+                    max: max.unwrap_or(u32::MAX),
+                },
+                wants_all: *all,
+                each,
+                whole: whole.as_deref(),
+            };
+            shortest::search(&search, &batch, live, context, rest)
+        }
+        Operator::ExpandPath {
+            walk,
+            program,
+            relationships,
+            reversed,
+        } => {
+            let paths = path::Paths {
+                walk,
+                program,
+                relationships: *relationships,
+                is_reversed: *reversed,
+            };
+            path::expand(&paths, &batch, live, context, rest)
+        }
+        Operator::VersionRange(range) => versions::range(range, batch, context, rest),
+        Operator::Stating(stated) => {
+            super::stated::state(stated.as_deref(), batch, live, context, rest)
+        }
+        Operator::MatchVersions(pattern) => versions::find(pattern, &batch, live, context, rest),
+        Operator::Filter(predicate) => {
+            let keep = match eval(predicate, &batch, context) {
+                Ok(keep) => keep,
+                Err(error) => return in_parts(error, step, state, context, &batch, rest),
+            };
+            if live.is_empty()
+                && batch.tags.is_none()
+                && let Some(rows) = kernels::count_selected(&keep)
+            {
+                let columns = vec![Vector::Absent; batch.columns.len()];
+                return rest.push(
+                    context,
+                    Batch {
+                        columns,
+                        rows,
+                        tags: None,
+                    },
+                );
+            }
+            match kernels::selected(&keep, batch.rows) {
+                Ok(Selected::All) => rest.push(context, batch),
+                Ok(Selected::Some(kept)) if kept.is_empty() => Ok(Flow::More),
+                Ok(Selected::Some(kept)) => rest.push(context, batch.gather(&kept, live)),
+                Err(error) => in_parts(error, step, state, context, &batch, rest),
+            }
+        }
+        Operator::Project(parts) => {
+            for (slot, expression) in parts {
+                match eval(expression, &batch, context).map(Cow::into_owned) {
+                    Ok(vector) => batch.set(*slot, vector),
+                    Err(error) => return in_parts(error, step, state, context, &batch, rest),
+                }
+            }
+            batch.retain(live);
+            rest.push(context, batch)
+        }
+        Operator::Unwind { list, item } => match unwind::items(list, &batch, context) {
+            Ok(items) => unwind::unwind(&items, *item, &batch, live, context, rest),
+            Err(error) => in_parts(error, step, state, context, &batch, rest),
+        },
+        Operator::Aggregate { keys, aggregates } => {
+            if let Kind::Aggregate(state) = kind {
+                state.push(keys, aggregates, &batch, context)?;
+            }
+            Ok(Flow::More)
+        }
+        Operator::Distinct(slots) => {
+            let Kind::Distinct(state) = kind else {
+                return Ok(Flow::More);
+            };
+            match state.fresh(slots, &batch, context)? {
+                None => rest.push(context, batch),
+                Some(kept) if kept.is_empty() => Ok(Flow::More),
+                Some(kept) => rest.push(context, batch.gather(&kept, live)),
+            }
+        }
+        Operator::Sort { keys, limit, .. } => {
+            if let Kind::Sort(state) = kind {
+                state.push(keys, limit.as_ref(), &batch, live, context)?;
+            }
+            Ok(Flow::More)
+        }
+        Operator::Skip(count) => {
+            let Kind::Skip(left) = kind else {
+                return Ok(Flow::More);
+            };
+            let skip = match left {
+                Some(left) => *left,
+                None => row_count("SKIP", count, context)?,
+            };
+            let skipped = skip.min(batch.rows as u64);
+            *left = Some(skip - skipped);
+            if skipped == 0 {
+                return rest.push(context, batch);
+            }
+            let rows = super::batch::all_rows(batch.rows);
+            rest.push(context, batch.gather(&rows[skipped as usize..], live))
+        }
+        Operator::Limit(count) => {
+            let Kind::Limit { left, draws_all } = kind else {
+                return Ok(Flow::More);
+            };
+            let mut allowed = match left {
+                Some(left) => *left,
+                None => row_count("LIMIT", count, context)?,
+            };
+            if (batch.rows as u64) > allowed {
+                batch.truncate(allowed as usize);
+            }
+            allowed -= batch.rows as u64;
+            *left = Some(allowed);
+            let flow = rest.push(context, batch)?;
+            let is_done = allowed == 0 || flow == Flow::Stop;
+            Ok(if is_done && !*draws_all {
+                Flow::Stop
+            } else {
+                Flow::More
+            })
+        }
+        Operator::Barrier { .. } => {
+            if let Kind::Barrier(held) = kind {
+                batch.retain(live);
+                held.push("Barrier", &batch, live, context)?;
+            }
+            Ok(Flow::More)
+        }
+        Operator::Optional { inner, introduced } => {
+            let Kind::Nested {
+                inner: states,
+                mode,
+            } = kind
+            else {
+                return Ok(Flow::More);
+            };
+            nested::optional(
+                inner,
+                &mut states[0],
+                *mode,
+                introduced,
+                &batch,
+                live,
+                context,
+                rest,
+            )
+        }
+        Operator::Apply { inner, view } => {
+            let Kind::Nested {
+                inner: states,
+                mode,
+            } = kind
+            else {
+                return Ok(Flow::More);
+            };
+            nested::apply(
+                inner,
+                &mut states[0],
+                *mode,
+                view.as_ref(),
+                batch,
+                live,
+                context,
+                rest,
+            )
+        }
+        Operator::LoadCsv(load) => csv::load(load, &batch, live, context, rest),
+        Operator::InTransactions(call) => {
+            let Kind::Transactions(state) = kind else {
+                return Ok(Flow::More);
+            };
+            state.push(call, &batch, live, context, rest)
+        }
+        Operator::Fork(_) => {
+            if let Kind::Fork(state) = kind {
+                state.push(batch, context)?;
+            }
+            Ok(Flow::More)
+        }
+        Operator::Union(branches) => {
+            let Kind::Nested { inner: states, .. } = kind else {
+                return Ok(Flow::More);
+            };
+            nested::union(branches, states, &batch, live, context, rest)
+        }
+        Operator::CallProcedure {
+            procedure,
+            arguments,
+            yields,
+            is_void,
+        } => {
+            let call = nested::ProcedureCall {
+                procedure,
+                arguments,
+                yields,
+                is_void: *is_void,
+                clause: step.clause,
+            };
+            match nested::arguments(&call, &batch, context) {
+                Ok(given) => nested::call_procedure(&call, &given, batch, live, context, rest),
+                Err(error) => in_parts(error, step, state, context, &batch, rest),
+            }
+        }
+        Operator::Create(creation) => {
+            write::create(creation, step.clause, &mut batch, context)?;
+            batch.retain(live);
+            rest.push(context, batch)
+        }
+        Operator::Merge {
+            find,
+            create,
+            on_match,
+            on_create,
+        } => {
+            let Kind::Nested { inner: states, .. } = kind else {
+                return Ok(Flow::More);
+            };
+            let merge = write::Merge {
+                find,
+                create,
+                on_match,
+                on_create,
+            };
+            write::merge(
+                &merge,
+                &mut states[0],
+                step.clause,
+                &batch,
+                live,
+                context,
+                rest,
+            )
+        }
+        Operator::Update(updates) => {
+            write::update(updates, step.clause, &batch, context)?;
+            batch.retain(live);
+            rest.push(context, batch)
+        }
+        Operator::Delete {
+            expressions,
+            detach,
+        } => {
+            write::delete(expressions, *detach, step.clause, &batch, context)?;
+            batch.retain(live);
+            rest.push(context, batch)
+        }
+        Operator::Foreach { list, item, body } => {
+            let Kind::Nested { inner: states, .. } = kind else {
+                return Ok(Flow::More);
+            };
+            write::foreach(list, *item, body, &mut states[0], &batch, context)?;
+            batch.retain(live);
+            rest.push(context, batch)
+        }
+        Operator::Schema(change) => {
+            schema::change(change, context)
+                .map_err(|error| schema_errors::told(change, error, context.read()))?;
+            rest.push(context, batch)
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! Sources of relationships: all of some types, and those with given ids.
+
+use retrograph_graph::ScanCursor;
+use retrograph_graph::ids::{NodeId, RelationshipId, TypeId};
+use retrograph_graph::value::Value;
+
+use super::batch::Batch;
+use super::context::Context;
+use super::pipeline::{Flow, Rest};
+use super::pushdown::Pushdown;
+use super::row_expander::{Added, RowExpander};
+use super::scan::{Computed, id_in};
+use crate::base::error::QueryError;
+use crate::plan::expression::TypeToken;
+use crate::plan::{Expression, Slot};
+
+/// Where the relationships of a scan go.
+pub(crate) struct RelationshipScan {
+    pub(crate) relationship: Slot,
+    pub(crate) start: Slot,
+    pub(crate) end: Slot,
+    pub(crate) is_directed: bool,
+}
+
+/// Every relationship of these types.
+pub(crate) fn relationships(
+    scan: &RelationshipScan,
+    types: &[TypeToken],
+    batch: &Batch,
+    live: &[Slot],
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let Some(types): Option<Vec<TypeId>> = context.types(types) else {
+        return Ok(Flow::More);
+    };
+    let is_live = |slot: Slot| live.contains(&slot);
+    let mut added = Vec::with_capacity(3);
+    if is_live(scan.relationship) {
+        added.push(Added::Relationships(scan.relationship, Vec::new()));
+    }
+    for end in [scan.start, scan.end] {
+        if is_live(end) {
+            added.push(Added::Nodes(end, Vec::new()));
+        }
+    }
+    let needs_ends = !scan.is_directed || is_live(scan.start) || is_live(scan.end);
+    let mut expander = RowExpander::new(batch, live, context.view, added);
+    let (mut ids, mut starts, mut ends) = (Vec::new(), Vec::new(), Vec::new());
+    let mut pushdown = Pushdown::on(scan.relationship);
+    for (_, row) in (0..batch.rows).zip(0u32..) {
+        let mut cursor = ScanCursor::default();
+        while !cursor.is_done() {
+            if scan.is_directed {
+                let (of, to) = ((scan, &types[..]), (&expander, row));
+                match pushdown.relationships(of, to, &mut cursor, context, rest)? {
+                    Some(Flow::More) => continue,
+                    Some(Flow::Stop) => return Ok(Flow::Stop),
+                    None => {}
+                }
+            }
+            ids.clear();
+            starts.clear();
+            ends.clear();
+            let both = needs_ends.then_some([&mut starts, &mut ends]);
+            let (read, limit) = (context.read(), expander.wanted());
+            read.scan_relationship_columns(&types, &mut cursor, limit, &mut ids, both)?;
+            if !scan.is_directed {
+                add_other_way(&mut ids, &mut starts, &mut ends);
+            }
+            context.tick(ids.len())?;
+            let rows = expander.origins.len() + ids.len();
+            expander.origins.resize(rows, row);
+            for added in &mut expander.added {
+                match added {
+                    Added::Relationships(_, found) => found.extend_from_slice(&ids),
+                    Added::Nodes(slot, found) => found.extend_from_slice(match *slot {
+                        slot if slot == scan.start => &starts,
+                        _ => &ends,
+                    }),
+                    Added::Values(..) => {}
+                }
+            }
+            if expander.flush_full(context, rest)? == Flow::Stop {
+                return Ok(Flow::Stop);
+            }
+        }
+    }
+    expander.flush(context, rest)
+}
+
+/// Has each relationship stand twice, once each way, but for those from a node to itself.
+fn add_other_way(ids: &mut Vec<RelationshipId>, starts: &mut Vec<NodeId>, ends: &mut Vec<NodeId>) {
+    let given = std::mem::take(ids).into_iter();
+    let given = given.zip(std::mem::take(starts)).zip(std::mem::take(ends));
+    for ((id, start), end) in given {
+        let ways = [(start, end), (end, start)];
+        for &(start, end) in &ways[..1 + usize::from(start != end)] {
+            ids.push(id);
+            starts.push(start);
+            ends.push(end);
+        }
+    }
+}
+
+/// The relationships with these ids.
+pub(crate) fn relationships_by_id(
+    scan: &RelationshipScan,
+    ids: &Expression,
+    types: &[TypeToken],
+    batch: &Batch,
+    live: &[Slot],
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let Some(types): Option<Vec<TypeId>> = context.types(types) else {
+        return Ok(Flow::More);
+    };
+    let ids = Computed::of(ids, batch, context)?;
+    let added = vec![
+        Added::Relationships(scan.relationship, Vec::new()),
+        Added::Nodes(scan.start, Vec::new()),
+        Added::Nodes(scan.end, Vec::new()),
+    ];
+    let mut expander = RowExpander::new(batch, live, context.view, added);
+    for (row, number) in (0..batch.rows).zip(0u32..) {
+        let mut wanted: Vec<RelationshipId> = match ids.get(row) {
+            Some(Value::List(items)) => items.iter().filter_map(relationship_id).collect(),
+            Some(value) => relationship_id(&value).into_iter().collect(),
+            None => {
+                let drawn = draw_relationships(
+                    &mut expander,
+                    number,
+                    &types,
+                    scan.is_directed,
+                    context,
+                    rest,
+                );
+                if drawn? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
+                continue;
+            }
+        };
+        wanted.sort_unstable();
+        wanted.dedup();
+        for id in wanted {
+            let Some((type_id, start, end)) = context.read().ends(id)? else {
+                continue;
+            };
+            if !types.is_empty() && !types.contains(&type_id) {
+                continue;
+            }
+            expander.add_relationship(number, id, [start, end], scan.is_directed);
+            context.tick(1)?;
+            if expander.flush_full(context, rest)? == Flow::Stop {
+                return Ok(Flow::Stop);
+            }
+        }
+    }
+    expander.flush(context, rest)
+}
+
+fn relationship_id(value: &Value) -> Option<RelationshipId> {
+    id_in(value, "r:").map(RelationshipId)
+}
+
+/// Draws the relationships of these types, all if there are none, into an expander of relationships and ends.
+pub(super) fn draw_relationships(
+    expander: &mut RowExpander<'_>,
+    row: u32,
+    types: &[TypeId],
+    is_directed: bool,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let mut cursor = ScanCursor::default();
+    while !cursor.is_done() {
+        let limit = expander.wanted();
+        let mut found = 0;
+        let read = context.read();
+        read.visit_relationships(types, &mut cursor, limit, |(id, _, start, end)| {
+            found += 1;
+            expander.add_relationship(row, id, [start, end], is_directed);
+        })?;
+        context.tick(found)?;
+        if expander.flush_full(context, rest)? == Flow::Stop {
+            return Ok(Flow::Stop);
+        }
+    }
+    Ok(Flow::More)
+}
