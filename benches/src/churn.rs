@@ -1,4 +1,4 @@
-//! 90 days of changes: 65 % relationships added, 20 % deleted, 15 % given another `since`.
+//! 90 days of changes: 65 % relationships added, 10 % deleted, 25 % given another `since`.
 //!
 //! Relationships are numbered in the order they come to be: those of the loaded graph by their place
 //! in it, then those that are added. Commit 0 is the load; the changes are commits 1, 2, 3 …, evenly
@@ -78,13 +78,13 @@ impl Churn {
                     all.push(knows);
                     updates.push(Update::Add(knows));
                 }
-                65..85 if !live.is_empty() => {
+                65..75 if !live.is_empty() => {
                     let number = live.swap_remove(rng.random_range(0..live.len()));
                     let knows = all[number as usize];
                     known.remove(&pair(knows.source, knows.target));
                     updates.push(Update::Delete(number));
                 }
-                85.. if !live.is_empty() => {
+                75.. if !live.is_empty() => {
                     let number = live[rng.random_range(0..live.len())];
                     updates.push(Update::Change(number, since(&mut rng)));
                 }

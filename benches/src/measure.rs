@@ -4,12 +4,19 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use hdrhistogram::Histogram;
+use retrograph_graph::Graph;
 
 /// However slow a family is, it is called this often.
 const CALLS_MIN: usize = 3;
 
 /// Warming up takes at most this part of the time of a family.
 const WARM_UP_PART: u32 = 5;
+
+/// Read images get so many rounds to be built, each with so many calls for each one that is timed.
+const ROUNDS_MAX: usize = 20;
+const ROUND_CALLS: usize = 50;
+/// A round takes longer for so many calls: with fewer, an instant does not count as repeated.
+const ROUND_CALLS_MIN: usize = 150;
 
 /// Longer calls count as this long: an hour.
 const TIME_NS_MAX: u64 = 3_600_000_000_000;
@@ -73,6 +80,70 @@ impl Cap {
             p99_ns: histogram.value_at_quantile(0.99),
             min_ns,
         })
+    }
+
+    /// Makes calls until a whole round of them has had no read image built.
+    ///
+    /// # Errors
+    /// That of the first call that fails, or of the store.
+    pub fn settle(
+        self,
+        graph: &Graph,
+        mut call: impl FnMut(usize) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        let mut number = 0;
+        for _ in 0..ROUNDS_MAX {
+            let built = graph.image_statistics().built;
+            let (begun, last) = (Instant::now(), number + self.calls * ROUND_CALLS);
+            let least = number + ROUND_CALLS_MIN;
+            let time = |number| {
+                if number < least {
+                    4 * self.time
+                } else {
+                    self.time
+                }
+            };
+            while number < last && begun.elapsed() <= time(number) {
+                call(number)?;
+                number += 1;
+            }
+            graph.build_images()?;
+            if graph.image_statistics().built == built {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// How many times as long the second of two kinds of calls takes as the first: the median of many comparisons.
+    ///
+    /// `call` gets the kind, 0 or 1, and the number of the call. The kinds take turns call by call, each first as often as
+    /// second, so that they find the same caches and a machine as busy.
+    ///
+    /// # Errors
+    /// That of the first call that fails.
+    pub fn ratio(
+        self,
+        mut call: impl FnMut(usize, usize) -> anyhow::Result<()>,
+    ) -> anyhow::Result<f64> {
+        let mut ratios = Vec::new();
+        let begun = Instant::now();
+        while ratios.len() < self.calls && (ratios.len() < CALLS_MIN || begun.elapsed() < self.time)
+        {
+            let mut product = 1.0;
+            for (turn, kinds) in [[0, 1], [1, 0]].into_iter().enumerate() {
+                let mut took = [0.0; 2];
+                for kind in kinds {
+                    let before = Instant::now();
+                    call(kind, 2 * ratios.len() + turn)?;
+                    took[kind] = before.elapsed().as_secs_f64();
+                }
+                product *= took[1] / took[0];
+            }
+            ratios.push(product.sqrt());
+        }
+        ratios.sort_by(f64::total_cmp);
+        Ok(ratios[ratios.len() / 2])
     }
 }
 

@@ -22,6 +22,19 @@ pub struct Row {
     pub checked: usize,
 }
 
+/// What history costs a family, as ratios of calls that took turns.
+#[derive(Clone, Debug)]
+pub struct Cost {
+    /// The family.
+    pub family: &'static str,
+    /// The present after the changes, against that of an equal graph without history.
+    pub present: f64,
+    /// Another random instant in each call, against the present.
+    pub random: f64,
+    /// The same instant in all calls, against the present.
+    pub fixed: f64,
+}
+
 /// A number about the whole.
 #[derive(Clone, Debug)]
 pub struct Fact {
@@ -42,6 +55,8 @@ pub struct Report {
     pub facts: Vec<Fact>,
     /// Families by mode.
     pub rows: Vec<Row>,
+    /// What history costs each family.
+    pub costs: Vec<Cost>,
     /// Questions in several spellings, of the loaded graph.
     pub spellings: Vec<Spelling>,
     /// Where the database answered otherwise than the loops; the run failed if there are any.
@@ -94,10 +109,19 @@ impl Report {
                 "ratio": one.ratio,
             })
         });
+        let costs = self.costs.iter().map(|cost| {
+            json!({
+                "family": cost.family,
+                "present": cost.present,
+                "random": cost.random,
+                "fixed": cost.fixed,
+            })
+        });
         json!({
             "title": self.title,
             "facts": facts.collect::<Vec<_>>(),
             "families": rows.collect::<Vec<_>>(),
+            "costs": costs.collect::<Vec<_>>(),
             "spellings": spellings.collect::<Vec<_>>(),
             "differences": self.differences,
         })
@@ -162,6 +186,24 @@ impl fmt::Display for Report {
             writeln!(
                 f,
                 "* time ran out before all calls were made (--family-seconds)"
+            )?;
+        }
+        if !self.costs.is_empty() {
+            writeln!(
+                f,
+                "\nwhat history costs    changed / no history   random / now   fixed / now"
+            )?;
+        }
+        for cost in &self.costs {
+            let Cost {
+                family,
+                present,
+                random,
+                fixed,
+            } = cost;
+            writeln!(
+                f,
+                "{family:<20} {present:>21.2} {random:>14.2} {fixed:>13.2}"
             )?;
         }
         if !self.spellings.is_empty() {

@@ -5,10 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use retrograph_engine::{
-    AsOf, Control, Engine, Parameters, QueryError, RowSink, RunOptions, Views,
-};
-use retrograph_graph::Graph;
+use retrograph_engine::{AsOf, Control, Parameters, QueryError, RowSink, RunOptions, Views};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 
@@ -19,7 +16,7 @@ use crate::limit::{Answer, Loops, Past, Present};
 use crate::load::{self, LoadTimes, Loaded};
 use crate::measure::Cap;
 use crate::mode::Mode;
-use crate::report::{Report, Row};
+use crate::report::{Cost, Report, Row};
 use crate::resources::{machine, resident_bytes};
 use crate::settings::Settings;
 use crate::social::Social;
@@ -132,17 +129,29 @@ pub fn run(settings: &Settings, progress: &mut dyn Write) -> anyhow::Result<Repo
 
         say("asking the present")?;
         let present = Present::new(social.people.len(), &outcome);
-        for family in Family::ALL {
+        let mut of_present = Vec::new();
+        for family in Family::ALL
+            .into_iter()
+            .filter(|it| settings.wants(it.name()))
+        {
             asking.ask(&twin, Mode::Twin, family, &present)?;
             asking.ask(&loaded, Mode::Changed, family, &present)?;
+            let ratio = asking.ratio(family, [(&twin, Mode::Twin), (&loaded, Mode::Changed)])?;
+            of_present.push((family, ratio));
         }
         drop((present, twin));
 
         say("asking the past")?;
         let past = Past::new(social.people.len(), &churn.intervals(&social));
-        for family in Family::ALL {
-            asking.ask_past(&loaded, Mode::PastRandom, family, &past)?;
-            asking.ask_past(&loaded, Mode::PastFixed, family, &past)?;
+        for (family, present) in of_present {
+            let random = asking.ask_past(&loaded, Mode::PastRandom, family, &past)?;
+            let fixed = asking.ask_past(&loaded, Mode::PastFixed, family, &past)?;
+            asking.report.costs.push(Cost {
+                family: family.name(),
+                present,
+                random,
+                fixed,
+            });
         }
         asking.memory("memory after reads of the past", resident_before);
     }
@@ -166,12 +175,16 @@ pub fn run(settings: &Settings, progress: &mut dyn Write) -> anyhow::Result<Repo
     let (database, graph) = load::open(&path)?;
     let opened = begun.elapsed();
     let mut answer = Answer::default();
-    call(
-        database.engine(),
+    let (text, parameters) = (
+        Family::PointRead.text(),
+        Family::PointRead.parameters(&draws[0]),
+    );
+    let engine = database.engine();
+    engine.run(
         &graph,
-        Family::PointRead,
-        &draws[0],
-        None,
+        text,
+        &parameters,
+        &RunOptions::default(),
         &mut answer,
     )?;
     report.fact("opening the database", opened.as_secs_f64() * 1e3, "ms");
@@ -196,34 +209,22 @@ pub fn run(settings: &Settings, progress: &mut dyn Write) -> anyhow::Result<Repo
     Ok(report)
 }
 
-fn call(
-    engine: &Engine,
-    graph: &Arc<Graph>,
+/// One call of a family.
+struct Call {
     family: Family,
-    draw: &Draw,
-    as_of: Option<AsOf>,
-    sink: &mut Answer,
-) -> anyhow::Result<()> {
-    let parameters = family.parameters(draw);
-    let options = RunOptions {
-        as_of,
-        ..RunOptions::default()
-    };
-    run_one(engine, graph, family, &parameters, &options, sink)
+    parameters: Parameters,
+    options: RunOptions,
+    draw: Draw,
 }
 
-fn run_one(
-    engine: &Engine,
-    graph: &Arc<Graph>,
-    family: Family,
-    parameters: &Parameters,
-    options: &RunOptions,
-    sink: &mut Answer,
-) -> anyhow::Result<()> {
-    engine
-        .run(graph, family.text(), parameters, options, sink)
-        .with_context(|| format!("{}: {}", family.name(), family.text()))?;
-    Ok(())
+impl Call {
+    fn run(&self, of: &Loaded, sink: &mut Answer) -> anyhow::Result<()> {
+        let (engine, text) = (of.database.engine(), self.family.text());
+        engine
+            .run(&of.graph, text, &self.parameters, &self.options, sink)
+            .with_context(|| format!("{}: {text}", self.family.name()))?;
+        Ok(())
+    }
 }
 
 /// What asking needs, and where the answers go.
@@ -278,10 +279,7 @@ impl Asking<'_> {
 
     /// Asks questions in several spellings.
     fn spellings(&mut self, of: &Loaded) -> anyhow::Result<()> {
-        let cap = Cap {
-            calls: self.settings.calls,
-            time: self.settings.family_time(),
-        };
+        let cap = self.cap();
         for question in spelling::QUESTIONS {
             if self.settings.wants(question.name) {
                 let (engine, differences) = (of.database.engine(), &mut self.report.differences);
@@ -293,6 +291,46 @@ impl Asking<'_> {
         Ok(())
     }
 
+    /// The parameters of a call in a mode, and the instant that it asks about.
+    fn draw(&self, mode: Mode, number: usize) -> (Draw, Option<AsOf>) {
+        let mut draw = self.draws[number % self.draws.len()];
+        if mode == Mode::PastFixed {
+            (draw.commit, draw.instant_us) = (self.fixed.commit, self.fixed.instant_us);
+        }
+        let is_past = matches!(mode, Mode::PastRandom | Mode::PastFixed);
+        (
+            draw,
+            is_past.then_some(AsOf::Time(SystemTime(draw.instant_us))),
+        )
+    }
+
+    /// All calls of a family in a mode.
+    fn prepare(&self, family: Family, mode: Mode) -> Vec<Call> {
+        let prepare = |number| {
+            let (draw, as_of) = self.draw(mode, number);
+            let options = RunOptions {
+                as_of,
+                // What was answered before is not to be remembered.
+                is_anew: true,
+                ..RunOptions::default()
+            };
+            Call {
+                family,
+                parameters: family.parameters(&draw),
+                options,
+                draw,
+            }
+        };
+        (0..self.draws.len()).map(prepare).collect()
+    }
+
+    fn cap(&self) -> Cap {
+        Cap {
+            calls: self.settings.calls,
+            time: self.settings.family_time(),
+        }
+    }
+
     /// Asks a question of the present.
     fn ask(
         &mut self,
@@ -301,73 +339,37 @@ impl Asking<'_> {
         family: Family,
         present: &Present,
     ) -> anyhow::Result<()> {
-        let draws = self.draws;
-        self.compare(
-            of,
-            mode,
-            family,
-            |number| (draws[number % draws.len()], None),
-            |loops, draw, out| loops.answer(family, draw, present, out),
-        )
+        self.compare(of, mode, family, |loops, draw, out| {
+            loops.answer(family, draw, present, out);
+        })
     }
 
-    /// Asks a question of the past.
+    /// Asks a question of the past; returns how many times as long that takes as of the present.
     fn ask_past(
         &mut self,
         of: &Loaded,
         mode: Mode,
         family: Family,
         past: &Past,
-    ) -> anyhow::Result<()> {
-        let (draws, fixed) = (self.draws, self.fixed);
-        let draw = |number: usize| {
-            let mut draw = draws[number % draws.len()];
-            if mode == Mode::PastFixed {
-                (draw.commit, draw.instant_us) = (fixed.commit, fixed.instant_us);
-            }
-            (draw, Some(AsOf::Time(SystemTime(draw.instant_us))))
-        };
-        self.settle(of, family, draw)?;
-        self.compare(of, mode, family, draw, |loops, draw, out| {
+    ) -> anyhow::Result<f64> {
+        // The read images that it needs are to be there, as those of the present are.
+        let (calls, mut found) = (self.prepare(family, mode), Answer::default());
+        let ask = |number: usize| calls[number % calls.len()].run(of, &mut found);
+        self.cap().settle(&of.graph, ask)?;
+        self.compare(of, mode, family, |loops, draw, out| {
             loops.answer(family, draw, &past.at(draw.commit), out);
-        })
+        })?;
+        self.ratio(family, [(of, Mode::Changed), (of, mode)])
     }
 
-    /// Asks until the read images that a question of the past needs are there, as those of the present are.
-    fn settle(
-        &self,
-        of: &Loaded,
-        family: Family,
-        draw: impl Fn(usize) -> (Draw, Option<AsOf>),
-    ) -> anyhow::Result<()> {
-        const ROUNDS_MAX: usize = 20;
-        if !self.settings.wants(family.name()) {
-            return Ok(());
-        }
+    /// How many times as long a question takes in the second of two modes as in the first.
+    fn ratio(&self, family: Family, both: [(&Loaded, Mode); 2]) -> anyhow::Result<f64> {
+        let both = both.map(|(of, mode)| (of, self.prepare(family, mode)));
         let mut found = Answer::default();
-        for _ in 0..ROUNDS_MAX {
-            let built = of.graph.image_statistics().built;
-            let begun = Instant::now();
-            for number in 0..self.draws.len() {
-                let (draw, as_of) = draw(number);
-                call(
-                    of.database.engine(),
-                    &of.graph,
-                    family,
-                    &draw,
-                    as_of,
-                    &mut found,
-                )?;
-                if begun.elapsed() > self.settings.family_time() {
-                    break;
-                }
-            }
-            of.graph.build_images()?;
-            if of.graph.image_statistics().built == built {
-                break;
-            }
-        }
-        Ok(())
+        self.cap().ratio(|kind, number| {
+            let (of, calls) = &both[kind];
+            calls[number % calls.len()].run(of, &mut found)
+        })
     }
 
     /// Compares answers, then times both sides.
@@ -376,13 +378,12 @@ impl Asking<'_> {
         of: &Loaded,
         mode: Mode,
         family: Family,
-        draw: impl Fn(usize) -> (Draw, Option<AsOf>),
         mut limit: impl FnMut(&mut Loops, &Draw, &mut Answer),
     ) -> anyhow::Result<()> {
         if !self.settings.wants(family.name()) {
             return Ok(());
         }
-        let (engine, graph) = (of.database.engine(), &of.graph);
+        let calls = self.prepare(family, mode);
         let (mut found, mut expected) = (Answer::default(), Answer::default());
         let begun = Instant::now();
         let mut checked = 0;
@@ -390,8 +391,9 @@ impl Asking<'_> {
         while checked < self.settings.checks
             && (checked == 0 || begun.elapsed() < self.settings.family_time())
         {
-            let (draw, as_of) = draw(checked);
-            call(engine, graph, family, &draw, as_of, &mut found)?;
+            let call = &calls[checked % calls.len()];
+            call.run(of, &mut found)?;
+            let draw = call.draw;
             limit(&mut self.loops, &draw, &mut expected);
             let (found, expected) = (found.sorted(), expected.sorted());
             if found != expected {
@@ -408,32 +410,14 @@ impl Asking<'_> {
             }
             checked += 1;
         }
-        let cap = Cap {
-            calls: self.settings.calls,
-            time: self.settings.family_time(),
-        };
-        let prepared: Vec<(Parameters, RunOptions, Draw)> = (0..self.draws.len())
-            .map(|number| {
-                let (draw, as_of) = draw(number);
-                let options = RunOptions {
-                    as_of,
-                    // What was answered before is not to be remembered.
-                    is_anew: true,
-                    ..RunOptions::default()
-                };
-                (family.parameters(&draw), options, draw)
-            })
-            .collect();
-        let times = cap.time(|number| {
-            let (parameters, options, _) = &prepared[number % prepared.len()];
-            run_one(engine, graph, family, parameters, options, &mut found)
-        })?;
+        let cap = self.cap();
+        let times = cap.time(|number| calls[number % calls.len()].run(of, &mut found))?;
         let limit_cap = Cap {
             time: cap.time.min(Duration::from_secs(1)),
             ..cap
         };
         let limit_times = limit_cap.time(|number| {
-            let (_, _, draw) = &prepared[number % prepared.len()];
+            let draw = &calls[number % calls.len()].draw;
             limit(&mut self.loops, draw, &mut expected);
             std::hint::black_box(&expected);
             Ok(())

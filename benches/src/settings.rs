@@ -18,7 +18,7 @@ pub struct Settings {
     /// The seed of everything random.
     #[arg(long, default_value_t = 42)]
     pub seed: u64,
-    /// Changes over 90 days: 65 % added, 20 % deleted, 15 % changed relationships.
+    /// Changes over 90 days: 65 % added, 10 % deleted, 25 % changed relationships.
     #[arg(long, default_value_t = 1_000_000)]
     pub updates: usize,
     /// Changes in one commit.

@@ -59,7 +59,7 @@ impl fmt::Display for Compared {
         let ratio = deep / shallow;
         write!(
             f,
-            "{name:<44} {moment:<7} {deep:>12.1} us {shallow:>12.1} us {ratio:>7.2}"
+            "{name:<44} {moment:<8} {deep:>12.1} us {shallow:>12.1} us {ratio:>7.2}"
         )
     }
 }
@@ -171,7 +171,7 @@ impl World {
                     self.ask(query, version).map(drop)
                 };
                 // Images of the past are made when it is asked about.
-                cap.time(&mut ask)?;
+                cap.settle(&self.graph, &mut ask)?;
                 let times = cap.time(&mut ask)?;
                 #[allow(clippy::cast_precision_loss)]
                 let median = times.median_ns as f64;
@@ -297,10 +297,18 @@ fn accounts(world: &mut World) -> anyhow::Result<Vec<Compared>> {
     let last = world.graph.latest();
     let time = Duration::from_secs_f64(world.settings.seconds);
     let mut compared = Vec::new();
-    for moment in ["now", "past"] {
+    // At first the past is read from rows, while its images are being built.
+    for moment in ["now", "at first", "past"] {
         let mut took = [0.0; 2];
         for (took, label) in took.iter_mut().zip(["Deep", "Shallow"]) {
             let query = format!("MATCH (n:{label}) RETURN sum(n.x)");
+            if moment == "past" {
+                let mut random = world.random.clone();
+                Cap { calls: 100, time }.settle(&world.graph, |_| {
+                    let version = Version(random.random_range(first.0..=last.0));
+                    world.ask(&query, Some(version)).map(drop)
+                })?;
+            }
             let (answered, has_failed) = (AtomicU64::new(0), AtomicBool::new(false));
             let begun = Instant::now();
             std::thread::scope(|scope| {
@@ -311,7 +319,7 @@ fn accounts(world: &mut World) -> anyhow::Result<Vec<Compared>> {
                     scope.spawn(move || {
                         while begun.elapsed() < time {
                             let version = Version(random.random_range(first.0..=last.0));
-                            let version = (moment == "past").then_some(version);
+                            let version = (moment != "now").then_some(version);
                             match world.ask(query, version) {
                                 Ok(_) => answered.fetch_add(1, Ordering::Relaxed),
                                 Err(_) => return has_failed.store(true, Ordering::Relaxed),

@@ -18,6 +18,7 @@ fn a_quick_run_answers_every_question_right() {
             family.name()
         );
     }
+    assert_eq!(report.costs.len(), Family::ALL.len());
     let questions = QUESTIONS.iter().flat_map(|question| question.texts);
     assert_eq!(report.spellings.len(), questions.count());
     let writes = report.rows.iter().filter(|row| row.mode == "write");
