@@ -233,7 +233,7 @@ impl ReplicatedGroup {
             queued,
             raft.clone(),
             Arc::clone(&network.sleep),
-            network.rows.clone(),
+            network.rows.commits(),
         ));
         let leading = Leading {
             raft: raft.clone(),

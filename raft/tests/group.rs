@@ -115,6 +115,7 @@ impl ReplicatedMachine for GraphMachine {
 struct Cluster {
     running: BTreeMap<MemberId, Arc<ReplicatedGroup>>,
     machines: BTreeMap<MemberId, Arc<GraphMachine>>,
+    logs: BTreeMap<MemberId, Arc<LogStore>>,
     disks: BTreeMap<MemberId, MemoryDisk>,
     network: MemoryNetwork,
     options: GroupOptions,
@@ -132,6 +133,7 @@ impl Cluster {
         let mut cluster = Cluster {
             running: BTreeMap::new(),
             machines: BTreeMap::new(),
+            logs: BTreeMap::new(),
             disks: ALL.map(|member| (member, MemoryDisk::new())).into(),
             network: MemoryNetwork::new(1),
             options,
@@ -160,7 +162,7 @@ impl Cluster {
         let log = Arc::new(log.expect("the log opens"));
         let machine = GraphMachine::open(&directory);
         let group = self.runtime.block_on(ReplicatedGroup::open(
-            log,
+            Arc::clone(&log),
             GROUP,
             member,
             Arc::<GraphMachine>::clone(&machine),
@@ -169,6 +171,7 @@ impl Cluster {
             self.options.clone(),
         ))?;
         self.machines.insert(member, machine);
+        self.logs.insert(member, log);
         Ok(group)
     }
 
@@ -191,9 +194,11 @@ impl Cluster {
         let group = self.running.remove(&member).expect("it runs");
         self.runtime.block_on(group.close());
         let machine = Arc::downgrade(&self.machines.remove(&member).expect("it runs"));
+        // The store writes what is queued when it is dropped, which is to be here, before another has its disk.
+        let log = self.logs.remove(&member).expect("it runs");
         drop(group);
         eventually("the files are closed", || {
-            (machine.strong_count() == 0).then_some(())
+            (machine.strong_count() == 0 && Arc::strong_count(&log) == 1).then_some(())
         });
     }
 

@@ -38,6 +38,26 @@ pub(crate) struct GroupRows {
     has_committed: Arc<Notify>,
 }
 
+/// How far the log of a group is committed.
+pub(crate) struct Commits {
+    recent: Arc<Mutex<Recent>>,
+    has_committed: Arc<Notify>,
+}
+
+impl Commits {
+    /// Waits until all that is appended now is committed.
+    pub(crate) async fn until_all(&self) {
+        let last = self.recent.lock().last();
+        loop {
+            let has_committed = self.has_committed.notified();
+            if self.recent.lock().committed() >= last {
+                return;
+            }
+            has_committed.await;
+        }
+    }
+}
+
 impl GroupRows {
     pub(crate) fn open(
         store: Arc<LogStore>,
@@ -65,15 +85,11 @@ impl GroupRows {
         self.recent.lock().last()
     }
 
-    /// Waits until all that is appended now is committed.
-    pub(crate) async fn until_committed(&self) {
-        let last = self.appended();
-        loop {
-            let has_committed = self.has_committed.notified();
-            if self.committed() >= last {
-                return;
-            }
-            has_committed.await;
+    /// How far it is committed from now on, for who must not keep the store open.
+    pub(crate) fn commits(&self) -> Commits {
+        Commits {
+            recent: Arc::clone(&self.recent),
+            has_committed: Arc::clone(&self.has_committed),
         }
     }
 

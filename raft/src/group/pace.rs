@@ -21,7 +21,7 @@ use futures_util::{Stream, StreamExt, stream};
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::Notify;
 
-use super::log::GroupRows;
+use super::log::{Commits, GroupRows};
 use super::types::{self, Types};
 use crate::types::{LogEntry, LogIndex};
 
@@ -36,11 +36,9 @@ const MANY_BYTES: usize = 128 << 10;
 type Append = AppendEntriesRequest<Types>;
 
 /// Waits until the entries in the log have their majority, or for as long as a follower may be kept waiting.
-pub(crate) async fn collect(rows: &GroupRows) {
-    if rows.committed() < rows.appended() {
-        // Without a majority the next are appended all the same.
-        let _ = tokio::time::timeout(PAUSE * PAUSES_MAX, rows.until_committed()).await;
-    }
+pub(crate) async fn collect(commits: &Commits) {
+    // Without a majority the next are appended all the same.
+    let _ = tokio::time::timeout(PAUSE * PAUSES_MAX, commits.until_all()).await;
 }
 
 /// What reads at other members wait for.

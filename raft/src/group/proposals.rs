@@ -32,7 +32,7 @@ use tokio::sync::Notify;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::failure::Failure;
-use super::log::GroupRows;
+use super::log::Commits;
 use super::machine::Machine;
 use super::pace;
 use super::sleep::Sleep;
@@ -218,13 +218,13 @@ pub(crate) async fn hand_on(
     mut queued: UnboundedReceiver<Queued>,
     raft: Raft<Types, Machine>,
     sleep: Arc<Sleep>,
-    rows: GroupRows,
+    commits: Commits,
 ) {
     // How many more were collected with the last one.
     let mut collected = 0;
     while let Some(next) = queued.recv().await {
         if collected == 0 {
-            pace::collect(&rows).await;
+            pace::collect(&commits).await;
             collected = queued.len();
         } else {
             collected -= 1;
