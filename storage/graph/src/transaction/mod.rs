@@ -429,7 +429,6 @@ impl Transaction {
         // Of two transactions that bring it back, one has to see the other.
         self.state.footprint.lock().point(fact::element(element));
         let mut overlay = self.state.overlay.write();
-        self.note_base(&mut overlay, element)?;
         if let ElementId::Node(node) = element {
             overlay.note_node(node);
         }
@@ -462,6 +461,8 @@ impl Transaction {
         writing: &Writing,
         mut state: Option<ElementState>,
     ) -> Result<()> {
+        // Without it the commit would create the element over the version that is there, which would be lost.
+        self.note_base(overlay, element)?;
         if let Some(state) = &mut state {
             // What the transaction said of an earlier change of its own still counts.
             let own = overlay
