@@ -213,3 +213,93 @@ fn a_pattern_begins_where_the_history_is_shortest() {
         assert_eq!(first([label, "Calm"]), "Calm");
     }
 }
+
+/// The years at which stated times begin and end: before the graph was made, and long after.
+const YEARS: [u32; 6] = [2001, 2003, 2005, 2101, 2103, 2105];
+
+impl World {
+    /// All that a version says of a day in each of the years.
+    fn beliefs(&self, version: Version) -> Vec<Vec<Vec<String>>> {
+        let of_year = |year: &u32| {
+            let mut rows = self.rows(&format!(
+                "AS OF VERSION {version} FOR VALID_TIME AS OF date('{year}-06-01') \
+                 MATCH (a) OPTIONAL MATCH (a)-[r]->(b) \
+                 RETURN elementId(a), labels(a), properties(a), elementId(r), properties(r), elementId(b)"
+            ));
+            rows.sort();
+            rows
+        };
+        YEARS.iter().map(of_year).collect()
+    }
+}
+
+/// A write that mostly says when it holds.
+fn timed_write(random: &mut SmallRng) -> String {
+    let [k, n, other] = [3, 5, 3].map(|end| random.random_range(0..end));
+    let from = random.random_range(0..YEARS.len());
+    let to = YEARS.get(from + random.random_range(1..6));
+    let valid = match (random.random_bool(0.75), to) {
+        (false, _) => String::new(),
+        (true, None) => format!("VALID FROM date('{}-01-01')", YEARS[from]),
+        (true, Some(to)) => format!(
+            "VALID FROM date('{}-01-01') TO date('{to}-01-01')",
+            YEARS[from]
+        ),
+    };
+    match random.random_range(0..10) {
+        0 => format!("CREATE (:A {{k: {k}, n: {n}}}) {valid}"),
+        1..3 => format!("CREATE (:A {{k: {k}, n: {n}}}) VALID FROM date('2001-01-01')"),
+        3..5 => format!("MATCH (a {{k: {k}}}) SET a.n = {n} {valid}"),
+        5..7 => format!(
+            "MATCH (a {{k: {k}}}), (b {{k: {other}}}) WITH a, b LIMIT 1 CREATE (a)-[:R {{n: {n}}}]->(b) {valid}"
+        ),
+        7 => format!("MATCH ()-[r]->() WITH r LIMIT 1 SET r.n = {n} {valid}"),
+        8 => format!("MATCH ()-[r]->() WITH r LIMIT 1 DELETE r {valid}"),
+        _ => format!("MATCH (a {{k: {k}}}) WITH a LIMIT 1 DETACH DELETE a {valid}"),
+    }
+}
+
+#[test]
+fn undoing_brings_back_what_was_believed_of_every_time_and_changes_no_past() {
+    let mut undone = 0;
+    let seeds = std::env::var("HISTORIES").map_or(100, |seeds| seeds.parse().unwrap());
+    for seed in 0..seeds {
+        let world = World::new();
+        let mut random = SmallRng::seed_from_u64(seed);
+        world.rows("CREATE (:A {k: 0, n: 0})");
+        // A copy of everything for each version, from 1 on.
+        let mut copies = vec![world.beliefs(Version(1))];
+        let mut texts = Vec::new();
+        for _ in 0..24 {
+            let latest = copies.len();
+            let (text, expected) = match random.random_range(0..8) {
+                0 => {
+                    let version = random.random_range(1..=latest);
+                    (format!("CALL graph.restoreAll({version})"), Some(version))
+                }
+                1 if latest > 1 => (format!("CALL graph.revert({latest})"), Some(latest - 1)),
+                _ => (timed_write(&mut random), None),
+            };
+            let ran = world.run(&text, &mut Collected::default());
+            texts.push(format!("{text}: {ran:?}"));
+            let now = world.beliefs(world.graph.latest());
+            if let Some(version) = expected {
+                assert_eq!(ran, Ok(()), "seed {seed}: {texts:#?}");
+                assert_eq!(now, copies[version - 1], "seed {seed}: {texts:#?}");
+                undone += usize::from(now != copies[latest - 1]);
+            }
+            if world.graph.latest().0 > latest as u64 {
+                copies.push(now);
+            }
+        }
+        for (version, copy) in (1..).map(Version).zip(&copies) {
+            assert_eq!(
+                world.beliefs(version),
+                *copy,
+                "seed {seed}, version {version}"
+            );
+        }
+        world.graph.verify().unwrap();
+    }
+    assert!(undone > 100, "little was undone: {undone}");
+}

@@ -293,8 +293,9 @@ fn restore_all(
     }
     // What is deleted goes relationships first; what comes back does so nodes first.
     let mut others = Vec::new();
+    let timed = timed(&read, &touched, version)?;
     for element in touched.into_iter().rev() {
-        let is_timed = read.has_times_since(element, version)?;
+        let is_timed = timed.contains(&element);
         match known(&then, element, is_timed)? {
             None => drop(put(element, None, is_timed, runner, sink)?),
             Some(_) => others.push((element, is_timed)),
@@ -305,6 +306,39 @@ fn restore_all(
         put(element, after, is_timed, runner, sink)?;
     }
     Ok(())
+}
+
+/// Which of the elements that are taken back are so for all of time: those of which times were stated since a version, and
+/// all that are connected to these through others of them, as a relationship cannot hold outside of the times of its ends.
+fn timed(
+    read: &GraphRead,
+    taken_back: &BTreeSet<ElementId>,
+    since: Version,
+) -> Result<BTreeSet<ElementId>, QueryError> {
+    let mut next = Vec::new();
+    for &element in taken_back {
+        if read.has_times_since(element, since)? {
+            next.push(element);
+        }
+    }
+    let mut neighbours: BTreeMap<ElementId, Vec<ElementId>> = BTreeMap::new();
+    for &element in taken_back.iter().filter(|_| !next.is_empty()) {
+        if let ElementId::Relationship(id) = element
+            && let Some((_, start, end)) = read.ends_ever(id)?
+        {
+            let ends = [start, end].map(ElementId::Node).into_iter();
+            for end in ends.filter(|end| taken_back.contains(end)) {
+                neighbours.entry(end).or_default().push(element);
+                neighbours.entry(element).or_default().push(end);
+            }
+        }
+    }
+    let mut timed = BTreeSet::new();
+    while let Some(element) = next.pop() {
+        timed.insert(element);
+        next.extend(neighbours.remove(&element).unwrap_or_default());
+    }
+    Ok(timed)
 }
 
 /// Gives an element another state, or deletes it, if times were stated of it for all of time. False if it is so already.
@@ -362,12 +396,17 @@ fn revert(arguments: &[Value], runner: &mut dyn Runner, sink: Sink<'_>) -> Resul
         ))
         .into());
     }
+    let (before, touched) = (
+        Version(version.0 - 1),
+        record.touched.iter().copied().collect(),
+    );
     let mut reverting = Reverting {
         version,
-        before: read.at(Version(version.0 - 1))?,
+        before: read.at(before)?,
+        timed: timed(&read, &touched, before)?,
         after: read.at(version)?,
         now: runner.read(),
-        touched: record.touched.iter().copied().collect(),
+        touched,
         later: BTreeMap::new(),
         own: None,
     };
@@ -382,7 +421,7 @@ fn revert(arguments: &[Value], runner: &mut dyn Runner, sink: Sink<'_>) -> Resul
     let (deleted, others): (Vec<_>, Vec<_>) =
         changes.into_iter().partition(|(_, after)| after.is_none());
     for (element, after) in deleted.into_iter().rev().chain(others) {
-        let is_timed = reverting.is_timed(element)?;
+        let is_timed = reverting.timed.contains(&element);
         put(element, after, is_timed, runner, sink)?;
     }
     Ok(())
@@ -395,6 +434,8 @@ struct Reverting {
     after: GraphRead,
     now: GraphRead,
     touched: BTreeSet<ElementId>,
+    /// Those of them that are taken back for all of time.
+    timed: BTreeSet<ElementId>,
     /// Later commits that stand in the way, each with an element that it changed.
     later: BTreeMap<Version, ElementId>,
     /// An element that the running transaction has changed itself, which belongs to no commit yet.
@@ -402,14 +443,9 @@ struct Reverting {
 }
 
 impl Reverting {
-    /// Whether times were stated of an element before the commit or since.
-    fn is_timed(&self, element: ElementId) -> Result<bool, QueryError> {
-        Ok(self.now.has_times_since(element, self.before.version())?)
-    }
-
     /// What an element has to become; none if nothing has to change.
     fn undo(&mut self, element: ElementId) -> Result<Option<Option<Known>>, QueryError> {
-        let is_timed = self.is_timed(element)?;
+        let is_timed = self.timed.contains(&element);
         let before = known(&self.before, element, is_timed)?;
         let after = known(&self.after, element, is_timed)?;
         let now = known(&self.now, element, is_timed)?;
