@@ -488,6 +488,14 @@ impl Binder<'_> {
             whole_found,
             whole: Vec::new(),
         };
+        if !program.takes_all() {
+            // What is demanded of an end and reads the rest of the path holds before paths are chosen, too.
+            let of_path = graph.predicates.extract_if(.., |predicate| {
+                !predicate.reads.is_disjoint(&tests.outputs)
+                    && predicate.reads.is_disjoint(&tests.whole_found)
+            });
+            tests.whole = of_path.map(|predicate| predicate.expression).collect();
+        }
         for (segment, draft) in program.segments.iter_mut().zip(&draft.segments) {
             let bound = self.segment_tests(draft)?;
             tests.segment(segment, bound)?;
