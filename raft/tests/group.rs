@@ -12,7 +12,9 @@ use retrograph_graph::apply::Verdict;
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::{OrderedStore, RocksOptions, RocksResources, RocksStore};
 use retrograph_graph::replicate::{LeadError, Replicate};
-use retrograph_graph::{CommitInfo, Committed, Graph, GraphOptions, Isolation, Sequence};
+use retrograph_graph::{
+    CommitError, CommitInfo, Committed, Graph, GraphOptions, Isolation, Sequence,
+};
 use retrograph_raft::{
     ApplyError, ChangeError, DriverOptions, EntryPayload, FoundError, GroupId, GroupLog,
     GroupOptions, LogIndex, LogOptions, LogStore, MemberId, Members, MemoryDisk, MemoryNetwork,
@@ -283,6 +285,31 @@ fn what_the_leader_acknowledges_is_on_all_members() {
     for group in cluster.running.values() {
         assert_eq!(group.leader(), Some(leader));
     }
+}
+
+#[test]
+fn a_leader_whose_log_has_failed_sends_writers_elsewhere() {
+    let cluster = Cluster::new(GroupOptions::default());
+    cluster.commit();
+    let leader = cluster.leader();
+    let graph = cluster.graph(leader);
+    let begun: Vec<_> = (0..20)
+        .map(|_| graph.begin(Isolation::Serializable))
+        .collect();
+    for transaction in &begun {
+        let made = transaction.create_node(Sequence::default(), &[], vec![]);
+        made.expect("it leads");
+    }
+    cluster.disks[&leader].set_failing(true);
+    for transaction in begun {
+        // The others may have made a commit durable without it.
+        let refused = transaction.commit(CommitInfo::default()).err();
+        let is_final = matches!(refused, Some(CommitError::Stopped { .. }));
+        assert!(!is_final, "{refused:?}");
+    }
+    eventually("another member leads", || {
+        cluster.leading().filter(|other| *other != leader)
+    });
 }
 
 #[test]

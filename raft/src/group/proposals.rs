@@ -155,6 +155,8 @@ impl Proposals {
             None => state.leadership.ok_or(Refusal::NotLeader { leader }),
             Some(cause) => Err(match &*cause {
                 StopCause::Closed => Refusal::NotLeader { leader },
+                // The others have logs of their own: one of them is about to lead.
+                StopCause::Log(_) => Refusal::NotLeader { leader: None },
                 cause => Refusal::Stopped {
                     reason: cause.explain(),
                 },
