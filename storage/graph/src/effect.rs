@@ -450,6 +450,8 @@ impl EffectHasher {
                 record,
             } => self.push_element(element, previous, record),
             _ => {
+                self.leaf.clear();
+                self.leaf.extend_from_slice(bytes);
                 self.leaves.push(bytes);
                 Ok(())
             }
@@ -494,6 +496,16 @@ impl EffectHasher {
         }
         self.leaves.push(&self.leaf);
         Ok(())
+    }
+
+    /// The data of the leaf of the effect that was added last.
+    pub(crate) fn last_leaf(&self) -> &[u8] {
+        &self.leaf
+    }
+
+    /// The salt of a property in this commit; `None` before its first effect on an element.
+    pub(crate) fn salt(&self, element: ElementId, key: KeyId) -> Option<[u8; 32]> {
+        Some(property_salt(self.commit_salt.as_ref()?, element, key))
     }
 
     /// The number of effects so far.

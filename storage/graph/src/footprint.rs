@@ -103,6 +103,11 @@ pub(crate) mod fact {
         key(SCHEMA, &[])
     }
 
+    /// All facts there are.
+    pub fn everything() -> (Key, Key) {
+        (Key::new(), key(u8::MAX, &[]))
+    }
+
     /// The facts that start with a key.
     pub fn starting_with(prefix: Key) -> (Key, Key) {
         let end = prefix_end(&prefix);
@@ -172,6 +177,11 @@ impl Footprint {
     /// Sorts the ranges, joins those that overlap, and if there are still too many joins
     /// neighbours of one kind.
     pub fn coalesce(&mut self) {
+        self.coalesce_to(RANGES_MAX);
+    }
+
+    /// The same, down to so many ranges.
+    pub fn coalesce_to(&mut self, ranges_max: usize) {
         self.ranges.sort_unstable();
         self.ranges.dedup_by(|next, before| {
             let joins = next.0 <= before.1;
@@ -180,7 +190,7 @@ impl Footprint {
             }
             joins
         });
-        while self.ranges.len() > RANGES_MAX {
+        while self.ranges.len() > ranges_max {
             let before = self.ranges.len();
             let mut is_second = false;
             self.ranges.dedup_by(|next, before| {

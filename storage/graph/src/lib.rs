@@ -28,6 +28,7 @@ pub mod column;
 pub mod commit;
 mod condition;
 mod digest;
+mod disclosure;
 pub mod effect;
 pub mod encoding;
 pub mod entry;
@@ -40,6 +41,7 @@ mod image;
 pub mod instants;
 pub mod kv;
 mod leader;
+mod leaves;
 mod line;
 mod marks;
 mod migration;
@@ -48,6 +50,7 @@ mod outcomes;
 mod overlay;
 mod provenance;
 pub mod read;
+mod rebuild;
 mod replica;
 pub mod replicate;
 mod retention;
@@ -71,6 +74,7 @@ pub use column::{Bitmap, Column, NULL_CODE};
 pub use commit::{CommitHeader, CommitInfo, Committed, JobStep};
 pub use condition::Condition;
 pub use digest::{Stretch, StretchEnd};
+pub use disclosure::{ProvenEffect, ProvenProperty};
 pub use encoding::record::{ElementState, set_property};
 pub use error::{ApplyError, CommitError, GraphError};
 pub use expansion::Expansion;
@@ -81,7 +85,7 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, RelationshipData,
+    Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, Noted, RelationshipData,
     RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex, TextSearch,
 };
 pub use rule::{

@@ -17,7 +17,9 @@ use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
 use crate::kv::Family;
 use crate::replica::Replica;
-use crate::rows::entry::{CommitRow, Touched, commit_key, read_statement_key, statement_key};
+use crate::rows::entry::{
+    CommitRow, LeafRow, Touched, commit_key, read_statement_key, statement_key,
+};
 use crate::rows::prefix_end;
 use crate::rule::RuleDefinition;
 use crate::statements::read_row;
@@ -114,6 +116,32 @@ impl Replica {
         self.verify_leaf(row.leaf, row.header, what)
     }
 
+    /// The hash that the ledger has as a leaf, if it has that leaf.
+    pub(crate) fn leaf_hash(&self, leaf: u64) -> Result<Option<Hash>, GraphError> {
+        let tile = TileId {
+            level: 0,
+            index: leaf / TILE_WIDTH as u64,
+        };
+        let hashes = Tiles(self.store.as_ref()).get(tile)?.unwrap_or_default();
+        let (hashes, _) = hashes.as_chunks::<{ Hash::BYTES }>();
+        let hash = hashes.get((leaf % TILE_WIDTH as u64) as usize);
+        Ok(hash.copied().map(Hash))
+    }
+
+    /// Checks the entries that are kept as a whole against their leaves.
+    fn verify_entries(&self) -> Result<(), GraphError> {
+        self.leaf_rows(0..u64::MAX, &mut |leaf, row| match row {
+            LeafRow::Entry(entry) => self.verify_leaf(leaf, entry, || format!("entry {leaf}")),
+            LeafRow::Statements(ids) => (leaf..).zip(ids).try_for_each(|(leaf, id)| {
+                let what = || format!("statement {id:02x?}");
+                let row = self.store.get(Family::Entry, &statement_key(id))?;
+                let row =
+                    row.ok_or_else(|| GraphError::corrupt(what(), "it is not in the store"))?;
+                self.verify_leaf(leaf, read_row(*id, &row)?.1.public, what)
+            }),
+        })
+    }
+
     /// Checks that a leaf of the ledger is that of these bytes.
     fn verify_leaf(
         &self,
@@ -121,13 +149,7 @@ impl Replica {
         bytes: &[u8],
         what: impl Fn() -> String,
     ) -> Result<(), GraphError> {
-        let tile = TileId {
-            level: 0,
-            index: leaf / TILE_WIDTH as u64,
-        };
-        let hashes = Tiles(self.store.as_ref()).get(tile)?.unwrap_or_default();
-        let at = (leaf % TILE_WIDTH as u64) as usize * Hash::BYTES;
-        if hashes.get(at..at + Hash::BYTES) != Some(leaf_hash(bytes).as_bytes().as_slice()) {
+        if self.leaf_hash(leaf)? != Some(leaf_hash(bytes)) {
             let detail = "it is not that of its leaf in the ledger";
             return Err(GraphError::corrupt(what(), detail));
         }
@@ -180,7 +202,7 @@ impl Replica {
         }
     }
 
-    /// Checks every row's checksum, every commit and statement, that the ledger's root follows from its
+    /// Checks every row's checksum, every commit, statement and other entry, that the ledger's root follows from its
     /// leaves, and that current rows of adjacency, labels and rules are those of the elements.
     ///
     /// What commits up to the horizon changed is gone: of them, the headers are checked.
@@ -198,6 +220,7 @@ impl Replica {
             }
         }
         let statements = self.verify_statements()?;
+        self.verify_entries()?;
         self.verify_root()?;
         Ok(Verified {
             commits: latest.0,

@@ -394,12 +394,19 @@ fn run(steps: &[Step]) {
             graph = open(&store, &clock, &log);
         }
     }
-    for (version, world) in worlds.iter().enumerate().skip(1) {
-        let read = graph.read_at(Version(version as u64)).unwrap();
-        for place in (0..INSTANTS).step_by(3) {
-            let view = read.valid_at(instant(place)).unwrap();
-            let what = format!("at {} as known in version {version}", instant(place));
-            check(&view, world, place, &names, &what);
+    let (size, root) = graph.ledger_root();
+    let rebuilt = graph.rebuild((size, &root), Arc::new(MemoryStore::new()));
+    for (graph, which, step) in [
+        (&graph, "the graph", 3),
+        (&rebuilt.unwrap(), "one rebuilt", 7),
+    ] {
+        for (version, world) in worlds.iter().enumerate().skip(1) {
+            let read = graph.read_at(Version(version as u64)).unwrap();
+            for place in (0..INSTANTS).step_by(step) {
+                let view = read.valid_at(instant(place)).unwrap();
+                let what = format!("at {} in version {version} of {which}", instant(place));
+                check(&view, world, place, &names, &what);
+            }
         }
     }
     // With half of the history given up, what is not refused is as it was.

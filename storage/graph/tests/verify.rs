@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use retrograph_graph::entry::Stated;
 use retrograph_graph::ids::{Direction, NodeId};
-use retrograph_graph::kv::{Family, WriteBatch};
+use retrograph_graph::kv::{Family, MemoryStore, WriteBatch};
 use retrograph_graph::rows::entry::statement_key;
-use retrograph_graph::rows::{AdjacencyKey, from_value, label_key};
+use retrograph_graph::rows::{AdjacencyKey, element_key, from_value, label_key};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, Isolation, Sequence};
+use retrograph_ledger::root_of;
 
 /// Two nodes with an indexed name and a relationship between them, and a statement.
 fn graph() -> Arc<Graph> {
@@ -110,4 +111,66 @@ fn a_statement_that_was_changed_is_found() {
     value[3] ^= 1;
     let found = refusal(&graph, |batch| batch.put(Family::Entry, &key, &value));
     assert!(found.contains("not that of its leaf"), "{found}");
+}
+
+#[test]
+fn a_statement_that_was_taken_away_is_found() {
+    let found = refusal(&graph(), |batch| {
+        batch.delete(Family::Entry, &statement_key(&[7; 16]));
+    });
+    assert!(found.contains("it is not in the store"), "{found}");
+}
+
+#[test]
+fn the_leaves_are_those_of_the_ledger_wherever_they_are_cut() {
+    let graph = graph();
+    for round in 0..4_u8 {
+        let texts: Vec<[u8; 16]> = (0..=round).map(|at| [round * 16 + at + 8; 16]).collect();
+        let stated = texts.iter().map(|text| Stated {
+            id: *text,
+            public: text,
+            private: b"",
+        });
+        graph.state(stated.collect()).unwrap();
+        let transaction = graph.begin(Isolation::Serializable);
+        let made = transaction.create_node(Sequence::default(), &[], vec![]);
+        made.unwrap();
+        transaction.commit(CommitInfo::default()).unwrap();
+    }
+    graph.retain_from(graph.latest()).unwrap();
+    graph.sweep(&|| true).unwrap();
+    let (size, root) = graph.ledger_root();
+    let all = graph.leaves(0..size).unwrap().unwrap();
+    assert_eq!(root_of(all.iter()), root);
+    for first in 0..size {
+        for end in first..=size {
+            let some = graph.leaves(first..end).unwrap().unwrap();
+            assert_eq!(some, all[first as usize..end as usize], "{first}..{end}");
+        }
+    }
+    assert_eq!(graph.leaves(0..size + 1).unwrap(), None);
+}
+
+#[test]
+fn a_graph_that_is_rebuilt_has_nothing_but_what_the_ledger_says() {
+    let graph = graph();
+    let (size, root) = graph.ledger_root();
+    let rebuild = |root| graph.rebuild((size, root), Arc::new(MemoryStore::new()));
+    let row = adjacency(&graph, Direction::Incoming);
+    refusal(&graph, |batch| {
+        batch.delete(Family::Adjacency, &row.bytes())
+    });
+    let rebuilt = rebuild(&root).unwrap();
+    assert_eq!(adjacency(&rebuilt, Direction::Incoming), row);
+    assert_eq!(rebuilt.check_rows().unwrap().rows, 6);
+
+    let other = self::graph().ledger_root().1;
+    let refused = rebuild(&other).err().unwrap().to_string();
+    assert!(refused.contains("another root"), "{refused}");
+
+    let [ada, bob] = [row.neighbour, row.node].map(|node| element_key(node.into()));
+    let record = graph.store().get(Family::Element, &bob).unwrap().unwrap();
+    refusal(&graph, |batch| batch.put(Family::Element, &ada, &record));
+    let refused = rebuild(&root).err().unwrap().to_string();
+    assert!(refused.contains("commit 2"), "{refused}");
 }

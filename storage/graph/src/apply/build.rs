@@ -100,7 +100,7 @@ impl Replica {
             self.put_rows(&rule, &finding.rows, build, version, &mut batch);
             changed = Some(put_build(&catalog, &rule, build, version, &mut batch));
         }
-        machine.append_leaf(payload, &mut batch);
+        machine.append_entry(payload, &mut batch);
         machine.put_position(kind, &mut batch);
         self.store.write(batch)?;
         // Only now: whoever finds the index complete finds all its rows.

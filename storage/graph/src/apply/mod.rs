@@ -38,7 +38,7 @@ use crate::kv::{Family, OrderedStore, StoreError, WriteBatch};
 use crate::outcomes::Outcomes;
 use crate::replica::Replica;
 use crate::retention::read_horizon;
-use crate::rows::entry::{log_index_key, statement_key};
+use crate::rows::entry::{LeafRow, leaf_key, log_index_key, statement_key};
 use crate::rows::meta::{
     APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, HORIZON_FORMAT, HORIZON_KEY, IDENTITY_KEY, Identity,
     STORE_FORMAT, Statistic, block_key, blocks_given_value, integer_value, part_key, part_prefix,
@@ -201,6 +201,16 @@ impl Machine {
         leaf
     }
 
+    /// Appends the leaf of an entry as a whole, and keeps the entry for those who audit.
+    fn append_entry(&mut self, payload: &[u8], batch: &mut WriteBatch) {
+        let leaf = self.append_leaf(payload, batch);
+        batch.put(
+            Family::Entry,
+            &leaf_key(leaf),
+            &LeafRow::Entry(payload).encode(),
+        );
+    }
+
     fn put_position(&self, kind: u8, batch: &mut WriteBatch) {
         let mut value = vec![kind];
         put_u64(self.applied.version.0, &mut value);
@@ -323,7 +333,7 @@ impl Replica {
                 self.raise_format(STORE_FORMAT, &mut batch);
                 machine.identity = Some(Arc::new(identity));
                 machine.applied.time = SystemTime(i64::MIN);
-                machine.append_leaf(payload, &mut batch);
+                machine.append_entry(payload, &mut batch);
                 machine.put_position(kind, &mut batch);
                 self.store.write(batch)?;
             }
@@ -331,7 +341,7 @@ impl Replica {
                 check_time(machine, time)?;
                 machine.applied.time = time;
                 machine.drop_parts(&mut batch);
-                machine.append_leaf(payload, &mut batch);
+                machine.append_entry(payload, &mut batch);
                 machine.put_position(kind, &mut batch);
                 self.store.write(batch)?;
             }
@@ -405,7 +415,7 @@ impl Replica {
                     )));
                 }
                 machine.drop_parts(&mut batch);
-                machine.append_leaf(payload, &mut batch);
+                machine.append_entry(payload, &mut batch);
                 machine.put_position(kind, &mut batch);
                 let horizon = version.max(self.horizon());
                 batch.put(Family::Meta, &HORIZON_KEY, &integer_value(horizon.0));
@@ -415,6 +425,9 @@ impl Replica {
             }
             Entry::Statements(statements) => {
                 machine.drop_parts(&mut batch);
+                let ids: Vec<_> = statements.iter().map(|stated| stated.id).collect();
+                let row = LeafRow::Statements(&ids).encode();
+                batch.put(Family::Entry, &leaf_key(machine.ledger.size()), &row);
                 for stated in statements {
                     let mut value = integer_value(machine.append_leaf(stated.public, &mut batch));
                     put_bytes(stated.public, &mut value);

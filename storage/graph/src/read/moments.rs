@@ -28,12 +28,14 @@ impl GraphRead {
     /// # Errors
     /// There is no such version yet, or the graph is not to be used any more.
     pub fn at(&self, version: Version) -> Result<Self> {
+        self.note_history();
         self.graph.read_at(version)
     }
 
     /// The view of the latest version of the graph.
     #[must_use]
     pub fn at_latest(&self) -> Self {
+        self.note_history();
         self.graph.read_latest()
     }
 

@@ -34,6 +34,7 @@ impl GraphRead {
     /// # Errors
     /// The store cannot be read.
     pub fn lives(&self, element: ElementId, first: Version) -> Result<Vec<Life>> {
+        self.note_history();
         let mut lives = Vec::new();
         self.stored().lives(element, first, &mut |record, to| {
             lives.push(Life {

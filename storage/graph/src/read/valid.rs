@@ -199,6 +199,7 @@ impl GraphRead {
     /// # Errors
     /// The store cannot be read.
     pub fn holdings(&self, element: ElementId, period: Period) -> Result<Vec<Holding>> {
+        self.note_history();
         let held = self.replica.held(self.version, element, period)?;
         let pieces = held.pieces().filter_map(|(piece, state)| {
             let state = state.as_ref()?;
@@ -226,6 +227,7 @@ impl GraphRead {
     /// # Errors
     /// The store cannot be read.
     pub fn valid_period(&self, element: ElementId) -> Result<Option<Period>> {
+        self.note_history();
         let instant = match self.valid_instant() {
             Some(instant) => instant,
             None => self.time()?,
@@ -260,6 +262,7 @@ impl GraphRead {
     /// # Errors
     /// What held then was recorded in versions that are not kept any more.
     pub fn valid_at(&self, instant: SystemTime) -> Result<Self> {
+        self.note_history();
         let known = self.version;
         let replica = &self.replica;
         let (mut rows, mut late) = (known, None);

@@ -1,5 +1,5 @@
-//! The rows about entries: commits by version, entries by log index, versions by time, statements by id, and where
-//! deletions come from.
+//! The rows about entries: commits by version, entries by log index, versions by time, statements by id, where
+//! deletions come from, and the leaves of the ledger that are no commits.
 //!
 //! ```text
 //! commit    0 ‖ version(6)     → format(1) log index, leaf, header (length before), touched
@@ -7,6 +7,7 @@
 //! time      2 ‖ time(8)        → version
 //! statement 3 ‖ id(16)         → leaf, public part (length before), private part
 //! deletion  4 ‖ version(6) ‖ element(9) → source, activity, purpose (length before each)
+//! leaf      5 ‖ leaf(8)        → 0 ‖ the entry  |  1 ‖ the ids(16) of the statements from that leaf on
 //! touched   := tokens, schema changes, nodes, relationships, each a count and then
 //!              token: kind(1) id    schema change: index id, dropped(1)    id - id before
 //! ```
@@ -27,6 +28,7 @@ const LOG_INDEX: u8 = 1;
 const TIME: u8 = 2;
 const STATEMENT: u8 = 3;
 const DELETION: u8 = 4;
+const LEAF: u8 = 5;
 
 /// Key of the row of a commit.
 #[must_use]
@@ -79,6 +81,48 @@ pub fn deletion_key(version: Version, element: ElementId) -> Key {
     let mut key = deletions_prefix(version);
     key.extend_from_slice(&element_key(element));
     key
+}
+
+/// Key of the row that says what a leaf of the ledger is.
+#[must_use]
+pub fn leaf_key(leaf: u64) -> [u8; 9] {
+    let mut key = [LEAF; 9];
+    key[1..].copy_from_slice(&leaf.to_be_bytes());
+    key
+}
+
+/// Reads the number from the key of the row of a leaf.
+pub fn read_leaf_key(key: &[u8]) -> Result<u64, DecodeError> {
+    read_u64(&mut Reader::at(key, 1), "leaf")
+}
+
+/// What the row of a leaf says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LeafRow<'a> {
+    /// The leaf is of this entry as a whole.
+    Entry(&'a [u8]),
+    /// It and those behind it are of the statements with these ids.
+    Statements(&'a [[u8; 16]]),
+}
+
+impl<'a> LeafRow<'a> {
+    /// The bytes.
+    #[must_use]
+    pub fn encode(self) -> Vec<u8> {
+        match self {
+            Self::Entry(entry) => [&[0], entry].concat(),
+            Self::Statements(ids) => [&[1], ids.as_flattened()].concat(),
+        }
+    }
+
+    /// Reads the bytes.
+    pub fn decode(bytes: &'a [u8]) -> Result<Self, DecodeError> {
+        let mut reader = Reader::new(bytes);
+        Ok(match reader.flag("kind of a leaf")? {
+            false => Self::Entry(reader.rest()),
+            true => Self::Statements(reader.rest().as_chunks().0),
+        })
+    }
 }
 
 /// The least key of all time rows.

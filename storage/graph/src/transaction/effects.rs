@@ -255,7 +255,7 @@ impl Transaction {
 }
 
 /// Appends the keys that one effect writes.
-fn write_keys(
+pub(crate) fn write_keys(
     catalog: &Catalog,
     element: ElementId,
     before: Option<&ElementState>,

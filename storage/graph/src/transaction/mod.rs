@@ -35,6 +35,7 @@ mod texts;
 mod valid;
 
 pub use effects::PipelinedCommit;
+pub(crate) use effects::write_keys;
 pub use existing::GoOn;
 pub use texts::TERM_ROWS_MAX;
 pub use valid::Writing;
@@ -108,6 +109,30 @@ pub(crate) struct TransactionState {
 }
 
 impl TransactionState {
+    fn new(
+        graph: Arc<Graph>,
+        replica: Arc<Replica>,
+        view: Version,
+        leader: Option<Arc<Leader>>,
+        isolation: Isolation,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            graph,
+            replica,
+            view,
+            leader,
+            isolation,
+            overlay: RwLock::default(),
+            has_writes: AtomicBool::new(false),
+            footprint: Mutex::default(),
+            tokens: RwLock::default(),
+            schema: Mutex::default(),
+            ahead: Mutex::default(),
+            began: OnceLock::new(),
+            states_times: AtomicBool::new(false),
+        })
+    }
+
     /// The instant that is the present to the transaction: the later of its start and of the time of its view.
     fn began(&self) -> SystemTime {
         *self.began.get_or_init(|| {
@@ -140,6 +165,19 @@ pub(crate) struct OwnWrites {
 }
 
 impl OwnWrites {
+    /// None, for ever: for a view that is to note what it reads.
+    pub fn none(graph: Arc<Graph>, replica: Arc<Replica>, view: Version) -> Self {
+        Self {
+            state: TransactionState::new(graph, replica, view, None, Isolation::Serializable),
+            below: 0,
+        }
+    }
+
+    /// Takes what was read so far.
+    pub fn take_footprint(&self) -> Footprint {
+        std::mem::take(&mut self.state.footprint.lock())
+    }
+
     pub fn below(&self, sequence: Sequence) -> Self {
         Self {
             state: Arc::clone(&self.state),
@@ -224,21 +262,7 @@ impl Transaction {
             None => replica.latest(),
         };
         Self {
-            state: Arc::new(TransactionState {
-                graph,
-                replica,
-                view,
-                leader,
-                isolation,
-                overlay: RwLock::default(),
-                has_writes: AtomicBool::new(false),
-                footprint: Mutex::default(),
-                tokens: RwLock::default(),
-                schema: Mutex::default(),
-                ahead: Mutex::default(),
-                began: OnceLock::new(),
-                states_times: AtomicBool::new(false),
-            }),
+            state: TransactionState::new(graph, replica, view, leader, isolation),
         }
     }
 
