@@ -59,6 +59,9 @@ pub trait RowSink {
         let _ = ticket;
     }
 
+    /// The query sorts its rows by all that they show. Called before [`columns`](Self::columns).
+    fn ordered(&mut self) {}
+
     /// Called once, before the first row; no columns for a query that returns nothing.
     ///
     /// # Errors

@@ -8,6 +8,6 @@ pub enum Repeats {
     Always,
     /// With the same plan, and told the same time: it takes some of many rows, or their order into its values.
     WithSamePlan,
-    /// Nothing makes it: it writes, draws random numbers, or asks something that is not in the graph.
+    /// Nothing makes it: it writes, draws random numbers, or asks something that is not in the state.
     Never,
 }

@@ -53,7 +53,7 @@ use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
 use crate::plan::rewrite::{self, Rewrites};
 use crate::plan::schema::{NameKind, Schema};
 use crate::plan::slots::SlotSet;
-use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step};
+use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
 use scope::Scope;
 
 /// The outcome of compiling a statement.
@@ -141,7 +141,10 @@ fn compile_in(
             .splice(0..pipeline.steps.len().min(1), steps.steps);
     }
     binder.check_slots(statement.span)?;
+    let moment_parameter = view.as_ref().and_then(ViewClause::parameter);
+    let is_used_once = |place: &u16| !binder.repeated_parameters.contains(&usize::from(*place));
     let mut plan = Plan {
+        moment_parameter: moment_parameter.filter(is_used_once),
         pipeline,
         width: 0,
         columns,
@@ -245,6 +248,8 @@ struct Binder<'a> {
     /// Whether there were more than a row can have.
     has_too_many_slots: bool,
     parameters: Vec<Arc<str>>,
+    /// Which of them are used more than once.
+    repeated_parameters: BTreeSet<usize>,
     warnings: Vec<Diagnostic>,
     /// Values that parameters have already, in a query that another runs.
     given: Option<&'a Map>,
@@ -294,6 +299,7 @@ impl<'a> Binder<'a> {
             slots: Vec::new(),
             has_too_many_slots: false,
             parameters: Vec::new(),
+            repeated_parameters: BTreeSet::new(),
             given: None,
             warnings: Vec::new(),
             known_names: BTreeSet::new(),
@@ -357,7 +363,10 @@ impl<'a> Binder<'a> {
             return Expression::Literal(value.clone());
         }
         let place = match self.parameters.iter().position(|known| known == name) {
-            Some(place) => place,
+            Some(place) => {
+                self.repeated_parameters.insert(place);
+                place
+            }
             None => {
                 self.parameters.push(name.clone());
                 self.parameters.len() - 1

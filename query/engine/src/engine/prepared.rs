@@ -16,6 +16,7 @@ use super::view_schema::ViewSchema;
 use crate::base::answers::Answers;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
+use crate::base::output::RowSink;
 use crate::base::repeats::Repeats;
 use crate::base::summary::Notification;
 use crate::bind::{compile_given, compile_with};
@@ -44,6 +45,10 @@ pub(crate) struct Prepared {
     pub(crate) notifications: Vec<Arc<Notification>>,
     /// How far another run gives the same answer.
     pub(crate) repeats: Repeats,
+    /// Whether it sorts its rows by all that they show.
+    is_ordered: bool,
+    /// Whether its rows follow from its parameters and the state that it reads, however that is named.
+    pub(crate) follows_from_state: bool,
     /// What the planner was told, if the answer follows the plan.
     pub(crate) answers: Option<Arc<Answers>>,
     /// The schema for which the plan was made.
@@ -72,6 +77,14 @@ impl Prepared {
         is_run && !self.names_version() && (plan.commits || plan.access == Access::Read)
     }
 
+    /// Tells a sink what kind of rows come.
+    pub(super) fn announce(&self, sink: &mut dyn RowSink) -> Result<(), QueryError> {
+        if self.is_ordered {
+            sink.ordered();
+        }
+        sink.columns(&self.columns)
+    }
+
     /// Whether the text says which version is read. One that names valid time alone reads the latest.
     pub(super) fn names_version(&self) -> bool {
         let view = self.plan.view.as_ref();
@@ -97,10 +110,18 @@ impl Prepared {
             Some(_) => Repeats::WithSamePlan,
             None => Repeats::Always,
         };
-        let repeats = repeats::of(&mut plan.pipeline).max(least);
+        let of_state = repeats::of(&mut plan.pipeline);
+        // Values that sort alike may differ, as 1 and 1.0 do: which comes first follows the plan.
+        let is_ordered = repeats::is_ordered(&statement);
+        let repeats = match is_ordered {
+            true => of_state.max(Repeats::WithSamePlan),
+            false => of_state.max(least),
+        };
         let is_pinned = repeats == Repeats::WithSamePlan;
         Ok(Self {
             repeats,
+            is_ordered,
+            follows_from_state: of_state == Repeats::Always,
             answers: is_pinned.then(|| Arc::new(schema.into_answers())),
             text: Concealed::of(text).text().into(),
             mode: statement.mode,

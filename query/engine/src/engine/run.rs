@@ -12,7 +12,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 
 use super::options::{CatchUp, RunOptions};
-use super::past_answers::{Answer, Question};
+use super::past_answers::{Answer, Lookup, Question};
 use super::prepared::{Prepared, plan_given};
 use super::trace::{Stage, Trace, measure};
 use super::{Engine, Inner, OpenTransaction, view_of};
@@ -87,7 +87,7 @@ impl Run<'_> {
             sink.columns(prepared.explained_columns(self.caller))?;
             return Ok(self.summary(None, None));
         }
-        sink.columns(&prepared.columns)?;
+        prepared.announce(sink)?;
         if prepared.plan.commits {
             if options.name_state() || options.is_read_only {
                 return Err(read_only());
@@ -170,7 +170,7 @@ impl Run<'_> {
         match &transaction.inner {
             Inner::Read(_) if !is_reading => Err(read_only()),
             Inner::Read(read) => {
-                sink.columns(&prepared.columns)?;
+                prepared.announce(sink)?;
                 let read = self.resolve(read.clone(), now)?;
                 let at = Some(prepared.moment(&read)?);
                 let outcome = self.answer(read, times, sink)?;
@@ -178,7 +178,7 @@ impl Run<'_> {
             }
             Inner::Write(_) if is_reading && prepared.plan.view.is_some() => {
                 // A past view is the same for all and needs no certification.
-                sink.columns(&prepared.columns)?;
+                prepared.announce(sink)?;
                 let read = self.resolve(graph.read_latest(), now)?;
                 let at = Some(prepared.moment(&read)?);
                 let outcome = self.execute(read, None, times, &mut deliver(sink))?;
@@ -192,7 +192,7 @@ impl Run<'_> {
                     )
                     .into());
                 }
-                sink.columns(&prepared.columns)?;
+                prepared.announce(sink)?;
                 let inner = inner.read();
                 let writes = (&*inner, &transaction.reservation);
                 let outcome = self.statement(writes, Some(statement), times, &mut deliver(sink))?;
@@ -245,33 +245,13 @@ impl Run<'_> {
         let Some(question) = question else {
             return self.execute(read, None, times, &mut deliver(sink));
         };
-        if let Some(known) = past.get(&question) {
-            let views = Views {
-                reads: vec![read],
-                deleted: Arc::default(),
-            };
-            let mut rows = 0;
-            for row in known.values.chunks(self.prepared.slots.len()) {
-                self.limits.check()?;
-                rows += 1;
-                if let Some(limit) = self.limits.rows_max.filter(|limit| rows > *limit) {
-                    return Err(QueryError::TooManyRows { limit });
-                }
-                if sink.row(row, &views)? == Control::Stop {
-                    break;
-                }
-            }
-            self.limits.account.produced(rows, 0);
-            return Ok(Outcome {
-                rows,
-                counters: Counters::default(),
-                committed: None,
-                profile: None,
-                views,
-            });
-        }
+        let (answer, notes) = match past.get(&question, &read)? {
+            Lookup::Known(known) => return self.repeat(&known, read, sink),
+            Lookup::Unknown { answer, notes } => (answer, notes),
+        };
+        let read = notes.then(|| read.noting()).flatten().unwrap_or(read);
         let begun = Instant::now();
-        let mut answer = Some(Answer::default());
+        let mut answer = Some(answer);
         let outcome = self.execute(read, None, times, &mut |row, views| {
             let control = sink.row(row, views)?;
             let is_kept = control == Control::Continue;
@@ -284,11 +264,42 @@ impl Run<'_> {
             Ok(control)
         })?;
         // Elements of other views would have to be read through these.
-        if let Some(answer) = answer.filter(|_| outcome.views.reads.len() == 1) {
-            let took = begun.elapsed();
-            past.keep(question, answer.within(took));
+        if let (Some(answer), [read]) = (answer, &outcome.views.reads[..]) {
+            past.keep(question, answer.within(begun.elapsed(), read.noted()));
         }
         Ok(outcome)
+    }
+
+    /// Gives the rows of an answer that is known; their elements are read through the view.
+    fn repeat(
+        &self,
+        known: &Answer,
+        read: GraphRead,
+        sink: &mut dyn RowSink,
+    ) -> Result<Outcome, QueryError> {
+        let views = Views {
+            reads: vec![read],
+            deleted: Arc::default(),
+        };
+        let mut rows = 0;
+        for row in known.values.chunks(self.prepared.slots.len()) {
+            self.limits.check()?;
+            rows += 1;
+            if let Some(limit) = self.limits.rows_max.filter(|limit| rows > *limit) {
+                return Err(QueryError::TooManyRows { limit });
+            }
+            if sink.row(row, &views)? == Control::Stop {
+                break;
+            }
+        }
+        self.limits.account.produced(rows, 0);
+        Ok(Outcome {
+            rows,
+            counters: Counters::default(),
+            committed: None,
+            profile: None,
+            views,
+        })
     }
 
     /// Runs the plan over a view, or in a transaction as the statement with this number.

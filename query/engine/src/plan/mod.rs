@@ -65,6 +65,8 @@ pub struct Plan {
     pub clauses: u16,
     /// The names of the parameters that the query uses.
     pub parameters: Vec<Arc<str>>,
+    /// Which of them says what version is read, and is used for nothing else.
+    pub moment_parameter: Option<u16>,
     /// The number of steps in all pipelines, those of subqueries in expressions included: one more
     /// than the greatest [`Step::id`].
     pub step_count: u16,
@@ -87,6 +89,18 @@ pub struct ViewClause {
 }
 
 impl ViewClause {
+    /// The parameter that says which version is read, by itself or in a call such as `datetime($t)`.
+    pub fn parameter(&self) -> Option<u16> {
+        let mut moment = self.system_time.as_ref().or(self.version.as_ref())?;
+        while let Expression::Call(_, arguments) = moment {
+            moment = arguments.first()?;
+        }
+        match moment {
+            Expression::Parameter(place) => Some(*place),
+            _ => None,
+        }
+    }
+
     /// What it computes.
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
         let parts = [&self.system_time, &self.version, &self.valid_time];

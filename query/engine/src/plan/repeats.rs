@@ -1,5 +1,7 @@
 //! Whether a query gives the same answer again, over the same state.
 
+use retrograph_cypher::ast::{Clause, ExpressionKind, ProjectionItem, Statement, StatementBody};
+
 use super::expression::{Expression, SubqueryResult};
 use super::operator::{Operator, Pipeline};
 use super::visit::{expressions, nested};
@@ -17,6 +19,33 @@ const OF_TIME: [&str; 7] = [
     "zoned_datetime",
 ];
 
+/// Functions that tell when a version of an element ended, which commits behind the view decide.
+const OF_LATER_COMMITS: [&str; 2] = ["system_to", "system time"];
+
+/// Whether a statement sorts its rows by all that they show, so that it leaves no choice about their order.
+pub fn is_ordered(statement: &Statement) -> bool {
+    let StatementBody::Query(query) = &statement.body else {
+        return false;
+    };
+    let Some(Clause::Return(last)) = query.first.clauses.last() else {
+        return false;
+    };
+    let projection = &last.projection;
+    if projection.order_by.is_empty() || projection.star {
+        return false;
+    }
+    let keys = projection.order_by.iter();
+    let keys: Vec<String> = keys.map(|key| key.expression.to_string()).collect();
+    let is_key = |item: &ProjectionItem| {
+        let mut sorted = projection.order_by.iter().map(|key| &key.expression.kind);
+        let alias = item.alias.as_ref().map(|alias| &alias.name);
+        keys.contains(&item.expression.to_string())
+            || sorted
+                .any(|key| matches!(key, ExpressionKind::Variable(key) if Some(&key.name) == alias))
+    };
+    query.unions.is_empty() && query.next.is_none() && projection.items.iter().all(is_key)
+}
+
 /// How far a plan repeats.
 pub fn of(pipeline: &mut Pipeline) -> Repeats {
     let mut found = Repeats::Always;
@@ -32,6 +61,9 @@ pub fn of(pipeline: &mut Pipeline) -> Repeats {
                         true => Repeats::WithSamePlan,
                         false => Repeats::Never,
                     }
+                }
+                Expression::Call(function, _) if OF_LATER_COMMITS.contains(&function.name) => {
+                    Repeats::Never
                 }
                 Expression::Subquery(inner, result) => {
                     let collects = matches!(result, SubqueryResult::Collect(_));
