@@ -27,6 +27,7 @@ mod path;
 mod pattern;
 mod prefix;
 mod privilege;
+mod replay;
 mod schema;
 mod show;
 mod statement;

@@ -20,6 +20,8 @@ impl Parser<'_> {
             StatementBody::Administration(command)
         } else if let Some(command) = self.schema_command()? {
             StatementBody::Schema(command)
+        } else if self.is_word_at(0, "REPLAY") {
+            StatementBody::Query(self.replay(graph.take())?)
         } else if self.starts_query() {
             // A query reads it as a part of its own.
             self.position = first;
