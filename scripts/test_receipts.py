@@ -111,6 +111,7 @@ def main() -> int:
         tools["@auth0/cose"] = lambda parts, receipts: with_node(parts, receipts, place)
     else:
         print("receipts: @auth0/cose: not run: npm cannot install it")
+    assert with_cwt(parts, [parts["promise"]]) == [(parts["statement"],)], "cwt does not read the promise"
     failed = 0
     for name, check in tools.items():
         original, *others = check(parts, [receipt, *changed])

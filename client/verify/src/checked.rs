@@ -65,17 +65,8 @@ pub fn check(
     issuer_keys: &[PublicKey],
     ledger_keys: &[PublicKey],
 ) -> Result<Checked, Refusal> {
-    limit(Part::Receipt, receipt, RECEIPT_BYTES_MAX)?;
-    let message = Message::read(Part::Receipt, receipt)?;
-    let header = &message.header;
-    if header.content_type != Some(CONTENT_TYPE) {
-        let found = header.content_type.unwrap_or_default();
-        return Err(Refusal::ContentType(found.to_owned()));
-    }
-    let payload = message.payload.unwrap_or_default();
-    message.verify(payload, issuer_keys)?;
-    let statement = Statement::decode(payload).map_err(malformed(Part::Statement))?;
-    about(&statement, Part::Receipt, header.subject)?;
+    let (message, statement) = signed(Part::Receipt, receipt, CONTENT_TYPE, issuer_keys)?;
+    let (header, payload) = (&message.header, message.payload.unwrap_or_default());
     let inclusion = inclusion_of(message.unprotected).map_err(malformed(Part::Receipt))?;
     let (index, head) = check_inclusion(inclusion, &statement, payload, ledger_keys)?;
     Ok(Checked {
@@ -86,7 +77,28 @@ pub fn check(
     })
 }
 
-/// What a receipt claims to state. Nothing is checked but its form: for finding out which receipt a file is.
+/// The statement in a message of a content type, if one of the keys has signed it.
+pub(crate) fn signed<'a>(
+    part: Part,
+    bytes: &'a [u8],
+    content_type: &str,
+    keys: &[PublicKey],
+) -> Result<(Message<'a>, Statement), Refusal> {
+    limit(part, bytes, RECEIPT_BYTES_MAX)?;
+    let message = Message::read(part, bytes)?;
+    let header = &message.header;
+    if header.content_type != Some(content_type) {
+        let found = header.content_type.unwrap_or_default();
+        return Err(Refusal::ContentType(found.to_owned()));
+    }
+    let payload = message.payload.unwrap_or_default();
+    message.verify(payload, keys)?;
+    let statement = Statement::decode(payload).map_err(malformed(Part::Statement))?;
+    about(&statement, part, header.subject)?;
+    Ok((message, statement))
+}
+
+/// What a receipt or a promise claims to state. Nothing is checked but its form: for finding out which receipt a file is.
 pub fn stated(receipt: &[u8]) -> Result<Statement, Refusal> {
     limit(Part::Receipt, receipt, RECEIPT_BYTES_MAX)?;
     let message = Message::read(Part::Receipt, receipt)?;
@@ -119,22 +131,7 @@ impl Checked {
 
     /// Checks that this opening is the one of the receipt, and reads it.
     pub fn check_opening(&self, opening: &[u8]) -> Result<Opening, Refusal> {
-        limit(Part::Opening, opening, SHOWN_BYTES_MAX)?;
-        let opening = Opening::decode(opening).map_err(malformed(Part::Opening))?;
-        let (shown, stated) = (opening.commitments(), &self.statement.commitments);
-        for (field, is_same) in [
-            (Field::Text, shown.text == stated.text),
-            (Field::Parameters, shown.parameters == stated.parameters),
-            (Field::Principal, shown.principal == stated.principal),
-            (Field::Rows, shown.rows == stated.rows),
-            (Field::Pins, shown.pins == stated.pins),
-            (Field::Purpose, shown.purpose == stated.purpose),
-        ] {
-            if !is_same {
-                return Err(Refusal::OtherValue { field });
-            }
-        }
-        Ok(opening)
+        check_opening(&self.statement, opening)
     }
 
     /// Checks that the answer had this row, and reads it.
@@ -161,6 +158,26 @@ impl Checked {
         check_leaf(&proof.row, proof.index)?;
         Ok(proof)
     }
+}
+
+/// Checks that an opening is the one of a statement, and reads it.
+pub(crate) fn check_opening(statement: &Statement, opening: &[u8]) -> Result<Opening, Refusal> {
+    limit(Part::Opening, opening, SHOWN_BYTES_MAX)?;
+    let opening = Opening::decode(opening).map_err(malformed(Part::Opening))?;
+    let (shown, stated) = (opening.commitments(), &statement.commitments);
+    for (field, is_same) in [
+        (Field::Text, shown.text == stated.text),
+        (Field::Parameters, shown.parameters == stated.parameters),
+        (Field::Principal, shown.principal == stated.principal),
+        (Field::Rows, shown.rows == stated.rows),
+        (Field::Pins, shown.pins == stated.pins),
+        (Field::Purpose, shown.purpose == stated.purpose),
+    ] {
+        if !is_same {
+            return Err(Refusal::OtherValue { field });
+        }
+    }
+    Ok(opening)
 }
 
 /// Checks the ledger's word that it holds `payload`, and returns where.
@@ -255,7 +272,7 @@ fn about(statement: &Statement, part: Part, subject: &str) -> Result<(), Refusal
     })
 }
 
-fn limit(part: Part, bytes: &[u8], bytes_max: usize) -> Result<(), Refusal> {
+pub(crate) fn limit(part: Part, bytes: &[u8], bytes_max: usize) -> Result<(), Refusal> {
     if bytes.len() <= bytes_max {
         return Ok(());
     }
@@ -266,6 +283,6 @@ fn limit(part: Part, bytes: &[u8], bytes_max: usize) -> Result<(), Refusal> {
     })
 }
 
-fn malformed(part: Part) -> impl Fn(Malformed) -> Refusal {
+pub(crate) fn malformed(part: Part) -> impl Fn(Malformed) -> Refusal {
     move |source| Refusal::Malformed { part, source }
 }

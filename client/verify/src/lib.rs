@@ -9,6 +9,8 @@
 //! receipt ──check──► Checked ──check_head───► the ledger that witnesses know
 //!                            ──check_opening► query, parameters, principal
 //!                            ──check_row────► a row, its columns
+//! promise ──check_promise──► Promised ──check_kept──► the receipt that keeps it
+//! proof of a property ──check_property──► which commit gave which element which value
 //! ```
 //!
 //! Everything is refused that is not exactly what `retrograph-receipt` writes, with the reason: see
@@ -17,11 +19,15 @@
 
 mod checked;
 mod message;
+mod promise;
+mod property;
 mod refusal;
 
 pub use checked::{
     Checked, PublicKey, RECEIPT_BYTES_MAX, SHOWN_BYTES_MAX, TreeHead, check, stated,
 };
+pub use promise::{Promised, check_promise, is_promise};
+pub use property::{Element, Written, check_property, read_property};
 pub use refusal::{Part, Refusal};
 pub use retrograph_ledger::Hash;
-pub use retrograph_receipt::{Field, Opening, RowProof, Statement};
+pub use retrograph_receipt::{Field, Opening, PropertyProof, RowProof, Statement};

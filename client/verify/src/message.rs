@@ -6,7 +6,7 @@
 use coset::{Header, ProtectedHeader, SignatureContext, sig_structure_data};
 use ed25519_dalek::Signature;
 use retrograph_receipt::cbor::{Malformed, Reader, diagnostic};
-use retrograph_receipt::{TREE, TREE_SIZE};
+use retrograph_receipt::{DEADLINE, TREE, TREE_SIZE};
 
 use crate::checked::PublicKey;
 use crate::refusal::{Part, Refusal};
@@ -49,6 +49,8 @@ pub struct Protected<'a> {
     /// The kind of tree, and the number of its leaves.
     pub tree: Option<i64>,
     pub tree_size: Option<u64>,
+    /// By when a promise is to be kept.
+    pub deadline: Option<i64>,
 }
 
 impl<'a> Message<'a> {
@@ -138,7 +140,7 @@ impl<'a> Protected<'a> {
         let rest = || {
             let content_type = fields.optional(CONTENT, reader, Reader::text)?;
             let key = fields.value(KEY, reader, Reader::bytes)?;
-            let (issuer, subject, tree_size) = fields.value(CLAIMS, reader, claims)?;
+            let (issuer, subject, tree_size, deadline) = fields.value(CLAIMS, reader, claims)?;
             let tree = fields.optional(TREE, reader, Reader::int)?;
             fields.finish(reader)?;
             reader.finish()?;
@@ -149,22 +151,26 @@ impl<'a> Protected<'a> {
                 subject,
                 tree,
                 tree_size,
+                deadline,
             })
         };
         rest().map_err(malformed)
     }
 }
 
-/// Reads the claims of a header: who says something, of which receipt, and the size of a ledger.
-fn claims<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, &'a str, Option<u64>), Malformed> {
+/// The claims of a header: who says something, of which receipt, the size of a ledger, and a deadline.
+type Claims<'a> = (&'a str, &'a str, Option<u64>, Option<i64>);
+
+fn claims<'a>(reader: &mut Reader<'a>) -> Result<Claims<'a>, Malformed> {
     let mut fields = reader.fields()?;
     let issuer = fields.value(ISSUER, reader, Reader::text)?;
     let subject = fields.value(SUBJECT, reader, Reader::text)?;
     // The statement says more exactly when the answer was given.
     fields.optional(ISSUED_AT, reader, Reader::int)?;
     let tree_size = fields.optional(TREE_SIZE, reader, Reader::unsigned)?;
+    let deadline = fields.optional(DEADLINE, reader, Reader::int)?;
     fields.finish(reader)?;
-    Ok((issuer, subject, tree_size))
+    Ok((issuer, subject, tree_size, deadline))
 }
 
 /// Reads the labels of headers that must be understood, and returns the first that is not.

@@ -21,6 +21,10 @@ pub enum Part {
     Row,
     /// The proof that the ledger grew from one tree head to another.
     Consistency,
+    /// The word that a statement will be in the ledger.
+    Promise,
+    /// The proof of a property.
+    Property,
 }
 
 impl fmt::Display for Part {
@@ -32,6 +36,8 @@ impl fmt::Display for Part {
             Self::Opening => "opening",
             Self::Row => "proof of a row",
             Self::Consistency => "proof of consistency",
+            Self::Promise => "promise",
+            Self::Property => "proof of a property",
         })
     }
 }
@@ -143,6 +149,15 @@ pub enum Refusal {
     /// The ledger of the receipt is not the one of the tree head: there are two histories.
     #[error("the ledger was forked: that of the receipt is no part of the tree head given")]
     ForkedHead,
+    /// A promise does not say by when.
+    #[error("the promise has no deadline")]
+    NoDeadline,
+    /// The ledger holds something else than was promised.
+    #[error("the receipt has the id that was promised, and states something else")]
+    OtherStatement,
+    /// The commit did not write what is shown.
+    #[error("the proof of a property proves nothing: {0}")]
+    NotWritten(&'static str),
     /// The opening or proof shows another value than the one that the statement commits to.
     #[error("the {field} shown is not the one of the statement")]
     OtherValue {

@@ -4,7 +4,10 @@
 use proptest::prelude::*;
 use retrograph_ledger::{MemoryTiles, ProofError, TreeReader};
 use retrograph_receipt::cbor::{Reader, Reason, Writer};
-use retrograph_verify::{Checked, Field, Hash, Part, PublicKey, Refusal, TreeHead, check};
+use retrograph_verify::{
+    Checked, Element, Field, Hash, Part, PublicKey, Refusal, TreeHead, check, check_promise,
+    check_property, read_property,
+};
 
 #[path = "../../../query/receipt/examples/receipt/issue.rs"]
 mod issue;
@@ -303,5 +306,66 @@ proptest! {
         let place = place.index(receipt.len());
         receipt.splice(place..(place + bytes.len()).min(receipt.len()), bytes.iter().copied());
         prop_assert!(receipt == case.receipt || case.check(&receipt).is_err());
+    }
+}
+
+#[test]
+fn a_promise_is_no_receipt_and_is_kept_by_one_only() {
+    let (case, other) = (Case::new(1), Case::new(2));
+    let promise = issue::issue(1, INDEX, SIZE).0.remove("promise").unwrap();
+    let keys = [PublicKey::new("issuer-1", case.issuer[..].try_into().unwrap()).unwrap()];
+    let promised = check_promise(&promise, &keys).unwrap();
+    assert_eq!(promised.deadline, 1_798_100_012);
+    let mut kept = case.check(&case.receipt).unwrap();
+    assert_eq!(promised.check_kept(&kept), Ok(()));
+    kept.statement.version += 1;
+    assert_eq!(promised.check_kept(&kept), Err(Refusal::OtherStatement));
+    let replayed = promised.check_kept(&other.check(&other.receipt).unwrap());
+    assert!(matches!(replayed, Err(Refusal::OtherReceipt { .. })));
+    assert!(matches!(case.check(&promise), Err(Refusal::ContentType(_))));
+    assert!(matches!(
+        check_promise(&case.receipt, &keys),
+        Err(Refusal::ContentType(_))
+    ));
+    for at in 0..promise.len() {
+        let mut changed = promise.clone();
+        changed[at] ^= 1;
+        assert!(check_promise(&changed, &keys).is_err(), "{at}");
+    }
+}
+
+#[test]
+fn the_proof_of_a_property_is_read_as_ever_and_no_bit_of_it_can_change() {
+    let digits: String = include_str!("property.hex").split_whitespace().collect();
+    let byte = |at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap();
+    let bytes: Vec<u8> = (0..digits.len()).step_by(2).map(byte).collect();
+    let head = TreeHead {
+        size: 2,
+        root: "9b2c60932a813bf58152aae8dceb4f0a34abfb88820133179e99755eb6826bcf"
+            .parse()
+            .unwrap(),
+    };
+    let proof = read_property(&bytes).unwrap();
+    assert_eq!(
+        (&proof.value[..], &proof.encode()),
+        (&b"\x63Ida"[..], &bytes)
+    );
+    let written = check_property(&proof, &head).unwrap();
+    assert_eq!((written.version, written.element), (1, Element::Node(0)));
+    assert_eq!(
+        (&*written.actor, written.name.as_deref()),
+        ("ana", Some("name"))
+    );
+    for bit in 0..8 * bytes.len() {
+        let mut changed = bytes.clone();
+        changed[bit / 8] ^= 1 << (bit % 8);
+        // The signature of the tree head is for the caller to check.
+        let read = read_property(&changed)
+            .ok()
+            .filter(|read| read.head == proof.head);
+        assert!(
+            read.is_none_or(|read| check_property(&read, &head).is_err()),
+            "{bit}"
+        );
     }
 }

@@ -25,6 +25,8 @@ use crate::statement::Statement;
 
 /// The content type of a statement.
 pub const CONTENT_TYPE: &str = "application/vnd.retrograph.statement+cbor";
+/// The content type of a statement that is promised.
+pub const PROMISE_CONTENT_TYPE: &str = "application/vnd.retrograph.promise+cbor";
 /// The header parameter that holds COSE Receipts (RFC 9942).
 pub const RECEIPTS: i64 = 394;
 /// The header parameter that says of what kind of tree a COSE Receipt is.
@@ -37,6 +39,8 @@ pub const RFC9162_SHA256: i64 = 1;
 pub const INCLUSION_PROOFS: i64 = -1;
 /// The claim under which a ledger signs the number of its leaves; the first private one.
 pub const TREE_SIZE: i64 = -65537;
+/// The claim under which a promise says by when it is kept. It is not `exp`: a broken promise is to stay evidence.
+pub const DEADLINE: i64 = -65538;
 
 /// A key that signs with Ed25519, wherever it is kept.
 #[derive(Clone, Copy)]
@@ -85,17 +89,27 @@ pub fn receipt(
     encode(message)
 }
 
+/// The word of `issuer` that the ledger holds a statement by a deadline, in seconds since 1970.
+#[must_use]
+pub fn promise(statement: &Statement, issuer: &str, key: SigningKey<'_>, deadline: i64) -> Vec<u8> {
+    let protected = header(statement, issuer, key, (DEADLINE, deadline.into()))
+        .content_type(PROMISE_CONTENT_TYPE.to_owned())
+        .build();
+    let message = CoseSign1Builder::new()
+        .protected(protected)
+        .payload(statement.encode())
+        .create_signature(&[], |message| (key.sign)(message).to_vec());
+    encode(message)
+}
+
 /// The ledger's word that it holds the statement.
 fn ledger_receipt(statement: &Statement, inclusion: &Inclusion, key: SigningKey<'_>) -> Vec<u8> {
     let mut proof = Writer::new();
     proof.begin_list();
     proof.unsigned(inclusion.size);
     proof.unsigned(inclusion.index);
-    proof.begin_list();
-    for hash in &inclusion.path {
-        proof.bytes(hash.as_bytes());
-    }
-    proof.end_all();
+    proof.path(&inclusion.path);
+    proof.end();
     let proofs = Value::Array(vec![Value::Bytes(proof.into_bytes())]);
     let proofs = Value::Map(vec![(INCLUSION_PROOFS.into(), proofs)]);
     let claim = (TREE_SIZE, inclusion.size.into());

@@ -8,7 +8,8 @@
 //!
 //! The statement is a leaf of the ledger. [`receipt`] puts it, signed, and the proof that the
 //! ledger holds it into one COSE message that tools of others read. A [`RowProof`] shows one row
-//! of an answer without the rest.
+//! of an answer without the rest, a [`PropertyProof`] one property of a commit, and [`sd_jwt`] some
+//! fields of an opening. A [`promise`] is the statement, signed before the ledger holds it.
 //!
 //! Every byte that is hashed or signed is deterministic CBOR, written by [`cbor::Writer`]. This
 //! crate knows no engine, no store, no clock and no keys: values are written into it, and signing
@@ -20,16 +21,20 @@ mod cose;
 mod element;
 mod opening;
 mod proof;
+mod property;
 mod salt;
+mod sd_jwt;
 mod statement;
 
 pub use answer::{Answer, AnswerRoot, RowOrder};
 pub use cose::{
-    CONTENT_TYPE, INCLUSION_PROOFS, Inclusion, PROOFS, RECEIPTS, RFC9162_SHA256, SigningKey, TREE,
-    TREE_SIZE, receipt,
+    CONTENT_TYPE, DEADLINE, INCLUSION_PROOFS, Inclusion, PROMISE_CONTENT_TYPE, PROOFS, RECEIPTS,
+    RFC9162_SHA256, SigningKey, TREE, TREE_SIZE, promise, receipt,
 };
 pub use element::Temporal;
 pub use opening::Opening;
 pub use proof::{AnswerTree, RowLeaf, RowProof};
+pub use property::{EffectProof, PropertyProof};
 pub use salt::{Salt, Secret, commitment};
+pub use sd_jwt::{Claim, sd_jwt};
 pub use statement::{Commitments, Field, NoReceiptId, Place, Plan, ReceiptId, Statement};

@@ -173,11 +173,7 @@ impl RowLeaf {
         writer.begin_list();
         writer.bytes(&self.salt);
         writer.item_bytes(&self.bytes);
-        writer.begin_list();
-        for hash in &self.path {
-            writer.bytes(hash.as_bytes());
-        }
-        writer.end();
+        writer.path(&self.path);
         writer.end();
     }
 
@@ -197,6 +193,17 @@ fn place(reader: &mut Reader<'_>) -> Result<u64, Malformed> {
     match reader.unsigned()? {
         0 => Err(before.wrong(Reason::Expected("the place of a row, from 1 on"))),
         place => Ok(place),
+    }
+}
+
+impl Writer {
+    /// Writes the hashes on the way from a leaf to the root of its tree.
+    pub(crate) fn path(&mut self, path: &[Hash]) {
+        self.begin_list();
+        for hash in path {
+            self.bytes(hash.as_bytes());
+        }
+        self.end();
     }
 }
 

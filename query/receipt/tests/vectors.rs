@@ -30,7 +30,14 @@ fn receipts_are_issued_as_ever() {
 #[test]
 fn the_page_on_receipts_shows_these_bytes() {
     let page = include_str!("../../../docs/reference/receipts.md");
-    for name in ["row", "statement", "opening", "receipt", "row_proof"] {
+    for name in [
+        "row",
+        "statement",
+        "opening",
+        "receipt",
+        "promise",
+        "row_proof",
+    ] {
         let (_, behind) = page
             .split_once(&format!("Test vector `{name}`:\n\n```text\n"))
             .unwrap();

@@ -7,7 +7,7 @@ use retrograph_ledger::{Ledger, MemoryTiles, TreeReader, leaf_hash};
 use retrograph_receipt::cbor::Writer;
 use retrograph_receipt::{
     Answer, Inclusion, Opening, Plan, ReceiptId, RowOrder, Secret, SigningKey, Statement, Temporal,
-    receipt,
+    promise, receipt,
 };
 
 /// The secret keys of RFC 8032, section 7.1, tests 1 and 2.
@@ -96,13 +96,15 @@ pub fn issue(id: u8, index: u64, size: u64) -> (BTreeMap<&'static str, Vec<u8>>,
     };
 
     let [issuer, log] = KEYS.map(|key| Ed25519::from_bytes(&key));
+    let issuing = SigningKey {
+        id: b"issuer-1",
+        sign: &|message| issuer.sign(message).to_bytes(),
+    };
+    let promise = promise(&statement, "retrograph.example", issuing, 1_798_100_012);
     let receipt = receipt(
         &statement,
         "retrograph.example",
-        SigningKey {
-            id: b"issuer-1",
-            sign: &|message| issuer.sign(message).to_bytes(),
-        },
+        issuing,
         &inclusion,
         SigningKey {
             id: b"ledger-1",
@@ -119,6 +121,7 @@ pub fn issue(id: u8, index: u64, size: u64) -> (BTreeMap<&'static str, Vec<u8>>,
         ("opening", opening.encode()),
         ("row_proof", row_proof.encode()),
         ("receipt", receipt),
+        ("promise", promise),
     ];
     (parts.into(), tiles)
 }
