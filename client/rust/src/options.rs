@@ -25,6 +25,7 @@ pub struct Options {
     pub impersonate: String,
     pub token: String,
     pub receipt: bool,
+    pub promise: bool,
 }
 
 /// What a commit is certified against.
@@ -64,6 +65,7 @@ impl Options {
             impersonate: self.impersonate.clone(),
             token: self.token.clone(),
             receipt: self.receipt,
+            promise: self.promise,
         }
     }
 }
@@ -96,6 +98,12 @@ macro_rules! option_methods {
         /// Has the answer stated in the ledger, so that the summary has a receipt; outside of transactions.
         pub fn receipt(mut self, is_wanted: bool) -> Self {
             self.options.receipt = is_wanted;
+            self
+        }
+
+        /// Has the answer stated soon, so that the summary has the promise of a receipt; that waits for no disk.
+        pub fn promise(mut self, is_wanted: bool) -> Self {
+            self.options.promise = is_wanted;
             self
         }
 

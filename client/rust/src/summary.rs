@@ -34,6 +34,8 @@ pub struct Summary {
     pub run_time: Duration,
     /// What proves the answer, if that was asked for.
     pub receipt: Option<Receipt>,
+    /// The promise of it, if that was asked for instead.
+    pub promise: Option<Receipt>,
 }
 
 /// Which state an answer is about.
@@ -56,7 +58,7 @@ pub enum Consistency {
 pub struct Receipt {
     /// The receipt, a COSE message. It says nothing of who asked what.
     pub message: Vec<u8>,
-    /// That is in here, and kept nowhere else.
+    /// That is in here.
     pub opening: Vec<u8>,
 }
 
@@ -140,6 +142,10 @@ impl From<v1::Summary> for Summary {
             notifications: summary.notifications,
             compile_time: wire::from_duration(summary.compile_time),
             run_time: wire::from_duration(summary.run_time),
+            promise: (!summary.promise.is_empty()).then(|| Receipt {
+                message: summary.promise,
+                opening: summary.opening.clone(),
+            }),
             receipt: (!summary.receipt.is_empty()).then_some(Receipt {
                 message: summary.receipt,
                 opening: summary.opening,

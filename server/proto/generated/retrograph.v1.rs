@@ -301,6 +301,10 @@ pub struct TransactionOptions {
     /// part of a transaction.
     #[prost(bool, tag = "14")]
     pub receipt: bool,
+    /// Whether the summary is to have a promise instead: the same statement, signed at once, which the ledger is to hold
+    /// within a deadline. It needs neither the leader nor a sync of the log.
+    #[prost(bool, tag = "15")]
+    pub promise: bool,
 }
 /// A state of a graph.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -430,12 +434,15 @@ pub struct Summary {
     /// What proves the answer, if that was asked for: a COSE message.
     #[prost(bytes = "vec", tag = "13")]
     pub receipt: ::prost::alloc::vec::Vec<u8>,
-    /// Who asked what, for whoever is to check more than the public part of the receipt. It is kept nowhere else.
+    /// Who asked what, for whoever is to check more than the public part of the receipt.
     #[prost(bytes = "vec", tag = "14")]
     pub opening: ::prost::alloc::vec::Vec<u8>,
     /// Why the answer is about its version.
     #[prost(enumeration = "Consistency", tag = "15")]
     pub consistency: i32,
+    /// The promise of a receipt, if that was asked for: a COSE message.
+    #[prost(bytes = "vec", tag = "16")]
+    pub promise: ::prost::alloc::vec::Vec<u8>,
 }
 /// What a query changed, counted by operations.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
