@@ -126,11 +126,14 @@ pub enum DatabaseError {
     #[error("a graph keeps its history for a minute at least")]
     TooShort,
     /// There is no other signing key.
-    #[error("the key that signs receipts cannot be exchanged: {0}")]
+    #[error("the key that signs receipts cannot be changed: {0}")]
     Key(String),
     /// No share of answers.
     #[error("the share of answers that are stated is between 0 and 1")]
     NoShare,
+    /// No role has the name.
+    #[error("there is no role `{0}`; SHOW ROLES lists them")]
+    NoSuchRole(Arc<str>),
     /// A fork is not safe yet.
     #[error(
         "the graph was forked, but this member stopped leading the cluster before a majority had the fork: if this \
@@ -526,6 +529,7 @@ impl Database {
         if self.is_read_only() {
             return Ok(());
         }
+        self.finish_stating();
         let groups: Vec<_> = self
             .groups
             .lock()

@@ -11,6 +11,7 @@
 //! (:LastGroup {group})                           the highest group ever given: none is used again
 //! (:Member {id, address, drained})               a member of the cluster, where the others reach it, and whether it is
 //!                                                to do without clients
+//! (:Role {receiptsOf})                           the groups of which all answers to its users are stated
 //! (:LastMember {id})                             the highest id ever given
 //! ```
 
@@ -25,11 +26,11 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, Graph, GraphError, GraphRead, Isolation, ScanCursor};
 use retrograph_raft::{GroupId, MemberId};
 
-use crate::receipts::ReceiptPolicy;
-
 mod holders;
+mod receipts;
 
 pub(crate) use holders::{Holders, choose_holders};
+pub(crate) use receipts::{Stating, has_role, set_stating, statings};
 
 /// The group of the system graph.
 pub(crate) const SYSTEM_GROUP: GroupId = GroupId(0);
@@ -44,8 +45,6 @@ const LAST: &str = "LastGroup";
 const FOUNDERS: &str = "founders";
 const MEMBERS: &str = "members";
 const RETENTION: &str = "retention";
-const RECEIPTS: &str = "receipts";
-const RECEIPTS_REQUIRED: &str = "receiptsRequired";
 const PARENT: &str = "parent";
 const FORKED_AT: &str = "forkedAt";
 const MEMBER: &str = "Member";
@@ -586,47 +585,6 @@ pub(crate) fn retentions(system: &Arc<Graph>) -> Result<Vec<(GroupId, i64)>, Reg
         }
     }
     Ok(retentions)
-}
-
-/// Says which answers of a graph are stated.
-pub(crate) fn set_receipt_policy(
-    engine: &Engine,
-    system: &Arc<Graph>,
-    info: &GraphInfo,
-    policy: ReceiptPolicy,
-    by: CommitInfo,
-) -> Result<(), RegistryError> {
-    let text =
-        "MATCH (g:Graph {name: $name}) SET g.receipts = $share, g.receiptsRequired = $required";
-    let is_kept = policy.share > 0.0;
-    let kept = |value: Value| if is_kept { value } else { Value::Null };
-    let parameters = [
-        ("name", Value::String(Arc::clone(&info.name))),
-        ("share", kept(Value::Float(policy.share))),
-        ("required", kept(Value::Bool(policy.is_required))),
-    ];
-    change(engine, system, by, text, parameters)
-}
-
-/// Which answers are stated, for graphs where some are.
-pub(crate) fn receipt_policies(
-    system: &Arc<Graph>,
-) -> Result<Vec<(GroupId, ReceiptPolicy)>, RegistryError> {
-    let read = system.read_latest();
-    let keys = [GROUP, RECEIPTS, RECEIPTS_REQUIRED].map(|name| key(&read, name));
-    let mut policies = Vec::new();
-    if keys[1].is_none() {
-        return Ok(policies);
-    }
-    for node in nodes(&read, LABEL)? {
-        let [group, share, is_required] = keys.map(|key| property(&read, node.into(), key));
-        if let (Value::Int(group), Value::Float(share)) = (group?, share?) {
-            let is_required = is_required? == Value::Bool(true);
-            let policy = ReceiptPolicy { share, is_required };
-            policies.push((GroupId(group.cast_unsigned()), policy));
-        }
-    }
-    Ok(policies)
 }
 
 fn change<const N: usize>(

@@ -83,6 +83,16 @@ impl Database {
         troubles
     }
 
+    /// The open graphs that follow their logs no more, or are out of use.
+    #[must_use]
+    pub fn stopped_graphs(&self) -> Vec<Arc<str>> {
+        let mut groups = self.open_groups();
+        groups.retain(|(_, group)| {
+            group.graph().check_in_use().is_err() || group.write_failure().is_some()
+        });
+        groups.into_iter().map(|(name, _)| name).collect()
+    }
+
     /// Why it cannot serve at the moment, one line for each reason; none if it can. See [`Self::health`].
     #[must_use]
     pub fn troubles(&self) -> Vec<String> {

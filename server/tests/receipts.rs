@@ -15,7 +15,9 @@ use retrograph_engine::{Collected, Control, Parameters, QueryError, RowSink, Run
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, GraphError};
 use retrograph_receipt::{Opening, Plan, Statement};
-use retrograph_server::{Database, OpenOptions, ReceiptPolicy, ReplayError, Scope, Verdict};
+use retrograph_server::{
+    Database, OpenOptions, ReceiptPolicy, ReplayError, Scope, Verdict, Wanted,
+};
 
 fn open(path: &std::path::Path) -> Arc<Database> {
     let options = OpenOptions {
@@ -213,4 +215,31 @@ fn a_version_that_is_gone_is_told() {
     assert_eq!(graph.latest().0, 2);
     assert_eq!(replay(3).unwrap().verdict, Verdict::Identical);
     graph.verify().unwrap();
+}
+
+#[test]
+fn answers_of_graphs_in_turns_are_stated_together() {
+    let directory = tempfile::tempdir().unwrap();
+    let database = open(directory.path());
+    let graphs = ["a", "b"].map(|name| database.create_graph(name).unwrap());
+    let before = graphs[0].applied().index;
+    for graph in graphs.iter().cycle().take(2_000) {
+        let (parameters, options) = (Parameters::new(), RunOptions::default());
+        let (scope, sink) = (Scope::Alone(graph), &mut Collected::default());
+        let ran = database.run_for(
+            Wanted::Promise,
+            scope,
+            "RETURN 1",
+            &parameters,
+            &options,
+            sink,
+        );
+        ran.unwrap();
+    }
+    database.flush().unwrap();
+    assert_eq!(
+        graphs.each_ref().map(|graph| stated(graph).len()),
+        [1_000; 2]
+    );
+    assert!(graphs[0].applied().index - before < 500);
 }

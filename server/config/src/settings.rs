@@ -50,6 +50,13 @@ settings! {
         client_user: CertificateName = "common-name";
     }
 
+    /// The key that signs receipts and tree heads.
+    ["receipts"] receipts: Receipts {
+        /// The file with the passphrase that seals it, best on another volume. Not set: it is sealed with machine.key in
+        /// the data directory.
+        passphrase_file: Option<PathBuf>;
+    }
+
     /// What all listeners share.
     ["server"] server: Server {
         /// Connections there may be; further ones are refused. There are fewer where the system does not allow

@@ -1,12 +1,12 @@
 //! The keys that sign receipts and tree heads: in the data directory, sealed.
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_keys::{
-    FileKeys, KeyError, KeyName, KeyStatement, KeyStore, Seal, StoredKey, durable,
+    FileKeys, KeyError, KeyName, KeyStatement, KeyStore, Passphrase, Seal, StoredKey, durable,
 };
 
 use super::ReceiptError;
@@ -22,17 +22,30 @@ const PUBLIC: &str = "signing.pub";
 
 /// The signing keys of a data directory, opened when they are first needed.
 #[derive(Default)]
-pub(super) struct SigningKeys(Mutex<Option<Arc<FileKeys>>>);
+pub(super) struct SigningKeys {
+    open: Mutex<Option<Arc<FileKeys>>>,
+    passphrase: OnceLock<Passphrase>,
+}
 
 impl SigningKeys {
+    /// Says what seals them in place of the key of the machine.
+    pub fn seal_with(&self, passphrase: Passphrase) {
+        // It is said once, by who starts the server.
+        let _ = self.passphrase.set(passphrase);
+    }
+
     /// The file of keys.
     pub fn open(&self, directory: &Path) -> Result<Arc<FileKeys>, KeyError> {
-        let mut open = self.0.lock();
+        let mut open = self.open.lock();
         if let Some(keys) = &*open {
             return Ok(Arc::clone(keys));
         }
         let [keys, machine] = FILES.map(|name| directory.join(name));
-        let keys = Arc::new(FileKeys::open(&keys, Seal::MachineKey(machine))?);
+        let seal = self.passphrase.get().cloned().map(Seal::Passphrase);
+        let keys = Arc::new(FileKeys::open(
+            &keys,
+            seal.unwrap_or(Seal::MachineKey(machine)),
+        )?);
         *open = Some(Arc::clone(&keys));
         Ok(keys)
     }
@@ -44,9 +57,12 @@ impl SigningKeys {
         if let Some(key) = keys.find(&name)? {
             return Ok(key);
         }
-        let made = keys.create(&name, now())?;
-        publish(directory, &made)?;
-        Ok(made)
+        match keys.create(&name, now()) {
+            Ok(made) => publish(directory, &made).map(|()| made).map_err(Into::into),
+            // Another thread was first.
+            Err(KeyError::Exists(_)) => self.current(directory),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Makes another key in place of the one that signs, which vouches for it unless it is lost.

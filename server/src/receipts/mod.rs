@@ -3,14 +3,19 @@
 //! The rows are hashed while the client gets them. What was asked and answered goes into the log as a statement. Its
 //! public part, a leaf of the ledger, says nothing but which state was read and the root over the answer; its private
 //! part, the opening, says who asked what. The receipt is the public part, signed, with the proof that the ledger
-//! holds it: it is made when somebody fetches it.
+//! holds it: it is made when somebody fetches it. A promise is the public part, signed at once, before the ledger has it.
 
+mod disclosure;
+mod exports;
+mod key_procedures;
 mod keys;
 mod ledgers;
 mod manifest;
 mod outbox;
 mod policy;
 mod procedures;
+mod records;
+mod releases;
 mod replay;
 mod rows;
 mod signing;
@@ -33,7 +38,7 @@ use retrograph_heads::{HeadError, SignHeadError};
 use retrograph_keys::{KeyError, KeyNameError, LockReason};
 use retrograph_receipt::cbor::Malformed;
 use retrograph_receipt::{
-    AnswerRoot, Opening, Place, Plan, ReceiptId, RowOrder, Secret, Statement,
+    AnswerRoot, Opening, Place, Plan, ReceiptId, RowOrder, Secret, Statement, promise,
 };
 
 use crate::database::Database;
@@ -43,12 +48,17 @@ use outbox::{Outbox, Unsent};
 use policy::Policies;
 use rows::HashedRows;
 
+pub use exports::ExportStep;
 pub use policy::ReceiptPolicy;
 pub(crate) use procedures::register;
+pub use records::Recorder;
 pub use replay::{Difference, Replay, ReplayError, Verdict};
 
 /// The longest opening that is kept beside its statement. Whoever asks for a receipt gets any.
 const OPENING_BYTES_MAX: usize = 1 << 20;
+
+/// Within how many seconds a promise is to be kept: enough for another leader to be elected.
+const PROMISED_SECONDS: i64 = 10;
 
 /// What a database needs to state answers.
 pub(crate) struct Receipts {
@@ -56,6 +66,8 @@ pub(crate) struct Receipts {
     policies: Policies,
     keys: SigningKeys,
     heads: Heads,
+    /// Held while a step of an export is stated.
+    exporting: Mutex<()>,
     /// A random number that tells this run from others.
     run: u64,
     given: Mutex<Given>,
@@ -77,8 +89,33 @@ impl Default for Receipts {
             policies: Policies::default(),
             keys: SigningKeys::default(),
             heads: Heads::default(),
+            exporting: Mutex::default(),
             run: rand::random(),
             given: Mutex::default(),
+        }
+    }
+}
+
+/// What is wanted beside the rows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Wanted {
+    /// Nothing; the answer is stated if the graph is to have it so.
+    #[default]
+    Nothing,
+    /// The receipt. It takes a sync of the log, at the member that leads.
+    Receipt,
+    /// The promise of a receipt, which any member gives at once.
+    Promise,
+}
+
+impl Wanted {
+    /// What two flags ask for; a receipt is more than its promise.
+    #[must_use]
+    pub const fn of(receipt: bool, promise: bool) -> Self {
+        match (receipt, promise) {
+            (true, _) => Self::Receipt,
+            (false, true) => Self::Promise,
+            (false, false) => Self::Nothing,
         }
     }
 }
@@ -88,7 +125,7 @@ impl Default for Receipts {
 pub struct Receipt {
     /// The id.
     pub id: String,
-    /// The receipt: a COSE message.
+    /// The receipt, or its promise: a COSE message.
     pub receipt: Vec<u8>,
     /// The opening, which is for whoever asked and those who may audit. Empty if it was too long to be kept.
     pub opening: Vec<u8>,
@@ -130,6 +167,9 @@ pub enum ReceiptError {
     /// The statement belongs to no version of a graph.
     #[error("the answer is of no version of the graph")]
     NoVersion,
+    /// Too many statements wait for the log.
+    #[error("too many answers are waiting to be stated")]
+    Full,
     /// There is no thread to state answers.
     #[error("cannot start the thread that states answers")]
     Thread(#[from] std::io::Error),
@@ -196,8 +236,12 @@ struct Answered<'a> {
     /// What replay is to be given of the plan.
     pins: Option<Arc<[u8]>>,
     answer: AnswerRoot,
+    order: RowOrder,
     is_complete: bool,
 }
+
+/// A statement, and the bytes of its opening.
+type Made = (Statement, Vec<u8>);
 
 /// Who asked what.
 struct Asked<'a> {
@@ -224,9 +268,33 @@ impl Database {
         wants_receipt: bool,
         sink: &mut dyn RowSink,
     ) -> Result<(Summary, Option<Receipt>), QueryError> {
-        let graph = scope.graph();
-        let policy = self.receipt_policy(graph);
-        let is_drawn = policy.share > 0.0 && rand::random::<f64>() < policy.share;
+        let wanted = Wanted::of(wants_receipt, false);
+        self.run_for(wanted, scope, text, parameters, options, sink)
+    }
+
+    /// The same for whoever may want a promise.
+    ///
+    /// # Errors
+    /// The statement failed, or its answer cannot be stated. Rows may have left by then.
+    pub fn run_for(
+        &self,
+        wanted: Wanted,
+        scope: Scope<'_>,
+        text: &str,
+        parameters: &Parameters,
+        options: &RunOptions,
+        sink: &mut dyn RowSink,
+    ) -> Result<(Summary, Option<Receipt>), QueryError> {
+        let (graph, wants_receipt) = (scope.graph(), wanted != Wanted::Nothing);
+        let commit = match scope {
+            Scope::Alone(_) => &options.commit,
+            Scope::Within(transaction) => &transaction.options().commit,
+        };
+        let stating = self.stating(graph);
+        let policy = stating.as_ref().map(|of| of.policy).unwrap_or_default();
+        let is_drawn = stating.is_some_and(|stating| {
+            stating.users.contains(&commit.actor) || rand::random::<f64>() < policy.share
+        });
         if !wants_receipt && !is_drawn {
             let summary = scope.run(&self.engine, text, parameters, options, sink)?;
             return Ok((summary, None));
@@ -242,10 +310,6 @@ impl Database {
         let options = RunOptions {
             now: Some(now),
             ..options.clone()
-        };
-        let commit = match scope {
-            Scope::Alone(_) => &options.commit,
-            Scope::Within(transaction) => &transaction.options().commit,
         };
         let asked = Asked {
             graph,
@@ -272,6 +336,7 @@ impl Database {
                         plan: Plan::NotReplayable,
                         pins: None,
                         answer: seen.answer,
+                        order: seen.order,
                         is_complete: false,
                     });
                 }
@@ -318,12 +383,14 @@ impl Database {
             plan,
             pins,
             answer: seen.answer,
+            order: seen.order,
             is_complete: seen.is_complete,
         };
-        let stated = match wants_receipt {
-            true => self.issue(answered).map(Some),
-            false if policy.is_required => self.state(answered).map(|_| None),
-            false => self.keep(answered).map(|()| None),
+        let stated = match wanted {
+            Wanted::Receipt => self.issue(answered).map(Some),
+            Wanted::Promise => self.promise(answered, policy.is_required).map(Some),
+            Wanted::Nothing if policy.is_required => self.state(answered).map(|_| None),
+            Wanted::Nothing => self.keep(answered).map(|_| None),
         };
         let committed = matches!(scope, Scope::Alone(_) if has_written).then_some(version);
         match stated {
@@ -335,27 +402,46 @@ impl Database {
     /// States an answer and gives the receipt.
     fn issue(&self, answered: Answered<'_>) -> Result<Receipt, ReceiptError> {
         let graph = Arc::clone(answered.asked.graph);
-        let (id, opening) = self.state(answered)?;
-        let receipt = self.receipt(&graph, id)?;
+        let (statement, opening) = self.state(answered)?;
+        let receipt = self.receipt(&graph, statement.id)?;
         let receipt = receipt.ok_or(ReceiptError::NoVersion)?;
         Ok(Receipt { opening, ..receipt })
     }
 
+    /// Has an answer stated, now or soon, and gives the promise of its receipt.
+    fn promise(&self, answered: Answered<'_>, is_now: bool) -> Result<Receipt, ReceiptError> {
+        let (statement, opening) = match is_now {
+            true => self.state(answered)?,
+            false => self.keep(answered)?.ok_or(ReceiptError::Full)?,
+        };
+        let deadline = statement.answered_at.div_euclid(1_000_000) + 1 + PROMISED_SECONDS;
+        Ok(Receipt {
+            id: statement.id.to_string(),
+            receipt: self.sign(|key| promise(&statement, NAME, key, deadline))?,
+            opening,
+        })
+    }
+
     /// States an answer now.
-    fn state(&self, answered: Answered<'_>) -> Result<(ReceiptId, Vec<u8>), ReceiptError> {
-        let (unsent, opening) = self.statement(answered)?;
+    fn state(&self, answered: Answered<'_>) -> Result<Made, ReceiptError> {
+        let (unsent, made) = self.statement(answered)?;
         unsent.graph.state(vec![unsent.stated()])?;
-        Ok((ReceiptId(unsent.id), opening))
+        Ok(made)
     }
 
-    /// Has an answer stated soon.
-    fn keep(&self, answered: Answered<'_>) -> Result<(), ReceiptError> {
-        let (unsent, _) = self.statement(answered)?;
-        Ok(self.receipts.outbox.push(unsent)?)
+    /// Has an answer stated soon; `None` if too many wait.
+    fn keep(&self, answered: Answered<'_>) -> Result<Option<Made>, ReceiptError> {
+        let (unsent, made) = self.statement(answered)?;
+        Ok(self.receipts.outbox.push(unsent)?.then_some(made))
     }
 
-    /// The statement about an answer, and its opening.
-    fn statement(&self, answered: Answered<'_>) -> Result<(Unsent, Vec<u8>), ReceiptError> {
+    /// Waits until what is to be stated soon is, though not for ever.
+    pub(crate) fn finish_stating(&self) {
+        self.receipts.outbox.drain();
+    }
+
+    /// The statement about an answer.
+    fn statement(&self, answered: Answered<'_>) -> Result<(Unsent, Made), ReceiptError> {
         let asked = answered.asked;
         let identity = asked.graph.identity().ok_or(ReceiptError::NoVersion)?;
         let opening = Opening {
@@ -390,7 +476,7 @@ impl Database {
             policy_epoch: 0,
             answered_at,
             answer: answered.answer.root,
-            order: RowOrder::None,
+            order: answered.order,
             plan: answered.plan,
             is_complete: answered.is_complete,
             place: Some(Place {
@@ -407,7 +493,7 @@ impl Database {
             public: statement.encode(),
             private: if is_kept { opening.clone() } else { Vec::new() },
         };
-        Ok((unsent, opening))
+        Ok((unsent, (statement, opening)))
     }
 }
 

@@ -1,18 +1,20 @@
 //! Statements that can wait, on their way into the logs of their graphs.
 //!
-//! They are gathered for a moment and put into the log together. Where that is not possible, they are kept and tried
-//! again. What does not fit any more is lost; that shows, as statements are numbered.
+//! They are gathered for a moment, and those of a graph are put into its log together, by the member that leads it.
+//! Where that is not possible, they are kept and tried again, and those of other graphs pass them. What does not fit any
+//! more is lost; that shows, as statements are numbered.
 
-use std::collections::VecDeque;
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 use retrograph_errors::chain;
-use retrograph_graph::entry::Stated;
+use retrograph_graph::entry::{Entry, Stated};
 use retrograph_graph::{Graph, STATED_BYTES_MAX, background};
 
+use crate::database::Database;
 use crate::trouble::report;
 
 /// For how long statements are gathered.
@@ -21,13 +23,16 @@ const GATHERED: Duration = Duration::from_millis(200);
 /// How long to wait after a failure.
 const PAUSE: Duration = Duration::from_secs(1);
 
+/// How long a server that stops waits for them.
+const DRAIN_TIME: Duration = Duration::from_secs(3);
+
 /// What is said to have failed.
 const SERVER: &str = "of this server";
 
 /// The most bytes of statements that are kept.
 const KEPT_BYTES_MAX: usize = 64 << 20;
 
-/// A statement about an answer of a graph.
+/// A statement for the ledger of a graph.
 pub(super) struct Unsent {
     pub graph: Arc<Graph>,
     pub id: [u8; 16],
@@ -37,7 +42,7 @@ pub(super) struct Unsent {
 
 impl Unsent {
     fn bytes(&self) -> usize {
-        self.public.len() + self.private.len()
+        size_of::<Self>() + self.public.len() + self.private.len()
     }
 
     /// As the graph takes it.
@@ -50,41 +55,24 @@ impl Unsent {
     }
 }
 
+/// Hands a message to the member that leads a graph.
+type Forward = dyn Fn(&Arc<Graph>, Vec<u8>) -> Result<(), String> + Send + Sync;
+
 #[derive(Default)]
 struct Waiting {
-    statements: VecDeque<Unsent>,
+    statements: Vec<Unsent>,
+    /// Of these, and of those that are being sent.
     bytes: usize,
     lost: u64,
     is_stopped: bool,
 }
 
-impl Waiting {
-    /// Takes the first statement and others of its graph, as many as go together.
-    fn take(&mut self) -> Vec<Unsent> {
-        let mut taken: Vec<Unsent> = Vec::new();
-        let mut bytes = 0;
-        while let Some(next) = self.statements.front() {
-            let is_other = taken.first();
-            let is_other = is_other.is_some_and(|first| !Arc::ptr_eq(&first.graph, &next.graph));
-            bytes += next.bytes();
-            if is_other || (bytes > STATED_BYTES_MAX && !taken.is_empty()) {
-                break;
-            }
-            taken.extend(self.statements.pop_front());
-        }
-        self.bytes -= taken.iter().map(Unsent::bytes).sum::<usize>();
-        taken
-    }
-
-    fn give_back(&mut self, taken: Vec<Unsent>) {
-        for statement in taken.into_iter().rev() {
-            self.bytes += statement.bytes();
-            self.statements.push_front(statement);
-        }
-    }
+#[derive(Default)]
+struct Shared {
+    waiting: Mutex<Waiting>,
+    changed: Condvar,
+    forward: OnceLock<Box<Forward>>,
 }
-
-type Shared = (Mutex<Waiting>, Condvar);
 
 /// Sends statements in a thread of its own, which ends when this is dropped and nothing waits.
 #[derive(Default)]
@@ -94,83 +82,157 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    pub fn push(&self, statement: Unsent) -> std::io::Result<()> {
+    /// Takes a statement; false if there is no room for it.
+    pub fn push(&self, statement: Unsent) -> std::io::Result<bool> {
         {
             let mut thread = self.thread.lock();
             if thread.is_none() {
                 let shared = Arc::clone(&self.shared);
                 *thread = Some(background::start("retrograph-receipts", move || {
-                    run(&shared);
+                    shared.run()
                 })?);
             }
         }
-        let (waiting, changed) = &*self.shared;
-        let mut waiting = waiting.lock();
+        let mut waiting = self.shared.waiting.lock();
         if waiting.bytes + statement.bytes() > KEPT_BYTES_MAX {
             waiting.lost += 1;
-            return Ok(());
+            return Ok(false);
         }
-        // One that others join does not wake the thread.
-        let is_first = waiting.statements.is_empty();
         waiting.bytes += statement.bytes();
-        waiting.statements.push_back(statement);
-        if is_first {
-            changed.notify_one();
+        waiting.statements.push(statement);
+        // One that others join does not wake the thread.
+        if waiting.statements.len() == 1 {
+            self.shared.changed.notify_all();
         }
-        Ok(())
+        Ok(true)
+    }
+
+    /// Waits until all are sent, though not for ever.
+    pub fn drain(&self) {
+        let Shared {
+            waiting, changed, ..
+        } = &*self.shared;
+        changed.wait_while_for(&mut waiting.lock(), |waiting| waiting.bytes > 0, DRAIN_TIME);
     }
 }
 
 impl Drop for Outbox {
     fn drop(&mut self) {
-        self.shared.0.lock().is_stopped = true;
-        self.shared.1.notify_one();
-        if let Some(thread) = self.thread.get_mut().take() {
+        self.shared.waiting.lock().is_stopped = true;
+        self.shared.changed.notify_all();
+        // While it asks another member, the thread itself may be the last that holds the database.
+        let thread = self.thread.get_mut().take();
+        if let Some(thread) = thread.filter(|it| it.thread().id() != std::thread::current().id()) {
             // It has nothing to say but that it panicked, which it has said already.
             let _ = thread.join();
         }
     }
 }
 
-/// The statements that go next, after a pause in which others may join them; none once all are sent and no more come.
-fn next((waiting, changed): &Shared, pause: Duration) -> Option<Vec<Unsent>> {
-    let mut waiting = waiting.lock();
-    changed.wait_while(&mut waiting, |waiting| {
-        waiting.statements.is_empty() && !waiting.is_stopped
-    });
-    changed.wait_while_for(&mut waiting, |waiting| !waiting.is_stopped, pause);
-    let taken = waiting.take();
-    (!taken.is_empty()).then_some(taken)
+impl Shared {
+    fn run(&self) {
+        let mut has_failed = false;
+        while let Some(taken) = self.next(if has_failed { PAUSE } else { GATHERED }) {
+            let bytes = |statements: &[Unsent]| statements.iter().map(Unsent::bytes).sum::<usize>();
+            let taken_bytes = bytes(&taken);
+            let (mut left, mut failure) = (Vec::new(), None);
+            for mut statements in by_graph(taken) {
+                if let Err(reason) = self.send(&mut statements) {
+                    failure = Some(reason);
+                    left.append(&mut statements);
+                }
+            }
+            if let Some(reason) = failure.as_ref().filter(|_| !has_failed) {
+                report(SERVER, "cannot state answers yet", reason);
+            }
+            has_failed = failure.is_some();
+            let mut waiting = self.waiting.lock();
+            if waiting.is_stopped {
+                waiting.lost += left.len() as u64;
+                left.clear();
+            }
+            waiting.bytes -= taken_bytes - bytes(&left);
+            waiting.statements.splice(..0, left);
+            if waiting.lost > 0 && (!has_failed || waiting.is_stopped) {
+                let what = format!("has {} answers without a receipt", waiting.lost);
+                report(SERVER, &what, "they could not be stated in time");
+                waiting.lost = 0;
+            }
+            self.changed.notify_all();
+        }
+    }
+
+    /// All that wait, after a pause in which others may join them; none once all are sent and no more come.
+    fn next(&self, pause: Duration) -> Option<Vec<Unsent>> {
+        let mut waiting = self.waiting.lock();
+        self.changed.wait_while(&mut waiting, |waiting| {
+            waiting.statements.is_empty() && !waiting.is_stopped
+        });
+        self.changed
+            .wait_while_for(&mut waiting, |waiting| !waiting.is_stopped, pause);
+        Some(std::mem::take(&mut waiting.statements)).filter(|taken| !taken.is_empty())
+    }
+
+    /// Puts the statements of one graph into its log, and leaves those that are not there yet.
+    fn send(&self, statements: &mut Vec<Unsent>) -> Result<(), String> {
+        while let Some(first) = statements.first() {
+            let (graph, mut bytes) = (&first.graph, 0);
+            let fit = statements.iter().take_while(|statement| {
+                bytes += statement.bytes();
+                bytes <= STATED_BYTES_MAX
+            });
+            let count = fit.count().max(1);
+            let batch = statements[..count].iter().map(Unsent::stated).collect();
+            let sent = match self.forward.get().zip(graph.identity()) {
+                Some((forward, identity)) if !graph.is_leading() => {
+                    let entry = Entry::Statements(batch).encode(None);
+                    forward(graph, [&identity.graph[..], &entry].concat())
+                }
+                _ => graph.state(batch).map_err(|error| chain(&error)),
+            };
+            // The ledger of a graph that is gone is gone with it.
+            if graph.check_in_use().is_ok() {
+                sent?;
+            }
+            statements.drain(..count);
+        }
+        Ok(())
+    }
 }
 
-fn run(shared: &Shared) {
-    let mut has_failed = false;
-    while let Some(taken) = next(shared, if has_failed { PAUSE } else { GATHERED }) {
-        let graph = Arc::clone(&taken[0].graph);
-        let sent = graph.state(taken.iter().map(Unsent::stated).collect());
-        let mut waiting = shared.0.lock();
-        match sent {
-            Ok(()) => has_failed = false,
-            // Its ledger is gone with it.
-            Err(_) if graph.check_in_use().is_err() => {}
-            Err(error) => {
-                if !has_failed {
-                    report(SERVER, "cannot state answers yet", &chain(&error));
-                }
-                has_failed = true;
-                waiting.give_back(taken);
-                if waiting.is_stopped {
-                    waiting.lost += waiting.statements.len() as u64;
-                    waiting.statements.clear();
-                }
-            }
-        }
-        if !has_failed || waiting.is_stopped {
-            let lost = std::mem::take(&mut waiting.lost);
-            if lost > 0 {
-                let what = format!("has {lost} answers without a receipt");
-                report(SERVER, &what, "they could not be stated in time");
-            }
+/// The statements of each graph, in their order.
+fn by_graph(statements: Vec<Unsent>) -> impl Iterator<Item = Vec<Unsent>> {
+    let mut graphs: HashMap<*const Graph, Vec<Unsent>> = HashMap::new();
+    for statement in statements {
+        let of_graph = graphs.entry(Arc::as_ptr(&statement.graph)).or_default();
+        of_graph.push(statement);
+    }
+    graphs.into_values()
+}
+
+impl Database {
+    /// Says how statements reach the member that leads their graph, which is to [take](Self::take_statements) the
+    /// message.
+    pub fn forward_statements_by(
+        &self,
+        forward: impl Fn(&Arc<Graph>, Vec<u8>) -> Result<(), String> + Send + Sync + 'static,
+    ) {
+        // It is said once, by who connects the members.
+        let _ = self.receipts.outbox.shared.forward.set(Box::new(forward));
+    }
+
+    /// Puts statements that another member has made into the log of their graph.
+    ///
+    /// # Errors
+    /// The message is none, or this member does not lead the graph.
+    pub fn take_statements(&self, message: &[u8]) -> Result<(), String> {
+        let (id, entry) = message
+            .split_first_chunk()
+            .ok_or("the graph is not named")?;
+        let (_, graph) = self.graph_with(*id).ok_or("the graph is not here")?;
+        match Entry::decode(0, entry).map_err(|error| chain(&error))? {
+            (_, Entry::Statements(batch)) => graph.state(batch).map_err(|error| chain(&error)),
+            _ => Err("these are no statements".to_owned()),
         }
     }
 }

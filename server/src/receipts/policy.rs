@@ -5,10 +5,9 @@ use std::sync::Arc;
 use parking_lot::RwLock;
 use retrograph_graph::ids::Version;
 use retrograph_graph::{CommitInfo, Graph};
-use retrograph_raft::GroupId;
 
 use crate::database::{Database, DatabaseError};
-use crate::registry::{self, doing};
+use crate::registry::{self, Stating, doing};
 
 /// Which answers of a graph are stated without being asked for.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -20,7 +19,7 @@ pub struct ReceiptPolicy {
 }
 
 /// Those of the graphs that have one.
-type Known = Arc<[(GroupId, ReceiptPolicy)]>;
+type Known = Arc<[Arc<Stating>]>;
 
 /// The policies of a database, as of a version of the graph `system`.
 #[derive(Default)]
@@ -37,12 +36,37 @@ impl Database {
         policy: ReceiptPolicy,
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
+        self.set_receipt_roles_by(name, policy, &[], by)
+    }
+
+    /// The same, and all answers to the users of some roles besides.
+    ///
+    /// # Errors
+    /// If there is no such graph or role, or the share is not between 0 and 1.
+    pub fn set_receipt_roles_by(
+        &self,
+        name: &str,
+        policy: ReceiptPolicy,
+        roles: &[Arc<str>],
+        by: CommitInfo,
+    ) -> Result<(), DatabaseError> {
+        for role in roles {
+            if !registry::has_role(self.system.graph(), role)? {
+                return Err(DatabaseError::NoSuchRole(Arc::clone(role)));
+            }
+        }
         if !(0.0..=1.0).contains(&policy.share) {
             return Err(DatabaseError::NoShare);
         }
         let info = self.known(name)?;
         let by = doing(by, format!("issue receipts for graph `{name}`"));
-        registry::set_receipt_policy(&self.engine, self.system.graph(), &info, policy, by)?;
+        registry::set_stating(
+            &self.engine,
+            self.system.graph(),
+            &info,
+            (policy, roles),
+            by,
+        )?;
         Ok(())
     }
 
@@ -50,25 +74,42 @@ impl Database {
     #[must_use]
     pub fn states_answers(&self, graph: Option<&Arc<Graph>>) -> bool {
         match graph {
-            Some(graph) => self.receipt_policy(graph).share > 0.0,
+            Some(graph) => self.stating(graph).is_some(),
             None => !self.refresh_policies().is_empty(),
+        }
+    }
+
+    /// Whether a query of a graph, or of any, may fail unless its answer is stated at once: which takes the member that
+    /// leads the graph.
+    #[must_use]
+    pub fn requires_receipts(&self, graph: Option<&Arc<Graph>>) -> bool {
+        match graph {
+            Some(graph) => self.receipt_policy(graph).is_required,
+            None => self
+                .refresh_policies()
+                .iter()
+                .any(|of| of.policy.is_required),
         }
     }
 
     /// Which answers of a graph are stated.
     #[must_use]
     pub fn receipt_policy(&self, graph: &Arc<Graph>) -> ReceiptPolicy {
+        self.stating(graph).map(|of| of.policy).unwrap_or_default()
+    }
+
+    /// The same with the roles and their users; `None` if no answer is stated.
+    pub(super) fn stating(&self, graph: &Arc<Graph>) -> Option<Arc<Stating>> {
         let policies = self.refresh_policies();
         if policies.is_empty() {
-            return ReceiptPolicy::default();
+            return None;
         }
         let groups = self.groups.lock();
-        let is_of = |group: &GroupId| {
-            let found = groups.get(group);
+        let is_of = |stating: &&Arc<Stating>| {
+            let found = groups.get(&stating.group);
             found.is_some_and(|found| Arc::ptr_eq(found.graph(), graph))
         };
-        let policy = policies.iter().find(|(group, _)| is_of(group));
-        policy.map_or_else(ReceiptPolicy::default, |(_, policy)| *policy)
+        policies.iter().find(is_of).cloned()
     }
 
     /// The policies as they are now.
@@ -82,8 +123,8 @@ impl Database {
             return Arc::clone(policies);
         }
         // Who cannot read the graph `system` learns that from everything else.
-        let policies = registry::receipt_policies(system).unwrap_or_default();
-        let policies: Known = policies.into();
+        let policies = registry::statings(system).unwrap_or_default();
+        let policies: Known = policies.into_iter().map(Arc::new).collect();
         *known.write() = Some((version, Arc::clone(&policies)));
         policies
     }

@@ -17,10 +17,12 @@ use retrograph_graph::value::Value;
 use retrograph_receipt::{Opening, Plan, ReceiptId, Statement};
 
 use super::manifest::manifest;
+use super::records::LAST_RECEIPT;
+use super::releases::Release;
 use super::replay::{Difference, ReplayError, Verdict};
 use super::values::read_parameters;
-use super::{ReceiptPolicy, start_of_id};
-use crate::database::{Database, DatabaseError};
+use super::{ReceiptPolicy, disclosure, exports, key_procedures, start_of_id};
+use crate::database::Database;
 use crate::procedures::{is_true, open, procedure, text};
 use crate::registry;
 
@@ -30,11 +32,12 @@ pub(crate) fn register(database: &Arc<Database>) {
         database,
         "graph.issueReceipts",
         "Says for what share of the answers of a graph receipts are kept, from 0 to 1: 0 is only for queries that ask for \
-         one. With `required`, a query fails if its answer cannot be stated at once.",
+         one. With `required`, a query fails if its answer cannot be stated at once. All answers to the users of `roles` have one.",
         &[
             ("name", Type::String),
             ("share", Type::Number),
             ("required", Type::Boolean),
+            ("roles", Type::List(Box::new(Type::String))),
         ],
         2,
         |database, by, arguments| {
@@ -46,33 +49,24 @@ pub(crate) fn register(database: &Arc<Database>) {
             };
             let is_required = is_true(arguments, 2);
             let policy = ReceiptPolicy { share, is_required };
-            database.set_receipt_policy_by(&text(arguments, 0), policy, by)
-        },
-    );
-    let rotate = procedure(
-        database,
-        "graph.rotateReceiptKey",
-        "Makes another key that signs receipts on this server. The old one vouches for it, unless it is `lost`, and its \
-         receipts stay good.",
-        &[("lost", Type::Boolean)],
-        0,
-        |database, _, arguments| {
-            let made = database.exchange_signing_key(is_true(arguments, 0));
-            made.map(drop)
-                .map_err(|error| DatabaseError::Key(chain(&error)))
+            let roles: Vec<_> = match arguments.get(3) {
+                Some(Value::List(roles)) => (0..roles.len()).map(|at| text(roles, at)).collect(),
+                _ => Vec::new(),
+            };
+            database.set_receipt_roles_by(&text(arguments, 0), policy, &roles, by)
         },
     );
     let others = [
-        rotate,
         policies(database),
         list(database),
-        key(database),
         fetch(database),
         replay(database),
-        prove_row(database),
         manifest(database),
+        exports::record(database),
     ];
-    for procedure in std::iter::once(policy).chain(others) {
+    let all = std::iter::once(policy).chain(others);
+    let all = all.chain(disclosure::procedures(database));
+    for procedure in all.chain(key_procedures::procedures(database)) {
         database.engine().register_procedure(procedure);
     }
 }
@@ -118,23 +112,26 @@ fn policies(database: &Arc<Database>) -> Procedure {
     listing(
         database,
         "graph.receiptPolicies",
-        "For what share of the answers of each graph receipts are kept, and whether queries fail without.",
+        "For what share of the answers of each graph receipts are kept, whether queries fail without, and for which roles all are.",
         &[],
         0,
         &[
             ("graph", Type::String),
             ("share", Type::Float),
             ("required", Type::Boolean),
+            ("roles", Type::List(Box::new(Type::String))),
         ],
         Box::new(|database, _, _, sink| {
             let failed = |error: &dyn std::error::Error| RuntimeError::argument(chain(error));
             for info in database.held_graphs().map_err(|error| failed(&error))? {
                 let graph = database.graph(&info.name).map_err(|error| failed(&error))?;
-                let policy = database.receipt_policy(&graph);
+                let (policy, stating) = (database.receipt_policy(&graph), database.stating(&graph));
+                let roles = stating.iter().flat_map(|of| of.roles.clone());
                 sink(vec![
                     Value::String(info.name),
                     Value::Float(policy.share),
                     Value::Bool(policy.is_required),
+                    Value::List(roles.map(Value::String).collect()),
                 ])?;
             }
             Ok(())
@@ -145,6 +142,16 @@ fn policies(database: &Arc<Database>) -> Procedure {
 /// Whether a caller may see the receipts of everybody.
 pub(super) fn sees_all(context: &CallContext<'_>) -> bool {
     context.caller.is_auditor || !context.caller.is_confined
+}
+
+/// Refuses a procedure to those who may not audit.
+pub(super) fn may_audit(context: &CallContext<'_>, procedure: &str) -> Result<(), Refusal> {
+    let refused = || Refusal::Forbidden(format!("`{procedure}` needs the action `audit`"));
+    sees_all(context).then_some(()).ok_or_else(refused)
+}
+
+pub(super) fn int(number: u64) -> Value {
+    Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
 }
 
 fn list(database: &Arc<Database>) -> Procedure {
@@ -184,7 +191,9 @@ fn list(database: &Arc<Database>) -> Procedure {
             }
             let sees_all = sees_all(context);
             let actor = Arc::clone(&context.caller.actor);
-            context.read.graph().statements(bounds, |stated| {
+            let bounds = bounds.map(|bound| bound.min(LAST_RECEIPT));
+            let mut release = Release::to(context);
+            let listed = context.read.graph().statements(bounds, |stated| {
                 (context.check)(0)?;
                 let Ok(statement) = Statement::decode(stated.public) else {
                     return Err(unreadable(&stated.id));
@@ -194,6 +203,9 @@ fn list(database: &Arc<Database>) -> Procedure {
                     .as_ref()
                     .is_some_and(|opening| opening.principal == actor);
                 if sees_all || is_own {
+                    if let Some(opening) = &opening {
+                        release.add(statement.id, opening);
+                    }
                     sink(row(&statement, opening, |actor| {
                         let tenant = tenants.get(actor).cloned();
                         let name = users.get(actor).unwrap_or(actor).clone();
@@ -201,7 +213,9 @@ fn list(database: &Arc<Database>) -> Procedure {
                     }))?;
                 }
                 Ok::<_, QueryError>(true)
-            })
+            });
+            release.state(database, context, ("graph.receipts", arguments))?;
+            listed
         }),
     )
 }
@@ -211,7 +225,6 @@ fn row(
     opening: Option<Opening>,
     name: impl Fn(&Arc<str>) -> (Arc<str>, Option<Arc<str>>),
 ) -> Vec<Value> {
-    let int = |number: u64| Value::Int(i64::try_from(number).unwrap_or(i64::MAX));
     let (mut asked, mut rows) = ([const { Value::Null }; 5], Value::Null);
     if let Some(opening) = opening {
         let parameters = read_parameters(&opening.parameters).unwrap_or_default();
@@ -253,22 +266,6 @@ fn row(
     row
 }
 
-fn key(database: &Arc<Database>) -> Procedure {
-    listing(
-        database,
-        "graph.receiptKey",
-        "The public key that signs receipts here. Who checks them should have it on another way, too.",
-        &[],
-        0,
-        &[("key", Type::String)],
-        Box::new(|database, _, _, sink| {
-            let key = database.signing_key();
-            let key = key.map_err(|error| error.of_query(None))?;
-            sink(vec![Value::string(key.key.to_string())])
-        }),
-    )
-}
-
 fn fetch(database: &Arc<Database>) -> Procedure {
     listing(
         database,
@@ -283,14 +280,19 @@ fn fetch(database: &Arc<Database>) -> Procedure {
             let graph = Arc::clone(context.read.graph());
             let found = database.receipt(&graph, id);
             let found = found.map_err(|error| error.of_query(None))?;
-            let receipt = found.filter(|receipt| {
-                let opening = Opening::decode(&receipt.opening);
-                let actor = &context.caller.actor;
-                sees_all(context) || opening.is_ok_and(|opening| opening.principal == *actor)
-            });
-            let Some(receipt) = receipt else {
+            let Some(receipt) = found else {
                 return Ok(());
             };
+            let opening = Opening::decode(&receipt.opening).ok();
+            let is_own = |opening: &Opening| opening.principal == context.caller.actor;
+            if !sees_all(context) && !opening.as_ref().is_some_and(is_own) {
+                return Ok(());
+            }
+            if let Some(opening) = &opening {
+                let mut release = Release::to(context);
+                release.add(id, opening);
+                release.state(database, context, ("graph.receipt", arguments))?;
+            }
             let opening = match receipt.opening.is_empty() {
                 true => Value::Null,
                 false => Value::Bytes(receipt.opening.into()),
@@ -316,10 +318,7 @@ fn replay(database: &Arc<Database>) -> Procedure {
             ("changes", Type::List(Box::new(Type::Map))),
         ],
         Box::new(|database, context, arguments, sink| {
-            if !sees_all(context) {
-                let reason = "`graph.replay` needs the action `audit`";
-                return Err(Refusal::Forbidden(reason.to_owned()).into());
-            }
+            may_audit(context, "graph.replay")?;
             let options = match arguments.get(1) {
                 Some(Value::Map(options)) => Arc::clone(options),
                 _ => Arc::default(),
@@ -373,51 +372,16 @@ fn replay(database: &Arc<Database>) -> Procedure {
     )
 }
 
-fn prove_row(database: &Arc<Database>) -> Procedure {
-    listing(
-        database,
-        "graph.proveRow",
-        "The proof that a row was in the answer of a receipt, which shows this row alone. Rows are counted from 1, in the \
-         order in which the query gives them. No row if there are fewer. For who asked, and those who may audit.",
-        &[
-            ("id", Type::String),
-            ("number", Type::Integer),
-            ("opening", Type::Bytes),
-        ],
-        2,
-        &[("proof", Type::Bytes)],
-        Box::new(|database, context, arguments, sink| {
-            let found = find(context, arguments, arguments.get(2))?;
-            let opening = found.opening.ok_or(ReplayError::NoOpening);
-            // Their own openings they have; what it says is what they were answered.
-            let opening = opening.map_err(|error| RuntimeError::argument(chain(&error)))?;
-            if !sees_all(context) && opening.principal != context.caller.actor {
-                let reason = "`graph.proveRow` needs the action `audit` for answers to others";
-                return Err(Refusal::Forbidden(reason.to_owned()).into());
-            }
-            let Some(Value::Int(number)) = arguments.get(1) else {
-                return Err(RuntimeError::type_error("the number of a row is an integer").into());
-            };
-            let number = u64::try_from(*number).unwrap_or(0);
-            let proof = database.prove_row(&found.graph, &found.statement, &opening, number);
-            let proof = proof.map_err(|error| RuntimeError::argument(chain(&error)))?;
-            proof.map_or(Ok(()), |proof| {
-                sink(vec![Value::Bytes(proof.encode().into())])
-            })
-        }),
-    )
-}
-
 /// A receipt of the graph that is read.
-struct Found {
-    graph: Arc<Graph>,
-    statement: Statement,
+pub(super) struct Found {
+    pub graph: Arc<Graph>,
+    pub statement: Statement,
     /// What it keeps to itself, if that is known.
-    opening: Option<Opening>,
+    pub opening: Option<Opening>,
 }
 
 /// The receipt whose id is the first argument, with the opening that is given or kept.
-fn find(
+pub(super) fn find(
     context: &CallContext<'_>,
     arguments: &[Value],
     opening: Option<&Value>,

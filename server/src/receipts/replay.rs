@@ -8,7 +8,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, GraphError};
 use retrograph_ledger::Hash;
-use retrograph_receipt::{Opening, Plan, RowProof, Statement};
+use retrograph_receipt::{Opening, Plan, RowOrder, RowProof, Statement};
 use sha2::{Digest as _, Sha256};
 
 use super::rows::HashedRows;
@@ -120,14 +120,14 @@ impl Database {
         graph.read_at(then).map_err(ReplayError::Pruned)?;
         let valid_at = statement.valid_time.map(SystemTime);
         let is_compared = against.is_some();
-        let again = self.ask_again(graph, opening, (then, valid_at), is_compared)?;
+        let again = self.ask_again(graph, (statement, opening), (then, valid_at), is_compared)?;
         let verdict = match again.root == statement.answer {
             true => Verdict::Identical,
             false => Verdict::Differs,
         };
         let mut differences = Vec::new();
         if let Some(version) = against.map(|version| version.min(graph.latest())) {
-            let other = self.ask_again(graph, opening, (version, None), true)?;
+            let other = self.ask_again(graph, (statement, opening), (version, None), true)?;
             differences.extend(missing(&again.rows, &other.rows, false));
             differences.extend(missing(&other.rows, &again.rows, true));
         }
@@ -169,14 +169,19 @@ impl Database {
             }
         };
         let mut columns = Columns::default();
-        let mut hashed = HashedRows::new(&mut columns, &opening.secret).keeping(&mut keep);
+        let hashed = HashedRows::new(&mut columns, &opening.secret).in_order(statement.order);
+        let mut hashed = hashed.keeping(&mut keep);
         let moment = (then, statement.valid_time.map(SystemTime));
         self.run_again(graph, opening, moment, &mut hashed)?;
         let tree = hashed.into_tree().ok_or(ReplayError::Opening)?;
         if tree.root().root != statement.answer {
             return Err(ReplayError::OtherAnswer);
         }
-        Ok(wanted.and_then(|row| tree.prove(&row, equal as u64)))
+        let which = match statement.order {
+            RowOrder::Total => number,
+            RowOrder::None => equal as u64,
+        };
+        Ok(wanted.and_then(|row| tree.prove(&row, which)))
     }
 
     /// Runs the query of an opening again over a version.
@@ -214,7 +219,7 @@ impl Database {
     fn ask_again(
         &self,
         graph: &Arc<Graph>,
-        opening: &Opening,
+        (statement, opening): (&Statement, &Opening),
         moment: (Version, Option<SystemTime>),
         keeps_rows: bool,
     ) -> Result<Answer, ReplayError> {
@@ -224,7 +229,7 @@ impl Database {
             entry.or_insert_with(|| (0, row.to_vec())).0 += 1;
         };
         let mut columns = Columns::default();
-        let mut rows = HashedRows::new(&mut columns, &opening.secret);
+        let mut rows = HashedRows::new(&mut columns, &opening.secret).in_order(statement.order);
         if keeps_rows {
             rows = rows.keeping(&mut keep);
         }

@@ -17,6 +17,8 @@ pub(super) struct HashedRows<'s> {
     inner: &'s mut dyn RowSink,
     secret: &'s Secret,
     answer: Option<Answer>,
+    /// Whether the rows have an order; unless it is given, the query says it.
+    order: Option<RowOrder>,
     /// Whether the client wanted no more before the last row.
     is_cut: bool,
     view: Option<(Version, Option<SystemTime>)>,
@@ -27,6 +29,8 @@ pub(super) struct HashedRows<'s> {
 pub(super) struct Seen {
     /// The root over the rows.
     pub answer: AnswerRoot,
+    /// Whether their order is stated.
+    pub order: RowOrder,
     /// Whether the client wanted all.
     pub is_complete: bool,
     /// The version, and the instant of valid time, that they are of, if there were any.
@@ -39,9 +43,18 @@ impl<'s> HashedRows<'s> {
             inner,
             secret,
             answer: None,
+            order: None,
             is_cut: false,
             view: None,
             keep: None,
+        }
+    }
+
+    /// Hashes the rows as a statement says that they were, whatever this program makes of the query.
+    pub fn in_order(self, order: RowOrder) -> Self {
+        Self {
+            order: Some(order),
+            ..self
         }
     }
 
@@ -60,10 +73,12 @@ impl<'s> HashedRows<'s> {
 
     pub fn end(self) -> Seen {
         let none: [&str; 0] = [];
+        let order = self.order.unwrap_or(RowOrder::None);
         let answer = self
             .answer
-            .unwrap_or_else(|| Answer::new(self.secret, RowOrder::None, none));
+            .unwrap_or_else(|| Answer::new(self.secret, order, none));
         Seen {
+            order,
             answer: answer.finish(),
             is_complete: !self.is_cut,
             view: self.view,
@@ -76,8 +91,17 @@ impl RowSink for HashedRows<'_> {
         self.inner.begun(ticket);
     }
 
+    fn ordered(&mut self) {
+        self.order.get_or_insert(RowOrder::Total);
+        self.inner.ordered();
+    }
+
     fn columns(&mut self, columns: &[Arc<str>]) -> Result<(), QueryError> {
-        self.answer = Some(Answer::new(self.secret, RowOrder::None, columns));
+        let answer = Answer::new(self.secret, self.order.unwrap_or(RowOrder::None), columns);
+        self.answer = Some(match self.keep {
+            Some(_) => answer.keeping_leaves(),
+            None => answer,
+        });
         self.inner.columns(columns)
     }
 

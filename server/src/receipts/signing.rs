@@ -1,8 +1,8 @@
-//! Receipts of statements that were made: signed when somebody fetches them.
+//! Signing, and the receipts of statements that were made: they are signed when somebody fetches them.
 
 use parking_lot::Mutex;
 use retrograph_graph::Graph;
-use retrograph_keys::{KeyStore, StoredKey};
+use retrograph_keys::{KeyStore, Passphrase, StoredKey};
 use retrograph_receipt::{Inclusion, ReceiptId, SigningKey, Statement, receipt};
 
 use super::keys::NAME;
@@ -28,7 +28,7 @@ impl Database {
         };
         Ok(Some(Receipt {
             id: id.to_string(),
-            receipt: self.signed(&statement, &inclusion)?,
+            receipt: self.sign(|key| receipt(&statement, NAME, key, &inclusion, key))?,
             opening: leaf.private,
         }))
     }
@@ -50,12 +50,16 @@ impl Database {
         self.receipts.keys.exchange(self.path(), is_lost)
     }
 
-    /// The statement, signed, with the proof that the ledger holds it.
-    fn signed(
+    /// Has the keys sealed with a passphrase, and not with a key of the machine; before anything is signed.
+    pub fn seal_keys_with(&self, passphrase: Passphrase) {
+        self.receipts.keys.seal_with(passphrase);
+    }
+
+    /// What is made with the key that signs.
+    pub(super) fn sign<T>(
         &self,
-        statement: &Statement,
-        inclusion: &Inclusion,
-    ) -> Result<Vec<u8>, ReceiptError> {
+        make: impl FnOnce(SigningKey<'_>) -> T,
+    ) -> Result<T, ReceiptError> {
         let keys = self.receipts.keys.open(self.path())?;
         let key = self.signing_key()?.key;
         let failed = Mutex::new(None);
@@ -67,11 +71,10 @@ impl Database {
             }
         };
         let id = key.id().to_be_bytes();
-        let signing = SigningKey {
+        let signed = make(SigningKey {
             id: &id,
             sign: &sign,
-        };
-        let signed = receipt(statement, NAME, signing, inclusion, signing);
+        });
         match failed.into_inner() {
             None => Ok(signed),
             Some(error) => Err(error.into()),

@@ -1,0 +1,76 @@
+//! Whoever is shown the openings of others leaves a receipt of that, whatever the policy of the graph.
+
+use std::sync::Arc;
+
+use retrograph_engine::functions::CallContext;
+use retrograph_engine::{Parameters, QueryError};
+use retrograph_graph::value::Value;
+use retrograph_receipt::{Answer, Opening, Plan, ReceiptId, RowOrder, Secret};
+
+use super::{Answered, Asked, ReceiptError};
+use crate::database::Database;
+
+/// What such a receipt has as its purpose.
+const PURPOSE: &str = "release of openings";
+
+/// The openings that one call has shown. Its receipt has a row for each that is of somebody else, with the id.
+pub(super) struct Release {
+    actor: Arc<str>,
+    secret: Secret,
+    ids: Answer,
+}
+
+impl Release {
+    pub fn to(context: &CallContext<'_>) -> Self {
+        let secret = Secret(rand::random());
+        Self {
+            actor: Arc::clone(&context.caller.actor),
+            ids: Answer::new(&secret, RowOrder::Total, ["id"]),
+            secret,
+        }
+    }
+
+    /// Notes that an opening is shown.
+    pub fn add(&mut self, id: ReceiptId, opening: &Opening) {
+        if opening.principal != self.actor {
+            self.ids.row().text_of(id);
+            self.ids.end_row();
+        }
+    }
+
+    /// Has it stated as the answer of a call of a procedure, if anything was shown.
+    pub fn state(
+        self,
+        database: &Database,
+        context: &CallContext<'_>,
+        (procedure, arguments): (&str, &[Value]),
+    ) -> Result<(), QueryError> {
+        let answer = self.ids.finish();
+        if answer.rows == 0 {
+            return Ok(());
+        }
+        let names: Vec<_> = (1..=arguments.len()).map(|at| format!("${at}")).collect();
+        let keys = names.iter().map(|name| name[1..].to_owned());
+        let parameters: Parameters = keys.zip(arguments.iter().cloned()).collect();
+        let kept = database.keep(Answered {
+            asked: Asked {
+                graph: context.read.graph(),
+                text: &format!("CALL {procedure}({})", names.join(", ")),
+                parameters: &parameters,
+                principal: self.actor,
+                purpose: Some(PURPOSE.into()),
+                secret: self.secret,
+            },
+            version: context.read.version(),
+            time: None,
+            valid_at: None,
+            plan: Plan::NotReplayable,
+            pins: None,
+            answer,
+            order: RowOrder::Total,
+            is_complete: true,
+        });
+        let kept = kept.and_then(|kept| kept.ok_or(ReceiptError::Full));
+        kept.map(drop).map_err(|error| error.of_query(None))
+    }
+}
