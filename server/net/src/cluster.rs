@@ -82,6 +82,8 @@ mod topic {
     pub const COPY: &str = "copy";
     /// Under which leadership the member writes a graph.
     pub const LEADERSHIP: &str = "leadership";
+    /// Statements are to be put into the log of a graph.
+    pub const STATE: &str = "state";
     /// What became of a write whose answer was lost.
     pub const OUTCOME: &str = "outcome";
 }
@@ -105,6 +107,9 @@ struct Status {
     bolt: Option<String>,
     /// The latest versions of its copies of the graphs, by name.
     graphs: BTreeMap<String, u64>,
+    /// Those of its copies that follow their logs no more.
+    #[serde(default)]
+    stopped: BTreeSet<String>,
     /// Whether it leads.
     leads: bool,
     /// The graphs that it leads. Older programs do not say, as they know none that is not on all members.
@@ -188,6 +193,13 @@ impl Cluster {
             cluster.ask_leader_of(&Located::Here(Arc::clone(&graph)), topic::CLOSE, question)?;
             cluster.catch_up(&graph)
         });
+        let forwarding = Weak::clone(&cluster.this);
+        cluster
+            .database
+            .forward_statements_by(move |graph, message| {
+                let cluster = forwarding.upgrade().ok_or("this member is stopping")?;
+                cluster.forward_statements(graph, message)
+            });
         let hearing = Weak::clone(&cluster.this);
         cluster.database.ask_levels_by(move |level| {
             let cluster = hearing.upgrade();
@@ -265,6 +277,12 @@ impl Cluster {
             bolt: self.bolt.get().map(|(service, _)| service.advertised()),
             graphs: graphs
                 .map(|(name, version)| (name.to_string(), version.0))
+                .collect(),
+            stopped: self
+                .database
+                .stopped_graphs()
+                .iter()
+                .map(ToString::to_string)
                 .collect(),
             leads: self.leading_member() == Some(self.member),
             led: Some(led.map(|(name, _)| name.to_string()).collect()),

@@ -8,7 +8,7 @@
 //!   GET /ledger/…       the ledgers of the graphs: signed tree heads and hashes, as C2SP tlog-tiles has them
 //! ```
 //!
-//! Nobody is asked who they are: what is told here is for probes and scrapers, which have no user. It is
+//! But for the [entries](crate::ledger) of ledgers, nobody is asked who they are: what is told here is for probes and scrapers, which have no user. It is
 //! about the server; of the data only the names of graphs, in the metrics, and hashes. Its connections are counted by
 //! themselves, so that a server whose places are all taken can still say that it is alive.
 
@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
-use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, HeaderValue};
+use hyper::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, HeaderMap, HeaderValue, WWW_AUTHENTICATE};
 use hyper::http::request::Parts;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -33,6 +33,7 @@ use tracing::warn;
 
 use crate::cluster::troubles;
 use crate::connections::Refusal;
+use crate::ledger;
 use crate::metrics::{self, End, Open, Requests};
 use crate::server::Shared;
 use crate::socket::Socket;
@@ -137,7 +138,7 @@ impl Service {
             let (head, _) = request.into_parts();
             async move {
                 let answer = match refusal {
-                    None => service.answer(head).await,
+                    None => service.answer(head, peer).await,
                     Some(_) => failed(ErrorCode::TooManyConnections, "too many connections\n"),
                 };
                 Ok::<_, Infallible>(answer)
@@ -161,7 +162,7 @@ impl Service {
         }
     }
 
-    async fn answer(self: Arc<Self>, request: Parts) -> Response<Full<Bytes>> {
+    async fn answer(self: Arc<Self>, request: Parts, peer: SocketAddr) -> Response<Full<Bytes>> {
         let started = Instant::now();
         if !matches!(request.method, Method::GET | Method::HEAD) {
             self.others.count(started.elapsed(), End::ClientError);
@@ -177,9 +178,10 @@ impl Service {
             "/health/ready" if self.topics.health => (&self.health, self.ready().await),
             "/build" if self.topics.health => (&self.others, build()),
             "/metrics" if self.topics.metrics => (&self.scrapes, self.scrape().await),
-            path if self.topics.health && path.starts_with("/ledger/") => {
-                (&self.others, self.ledger(path).await)
-            }
+            path if self.topics.health && path.starts_with("/ledger/") => (
+                &self.others,
+                self.ledger(path, request.headers.clone(), peer).await,
+            ),
             _ => {
                 let unknown = "not here; see docs/operations/monitoring.md\n";
                 (&self.others, text(StatusCode::NOT_FOUND, TEXT, unknown))
@@ -206,10 +208,16 @@ impl Service {
         }
     }
 
-    async fn ledger(&self, path: &str) -> Response<Full<Bytes>> {
+    async fn ledger(
+        &self,
+        path: &str,
+        headers: HeaderMap,
+        peer: SocketAddr,
+    ) -> Response<Full<Bytes>> {
         let shared = Arc::clone(&self.shared);
         let path = path.trim_start_matches("/ledger/").to_owned();
-        let read = tokio::task::spawn_blocking(move || shared.database.ledger_file(&path));
+        let read =
+            tokio::task::spawn_blocking(move || ledger::file(&shared, &path, &headers, peer.ip()));
         let Ok(file) = read.await else {
             return broken();
         };
@@ -220,6 +228,9 @@ impl Service {
         let value = HeaderValue::from_static;
         headers.insert(CONTENT_TYPE, value(file.content_type));
         headers.insert(CACHE_CONTROL, value(file.cache_control));
+        if file.status == StatusCode::UNAUTHORIZED {
+            headers.insert(WWW_AUTHENTICATE, value("Basic realm=\"retrograph\""));
+        }
         response
     }
 

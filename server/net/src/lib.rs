@@ -21,6 +21,7 @@ mod failures;
 pub mod grpc;
 pub mod http;
 mod identity;
+mod ledger;
 mod members;
 mod metrics;
 mod open_files;

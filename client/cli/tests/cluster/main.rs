@@ -4,6 +4,7 @@ mod copies;
 mod history;
 mod outcomes;
 mod reads;
+mod receipts;
 #[path = "../support/mod.rs"]
 mod support;
 
@@ -726,6 +727,17 @@ fn an_entry_that_cannot_be_applied_stops_its_graph_and_no_other() {
         (said.contains("neo4j") && said.contains("cannot be applied")).then_some(())
     });
     let count = "MATCH (n) RETURN count(n)";
+    eventually("nobody is sent there to read it", || {
+        let readers = |graph: &str| {
+            let table = format!(
+                "CALL dbms.routing.getRoutingTable({{}}, '{graph}') YIELD servers \
+                 RETURN [s IN servers WHERE s.role = 'READ' | s.addresses]"
+            );
+            let listed = cluster.query((damaged + 1) % 3, &table).success();
+            listed.contains(&cluster.members[damaged].running().bolt)
+        };
+        (!readers("neo4j") && readers("other")).then_some(())
+    });
     let before = read(&cluster, "neo4j", &format!("AS OF VERSION 1 {count}"));
     assert_eq!(only(&before), Some(&Value::Int(2)));
     let written = cluster.run(damaged, &["query", "other", "CREATE (:N)"]);

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `as_of` | an instant as text or datetime, or a version as integer |
 //! | `valid_at` | the instant in the world that the answer is about, as text or datetime |
-//! | `receipt` | true: the summary has a [receipt](retrograph_server::Receipt) of the answer; outside of transactions |
+//! | `receipt` | true: the summary has a [receipt](retrograph_server::Receipt) of the answer; `promise`: the promise of one |
 //! | `isolation` | `serializable` (as ever) or `snapshot` |
 //! | `source`, `activity`, `purpose` | text that is recorded with the commit |
 //! | `token` | a text of the client's own for this commit: repeated with it, it takes place once |
@@ -24,6 +24,7 @@ use retrograph_errors::ErrorCode;
 use retrograph_graph::Isolation;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
+use retrograph_server::Wanted;
 
 use super::parameters;
 use crate::target::{Terms, instant_of, read_instant};
@@ -37,8 +38,9 @@ pub fn terms(extra: &Extra) -> Result<Terms, Failure> {
     let metadata = &extra.metadata;
     if let Some(receipt) = metadata.get("receipt")
         && !matches!(receipt, retrograph_bolt::Value::Bool(_))
+        && wanted(extra) != Wanted::Promise
     {
-        return Err(bad("receipt", "expected true or false"));
+        return Err(bad("receipt", "expected true, false or \"promise\""));
     }
     let as_of = metadata.get("as_of");
     let isolation = match text(metadata, "isolation")?.as_deref() {
@@ -76,10 +78,13 @@ pub fn terms(extra: &Extra) -> Result<Terms, Failure> {
     })
 }
 
-/// Whether the answer is to be stated, and the client given the receipt.
-pub fn wants_receipt(extra: &Extra) -> bool {
-    let receipt = extra.metadata.get("receipt");
-    receipt == Some(&retrograph_bolt::Value::Bool(true))
+/// What the client is to be given beside the rows.
+pub fn wanted(extra: &Extra) -> Wanted {
+    match extra.metadata.get("receipt") {
+        Some(retrograph_bolt::Value::Bool(true)) => Wanted::Receipt,
+        Some(retrograph_bolt::Value::String(text)) if *text == *"promise" => Wanted::Promise,
+        _ => Wanted::Nothing,
+    }
 }
 
 /// The client's span of which the transaction is part, if it names one.

@@ -12,7 +12,7 @@ use retrograph_engine::{
     CancelToken, OpenTransaction, Origin, QueryError, Reservation, RunOptions,
 };
 use retrograph_errors::ErrorCode;
-use retrograph_server::Scope;
+use retrograph_server::{Scope, Wanted};
 use tokio::sync::mpsc::Sender;
 use tokio::sync::mpsc::error::TrySendError;
 
@@ -265,7 +265,7 @@ struct Transaction {
     notifications: NotificationFilter,
     origin: Origin,
     /// Whether its queries have receipts.
-    wants_receipts: bool,
+    wanted: Wanted,
     /// Its span, if its trace is kept.
     span: Option<Arc<traces::Transaction>>,
 }
@@ -409,9 +409,10 @@ impl Worker {
         let keys = ["as_of", "valid_at"];
         let names_state = keys.iter().any(|key| extra.metadata.contains_key(*key));
         let is_reading = extra.mode == Mode::Read || names_state;
-        // Only who leads the graph can put a statement into its ledger.
+        // Only who leads the graph can put a statement into its ledger at once.
+        let wants_receipt = extra::wanted(extra) == Wanted::Receipt;
         let database = &self.shared.database;
-        let is_stated = extra::wants_receipt(extra) || database.states_answers(None);
+        let is_stated = wants_receipt || database.requires_receipts(None);
         if is_reading && !is_stated && !database.has_moved_graphs() {
             return Ok(None);
         }
@@ -419,8 +420,7 @@ impl Worker {
         let identity = caller.acting_as(extra.impersonated.as_deref())?;
         let found = self.targets.locate(extra.database.as_deref(), &identity)?;
         if let Found::Here(target) = &found {
-            let is_stated =
-                extra::wants_receipt(extra) || database.states_answers(Some(&target.graph));
+            let is_stated = wants_receipt || database.requires_receipts(Some(&target.graph));
             if (is_reading || target.is_past()) && !is_stated {
                 return Ok(None);
             }
@@ -495,7 +495,7 @@ impl Worker {
             deadline,
             notifications: extra.notifications.or(&self.client.notifications),
             origin,
-            wants_receipts: extra::wants_receipt(extra),
+            wanted: extra::wanted(extra),
             span,
         });
         Ok(answer)
@@ -606,14 +606,17 @@ impl Worker {
         stream.ahead = ahead;
         stream.tells_database = tells_database;
         stream.kept_bytes_max = self.client.kept_bytes_max;
-        let (scope, mut options, wants_receipt) = match (&autocommit, &self.transaction) {
+        let (scope, mut options, wanted) = match (&autocommit, &self.transaction) {
             (Some((target, options, _)), _) => {
                 let options = options.clone();
                 stream.deadline = options
                     .timeout
                     .and_then(|limit| Some((Instant::now().checked_add(limit)?, limit)));
-                let wants_receipt = extra::wants_receipt(&run.extra);
-                (Scope::Alone(&target.graph), options, wants_receipt)
+                (
+                    Scope::Alone(&target.graph),
+                    options,
+                    extra::wanted(&run.extra),
+                )
             }
             (None, Some(transaction)) => {
                 stream.deadline = transaction.deadline;
@@ -625,18 +628,18 @@ impl Worker {
                     ..RunOptions::default()
                 };
                 let scope = Scope::Within(&transaction.open);
-                (scope, options, transaction.wants_receipts)
+                (scope, options, transaction.wanted)
             }
             (None, None) => return Ok(()),
         };
         options.cancel = Some(cancel);
         follow(&mut options);
-        let ran = self.shared.database.run(
+        let ran = self.shared.database.run_for(
+            wanted,
             scope,
             &run.query,
             &parameters,
             &options,
-            wants_receipt,
             &mut stream,
         );
         match ran {
@@ -650,7 +653,11 @@ impl Worker {
                     autocommit.is_some(),
                 );
                 if let Some(stated) = receipt {
-                    summary.insert("receipt".to_owned(), Value::Bytes(stated.receipt));
+                    let key = match wanted {
+                        Wanted::Promise => "promise",
+                        _ => "receipt",
+                    };
+                    summary.insert(key.to_owned(), Value::Bytes(stated.receipt));
                     summary.insert("opening".to_owned(), Value::Bytes(stated.opening));
                 }
                 if let (Ended::Kept(rest), Some(result)) = (stream.end(summary), result) {

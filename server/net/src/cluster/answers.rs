@@ -47,6 +47,10 @@ impl Receive for Cluster {
                 let digested = serde_json::to_vec(&digested);
                 return Ok(digested.map_err(|error| error.to_string())?.into());
             }
+            if topic == topic::STATE {
+                cluster.database.take_statements(&question)?;
+                return Ok(bytes::Bytes::new());
+            }
             if topic == topic::COPY {
                 let order = serde_json::from_slice(&question);
                 let order = order.map_err(|error| error.to_string())?;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use retrograph_errors::chain;
+use retrograph_graph::Graph;
 use retrograph_raft::{GroupId, MemberId};
 use retrograph_server::CopyOrder;
 use serde::{Deserialize, Serialize};
@@ -167,5 +168,22 @@ impl Cluster {
         let answer = self.network.ask(&peer, topic, question.into());
         let answer = self.wait(ELECTION_TIME, &peer, answer)?;
         String::from_utf8(answer.into()).map_err(|error| error.to_string())
+    }
+
+    /// Hands statements to the member that leads their graph. Without one it fails at once: they are tried again.
+    pub(super) fn forward_statements(
+        &self,
+        graph: &Arc<Graph>,
+        message: Vec<u8>,
+    ) -> Result<(), String> {
+        let leader = self.leader_of(&Located::Here(Arc::clone(graph)));
+        match leader.ok_or("no member leads the graph")? {
+            leader if leader == self.member => self.database.take_statements(&message),
+            leader => {
+                let peer = self.peer(leader)?;
+                let answer = self.network.ask(&peer, topic::STATE, message.into());
+                self.wait(ELECTION_TIME, &peer, answer).map(drop)
+            }
+        }
     }
 }

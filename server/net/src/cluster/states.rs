@@ -36,6 +36,8 @@ pub(crate) struct GraphCopy {
     pub(crate) version: Option<u64>,
     /// Whether the member leads the graph.
     pub(crate) is_led: bool,
+    /// Whether it follows its log no more, so that it answers of its past at most.
+    pub(crate) is_stopped: bool,
 }
 
 impl Cluster {
@@ -89,12 +91,14 @@ impl Cluster {
         };
         members.retain(|member| member.is_up && !member.is_drained);
         let copies = members.iter().filter_map(|member| member.graphs.get(graph));
+        let are_all_stopped = copies.clone().all(|copy| copy.is_stopped);
         let is_empty = copies
             .filter_map(|copy| copy.version)
             .all(|version| version == 0);
         let mut servers = Servers::of_cluster();
         for member in members {
             let copy = member.graphs.get(graph).copied();
+            let copy = copy.filter(|copy| !copy.is_stopped || are_all_stopped);
             let address = match member.id == self.member {
                 true => Some(own.to_owned()),
                 false => member.bolt,
@@ -156,6 +160,7 @@ fn copies(
             let copy = GraphCopy {
                 version: Some(*version),
                 is_led: leads(name).unwrap_or_else(told),
+                is_stopped: status.stopped.contains(name),
             };
             copies.insert(name.clone(), copy);
         }

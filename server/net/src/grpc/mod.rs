@@ -14,7 +14,7 @@
 mod admin;
 mod api;
 mod awaited;
-mod caller;
+pub(crate) mod caller;
 mod changes;
 mod elements;
 mod imported;

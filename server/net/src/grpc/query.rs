@@ -12,7 +12,7 @@ use retrograph_graph::value::Value;
 use retrograph_proto::v1;
 use retrograph_proto::v1::query_server::Query;
 use retrograph_proto::v1::run_response::Part;
-use retrograph_server::{Receipt, Scope};
+use retrograph_server::{Receipt, Scope, Wanted};
 use tonic::{Request, Response, Status};
 
 use super::api::Api;
@@ -43,10 +43,7 @@ impl Query for Api {
         let request = request.into_inner();
         let text = Text::of(request.query, request.mode)?;
         let parameters = values::parameters(request.parameters)?;
-        let wants_receipt = request
-            .options
-            .as_ref()
-            .is_some_and(|options| options.receipt);
+        let wanted = wanted(request.options.as_ref());
         let (graph, terms) = terms::read(request.options)?;
         let called = call.clone();
         self.stream(&called, CancelToken::new(), move |api, responses| {
@@ -57,16 +54,16 @@ impl Query for Api {
             }
             let running = api.register(&call, responses.cancel());
             let mut rows = Rows::new(responses, running.id.clone(), &target);
-            let ran = api.shared.database.run(
+            let ran = api.shared.database.run_for(
+                wanted,
                 Scope::Alone(&target.graph),
                 text.full(),
                 &parameters,
                 &options,
-                wants_receipt,
                 &mut rows,
             );
             let (summary, receipt) = rows.end(ran, &text)?;
-            let mut told = summary_of(&summary, receipt);
+            let mut told = summary_of(&summary, wanted, receipt);
             told.bookmark = summary
                 .version
                 .and_then(|version| bookmark::of(&target.graph, version));
@@ -263,11 +260,22 @@ impl RowSink for Rows<'_> {
     }
 }
 
+/// What a client is to be given beside the rows.
+pub fn wanted(options: Option<&v1::TransactionOptions>) -> Wanted {
+    options.map_or(Wanted::Nothing, |options| {
+        Wanted::of(options.receipt, options.promise)
+    })
+}
+
 /// What is said at the end of an answer.
-pub fn summary_of(summary: &Summary, receipt: Option<Receipt>) -> v1::Summary {
-    let (receipt, opening) = receipt
+pub fn summary_of(summary: &Summary, wanted: Wanted, stated: Option<Receipt>) -> v1::Summary {
+    let (message, opening) = stated
         .map(|stated| (stated.receipt, stated.opening))
         .unwrap_or_default();
+    let (receipt, promise) = match wanted {
+        Wanted::Promise => (Vec::new(), message),
+        _ => (message, Vec::new()),
+    };
     let counters = &summary.counters;
     let access = match summary.access {
         Access::Read => v1::Access::Read,
@@ -320,6 +328,7 @@ pub fn summary_of(summary: &Summary, receipt: Option<Receipt>) -> v1::Summary {
         compile_time: Some(terms::told(summary.compile_time)),
         run_time: Some(terms::told(summary.run_time)),
         receipt,
+        promise,
         opening,
     }
 }

@@ -363,7 +363,7 @@ impl Method {
         let is_stated = |name: &str| {
             // Which graph is meant by no name is found out later.
             let graph = database.graph(name).ok();
-            database.states_answers(None) && database.states_answers(graph.as_ref())
+            database.requires_receipts(None) && database.requires_receipts(graph.as_ref())
         };
         let may_write = |options: Option<v1::TransactionOptions>| {
             options.is_none_or(|options| {

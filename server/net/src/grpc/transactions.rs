@@ -13,7 +13,7 @@ use retrograph_errors::ErrorCode;
 use retrograph_proto::v1;
 use retrograph_proto::v1::run_response::Part;
 use retrograph_proto::v1::transactions_server::Transactions;
-use retrograph_server::Scope;
+use retrograph_server::{Scope, Wanted};
 use tonic::{Request, Response, Status};
 
 use super::api::{Api, TAG_MARK};
@@ -41,8 +41,8 @@ struct Entry {
     target: Target,
     /// Whose rights count.
     identity: Identity,
-    /// Whether its queries have receipts.
-    wants_receipts: bool,
+    /// What its queries give beside their rows.
+    wanted: Wanted,
     origin: Origin,
     /// How long it may wait for its next call.
     idle: Duration,
@@ -224,8 +224,7 @@ impl Transactions for Api {
         };
         let request = request.into_inner();
         let wanted = terms::duration("idle_timeout", request.idle_timeout)?;
-        let options = request.options.as_ref();
-        let wants_receipts = options.is_some_and(|options| options.receipt);
+        let proofs = super::query::wanted(request.options.as_ref());
         let (graph, terms) = terms::read(request.options)?;
         let longest = self.options.transaction_idle;
         let idle = wanted.map_or(longest, |wanted| wanted.min(longest));
@@ -256,7 +255,7 @@ impl Transactions for Api {
                 owner: call.session.caller.identity.actor(),
                 target,
                 identity,
-                wants_receipts,
+                wanted: proofs,
                 origin,
                 idle,
                 deadline,
@@ -294,6 +293,7 @@ impl Transactions for Api {
                 return Err(over(&id));
             };
             let entry = &taken.entry;
+            let wanted = entry.wanted;
             let rest = entry
                 .deadline
                 .map(|at| at.saturating_duration_since(Instant::now()));
@@ -308,19 +308,19 @@ impl Transactions for Api {
             }
             let running = api.register(&call, responses.cancel());
             let mut rows = Rows::new(responses, running.id.clone(), &entry.target);
-            let ran = api.shared.database.run(
+            let ran = api.shared.database.run_for(
+                wanted,
                 Scope::Within(open),
                 text.full(),
                 &parameters,
                 &options,
-                entry.wants_receipts,
                 &mut rows,
             );
             let ended = rows.end(ran, &text);
             // Before the client is told, so that it can go on at once.
             taken.give_back();
             let (summary, receipt) = ended?;
-            responses.send(part(Part::Summary(summary_of(&summary, receipt))))
+            responses.send(part(Part::Summary(summary_of(&summary, wanted, receipt))))
         })
         .await
     }
