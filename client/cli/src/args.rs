@@ -1,6 +1,8 @@
 //! The command line: subcommands, options and their help.
 
 mod import;
+mod job;
+mod key;
 mod receipt;
 
 use std::path::PathBuf;
@@ -17,6 +19,8 @@ use crate::settings::SettingArguments;
 pub use import::{
     CsvArguments, ExportArguments, ExportFormat, ImportArguments, ImportSource, Neo4jArguments,
 };
+pub use job::JobAction;
+pub use key::{KeyAction, TrustedArguments};
 pub use receipt::{
     AuditArguments, DiscloseArguments, ManifestArguments, ManifestForm, ReceiptsAction,
     ReplayArguments, VerifyArguments, WitnessArguments,
@@ -84,11 +88,11 @@ pub enum Command {
     },
     /// Check a receipt, or all that a data directory holds
     Verify(VerifyArguments),
-    /// Tell which commits an import made, with the proof of each
+    /// Tell what an import or an export did, with the proof of each step
     Manifest(ManifestArguments),
     /// Run the query of a receipt again, and tell how the answer differs today
     Replay(ReplayArguments),
-    /// Prove that a row was in an answer, without showing the others
+    /// Prove a row of an answer, who asked, or a property that a commit wrote, and show nothing else
     Disclose(DiscloseArguments),
     /// Follow the ledger of a server, and sign that it only grows
     Witness(WitnessArguments),
@@ -96,6 +100,16 @@ pub enum Command {
     Receipts {
         #[command(subcommand)]
         action: ReceiptsAction,
+    },
+    /// Have the keys that sign receipts certified by a root, and find out which are
+    Key {
+        #[command(subcommand)]
+        action: KeyAction,
+    },
+    /// List, watch and cancel the long work of a server
+    Job {
+        #[command(subcommand)]
+        action: JobAction,
     },
     /// Tell from receipts who asked how much, and what is missing
     Audit(AuditArguments),
@@ -457,6 +471,9 @@ pub struct QueryArguments {
     /// ends in .open
     #[arg(long, value_name = "FILE")]
     pub receipt: Option<PathBuf>,
+    /// With --receipt: write the promise of the receipt, which waits for no disk
+    #[arg(long, requires = "receipt")]
+    pub promise: bool,
     /// How results are printed
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub output: Format,

@@ -9,6 +9,7 @@ use std::time::Duration;
 use retrograph_engine::{Parameters, Summary};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
+use retrograph_server::Wanted;
 
 use crate::failure::Failure;
 use crate::moment::Moment;
@@ -42,7 +43,7 @@ pub trait Conversation {
     fn set_timeout(&mut self, timeout: Option<Duration>);
 
     /// Has the answers of queries stated in the ledger, or no more.
-    fn ask_for_receipts(&mut self, is_wanted: bool);
+    fn ask_for(&mut self, wanted: Wanted);
 
     /// Runs one statement and prints its rows. Ctrl-C cancels it.
     fn run(
@@ -152,7 +153,7 @@ pub struct Ran {
 /// A receipt with what it keeps to itself.
 #[derive(Clone, Debug, Default)]
 pub struct Proof {
-    /// The receipt.
+    /// The receipt, or its promise.
     pub receipt: Vec<u8>,
     /// Who asked what.
     pub opening: Vec<u8>,

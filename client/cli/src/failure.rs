@@ -127,6 +127,15 @@ impl Failure {
     }
 }
 
+impl Failure {
+    /// What it says, as a part of another message.
+    pub fn reason(&self) -> &str {
+        self.message
+            .strip_prefix("error: ")
+            .unwrap_or(&self.message)
+    }
+}
+
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)

@@ -10,6 +10,7 @@ mod builds;
 mod commands;
 mod conversation;
 mod demo;
+mod evidence;
 mod failure;
 mod interrupt;
 mod json;
@@ -56,7 +57,7 @@ pub fn run() -> ExitCode {
         Command::Retention { action } => {
             commands::past::retention(&reachable(action.server()), action)
         }
-        Command::Verify(arguments) => commands::receipt::verify(&data, &arguments),
+        Command::Verify(arguments) => commands::verify::verify(&data, &arguments),
         Command::Manifest(arguments) => {
             commands::manifest::manifest(&reachable(&arguments.server), &arguments)
         }
@@ -70,8 +71,10 @@ pub fn run() -> ExitCode {
             commands::audit::audit(&reachable(&arguments.server), arguments)
         }
         Command::Disclose(arguments) => {
-            commands::receipt::disclose(&reachable(&arguments.server), &arguments)
+            commands::disclose::disclose(&reachable(&arguments.server), &arguments)
         }
+        Command::Key { action } => commands::key::run(&reachable, action),
+        Command::Job { action } => commands::job::run(&reachable(action.server()), &action),
         Command::Witness(arguments) => commands::witness::witness(&arguments),
         Command::Import { source } => commands::import::run(&place(source.server()), source),
         Command::Export(arguments) => {

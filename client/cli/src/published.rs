@@ -1,23 +1,37 @@
 //! A ledger that a server publishes, read over HTTP.
 
 use std::path::Path;
+use std::rc::Rc;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use retrograph_heads::{Resource, SignedHead};
 use retrograph_identity::web_agent;
-use retrograph_ledger::{Hash, TILE_WIDTH, TileId, TileStore, TreeReader};
+use retrograph_ledger::{
+    Hash, TILE_WIDTH, TileId, TileStore, TreeReader, leaf_hash, verify_inclusion,
+};
+use retrograph_verify::TreeHead;
 
 use crate::failure::Failure;
 
-/// The longest answer that is read: a tile has 8 KiB.
-const ANSWER_BYTES_MAX: u64 = 1 << 20;
+/// The longest answer that is read: a tile has 8 KiB, a note about a key less than one.
+const ANSWER_BYTES_MAX: u64 = 16 << 20;
 
 /// Gives what is at an address.
 type Fetch = dyn Fn(&str) -> Result<Vec<u8>, Unreachable>;
 
 /// See the module.
 pub struct PublishedLedger {
-    fetch: Box<Fetch>,
+    fetch: Rc<Fetch>,
     base: String,
+}
+
+/// A leaf of the ledger of the graph `system`, as its server says.
+pub struct Record {
+    /// Which one.
+    pub leaf: u64,
+    /// What it is the hash of.
+    pub data: Vec<u8>,
 }
 
 /// The ledger cannot be read.
@@ -57,7 +71,7 @@ impl PublishedLedger {
                 .map_err(|error| failed(error.to_string()))
         };
         Ok(Self {
-            fetch: Box::new(fetch),
+            fetch: Rc::new(fetch),
             base: url.trim_end_matches('/').to_owned(),
         })
     }
@@ -71,6 +85,62 @@ impl PublishedLedger {
         let head = self.file(Resource::Checkpoint)?;
         SignedHead::parse(&head)
             .map_err(|error| Failure::new(format!("{} gives no tree head: {error}", self.base)))
+    }
+
+    /// The ledger of the graph `system` of the same server.
+    pub fn system(&self) -> Self {
+        let (ledgers, _) = self.base.rsplit_once('/').unwrap_or_default();
+        Self {
+            fetch: Rc::clone(&self.fetch),
+            base: format!("{ledgers}/system"),
+        }
+    }
+
+    /// The records at a path.
+    pub fn records(&self, path: &str) -> Result<Vec<Record>, Failure> {
+        let url = format!("{}/{path}", self.base);
+        let record = |line: &str| {
+            let (leaf, data) = line.split_once(' ')?;
+            let (leaf, data) = (leaf.parse().ok()?, STANDARD.decode(data).ok()?);
+            Some(Record { leaf, data })
+        };
+        let lines = String::from_utf8_lossy(&(self.fetch)(&url)?).into_owned();
+        let records: Option<_> = lines.lines().map(record).collect();
+        records.ok_or_else(|| Failure::new(format!("{url} gives no records")))
+    }
+
+    /// The first tree head of this ledger with so many leaves or more that is recorded.
+    pub fn recorded_head(&self, size: u64) -> Result<Record, Failure> {
+        let not_yet = |reason: &dyn std::fmt::Display| {
+            Failure::new(format!(
+                "tree heads are recorded within seconds, and none holds the receipt yet: {reason}"
+            ))
+        };
+        let found = self.records(&format!("record/{size}"));
+        let first = found
+            .map_err(|failure| not_yet(&failure.reason()))?
+            .into_iter()
+            .next();
+        first.ok_or_else(|| not_yet(&"the answer is empty"))
+    }
+
+    /// Checks that the ledger with a head holds a record.
+    pub fn check_record(&self, record: &Record, head: &TreeHead) -> Result<(), Failure> {
+        let (leaf, size) = (record.leaf, head.size);
+        if leaf >= size {
+            return Err(Failure::new(format!(
+                "the tree head given has {size} leaves, and the record is leaf {leaf}: get a newer one"
+            )));
+        }
+        let proof = TreeReader::new(Tiles { ledger: self, size }).inclusion_proof(leaf, size);
+        let proof = proof.map_err(|error| Failure::new(retrograph_errors::chain(&error)))?;
+        verify_inclusion(&leaf_hash(&record.data), leaf, size, &head.root, &proof).map_err(
+            |error| {
+                Failure::new(format!(
+                    "the tree head given does not hold the record: {error}"
+                ))
+            },
+        )
     }
 
     /// The proof that the ledger with `size` leaves goes on from the one with `old`.

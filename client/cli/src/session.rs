@@ -15,7 +15,7 @@ use retrograph_graph::commit::CommitInfo;
 use retrograph_graph::ids::IndexId;
 use retrograph_graph::value::Value;
 use retrograph_ingest::ImportFolder;
-use retrograph_server::{Caches, Database, OpenOptions, Receipt, Scope};
+use retrograph_server::{Caches, Database, OpenOptions, Receipt, Scope, Wanted};
 
 use crate::builds;
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Proof, Ran, parameter};
@@ -97,7 +97,7 @@ pub struct Session {
     moment: Moment,
     parameters: Parameters,
     timeout: Option<Duration>,
-    wants_receipts: bool,
+    wanted: Wanted,
 }
 
 impl Session {
@@ -112,7 +112,7 @@ impl Session {
             moment: Moment::Now,
             parameters: Parameters::new(),
             timeout: None,
-            wants_receipts: false,
+            wanted: Wanted::Nothing,
         }
     }
 
@@ -198,14 +198,9 @@ impl Session {
             Some(open) => Scope::Within(open),
             None => Scope::Alone(&self.chosen()?.graph),
         };
-        let result = self.database.run(
-            scope,
-            text,
-            &self.parameters,
-            &options,
-            self.wants_receipts,
-            sink,
-        );
+        let result =
+            self.database
+                .run_for(self.wanted, scope, text, &self.parameters, &options, sink);
         if let Ok((summary, _)) = &result
             && summary.counters.indexes_added > 0
         {
@@ -304,8 +299,8 @@ impl Conversation for Session {
         self.timeout = timeout;
     }
 
-    fn ask_for_receipts(&mut self, is_wanted: bool) {
-        self.wants_receipts = is_wanted;
+    fn ask_for(&mut self, wanted: Wanted) {
+        self.wanted = wanted;
     }
 
     fn run(

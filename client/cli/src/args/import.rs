@@ -199,6 +199,10 @@ pub struct ExportArguments {
     /// The file for JSON Lines [default: standard output], or the directory for CSV
     #[arg(long, value_name = "PATH", required_if_eq("format", "csv"))]
     pub to: Option<PathBuf>,
+    /// State in the ledger under this name how far the file is written, so that it has a manifest; run again, it goes on
+    /// where it was stopped
+    #[arg(long, value_name = "NAME", requires = "to")]
+    pub job: Option<String>,
     #[command(flatten)]
     pub server: ServerArguments,
 }

@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use retrograph_keys::KeyName;
+use retrograph_receipt::Claim;
 
-use super::ServerArguments;
+use super::{MomentArguments, ServerArguments};
 use crate::output::Format;
 use crate::past::Point;
 
@@ -18,7 +19,7 @@ use crate::past::Point;
     everything in the data directory is computed anew, while no server has it open."
 )]
 pub struct VerifyArguments {
-    /// The receipt
+    /// The receipt, or its promise
     #[arg(conflicts_with = "store")]
     pub receipt: Option<PathBuf>,
     /// The file with the public keys that are trusted, one a line
@@ -30,21 +31,38 @@ pub struct VerifyArguments {
     /// A row of the answer, as `retrograph disclose` wrote it
     #[arg(long, value_name = "FILE", conflicts_with = "store")]
     pub row: Option<PathBuf>,
+    /// The promise that the receipt is to keep
+    #[arg(long, value_name = "FILE", requires = "receipt")]
+    pub promise: Option<PathBuf>,
     /// Where the ledger is published, such as http://db1:7689/ledger/ID: it must still go on from the receipt
     #[arg(long, value_name = "URL", conflicts_with = "store")]
     pub ledger: Option<String>,
     /// The certificate authorities of that address [default: those of the system]
     #[arg(long, value_name = "FILE", requires = "ledger")]
     pub ca: Option<PathBuf>,
-    /// Check the manifest of an import
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "store"])]
+    /// Check the manifest of an import or an export
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "store", "head"])]
     pub manifest: Option<PathBuf>,
+    /// With --manifest: the file that the export is to have written
+    #[arg(long, value_name = "FILE", requires = "manifest")]
+    pub file: Option<PathBuf>,
+    /// Check the proof of a property, as `retrograph disclose` wrote it
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "store", "manifest", "head"])]
+    pub property: Option<PathBuf>,
     /// Check what the data directory holds
     #[arg(long)]
     pub store: bool,
-    /// With --store: a receipt that the ledger must still go on from
-    #[arg(long, value_name = "RECEIPT", requires = "store")]
+    /// A tree head from elsewhere: the ledger of the receipt must lead to it. With --store a tree head or a receipt, which
+    /// the ledger must still go on from
+    #[arg(long, value_name = "FILE")]
     pub head: Option<PathBuf>,
+    /// The public keys of witnesses that must all have signed that tree head, one a line
+    #[arg(long, value_name = "FILE", requires = "head")]
+    pub witness_key: Option<PathBuf>,
+    /// With --store and --head: build the graph anew from its commits, in a temporary folder, and run the queries of its
+    /// receipts there
+    #[arg(long, requires_all = ["store", "head"])]
+    pub replay: bool,
     /// How it is printed
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub output: Format,
@@ -59,7 +77,7 @@ pub struct VerifyArguments {
 pub struct ManifestArguments {
     /// The graph
     pub graph: String,
-    /// The name of the import: that of its file, unless --job gave another
+    /// The name of the job; of an import that of its file, unless --job gave another
     pub job: String,
     /// How it is written
     #[arg(long = "as", value_enum, default_value_t = ManifestForm::Lines)]
@@ -72,7 +90,7 @@ pub struct ManifestArguments {
 /// How a manifest is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum ManifestForm {
-    /// A line of JSON for each commit, with its proof
+    /// A line of JSON for each step, with its proof
     Lines,
     /// W3C PROV-JSON
     Prov,
@@ -116,12 +134,28 @@ fn parse_against(text: &str) -> Result<Point, String> {
     after_help = "Example: retrograph disclose r.cose --row 3 --to row.proof\n\n\
     Whoever has the receipt checks it with `retrograph verify r.cose --log-key signing.pub --row row.proof`."
 )]
+#[command(group = ArgGroup::new("what").required(true).args(["row", "fields", "property"]))]
 pub struct DiscloseArguments {
     /// The receipt
-    pub receipt: PathBuf,
+    #[arg(required_unless_present = "property", conflicts_with = "property")]
+    pub receipt: Option<PathBuf>,
     /// Which row, counted from 1 in the order in which the query gives them
     #[arg(long, value_name = "NUMBER")]
-    pub row: u32,
+    pub row: Option<u32>,
+    /// Write an SD-JWT that shows these of query, parameters, principal, purpose and rows
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub fields: Vec<Claim>,
+    /// Prove that a commit left an element with this property
+    #[arg(long, value_name = "NAME", requires_all = ["graph", "element"])]
+    pub property: Option<String>,
+    /// With --property: the graph
+    #[arg(long, requires = "property")]
+    pub graph: Option<String>,
+    /// With --property: the id of the element, such as n:7
+    #[arg(long, value_name = "ID", requires = "property")]
+    pub element: Option<String>,
+    #[command(flatten)]
+    pub moment: MomentArguments,
     /// Where the proof is written
     #[arg(long, value_name = "FILE")]
     pub to: PathBuf,
@@ -137,10 +171,10 @@ pub struct DiscloseArguments {
 #[command(
     after_help = "Example: retrograph witness http://db1:7689/ledger/ID --log-key signing.pub --keep witness --every 10s\n\n\
     The witness belongs on a machine that the operator of the server cannot change. It keeps the newest tree head with its \
-    signature in a folder, and ends with an error once the ledger does not go on from there."
+    signature in latest.head of a folder, and ends with an error once the ledger does not go on from there."
 )]
 pub struct WitnessArguments {
-    /// Where the ledger is published; the server lists its ledgers at /ledger/
+    /// Where the ledger is published; the server lists its ledgers at /ledger/, and /ledger/system records them all
     pub ledger: String,
     /// The file with the public keys that sign it, one a line
     #[arg(long, value_name = "FILE")]
@@ -170,6 +204,9 @@ pub enum ReceiptsAction {
         /// `all`, `none`, or a share that is drawn by lot, such as 5%
         #[arg(long, value_name = "SHARE", value_parser = parse_share)]
         r#for: f64,
+        /// And all answers to the users of this role; may be said several times
+        #[arg(long = "role", value_name = "NAME")]
+        roles: Vec<String>,
         /// Have queries fail whose answers cannot be stated at once
         #[arg(long)]
         required: bool,
@@ -200,6 +237,17 @@ pub enum ReceiptsAction {
         #[command(flatten)]
         server: ServerArguments,
     },
+    /// Fetch the receipt that was promised, with the opening beside it
+    #[command(after_help = "Example: retrograph receipts redeem p.cose --to r.cose")]
+    Redeem {
+        /// The promise
+        promise: PathBuf,
+        /// Where the receipt is written
+        #[arg(long, value_name = "FILE")]
+        to: PathBuf,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
     /// Fetch a receipt, with the opening beside it
     #[command(after_help = "Example: retrograph receipts get harbor 01a8f2c4-… --to r.cose")]
     Get {
@@ -222,6 +270,7 @@ impl ReceiptsAction {
             Self::Keep { server, .. }
             | Self::List { server, .. }
             | Self::RotateKey { server, .. }
+            | Self::Redeem { server, .. }
             | Self::Get { server, .. } => server,
         }
     }

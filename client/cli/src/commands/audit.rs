@@ -6,9 +6,10 @@ use std::path::Path;
 use retrograph_graph::value::Value;
 
 use super::query;
-use super::receipt::{rows, write};
+use super::receipt::{id_of, rows};
 use crate::args::{AuditArguments, QueryArguments, ReceiptsAction};
 use crate::conversation::{Conversation, Proof};
+use crate::evidence::write;
 use crate::failure::Failure;
 use crate::past::{Point, literal};
 use crate::remote::Place;
@@ -23,12 +24,18 @@ pub fn receipts(place: &Place, action: ReceiptsAction) -> Result<(), Failure> {
         ReceiptsAction::Keep {
             graph,
             r#for: share,
+            roles,
             required,
             ..
         } => QueryArguments {
             text: Some(format!(
-                "CALL graph.issueReceipts({}, {share:?}, {required})",
-                literal(&graph)
+                "CALL graph.issueReceipts({}, {share:?}, {required}{})",
+                literal(&graph),
+                // Older servers know no roles.
+                match roles.iter().map(|role| literal(role)).collect::<Vec<_>>() {
+                    roles if roles.is_empty() => String::new(),
+                    roles => format!(", [{}]", roles.join(", ")),
+                }
             )),
             graph: Some(graph),
             ..QueryArguments::default()
@@ -53,6 +60,7 @@ pub fn receipts(place: &Place, action: ReceiptsAction) -> Result<(), Failure> {
             text: Some(format!("CALL graph.rotateReceiptKey({lost})")),
             ..QueryArguments::default()
         },
+        ReceiptsAction::Redeem { promise, to, .. } => return redeem(place, &promise, &to),
         ReceiptsAction::Get { graph, id, to, .. } => {
             let mut session = query::begin(place, &QueryArguments::default())?;
             session.use_graph(&graph)?;
@@ -63,6 +71,22 @@ pub fn receipts(place: &Place, action: ReceiptsAction) -> Result<(), Failure> {
         }
     };
     query::run(place, query)
+}
+
+/// Fetches the receipt that was promised, from whichever graph has it.
+fn redeem(place: &Place, promise: &Path, to: &Path) -> Result<(), Failure> {
+    let id = id_of(promise)?;
+    let mut session = query::begin(place, &QueryArguments::default())?;
+    for graph in session.graphs()? {
+        session.use_graph(&graph.name)?;
+        if let Some(proof) = fetch(&mut *session, id.as_str().into())? {
+            return write(to, &proof);
+        }
+    }
+    Err(Failure::new(
+        "no graph here has this receipt for you; once the deadline has passed that `retrograph verify` tells, the promise is \
+         broken, and proves that",
+    ))
 }
 
 /// From when to when, as `graph.receipts` is told.

@@ -2,9 +2,11 @@
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
+use std::sync::Arc;
 
 use retrograph_engine::Output;
 use retrograph_graph::Graph;
+use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_ingest::export::{
     ExportError, ExportReport, export_csv, export_history, export_jsonl, export_times, node_line,
@@ -12,15 +14,25 @@ use retrograph_ingest::export::{
 };
 use retrograph_ingest::schema;
 
+use super::export_job::ExportJob;
 use crate::args::{ExportArguments, ExportFormat};
+use crate::conversation::Conversation;
 use crate::failure::{Failure, chain};
 use crate::moment::Moment;
-use crate::remote::{self, Connection, Place, Server};
-use crate::session::open;
+use crate::remote::{self, Connection, Place, Remote, Server};
+use crate::session::{Session, actor, open};
 use crate::terminal;
+
+/// How many bytes of lines are fetched from a server before they are written.
+const FETCHED_BYTES: usize = 256 << 10;
 
 /// Runs the command.
 pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
+    if arguments.job.is_some() && arguments.format == ExportFormat::Csv {
+        return Err(Failure::new(
+            "a job writes one file: export JSON Lines (--format jsonl)",
+        ));
+    }
     let data = match place {
         Place::Here(data) => data,
         Place::There(server) => return from_server(server, arguments),
@@ -55,13 +67,44 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
         }
         return Ok(());
     }
-    let mut out = out(arguments)?;
     let export = match arguments {
         ExportArguments { history: true, .. } => export_history,
         ExportArguments { times: true, .. } => export_times,
         _ => export_jsonl,
     };
-    say(export(&read, &mut *out))
+    let Some(name) = &arguments.job else {
+        return say(export(&read, &mut *out(arguments)?));
+    };
+    let session = Box::new(Session::new(Arc::clone(&database), actor(None)));
+    let mut job = open_job(session, name, read.version(), arguments)?;
+    say(export(&graph.read_at(job.version())?, &mut job))?;
+    job.finish()
+}
+
+fn open_job(
+    mut session: Box<dyn Conversation>,
+    name: &str,
+    version: Version,
+    arguments: &ExportArguments,
+) -> Result<ExportJob, Failure> {
+    let form = match arguments {
+        ExportArguments { history: true, .. } => "history",
+        ExportArguments { times: true, .. } => "times",
+        _ => "state",
+    };
+    session.use_graph(&arguments.graph)?;
+    let path = arguments
+        .to
+        .as_deref()
+        .ok_or_else(|| Failure::new("a job needs --to"))?;
+    let job = ExportJob::open(session, (name, form), version, path)?;
+    if job.version() != version && arguments.moment.moment() != Moment::Now {
+        let began = job.version();
+        return Err(Failure::new(format!(
+            "the export `{name}` is of version {began}"
+        )));
+    }
+    Ok(job)
 }
 
 /// A graph of a server, read by queries of one version.
@@ -83,50 +126,79 @@ fn from_server(server: &Server, arguments: &ExportArguments) -> Result<(), Failu
         Moment::Now => connection.wait(graph.latest_version())?.version.into(),
         moment => remote::instant(moment),
     };
-    let mut out = out(arguments)?;
+    let Some(name) = &arguments.job else {
+        return fetch(&connection, &graph, moment, &mut *out(arguments)?);
+    };
+    let ran = connection.wait(graph.query("RETURN 1").read_only().at(moment).run())?;
+    let version = ran
+        .version
+        .ok_or_else(|| Failure::new("the server tells no version"))?;
+    let mut job = open_job(
+        Box::new(Remote::open(server)?),
+        name,
+        Version(version),
+        arguments,
+    )?;
+    fetch(&connection, &graph, job.version().0.into(), &mut job)?;
+    job.finish()
+}
+
+/// Writes the lines of a state of a graph at a server.
+fn fetch(
+    connection: &Connection,
+    graph: &retrograph_client::Graph,
+    moment: retrograph_client::Moment,
+    out: &mut dyn Write,
+) -> Result<(), Failure> {
     let mut report = ExportReport::default();
-    let mut error = None;
     let queries = ["MATCH (n) RETURN n", "MATCH ()-[r]->() RETURN r"];
     for text in queries.into_iter().chain(schema::QUERIES) {
-        let query = graph.query(text).read_only().at(moment);
-        let work = async {
-            let mut rows = query.stream().await?;
-            while let Some(row) = rows.next().await? {
-                for value in row.into_values() {
-                    let line = match remote::shown(value)? {
-                        Output::Node(node) => {
-                            report.nodes += 1;
-                            let id = node.id.0.to_string();
-                            node_line(&id, &node.labels, node.properties.iter())
-                        }
-                        Output::Relationship(of) => {
-                            report.relationships += 1;
-                            let ends = [of.start.0.to_string(), of.end.0.to_string()];
-                            let ends = [&*ends[0], &*ends[1]];
-                            relationship_line(&of.type_name, ends, of.properties.iter())
-                        }
-                        Output::Value(Value::String(statement)) => {
-                            report.schema += 1;
-                            schema_line(&statement)
-                        }
-                        // The queries return nothing else.
-                        _ => continue,
-                    };
-                    if let Err(failed) = writeln!(out, "{line}") {
-                        error = Some(failed);
-                        return Ok(());
+        let mut rows = connection.wait(graph.query(text).read_only().at(moment).stream())?;
+        loop {
+            let lines = connection.wait(async {
+                let mut lines = String::new();
+                while lines.len() < FETCHED_BYTES
+                    && let Some(row) = rows.next().await?
+                {
+                    for value in row.into_values() {
+                        lines.extend(
+                            line(remote::shown(value)?, &mut report).map(|line| line + "\n"),
+                        );
                     }
                 }
+                Ok(lines)
+            })?;
+            if let Err(error) = out.write_all(lines.as_bytes()) {
+                return say(Err(error.into()));
             }
-            Ok(())
-        };
-        connection.wait(work)?;
-        if let Some(error) = error.take() {
-            return say(Err(error.into()));
+            if lines.len() < FETCHED_BYTES {
+                break;
+            }
         }
     }
     let flushed = out.flush();
     say(flushed.map(|()| report).map_err(ExportError::from))
+}
+
+/// The line of what one of the queries returns.
+fn line(output: Output, report: &mut ExportReport) -> Option<String> {
+    let line = match output {
+        Output::Node(node) => {
+            report.nodes += 1;
+            node_line(&node.id.0.to_string(), &node.labels, node.properties.iter())
+        }
+        Output::Relationship(of) => {
+            report.relationships += 1;
+            let ends = [of.start.0.to_string(), of.end.0.to_string()];
+            relationship_line(&of.type_name, [&ends[0], &ends[1]], of.properties.iter())
+        }
+        Output::Value(Value::String(statement)) => {
+            report.schema += 1;
+            schema_line(&statement)
+        }
+        _ => return None,
+    };
+    Some(line.to_string())
 }
 
 fn out(arguments: &ExportArguments) -> Result<Box<dyn Write>, Failure> {

@@ -4,9 +4,11 @@ use std::io::Read;
 use std::path::Path;
 
 use retrograph_cypher::split_statements;
+use retrograph_server::Wanted;
 
 use crate::args::QueryArguments;
 use crate::conversation::{Conversation, Origin, Ran, choose};
+use crate::evidence;
 use crate::failure::{Failure, Kind};
 use crate::output::{Format, Printer};
 use crate::remote::{Place, Remote};
@@ -73,7 +75,7 @@ fn converse(
             let message = "a receipt is of one statement, and there are several";
             return Err(Failure::of(Kind::Usage, message));
         }
-        session.ask_for_receipts(true);
+        session.ask_for(Wanted::of(!arguments.promise, arguments.promise));
     }
     let ran = run_all(session, statements, origin, arguments.output, receipt);
     let built = session.finish_builds();
@@ -99,7 +101,7 @@ fn run_all(
             })
         })?;
         if let (Some(path), Some(proof)) = (receipt, &ran.proof) {
-            super::receipt::write(path, proof)?;
+            evidence::write(path, proof)?;
         }
         if terminal::is_watched() {
             terminal::remark(&ran.describe(true));

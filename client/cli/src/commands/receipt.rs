@@ -1,245 +1,21 @@
-//! `retrograph verify` and `retrograph replay`: receipts, checked by themselves and by asking again.
+//! `retrograph replay`: the query of a receipt, asked again; and finding the graph that has a receipt.
 
-use std::path::{Path, PathBuf};
-use std::str::FromStr;
+use std::path::Path;
 
 use retrograph_engine::Output;
-use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::text::to_text;
-use retrograph_keys::VerifierKey;
-use retrograph_receipt::{Plan, RowLeaf};
-use retrograph_verify::{Checked, PublicKey, TreeHead, check, stated};
+use retrograph_verify::stated;
 
 use super::query;
-use crate::args::{DiscloseArguments, QueryArguments, ReplayArguments, VerifyArguments};
-use crate::conversation::{Conversation, Proof};
+use crate::args::{QueryArguments, ReplayArguments};
+use crate::conversation::Conversation;
+use crate::evidence::{opening_of, read};
 use crate::failure::{Failure, Kind};
-use crate::manifest::Manifest;
-use crate::moment::format_instant;
 use crate::output::{Format, Printer};
 use crate::past::Point;
-use crate::published::PublishedLedger;
 use crate::remote::Place;
-use crate::session::open;
 use crate::terminal;
-
-/// The file of the opening that belongs to a receipt.
-fn opening_of(receipt: &Path) -> PathBuf {
-    receipt.with_extension("open")
-}
-
-/// Writes a receipt and its opening.
-pub fn write(path: &Path, proof: &Proof) -> Result<(), Failure> {
-    for (path, bytes) in [(path, &proof.receipt), (&*opening_of(path), &proof.opening)] {
-        std::fs::write(path, bytes)
-            .map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))?;
-    }
-    Ok(())
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    std::fs::read(path)
-        .map_err(|error| Failure::new(format!("cannot read {}: {error}", path.display())))
-}
-
-/// The public keys in a file, one a line.
-pub(super) fn verifier_keys(path: &Path) -> Result<Vec<VerifierKey>, Failure> {
-    let text = String::from_utf8_lossy(&read(path)?).into_owned();
-    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
-    let keys = lines.map(|line| {
-        VerifierKey::from_str(line)
-            .map_err(|error| Failure::new(format!("{} has no public key: {error}", path.display())))
-    });
-    let keys: Vec<VerifierKey> = keys.collect::<Result<_, _>>()?;
-    match keys.is_empty() {
-        true => Err(Failure::new(format!("{} is empty", path.display()))),
-        false => Ok(keys),
-    }
-}
-
-/// The same, for checking receipts.
-fn keys(path: &Path) -> Result<Vec<PublicKey>, Failure> {
-    let keys = verifier_keys(path)?.into_iter();
-    let keys = keys.map(|key| PublicKey::new(key.id().to_be_bytes(), &key.public().to_bytes()));
-    let keys = keys.collect::<Result<_, _>>();
-    keys.map_err(|error| Failure::new(format!("{} has no public key: {error}", path.display())))
-}
-
-fn checked(receipt: &Path, key: &Path) -> Result<Checked, Failure> {
-    let keys = keys(key)?;
-    check(&read(receipt)?, &keys, &keys).map_err(|refusal| {
-        let receipt = receipt.display();
-        Failure::new(format!("{receipt} proves nothing: {refusal}"))
-    })
-}
-
-/// `retrograph verify`
-pub fn verify(data: &Path, arguments: &VerifyArguments) -> Result<(), Failure> {
-    if arguments.store {
-        return verify_store(data, arguments);
-    }
-    let Some(file) = arguments.receipt.as_ref().or(arguments.manifest.as_ref()) else {
-        let message = "name a receipt to check, or say --manifest or --store";
-        return Err(Failure::of(Kind::Usage, message));
-    };
-    let Some(key) = &arguments.log_key else {
-        let message = "say with --log-key which public key is trusted: signing.pub of the server's data directory";
-        return Err(Failure::of(Kind::Usage, message));
-    };
-    if arguments.manifest.is_some() {
-        let text = String::from_utf8_lossy(&read(file)?).into_owned();
-        let manifest = Manifest::check(&text, &verifier_keys(key)?)?;
-        terminal::remark(&manifest.summary());
-        return Ok(());
-    }
-    let receipt = file;
-    let checked = checked(receipt, key)?;
-    let given = arguments.open.clone();
-    let path = given.clone().unwrap_or_else(|| opening_of(receipt));
-    let opening = match given.is_some() || path.exists() {
-        false => None,
-        true => Some(checked.check_opening(&read(&path)?).map_err(|refusal| {
-            Failure::new(format!("{} is not its opening: {refusal}", path.display()))
-        })?),
-    };
-    let statement = &checked.statement;
-    let instant = |time: i64| format_instant(SystemTime(time));
-    let mut facts = vec![
-        ("id", statement.id.to_string()),
-        ("ledger", statement.ledger.to_string()),
-        (
-            "leaf",
-            format!("{} of {}", checked.index, checked.head.size),
-        ),
-        ("version", statement.version.to_string()),
-        ("of", instant(statement.system_time)),
-        ("answered", instant(statement.answered_at)),
-        ("answer", statement.answer.to_string()),
-        (
-            "repeats",
-            match statement.plan {
-                Plan::Deterministic => "yes",
-                Plan::Pinned => "with the same plan",
-                Plan::NotReplayable => "no",
-            }
-            .to_owned(),
-        ),
-    ];
-    if let Some(valid) = statement.valid_time {
-        facts.push(("valid at", instant(valid)));
-    }
-    if !statement.is_complete {
-        facts.push(("rows", "not all: the client wanted no more".to_owned()));
-    }
-    if let Some(opening) = &opening {
-        facts.push(("principal", opening.principal.to_string()));
-        if let Some(purpose) = &opening.purpose {
-            facts.push(("purpose", purpose.to_string()));
-        }
-        facts.push(("rows", opening.rows.to_string()));
-        facts.push(("query", opening.text.to_string()));
-    }
-    if let Some(url) = &arguments.ledger {
-        let ledger = PublishedLedger::new(url, arguments.ca.as_deref())?;
-        let head = ledger.head()?;
-        let known = verifier_keys(key)?;
-        head.verify(&known)
-            .map_err(|error| Failure::new(format!("{url} has a tree head of others: {error}")))?;
-        let newest = TreeHead {
-            size: head.head().size(),
-            root: *head.head().root(),
-        };
-        let proof = ledger.consistency(checked.head.size, newest.size)?;
-        checked.check_head(&newest, &proof).map_err(|refusal| {
-            Failure::new(format!(
-                "the ledger was rewritten since the receipt: {refusal}"
-            ))
-        })?;
-        facts.push(("ledger today", format!("goes on, {} leaves", newest.size)));
-    }
-    let row = match &arguments.row {
-        None => None,
-        Some(path) => Some(checked.check_row(&read(path)?).map_err(|refusal| {
-            Failure::new(format!(
-                "{} is no row of the answer: {refusal}",
-                path.display()
-            ))
-        })?),
-    };
-    if let Some(row) = &row {
-        facts.push(("columns", shown_row(&row.columns)));
-        facts.push(("row", shown_row(&row.row)));
-    }
-    let mut out = terminal::results();
-    let mut printer = Printer::new(arguments.output, &mut out, terminal::width());
-    printer.head(&["what", "value"]);
-    for (what, value) in facts {
-        let cell = |text: &str| Output::Value(Value::string(text));
-        printer.print(&[cell(what), cell(&value)]);
-    }
-    Ok(printer.finish()?)
-}
-
-/// The values of a leaf in the notation of CBOR for people.
-fn shown_row(leaf: &RowLeaf) -> String {
-    retrograph_receipt::cbor::diagnostic(&leaf.bytes).unwrap_or_default()
-}
-
-/// Recomputes what the stores hold, and compares it with a tree head from elsewhere if there is one.
-fn verify_store(data: &Path, arguments: &VerifyArguments) -> Result<(), Failure> {
-    let head = match (&arguments.head, &arguments.log_key) {
-        (None, _) => None,
-        (Some(head), Some(key)) => Some(checked(head, key)?),
-        (Some(_), None) => {
-            return Err(Failure::of(Kind::Usage, "--head needs --log-key"));
-        }
-    };
-    let database = open(data)?;
-    let mut is_found = head.is_none();
-    for info in database.graphs()? {
-        let graph = database.graph(&info.name)?;
-        let found = graph.check_rows()?;
-        let name = &info.name;
-        terminal::remark(&format!(
-            "{name}: {}, {} and {} are right, and the ledger follows from them",
-            terminal::count(found.commits, "commit"),
-            terminal::count(found.statements, "receipt"),
-            terminal::count(found.rows, "index row"),
-        ));
-        let identity = graph.identity();
-        let Some(checked) = &head else { continue };
-        if identity.is_none_or(|identity| identity.graph != checked.statement.graph) {
-            continue;
-        }
-        is_found = true;
-        let (size, root) = graph.ledger_root();
-        let older = checked.head.size;
-        if older > size {
-            return Err(Failure::new(format!(
-                "{name}: the ledger has {size} leaves, and the receipt is of one with {older}: it was cut or replaced"
-            )));
-        }
-        let proof = graph.ledger().consistency_proof(older, size);
-        let proof = proof.map_err(|error| Failure::new(format!("{name}: {error}")))?;
-        let fits = checked.check_head(&TreeHead { size, root }, &proof);
-        fits.map_err(|refusal| Failure::new(format!("{name}: the log was rewritten: {refusal}")))?;
-        terminal::remark(&format!(
-            "{name}: the ledger goes on from that of the receipt"
-        ));
-    }
-    if !is_found {
-        return Err(Failure::new(
-            "no graph here is the one that the receipt is about",
-        ));
-    }
-    if head.is_none() {
-        terminal::remark(
-            "only consistency was checked: a log rewritten as a whole shows against --head RECEIPT",
-        );
-    }
-    Ok(())
-}
 
 /// `retrograph replay`
 pub fn replay(place: &Place, arguments: &ReplayArguments) -> Result<(), Failure> {
@@ -294,23 +70,8 @@ pub fn replay_in(
     Ok(())
 }
 
-/// `retrograph disclose`
-pub fn disclose(place: &Place, arguments: &DiscloseArguments) -> Result<(), Failure> {
-    let mut session = query::begin(place, &QueryArguments::default())?;
-    let session = &mut *session;
-    ask_about(session, &arguments.receipt, arguments.open.as_deref())?;
-    let number = arguments.row;
-    let asked = format!("CALL graph.proveRow($id, {number}, $opening) YIELD proof RETURN [proof]");
-    let found = rows(session, &asked)?;
-    let Some(Value::Bytes(proof)) = found.first().and_then(|row| row.first()) else {
-        return Err(Failure::new(format!("the answer has no row {number}")));
-    };
-    std::fs::write(&arguments.to, proof)
-        .map_err(|error| Failure::new(format!("cannot write {}: {error}", arguments.to.display())))
-}
-
 /// Makes the receipt in a file the one that `$id` and `$opening` are of, and uses its graph.
-fn ask_about(
+pub(super) fn ask_about(
     session: &mut dyn Conversation,
     path: &Path,
     open: Option<&Path>,
@@ -329,7 +90,7 @@ fn ask_about(
 }
 
 /// The id of the receipt in a file, which need not be signed by anybody known: the graph has to know it.
-fn id_of(path: &Path) -> Result<String, Failure> {
+pub(super) fn id_of(path: &Path) -> Result<String, Failure> {
     let statement = stated(&read(path)?);
     let statement = statement.map_err(|refusal| {
         let path = path.display();

@@ -11,7 +11,7 @@ use retrograph_net::{
     Access, AdmissionSettings, Options, Server, TurnOptions, allow_open_files, bolt, grpc, http,
     machine_bytes, traces,
 };
-use retrograph_server::{Caches, Database, DatabaseError, MemberIdentity};
+use retrograph_server::{Caches, Database, DatabaseError, MemberIdentity, Recorder};
 use tracing::{info, warn};
 
 use crate::args::ServeArguments;
@@ -21,7 +21,7 @@ use crate::interrupt::interruptible;
 use crate::member::Member;
 use crate::remote::local;
 use crate::session::{actor, open_or_create_with, read_csv_from};
-use crate::{log, terminal};
+use crate::{evidence, log, terminal};
 
 /// Serves until interrupted; then everything is made durable, so that the next start is quick.
 pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failure> {
@@ -40,6 +40,9 @@ pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failur
         }
     };
     read_csv_from(&database, settings.general.import_dir.as_deref())?;
+    if let Some(path) = &settings.receipts.passphrase_file {
+        database.seal_keys_with(evidence::passphrase(path)?);
+    }
     if !database.sets_up() {
         // Another member did.
     } else if let Some(graph) = &settings.general.default_graph {
@@ -76,6 +79,7 @@ pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failur
     };
     let server =
         Server::listen(database.clone(), options).map_err(|error| Failure::new(chain(&error)))?;
+    let recorder = Recorder::start(Arc::clone(&database))?;
     let stop = server.stop();
     let _interruptible = interruptible(move || stop.stop());
     if let Some(address) = server.bolt_address() {
@@ -115,6 +119,7 @@ pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failur
     server.run();
     local::withdraw(database.path());
     info!("stopping: making everything durable");
+    drop(recorder);
     database.flush()?;
     drop(database);
     if let Some(member) = member {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use retrograph_heads::{Refusal, SignedHead, Submission, WatchedLog, Witness};
-use retrograph_keys::{FileKeys, KeyName, KeyStore, Seal, VerifierKey};
+use retrograph_keys::{FileKeys, KeyName, KeyStore, Seal, VerifierKey, durable};
 
-use super::receipt::verifier_keys;
 use crate::args::WitnessArguments;
+use crate::evidence::verifier_keys;
 use crate::failure::Failure;
 use crate::published::PublishedLedger;
 use crate::terminal;
@@ -21,7 +21,7 @@ pub fn witness(arguments: &WitnessArguments) -> Result<(), Failure> {
     let witness = open(&arguments.keep, &arguments.name, &first, keys)?;
     let mut is_first = true;
     loop {
-        match sign(&witness, &ledger) {
+        match sign(&witness, &ledger, &arguments.keep) {
             Ok(size) if is_first => {
                 let origin = first.head().origin();
                 let leaves = terminal::count(size, "leaf");
@@ -79,8 +79,8 @@ fn open(
     Ok(witness)
 }
 
-/// Signs the newest head, if it goes on from the last one; gives its size.
-fn sign(witness: &Witness, ledger: &PublishedLedger) -> Result<u64, Trouble> {
+/// Signs the newest head, if it goes on from the last one, and leaves it in a folder for others; gives its size.
+fn sign(witness: &Witness, ledger: &PublishedLedger, folder: &Path) -> Result<u64, Trouble> {
     let head = ledger.head().map_err(Trouble::Unreachable)?;
     let size = head.head().size();
     let submission = |old_size, proof| Submission {
@@ -96,10 +96,19 @@ fn sign(witness: &Witness, ledger: &PublishedLedger) -> Result<u64, Trouble> {
         }
         signed => signed,
     };
-    signed.map(|_| size).map_err(Trouble::Refused)
+    let line = signed.map_err(Trouble::Refused)?;
+    let path = folder.join("latest.head");
+    durable::replace(&path, format!("{head}{line}").as_bytes()).map_err(|error| {
+        Trouble::Unreachable(Failure::new(format!(
+            "cannot write {}: {error}",
+            path.display()
+        )))
+    })?;
+    Ok(size)
 }
 
-fn now() -> u64 {
+/// Seconds since 1970.
+pub(super) fn now() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     since.map_or(0, |since| since.as_secs())
 }

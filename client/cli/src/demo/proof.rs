@@ -6,9 +6,12 @@ use std::path::Path;
 use retrograph_graph::ids::SystemTime;
 
 use super::tour::show;
+use retrograph_server::Wanted;
+
 use crate::args::{ReplayArguments, ServerArguments, VerifyArguments};
-use crate::commands::receipt;
+use crate::commands::{receipt, verify};
 use crate::conversation::{Conversation, Origin};
+use crate::evidence;
 use crate::failure::Failure;
 use crate::moment::Moment;
 use crate::output::{Format, Printer};
@@ -39,7 +42,7 @@ pub fn prove(session: &mut Session, number: usize, data: &Path) -> Result<(), Fa
     );
     show(text.as_bytes())?;
     session.travel(Moment::Instant(THEN))?;
-    session.ask_for_receipts(true);
+    session.ask_for(Wanted::Receipt);
     let origin = Origin {
         script: QUERY,
         name: "tour",
@@ -48,13 +51,13 @@ pub fn prove(session: &mut Session, number: usize, data: &Path) -> Result<(), Fa
     let mut printer = Printer::new(Format::Table, &mut answer, None);
     let ran = session.run(QUERY, origin, &mut printer)?;
     printer.finish()?;
-    session.ask_for_receipts(false);
+    session.ask_for(Wanted::Nothing);
     session.travel(Moment::Now)?;
     let Some(proof) = &ran.proof else {
         return Err(Failure::new("the answer has no receipt"));
     };
-    receipt::write(&receipt, proof)?;
-    receipt::verify(
+    evidence::write(&receipt, proof)?;
+    verify::verify(
         data,
         &VerifyArguments {
             receipt: Some(receipt.clone()),

@@ -26,15 +26,19 @@ pub fn events(manifest: &Manifest) -> Vec<Json> {
     let (Some(first), Some(last)) = (manifest.steps.first(), manifest.steps.last()) else {
         return Vec::new();
     };
-    let mut sources: Vec<&str> = manifest.steps.iter().map(super::Step::source).collect();
+    let mut sources: Vec<&str> = manifest.steps.iter().map(super::Step::file).collect();
     sources.sort_unstable();
     sources.dedup();
-    let inputs = sources.iter();
-    let inputs: Vec<Json> = inputs
+    let files = sources.iter();
+    let files: Json = files
         .map(|source| json!({"namespace": "file", "name": source}))
         .collect();
     let ledger = manifest.head.head().origin();
-    let outputs = json!([{"namespace": ledger, "name": manifest.graph}]);
+    let graph = json!([{"namespace": ledger, "name": manifest.graph}]);
+    let (inputs, outputs) = match manifest.export() {
+        Some(_) => (graph, files),
+        None => (files, graph),
+    };
     let event = |kind: &str, time: String| {
         json!({
             "eventType": kind,

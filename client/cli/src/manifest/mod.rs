@@ -1,4 +1,4 @@
-//! The manifest of an import: its commits, each with the proof that the ledger of the graph holds it.
+//! The manifest of an import or an export: its steps, each with the proof that the ledger of the graph holds it.
 //!
 //! ```text
 //! {"job": "people", "head": "<signed tree head>"}
@@ -7,23 +7,27 @@
 //! {"steps": 12, "changes": 24000, "events": 12000, "rejects": 0, "checksum": …, "state": "complete"}
 //! ```
 //!
-//! `entry` is what the ledger holds of a commit; everything else that a line says follows from it, so that a reader who
+//! `entry` is what the ledger holds of a step, for an import the header of a commit; everything else that a line says follows from it, so that a reader who
 //! trusts nobody needs no more.
 
 mod lineage;
 mod prov;
+mod step;
 
-use retrograph_graph::commit::{CommitHeader, JobStep};
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
 use retrograph_graph::value::Value;
 use retrograph_heads::SignedHead;
-use retrograph_ingest::Consumed;
 use retrograph_ingest::json::hexadecimal;
 use retrograph_keys::VerifierKey;
 use retrograph_ledger::{Hash, leaf_hash, verify_inclusion};
 use serde_json::{Value as Json, json};
+use sha2::{Digest, Sha256};
 
 use crate::failure::Failure;
-use crate::moment::format_instant;
+use step::{Did, Step};
 
 pub use lineage::events;
 pub use prov::document;
@@ -38,64 +42,20 @@ pub struct Manifest {
     steps: Vec<Step>,
 }
 
-/// A commit of the job.
-struct Step {
-    leaf: u64,
-    entry: Vec<u8>,
-    proof: Vec<Hash>,
-    header: CommitHeader,
-    job: JobStep,
-    consumed: Option<Consumed>,
-}
-
-impl Step {
-    fn new(leaf: u64, entry: Vec<u8>, proof: Vec<Hash>) -> Result<Self, String> {
-        let mut header = CommitHeader::decode(&entry).map_err(|error| error.to_string())?;
-        let job = header.job.take().ok_or("it is no step of a job")?;
-        Ok(Self {
-            leaf,
-            entry,
-            proof,
-            consumed: Consumed::of(&job),
-            header,
-            job,
-        })
-    }
-
-    /// The source as the commit names it.
-    fn source(&self) -> &str {
-        self.header.source.as_deref().unwrap_or("unknown")
-    }
-
-    /// When it was committed, as RFC 3339 has it.
-    fn time(&self) -> String {
-        format_instant(self.header.time).replace(' ', "T")
-    }
-
-    fn line(&self) -> Json {
-        let consumed = self.consumed.as_ref();
-        let proof = self.proof.iter().map(Hash::to_string);
-        json!({
-            "step": self.job.sequence,
-            "version": self.header.version.0,
-            "time": self.time(),
-            "actor": &*self.header.actor,
-            "source": self.header.source.as_deref(),
-            "activity": self.header.activity.as_deref(),
-            "changes": self.header.effect_count,
-            "events": consumed.map(|consumed| consumed.events),
-            "rejects": consumed.map(|consumed| consumed.rejects),
-            "checksum": consumed.and_then(|consumed| consumed.checksum).map(|sum| hex(&sum)),
-            "leaf": self.leaf,
-            "entry": hex(&self.entry),
-            "proof": proof.collect::<Vec<_>>(),
-        })
-    }
-}
-
 /// Bytes as digits.
-fn hex(bytes: &[u8]) -> String {
+pub fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The SHA-256 of all that can be read, as digits.
+pub fn hash_of(mut bytes: impl Read) -> io::Result<String> {
+    let (mut hash, mut buffer) = (Sha256::new(), vec![0; 1 << 16]);
+    loop {
+        match bytes.read(&mut buffer)? {
+            0 => return Ok(hex(&hash.finalize())),
+            count => hash.update(&buffer[..count]),
+        }
+    }
 }
 
 impl Manifest {
@@ -125,8 +85,9 @@ impl Manifest {
             head.get_or_insert(shown);
         }
         let Some(head) = head else {
-            let message =
-                format!("`{graph}` has no import `{job}`; `retrograph log` tells sources");
+            let message = format!(
+                "`{graph}` has no import `{job}`, and no such export; `retrograph log` tells sources"
+            );
             return Err(Failure::new(message));
         };
         let head = SignedHead::parse(head.as_bytes());
@@ -138,36 +99,49 @@ impl Manifest {
         })
     }
 
+    /// The last step, if it is an export.
+    fn export(&self) -> Option<&retrograph_server::ExportStep> {
+        match &self.steps.last()?.did {
+            Did::Export(step) => Some(step),
+            Did::Import { .. } => None,
+        }
+    }
+
     /// What the last step says of the whole.
     fn state(&self) -> &'static str {
-        match self.steps.last().and_then(|step| step.consumed) {
-            Some(last) if last.is_complete => "complete",
-            Some(last) if last.is_removal => "removed",
-            _ => "unfinished",
-        }
+        self.steps.last().map_or("unfinished", Step::state)
     }
 
     /// How many changes the steps made.
     fn changes(&self) -> u64 {
-        let steps = self.steps.iter();
-        steps.map(|step| step.header.effect_count).sum()
+        self.steps.iter().map(Step::changes).sum()
     }
 
     /// The lines of the manifest.
     pub fn lines(&self) -> Vec<Json> {
-        let last = self.steps.last().and_then(|step| step.consumed);
         let first = json!({
             "job": self.job,
             "head": self.head.to_string(),
         });
-        let end = json!({
-            "steps": self.steps.len(),
-            "changes": self.changes(),
-            "events": last.map(|last| last.events),
-            "rejects": last.map(|last| last.rejects),
-            "checksum": last.and_then(|last| last.checksum).map(|sum| hex(&sum)),
-            "state": self.state(),
-        });
+        let end = match self.export() {
+            Some(last) => json!({
+                "steps": self.steps.len(),
+                "bytes": last.bytes,
+                "sha256": last.sha256,
+                "state": self.state(),
+            }),
+            None => {
+                let last = self.steps.last().and_then(Step::consumed);
+                json!({
+                    "steps": self.steps.len(),
+                    "changes": self.changes(),
+                    "events": last.map(|last| last.events),
+                    "rejects": last.map(|last| last.rejects),
+                    "checksum": last.and_then(|last| last.checksum).map(|sum| hex(&sum)),
+                    "state": self.state(),
+                })
+            }
+        };
         let steps = self.steps.iter().map(Step::line);
         std::iter::once(first)
             .chain(steps)
@@ -222,11 +196,11 @@ impl Manifest {
             verify_inclusion(&leaf_hash(&entry), leaf, root.size(), root.root(), &proof)
                 .map_err(|error| refused(&error.to_string()))?;
             let step = Step::new(leaf, entry, proof).map_err(|reason| refused(&reason))?;
-            if *step.job.id != *manifest.job {
+            if step.job != manifest.job {
                 return Err(refused("it is of another job"));
             }
-            let last = manifest.steps.last().map_or(0, |last| last.job.sequence);
-            if step.job.sequence != last + 1 {
+            let last = manifest.steps.last().map_or(0, |last| last.sequence);
+            if step.sequence != last + 1 {
                 return Err(refused(&format!("step {} is missing", last + 1)));
             }
             if step.line() != *line {
@@ -243,14 +217,35 @@ impl Manifest {
         Ok(manifest)
     }
 
+    /// Checks that a file is what the export wrote.
+    pub fn check_file(&self, path: &Path) -> Result<(), Failure> {
+        let (job, shown) = (&self.job, path.display());
+        let last = self.export().filter(|last| last.complete);
+        let last = last.ok_or_else(|| Failure::new(format!("`{job}` is no complete export")))?;
+        let found = File::open(path).and_then(hash_of);
+        match found.map_err(|error| Failure::new(format!("cannot read {shown}: {error}")))? {
+            found if found == last.sha256 => Ok(()),
+            _ => Err(Failure::new(format!("{shown} is not what `{job}` wrote"))),
+        }
+    }
+
     /// What was found, for people.
     pub fn summary(&self) -> String {
+        let (kind, steps) = match self.export() {
+            Some(last) => (
+                "export",
+                format!(
+                    "steps with {} bytes of version {}",
+                    last.bytes, last.version
+                ),
+            ),
+            None => ("import", format!("commits with {} changes", self.changes())),
+        };
         format!(
-            "the import `{}` is {}: {} commits with {} changes, each in the ledger `{}` of {} leaves",
+            "the {kind} `{}` is {}: {} {steps}, each in the ledger `{}` of {} leaves",
             self.job,
             self.state(),
             self.steps.len(),
-            self.changes(),
             self.head.head().origin(),
             self.head.head().size()
         )

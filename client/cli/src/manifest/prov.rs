@@ -1,5 +1,5 @@
-//! A manifest as W3C PROV-JSON: sources and versions of the graph are entities, the import is the activity, who committed
-//! are the agents.
+//! A manifest as W3C PROV-JSON: files and versions of the graph are entities, the job is the activity, who ran it are
+//! the agents.
 
 use std::collections::BTreeMap;
 
@@ -38,32 +38,37 @@ impl Names {
 
 /// The document.
 pub fn document(manifest: &Manifest) -> Json {
-    const ACTIVITY: &str = "rg:import";
+    let is_export = manifest.export().is_some();
+    let activity = if is_export { "rg:export" } else { "rg:import" };
     let (mut sources, mut actors) = (Names::new("source"), Names::new("actor"));
     let mut entities = Map::new();
-    let mut generated = Map::new();
+    let mut versions = Map::new();
     for step in &manifest.steps {
-        sources.of(step.source());
-        actors.of(&step.header.actor);
-        let version = step.header.version.0;
+        sources.of(step.file());
+        actors.of(&step.actor);
+        let version = step.version;
         let name = format!("rg:version{version}");
         let label = format!("{} at version {version}", manifest.graph);
         entities.insert(
             name.clone(),
             json!({"prov:label": label, "rg:leaf": step.leaf}),
         );
-        let by = json!({"prov:entity": name, "prov:activity": ACTIVITY, "prov:time": step.time()});
-        generated.insert(format!("_:generated{version}"), by);
+        let by = json!({"prov:entity": name, "prov:activity": activity, "prov:time": step.time()});
+        let relation = if is_export { "used" } else { "generated" };
+        versions.insert(format!("_:{relation}{version}"), by);
     }
     let relations = |names: &Names, prefix: &str, role: &str| {
         let names = names.known.values().enumerate();
         let relations = names.map(|(at, name)| {
-            let relation = json!({"prov:activity": ACTIVITY, role: name});
+            let relation = json!({"prov:activity": activity, role: name});
             (format!("_:{prefix}{}", at + 1), relation)
         });
         relations.collect::<Map<_, _>>()
     };
-    let used = relations(&sources, "used", "prov:entity");
+    let (used, generated) = match is_export {
+        true => (versions, relations(&sources, "generated", "prov:entity")),
+        false => (relations(&sources, "used", "prov:entity"), versions),
+    };
     let associated = relations(&actors, "associated", "prov:agent");
     entities.extend(sources.labelled());
     let times = [manifest.steps.first(), manifest.steps.last()];
@@ -71,7 +76,7 @@ pub fn document(manifest: &Manifest) -> Json {
     json!({
         "prefix": {"rg": NAMESPACE},
         "entity": entities,
-        "activity": {ACTIVITY: {
+        "activity": {activity: {
             "prov:label": manifest.job, "prov:startTime": begun, "prov:endTime": ended,
         }},
         "agent": actors.labelled().collect::<Map<_, _>>(),

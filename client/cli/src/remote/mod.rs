@@ -14,6 +14,7 @@ use retrograph_engine::Parameters;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
+use retrograph_server::Wanted;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
@@ -125,7 +126,7 @@ pub struct Remote {
     moment: Moment,
     parameters: Parameters,
     timeout: Option<Duration>,
-    wants_receipts: bool,
+    wanted: Wanted,
 }
 
 impl Remote {
@@ -138,7 +139,7 @@ impl Remote {
             moment: Moment::Now,
             parameters: Parameters::new(),
             timeout: None,
-            wants_receipts: false,
+            wanted: Wanted::Nothing,
         })
     }
 
@@ -173,7 +174,8 @@ impl Remote {
             None => {
                 let query = self.graph()?.query(text).params(parameters);
                 let query = query.at(instant(self.moment));
-                let query = query.receipt(self.wants_receipts);
+                let query = query.receipt(self.wanted == Wanted::Receipt);
+                let query = query.promise(self.wanted == Wanted::Promise);
                 Asked::Query(Box::new(match self.timeout {
                     Some(timeout) => query.timeout(timeout),
                     None => query,
@@ -282,8 +284,8 @@ impl Conversation for Remote {
         self.timeout = timeout;
     }
 
-    fn ask_for_receipts(&mut self, is_wanted: bool) {
-        self.wants_receipts = is_wanted;
+    fn ask_for(&mut self, wanted: Wanted) {
+        self.wanted = wanted;
     }
 
     fn run(

@@ -22,10 +22,14 @@ pub fn ran(summary: &client::Summary) -> Ran {
         version: summary.version,
         plan: summary.plan.clone(),
         notifications: summary.notifications.clone(),
-        proof: summary.receipt.clone().map(|receipt| Proof {
-            receipt: receipt.message,
-            opening: receipt.opening,
-        }),
+        proof: summary
+            .receipt
+            .clone()
+            .or(summary.promise.clone())
+            .map(|receipt| Proof {
+                receipt: receipt.message,
+                opening: receipt.opening,
+            }),
         ..Ran::default()
     }
 }

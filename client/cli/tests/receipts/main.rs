@@ -1,14 +1,14 @@
 //! Receipts, as somebody uses them who asks, one who audits, and one who only has the files.
 
+mod disclosure;
+mod exports;
+#[path = "../support/mod.rs"]
 mod support;
+mod trust;
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
-use std::path::Path;
-use std::process::Child;
 
-use support::{Retrograph, terminate};
+use support::{Outcome, Retrograph};
 
 const KEY: [&str; 2] = ["--log-key", "data/signing.pub"];
 
@@ -22,6 +22,28 @@ fn asked() -> Retrograph {
     let answer = retrograph.run(&[&query[..], &["--receipt", "r.cose"]].concat());
     assert!(answer.success().contains("Cy"));
     retrograph
+}
+
+/// Runs a command whose arguments have no spaces in them.
+fn run(retrograph: &Retrograph, line: &str) -> Outcome {
+    retrograph.run(&line.split(' ').collect::<Vec<_>>())
+}
+
+/// Runs `retrograph verify` with the key of the data directory.
+fn verify(retrograph: &Retrograph, arguments: &str) -> Outcome {
+    run(retrograph, &format!("verify {arguments} {}", KEY.join(" ")))
+}
+
+/// Checks that `retrograph verify` refuses a file with one bit changed, wherever that is.
+fn refuses_changes(retrograph: &Retrograph, option: &str, file: &str) {
+    let original = fs::read(retrograph.directory().join(file)).expect("it was written");
+    for at in (0..original.len()).step_by(23) {
+        let mut changed = original.clone();
+        changed[at] ^= 0x04;
+        fs::write(retrograph.directory().join("changed"), changed).expect("room");
+        let refused = verify(retrograph, &format!("{option}changed"));
+        assert!(refused.err.contains("proves nothing"), "{at}: {refused:#?}");
+    }
 }
 
 #[test]
@@ -197,97 +219,87 @@ fn an_audit_counts_answers_and_hands_over_what_proves_them() {
     assert!(all.contains("identical,4,"), "{all}");
 }
 
-/// A server on a data directory, and where it speaks HTTP.
-struct Served {
-    server: Child,
-    address: String,
-}
-
-impl Served {
-    fn start(retrograph: &Retrograph) -> Self {
-        let serve = [
-            "serve",
-            "--listen",
-            "127.0.0.1:0",
-            "--http-listen",
-            "127.0.0.1:0",
-        ];
-        let mut server = retrograph.command(&serve).spawn().expect("it starts");
-        let mut log = BufReader::new(server.stderr.take().expect("it is piped"));
-        let address = loop {
-            let mut line = String::new();
-            assert_ne!(log.read_line(&mut line).expect("it is UTF-8"), 0);
-            if let Some(address) = line.trim().strip_prefix("listening on http://") {
-                break address.to_owned();
-            }
-        };
-        std::thread::spawn(move || std::io::copy(&mut log, &mut std::io::sink()));
-        Self { server, address }
-    }
-
-    /// The address of its only ledger.
-    fn ledger(&self) -> String {
-        let mut socket = TcpStream::connect(&self.address).expect("it listens");
-        write!(
-            socket,
-            "GET /ledger/ HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
-        )
-        .expect("it reads");
-        let mut answer = String::new();
-        socket.read_to_string(&mut answer).expect("it answers");
-        let id = answer.trim_end().lines().last().unwrap_or_default();
-        format!("http://{}/ledger/{id}", self.address)
-    }
-
-    fn stop(mut self) {
-        terminate(&self.server);
-        self.server.wait().expect("it ends");
-    }
-}
-
-fn copy(from: &Path, to: &Path) {
-    fs::create_dir_all(to).expect("room");
-    for entry in fs::read_dir(from).expect("it can be read") {
-        let entry = entry.expect("it can be read");
-        match entry.path().is_dir() {
-            true => copy(&entry.path(), &to.join(entry.file_name())),
-            false => drop(fs::copy(entry.path(), to.join(entry.file_name())).expect("room")),
-        }
-    }
+#[test]
+fn a_promise_is_kept_by_its_receipt_and_by_no_other() {
+    let retrograph = asked();
+    let query = ["query", "g", "RETURN 7", "--receipt", "p.cose", "--promise"];
+    retrograph.run(&query).success();
+    let said = verify(&retrograph, "p.cose").success();
+    assert!(
+        said.contains("promised by") && said.contains("RETURN 7"),
+        "{said}"
+    );
+    refuses_changes(&retrograph, "", "p.cose");
+    run(&retrograph, "receipts redeem p.cose --to kept.cose").success();
+    let kept = verify(&retrograph, "kept.cose --promise p.cose").success();
+    assert!(kept.contains("kept"), "{kept}");
+    let other = verify(&retrograph, "r.cose --promise p.cose").failure(1);
+    assert!(other.contains("the promise is about receipt"), "{other}");
+    // It is no tree head, as a receipt is.
+    verify(&retrograph, "--store --head p.cose").failure(1);
+    let promise = retrograph.directory().join("p.cose");
+    let redeem = format!("receipts redeem {} --to x.cose", promise.display());
+    assert!(
+        run(&asked(), &redeem)
+            .failure(1)
+            .contains("the promise is broken")
+    );
 }
 
 #[test]
-fn a_witness_signs_what_grows_and_refuses_another_past() {
+fn who_is_shown_the_openings_of_others_leaves_a_receipt_of_that() {
     let retrograph = asked();
-    let data = retrograph.directory().join("data");
-    let before = retrograph.directory().join("before");
-    copy(&data, &before);
-    let witness = |served: &Served| {
-        let ledger = served.ledger();
-        let follow = ["witness", &ledger, "--keep", "witness"];
-        retrograph.run(&[&follow[..], &KEY[..]].concat())
+    let released = || {
+        let report = run(&retrograph, "receipts list g --output csv").success();
+        report.matches("release of openings").count()
     };
-    let served = Served::start(&retrograph);
-    assert!(witness(&served).err.contains("signed"));
-    let ledger = served.ledger();
-    let checked = ["verify", "r.cose", "--ledger", &ledger];
-    let checked = retrograph.run(&[&checked[..], &KEY[..]].concat());
-    assert!(checked.success().contains("goes on"));
-    served.stop();
-    retrograph.query("CREATE (:Person {name: 'Di'})").success();
-    let served = Served::start(&retrograph);
-    assert!(witness(&served).err.contains("signed"));
-    served.stop();
+    assert_eq!([released(), released()], [0, 0]);
+    let query = [
+        "query",
+        "g",
+        "RETURN 7",
+        "--actor",
+        "ana",
+        "--receipt",
+        "s.cose",
+    ];
+    retrograph.run(&query).success();
+    run(&retrograph, "disclose s.cose --fields query --to s.jwt").success();
+    // Each list is a release, too.
+    assert_eq!([released(), released()], [2, 3]);
+}
 
-    // The operator puts back an old copy and lets something else have happened.
-    fs::remove_dir_all(&data).expect("it can be removed");
-    copy(&before, &data);
-    for name in ["Eve", "Eva"] {
-        let other = format!("CREATE (:Person {{name: '{name}'}})");
-        retrograph.query(&other).success();
+#[test]
+fn an_auditor_builds_the_graph_anew_and_gets_the_same_answers() {
+    let retrograph = asked();
+    let rows: String = (0..9000).map(|id| format!("{id},Person {id}\n")).collect();
+    retrograph.file("people.csv", &format!("id:ID,name\n{rows}"));
+    run(
+        &retrograph,
+        "import csv --graph g --nodes Person=people.csv",
+    )
+    .success();
+    run(&retrograph, "receipts keep g --for all").success();
+    for text in [
+        "CREATE INDEX FOR (p:Person) ON (p.name)",
+        "MATCH (a:Person {name: 'Ada'}), (b:Person {name: 'Person 7'}) CREATE (a)-[:KNOWS]->(b)",
+        "MATCH (p:Person) WHERE p.name >= 'Person 89' RETURN p.name LIMIT 5",
+        "MATCH (a)-[r]->(b) RETURN a, r, b",
+        "MATCH (p:Person {name: 'Ada'}) DETACH DELETE p",
+    ] {
+        retrograph.query(text).success();
     }
-    let served = Served::start(&retrograph);
-    let refused = witness(&served).failure(1);
-    assert!(refused.contains("not signed"), "{refused}");
-    served.stop();
+    let past = "AS OF datetime() MATCH (p:Person) RETURN count(p)";
+    retrograph
+        .run(&["query", "g", past, "--receipt", "s.cose"])
+        .success();
+    retrograph.query("CREATE (:Later)").success();
+    let checked = verify(&retrograph, "--store --head s.cose --replay");
+    assert!(
+        checked
+            .err
+            .contains("7 answers, 4 identical, 3 not replayable"),
+        "{checked:#?}"
+    );
+    checked.success();
 }

@@ -1,0 +1,61 @@
+//! The arguments of `retrograph job`.
+
+use clap::Subcommand;
+
+use super::ServerArguments;
+use crate::output::Format;
+
+/// `retrograph job …`
+#[derive(Debug, Subcommand)]
+pub enum JobAction {
+    /// List transactions that run, indexes that are being built, and imports
+    #[command(after_help = "Example: retrograph job list harbor")]
+    List {
+        /// The graph [default: all]
+        graph: Option<String>,
+        /// How it is printed
+        #[arg(long, value_enum, default_value_t = Format::Table)]
+        output: Format,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Show one job
+    #[command(after_help = "Example: retrograph job show import:harbor:people")]
+    Show {
+        /// Its id
+        id: String,
+        /// How it is printed
+        #[arg(long, value_enum, default_value_t = Format::Table)]
+        output: Format,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Wait for a job to end, and show its progress meanwhile
+    #[command(after_help = "Example: retrograph job watch index:harbor:names")]
+    Watch {
+        /// Its id
+        id: String,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// End a job: a transaction is terminated, an index is dropped, an import stops behind its commit
+    #[command(after_help = "Example: retrograph job cancel import:harbor:people")]
+    Cancel {
+        /// Its id
+        id: String,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+}
+
+impl JobAction {
+    /// The server that is asked.
+    pub const fn server(&self) -> &ServerArguments {
+        match self {
+            Self::List { server, .. }
+            | Self::Show { server, .. }
+            | Self::Watch { server, .. }
+            | Self::Cancel { server, .. } => server,
+        }
+    }
+}

@@ -1,0 +1,267 @@
+//! `retrograph verify`: receipts, promises, manifests and proofs of properties, checked without a server.
+
+use std::path::Path;
+
+use retrograph_engine::Output;
+use retrograph_graph::ids::SystemTime;
+use retrograph_graph::value::Value;
+use retrograph_heads::SignedHead;
+use retrograph_receipt::cbor::diagnostic;
+use retrograph_receipt::{Opening, Plan, RowOrder, Statement};
+use retrograph_verify::{
+    Checked, Element, Refusal, TreeHead, check_promise, check_property, is_promise, read_property,
+};
+
+use super::verify_store::verify_store;
+use crate::args::VerifyArguments;
+use crate::evidence::{self, opening_of, read, tree, verifier_keys, worthless};
+use crate::failure::{Failure, Kind};
+use crate::manifest::Manifest;
+use crate::moment::format_instant;
+use crate::output::Printer;
+use crate::published::PublishedLedger;
+use crate::terminal;
+
+/// What was found to hold.
+type Facts = Vec<(&'static str, String)>;
+
+/// `retrograph verify`
+pub fn verify(data: &Path, arguments: &VerifyArguments) -> Result<(), Failure> {
+    if arguments.store {
+        return verify_store(data, arguments);
+    }
+    let files = [&arguments.receipt, &arguments.manifest, &arguments.property];
+    let Some(file) = files.into_iter().flatten().next() else {
+        let message = "name a receipt to check, or say --manifest, --property or --store";
+        return Err(Failure::of(Kind::Usage, message));
+    };
+    let Some(key) = &arguments.log_key else {
+        let message = "say with --log-key which public key is trusted: signing.pub of the server's data directory";
+        return Err(Failure::of(Kind::Usage, message));
+    };
+    if arguments.manifest.is_some() {
+        let manifest = Manifest::check(&evidence::read_text(file)?, &verifier_keys(key)?)?;
+        if let Some(written) = &arguments.file {
+            manifest.check_file(written)?;
+        }
+        terminal::remark(&manifest.summary());
+        return Ok(());
+    }
+    let facts = if arguments.property.is_some() {
+        of_property(file, key)?
+    } else if is_promise(&read(file)?) {
+        of_promise(file, key, arguments)?
+    } else {
+        of_receipt(file, key, arguments)?
+    };
+    let mut out = terminal::results();
+    let mut printer = Printer::new(arguments.output, &mut out, terminal::width());
+    printer.head(&["what", "value"]);
+    for (what, value) in facts {
+        let cell = |text: &str| Output::Value(Value::string(text));
+        printer.print(&[cell(what), cell(&value)]);
+    }
+    Ok(printer.finish()?)
+}
+
+fn instant(micros: i64) -> String {
+    format_instant(SystemTime(micros))
+}
+
+/// Encoded values in the notation of CBOR for people.
+fn shown(bytes: &[u8]) -> String {
+    diagnostic(bytes).unwrap_or_default()
+}
+
+fn of_statement(statement: &Statement) -> Facts {
+    let repeats = match statement.plan {
+        Plan::Deterministic => "yes",
+        Plan::Pinned => "with the same plan",
+        Plan::NotReplayable => "no",
+    };
+    let mut facts = vec![
+        ("id", statement.id.to_string()),
+        ("ledger", statement.ledger.to_string()),
+        ("version", statement.version.to_string()),
+        ("of", instant(statement.system_time)),
+        ("answered", instant(statement.answered_at)),
+        ("answer", statement.answer.to_string()),
+        ("repeats", repeats.to_owned()),
+    ];
+    facts.extend(
+        statement
+            .valid_time
+            .map(|valid| ("valid at", instant(valid))),
+    );
+    if !statement.is_complete {
+        facts.push(("rows", "not all: the client wanted no more".to_owned()));
+    }
+    facts
+}
+
+/// What the opening says that is named, or that lies beside a file.
+fn of_opening(
+    file: &Path,
+    given: Option<&Path>,
+    check: impl Fn(&[u8]) -> Result<Opening, Refusal>,
+) -> Result<Facts, Failure> {
+    let beside = opening_of(file);
+    let Some(path) = given.or_else(|| Some(&*beside).filter(|path| path.exists())) else {
+        return Ok(Vec::new());
+    };
+    let opening = check(&read(path)?).map_err(|refusal| {
+        Failure::new(format!("{} is not its opening: {refusal}", path.display()))
+    })?;
+    let mut facts = vec![("principal", opening.principal.to_string())];
+    facts.extend(
+        opening
+            .purpose
+            .map(|purpose| ("purpose", purpose.to_string())),
+    );
+    facts.push(("rows", opening.rows.to_string()));
+    facts.push(("query", opening.text.to_string()));
+    Ok(facts)
+}
+
+fn of_promise(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Facts, Failure> {
+    let of_receipts = [&arguments.row, &arguments.head, &arguments.promise];
+    if arguments.ledger.is_some() || of_receipts.into_iter().any(Option::is_some) {
+        let message = format!(
+            "{} is a promise, and that needs a receipt: `retrograph receipts redeem` fetches it",
+            file.display()
+        );
+        return Err(Failure::of(Kind::Usage, message));
+    }
+    let promised = check_promise(&read(file)?, &evidence::keys(key)?).map_err(worthless(file))?;
+    let mut facts = of_statement(&promised.statement);
+    let deadline = promised.deadline.saturating_mul(1_000_000);
+    facts.insert(2, ("promised by", instant(deadline)));
+    let check = |opening: &[u8]| promised.check_opening(opening);
+    facts.extend(of_opening(file, arguments.open.as_deref(), check)?);
+    Ok(facts)
+}
+
+fn of_receipt(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Facts, Failure> {
+    let checked = evidence::receipt(file, key)?;
+    let mut facts = of_statement(&checked.statement);
+    facts.insert(
+        2,
+        (
+            "leaf",
+            format!("{} of {}", checked.index, checked.head.size),
+        ),
+    );
+    let check = |opening: &[u8]| checked.check_opening(opening);
+    facts.extend(of_opening(file, arguments.open.as_deref(), check)?);
+    if let Some(path) = &arguments.promise {
+        let promised = check_promise(&read(path)?, &evidence::keys(key)?);
+        let kept = promised.and_then(|promised| promised.check_kept(&checked));
+        kept.map_err(worthless(path))?;
+        facts.push(("promise", "kept".to_owned()));
+    }
+    let ledger = arguments.ledger.as_ref();
+    let ledger = ledger.map(|url| PublishedLedger::new(url, arguments.ca.as_deref()));
+    let ledger = ledger.transpose()?;
+    if let Some(ledger) = &ledger {
+        let head = ledger.head()?;
+        let of_others =
+            |error| Failure::new(format!("the ledger has a tree head of others: {error}"));
+        head.verify(&verifier_keys(key)?).map_err(of_others)?;
+        leads_to(&checked, &tree(head.head()), Some(ledger))?;
+        facts.push((
+            "ledger today",
+            format!("goes on, {} leaves", head.head().size()),
+        ));
+    }
+    if let Some(path) = &arguments.head {
+        let head = evidence::head(path, key, arguments.witness_key.as_deref())?;
+        facts.push(("tree head", under_head(&checked, &head, ledger.as_ref())?));
+    }
+    if let Some(path) = &arguments.row {
+        let row = checked.check_row(&read(path)?).map_err(|refusal| {
+            let path = path.display();
+            Failure::new(format!("{path} is no row of the answer: {refusal}"))
+        })?;
+        facts.push(("columns", shown(&row.columns.bytes)));
+        facts.push(("row", shown(&row.row.bytes)));
+        if checked.statement.order == RowOrder::Total {
+            facts.push(("place", format!("{} of {}", row.index, row.rows)));
+        }
+    }
+    Ok(facts)
+}
+
+fn needs_ledger() -> Failure {
+    let message = "the way from the receipt to that tree head needs the hashes of the ledger: say with --ledger where it is";
+    Failure::of(Kind::Usage, message)
+}
+
+/// Checks that the ledger of a receipt is the beginning of that with a head.
+fn leads_to(
+    checked: &Checked,
+    head: &TreeHead,
+    ledger: Option<&PublishedLedger>,
+) -> Result<(), Failure> {
+    let proof = match checked.head.size < head.size {
+        true => ledger
+            .ok_or_else(needs_ledger)?
+            .consistency(checked.head.size, head.size)?,
+        false => Vec::new(),
+    };
+    checked
+        .check_head(head, &proof)
+        .map_err(|refusal| match refusal {
+            Refusal::StaleHead { .. } => Failure::new(refusal.to_string()),
+            _ => Failure::new(format!(
+                "the ledger was rewritten since the receipt: {refusal}"
+            )),
+        })
+}
+
+/// Checks that a tree head vouches for a receipt: it is of its ledger, or of one that records a head of that. Says how.
+fn under_head(
+    checked: &Checked,
+    head: &SignedHead,
+    ledger: Option<&PublishedLedger>,
+) -> Result<String, Failure> {
+    let (origin, head) = (head.head().origin(), tree(head.head()));
+    if *origin == *checked.statement.ledger {
+        leads_to(checked, &head, ledger)?;
+        return Ok(format!("holds it, {} leaves", head.size));
+    }
+    let ledger = ledger.ok_or_else(needs_ledger)?;
+    let record = ledger.recorded_head(checked.head.size)?;
+    let recorded = String::from_utf8_lossy(&record.data).parse::<retrograph_heads::TreeHead>();
+    let recorded = recorded
+        .ok()
+        .filter(|recorded| *recorded.origin() == *checked.statement.ledger);
+    let recorded =
+        recorded.ok_or_else(|| Failure::new("the record is no tree head of this ledger"))?;
+    leads_to(checked, &tree(&recorded), Some(ledger))?;
+    ledger.system().check_record(&record, &head)?;
+    Ok(format!(
+        "of {origin}, records {} leaves of this ledger",
+        recorded.size()
+    ))
+}
+
+fn of_property(file: &Path, key: &Path) -> Result<Facts, Failure> {
+    let proof = read_property(&read(file)?).map_err(worthless(file))?;
+    let head = SignedHead::parse(proof.head.as_bytes()).map_err(worthless(file))?;
+    head.verify(&verifier_keys(key)?).map_err(worthless(file))?;
+    let written = check_property(&proof, &tree(head.head())).map_err(worthless(file))?;
+    let element = match written.element {
+        Element::Node(id) => format!("n:{id}"),
+        Element::Relationship(id) => format!("r:{id}"),
+    };
+    let unnamed = || format!("number {}; the commit that named it is not kept", proof.key);
+    Ok(vec![
+        ("ledger", head.head().origin().to_owned()),
+        ("version", written.version.to_string()),
+        ("of", instant(written.time)),
+        ("actor", written.actor),
+        ("element", element),
+        ("property", written.name.unwrap_or_else(unnamed)),
+        ("value", shown(&proof.value)),
+    ])
+}

@@ -1,0 +1,115 @@
+//! The files that prove something: receipts with their openings, public keys, tree heads.
+
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+
+use retrograph_heads::SignedHead;
+use retrograph_keys::{Passphrase, VerifierKey};
+use retrograph_verify::{Checked, PublicKey, TreeHead, check};
+
+use crate::conversation::Proof;
+use crate::failure::Failure;
+
+/// The file of the opening that belongs to a receipt.
+pub fn opening_of(receipt: &Path) -> PathBuf {
+    receipt.with_extension("open")
+}
+
+/// Writes a receipt and its opening.
+pub fn write(path: &Path, proof: &Proof) -> Result<(), Failure> {
+    write_file(path, &proof.receipt)?;
+    write_file(&opening_of(path), &proof.opening)
+}
+
+pub fn write_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+    std::fs::write(path, bytes)
+        .map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))
+}
+
+pub fn read(path: &Path) -> Result<Vec<u8>, Failure> {
+    std::fs::read(path)
+        .map_err(|error| Failure::new(format!("cannot read {}: {error}", path.display())))
+}
+
+/// A file of text as it was written, also after an editor has given it a byte order mark or other ends of lines.
+pub fn read_text(path: &Path) -> Result<String, Failure> {
+    let text = String::from_utf8(read(path)?);
+    let text = text.map_err(|_| Failure::new(format!("{} is no text in UTF-8", path.display())))?;
+    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
+}
+
+/// Says why a file is of no use.
+pub fn worthless<E: Display>(path: &Path) -> impl Fn(E) -> Failure {
+    move |reason| Failure::new(format!("{} proves nothing: {reason}", path.display()))
+}
+
+/// The passphrase in the first line of a file.
+pub fn passphrase(path: &Path) -> Result<Passphrase, Failure> {
+    let line = read_text(path)?.lines().next().map(str::to_owned);
+    let empty = || {
+        Failure::new(format!(
+            "{} has no passphrase in its first line",
+            path.display()
+        ))
+    };
+    line.and_then(Passphrase::new).ok_or_else(empty)
+}
+
+/// The public keys in a file, one a line.
+pub fn verifier_keys(path: &Path) -> Result<Vec<VerifierKey>, Failure> {
+    let text = read_text(path)?;
+    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+    let keys: Result<Vec<VerifierKey>, _> = lines.map(str::parse).collect();
+    match keys.map_err(|error| no_key(path, &error))? {
+        keys if keys.is_empty() => Err(Failure::new(format!("{} is empty", path.display()))),
+        keys => Ok(keys),
+    }
+}
+
+/// The same, for checking receipts.
+pub fn keys(path: &Path) -> Result<Vec<PublicKey>, Failure> {
+    let keys = verifier_keys(path)?.into_iter();
+    let keys = keys.map(|key| PublicKey::new(key.id().to_be_bytes(), &key.public().to_bytes()));
+    keys.collect::<Result<_, _>>()
+        .map_err(|error| no_key(path, &error))
+}
+
+fn no_key(path: &Path, reason: &dyn Display) -> Failure {
+    Failure::new(format!("{} has no public key: {reason}", path.display()))
+}
+
+/// The receipt in a file, if one of the keys in another has signed it.
+pub fn receipt(path: &Path, key: &Path) -> Result<Checked, Failure> {
+    let keys = keys(key)?;
+    check(&read(path)?, &keys, &keys).map_err(worthless(path))
+}
+
+/// The tree head in a file, if all witnesses whose keys are in another have signed it.
+pub fn witnessed_head(path: &Path, witnesses: Option<&Path>) -> Result<SignedHead, Failure> {
+    let head = SignedHead::parse(read_text(path)?.as_bytes()).map_err(worthless(path))?;
+    for key in witnesses
+        .map(verifier_keys)
+        .transpose()?
+        .unwrap_or_default()
+    {
+        let unsigned = |_| format!("the witness {} has not signed it", key.name());
+        let signed = head.verify(std::slice::from_ref(&key));
+        signed.map_err(unsigned).map_err(worthless(path))?;
+    }
+    Ok(head)
+}
+
+/// The same, if one of the keys of the log has signed it, too.
+pub fn head(path: &Path, key: &Path, witnesses: Option<&Path>) -> Result<SignedHead, Failure> {
+    let head = witnessed_head(path, witnesses)?;
+    head.verify(&verifier_keys(key)?).map_err(worthless(path))?;
+    Ok(head)
+}
+
+/// The size and the root of a tree head.
+pub fn tree(head: &retrograph_heads::TreeHead) -> TreeHead {
+    TreeHead {
+        size: head.size(),
+        root: *head.root(),
+    }
+}

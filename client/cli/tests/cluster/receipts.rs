@@ -1,0 +1,97 @@
+//! Receipts and jobs in a cluster.
+
+use retrograph_bolt::Value;
+use retrograph_bolt::message::request::Mode;
+
+use crate::{Cluster, eventually, run};
+
+#[test]
+fn what_members_answer_without_a_leader_is_stated_by_the_next_and_repeats() {
+    let mut cluster = Cluster::of_three();
+    let leader = cluster.leader(0);
+    let others = [1, 2].map(|next| (leader + next) % 3);
+    cluster
+        .query(0, "UNWIND range(1, 50) AS i CREATE (:N {i: i})")
+        .success();
+    cluster
+        .run(0, &["receipts", "keep", "neo4j", "--for", "all"])
+        .success();
+    for member in others {
+        eventually("it knows the policy", || {
+            let listed = "CALL graph.receiptPolicies() YIELD share RETURN share = 1";
+            let mut client = cluster.connect(member);
+            let mut asked = run(listed, Mode::Read);
+            asked.extra.database = Some("neo4j".to_owned());
+            client.ask(asked).expect("sent");
+            (client.answer().expect("it is read").0 == [[Value::Bool(true)]]).then_some(())
+        });
+    }
+    let clients = others.map(|member| cluster.connect(member));
+    cluster.members[leader].kill();
+    for mut client in clients {
+        for i in 0..20 {
+            let mut read = run(
+                &format!("AS OF VERSION 1 MATCH (n) WHERE n.i > {i} RETURN n"),
+                Mode::Read,
+            );
+            if i == 0 {
+                read.extra
+                    .metadata
+                    .insert("receipt".to_owned(), "promise".into());
+            }
+            client.ask(read).expect("sent");
+            let (rows, summary) = client.answer().expect("it is read");
+            assert_eq!(
+                (rows.len(), summary.contains_key("promise")),
+                (50 - i, i == 0)
+            );
+        }
+    }
+    let replayed = "CALL graph.receipts() YIELD id, query, run WHERE query STARTS WITH 'AS OF' \
+                    CALL graph.replay(id) YIELD verdict RETURN verdict, count(*), count(DISTINCT run)";
+    eventually("all are stated", || {
+        let found = cluster.query(others[0], replayed).out;
+        found.ends_with("\nidentical,40,2\n").then_some(())
+    });
+}
+
+#[test]
+fn jobs_are_run_listed_and_proven_through_any_member() {
+    let cluster = Cluster::of_three();
+    let member = (cluster.leader(0) + 1) % 3;
+    let here = &cluster.members[member].retrograph;
+    let run = |line: &str| cluster.run(member, &line.split(' ').collect::<Vec<_>>());
+    here.file("people.csv", "id:ID,name\n1,Ada\n2,Bob\n");
+    run("import csv --graph neo4j --nodes people.csv").success();
+    let listed = run("job list neo4j --output csv").success();
+    assert!(listed.contains("import:neo4j:people,at rest,"), "{listed}");
+    run("job watch import:neo4j:people").success();
+    assert!(
+        run("job show import:neo4j:others")
+            .failure(1)
+            .contains("no job")
+    );
+    assert!(
+        run("job cancel index:neo4j:none")
+            .failure(1)
+            .contains("no job")
+    );
+
+    run("export neo4j --to g.jsonl --job january").success();
+    here.file("g.manifest", &run("manifest neo4j january").success());
+    let keys = cluster.members.iter().map(|member| {
+        let path = member.retrograph.directory().join("data/signing.pub");
+        std::fs::read_to_string(path).expect("the first start has made it")
+    });
+    here.file("all.pub", &keys.collect::<String>());
+    let check = [
+        "verify",
+        "--manifest",
+        "g.manifest",
+        "--file",
+        "g.jsonl",
+        "--log-key",
+        "all.pub",
+    ];
+    here.run(&check).success();
+}
