@@ -36,6 +36,8 @@ packages: setup ## Make a Debian package and an archive with a program that need
 
 demo: build ## Generate the demo case, load it and take the guided tour
 	$(TARGET)/release/retrograph demo --data $(DATA) --size $(SIZE)
+	@echo; REQUIREMENTS=examples/receipts/requirements.txt scripts/python.sh examples/receipts/check.py \
+		$(DATA)/demo.cose $(DATA)/signing.pub || echo "A tool of others has not confirmed the receipt; it takes python3-venv and PyPI."
 
 cluster: build ## Run a cluster of three members on this machine (CLUSTER_DATA and CLUSTER_PORT say where)
 	@scripts/cluster.sh $(TARGET)/release/retrograph $(CLUSTER_DATA) $(CLUSTER_PORT)
@@ -70,10 +72,15 @@ tiles: test-programs ## Read a published ledger with tools of others
 
 receipts: test-programs ## Have tools of others check receipts
 	scripts/python.sh scripts/test_receipts.py $(TARGET)/debug/examples/receipt
+	scripts/python.sh scripts/test_tokens.py $(TARGET)/debug/retrograph
 
 .PHONY: manifests
-manifests: test-programs ## Have tools of others read what imports say of themselves
+manifests: test-programs ## Have tools of others read what jobs say of themselves
 	REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh scripts/lineage/check.py $(TARGET)/debug/retrograph
+
+.PHONY: anchor
+anchor: ## Check and build retrograph-anchor, which is outside of the workspace
+	cd storage/anchor && $(CARGO) fmt --check && $(CARGO) clippy --locked --all-targets -- -D warnings && $(CARGO) test --locked
 
 neo4j: build ## Copy a real Neo4j and compare every element (takes a JDK from 17 on, Maven and Python)
 	scripts/python.sh scripts/test_neo4j_import.py --binary $(TARGET)/release/retrograph

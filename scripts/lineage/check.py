@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The libraries of W3C PROV and of OpenLineage read what `retrograph manifest` says of an import.
+"""The libraries of W3C PROV and of OpenLineage read what `retrograph manifest` says of an import and an export.
 
     REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh scripts/lineage/check.py target/debug/retrograph
 """
@@ -18,14 +18,13 @@ PEOPLE = 2500
 BATCH = 1000
 
 
-def check_prov(text: str) -> str:
+def check_prov(text: str, generated: int) -> str:
     document = ProvDocument.deserialize(content=text, format="json")
     kinds = [ProvEntity, ProvActivity, ProvAgent, ProvGeneration, ProvUsage]
     counts = [len(list(document.get_records(kind))) for kind in kinds]
-    steps = -(-PEOPLE // BATCH)
-    # A version for each commit and the file; one import by one user.
-    assert counts == [steps + 1, 1, 1, steps, 1], counts
-    assert "people.csv" in document.get_provn()
+    # One job by one user, which uses one entity and generates the others.
+    assert counts == [generated + 1, 1, 1, generated, 1], counts
+    assert "people" in document.get_provn()
     return f"prov: {sum(counts)} records"
 
 
@@ -65,8 +64,11 @@ def main() -> None:
         rows = "".join(f"{number},Person {number}\n" for number in range(PEOPLE))
         pathlib.Path(folder, "people.csv").write_text(f"id:ID,name\n{rows}")
         run("import", "csv", "--graph", "g", "--nodes", "people.csv", "--batch", str(BATCH))
-        print(check_prov(run("manifest", "g", "people", "--as", "prov")))
-        print(check_lineage(run("manifest", "g", "people", "--as", "openlineage")))
+        run("export", "g", "--to", "people.jsonl", "--job", "all people")
+        # An import makes a version with each commit, an export one file.
+        for job, generated in [("people", -(-PEOPLE // BATCH)), ("all people", 1)]:
+            print(check_prov(run("manifest", "g", job, "--as", "prov"), generated))
+            print(check_lineage(run("manifest", "g", job, "--as", "openlineage")))
 
 
 if __name__ == "__main__":
