@@ -1,4 +1,4 @@
-//! What it costs to sign and verify a tree head, to cosign one, and to serve a tile.
+//! What it costs to sign and verify a tree head, to cosign one, to serve a tile, and to prove a leaf.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::hint::black_box;
@@ -9,7 +9,7 @@ use retrograph_heads::{
     NoEntries, Published, SignedHead, Submission, TreeHead, WatchedLog, Witness,
 };
 use retrograph_keys::{FileKeys, KeyStore, Seal};
-use retrograph_ledger::{Ledger, MemoryTiles, TreeReader, leaf_hash};
+use retrograph_ledger::{Ledger, MemoryTiles, TreeReader, leaf_hash, verify_inclusion};
 
 const ORIGIN: &str = "example.com/ledger";
 const SIZE: u64 = 70_000;
@@ -73,5 +73,31 @@ fn heads(c: &mut Criterion) {
     });
 }
 
-criterion_group!(benches, heads);
+/// The proof of a leaf of ten million, each time another one and with nothing remembered, beside checking it.
+fn proofs(c: &mut Criterion) {
+    const LEAVES: u64 = 10_000_000;
+    let leaf = |index: u64| leaf_hash(&index.to_be_bytes());
+    let (mut ledger, mut tiles) = (Ledger::new(), MemoryTiles::new());
+    for index in 0..LEAVES {
+        tiles.put(&ledger.append(leaf(index)));
+    }
+    let prove = |index| {
+        TreeReader::new(&tiles)
+            .inclusion_proof(index, LEAVES)
+            .unwrap()
+    };
+    let mut index = 0;
+    c.bench_function("prove a leaf of ten million", |b| {
+        b.iter(|| {
+            index = (index + 7_654_321) % LEAVES;
+            prove(index)
+        });
+    });
+    let (proof, root) = (prove(index), ledger.root());
+    c.bench_function("check that proof", |b| {
+        b.iter(|| verify_inclusion(&leaf(index), index, LEAVES, &root, black_box(&proof)).unwrap());
+    });
+}
+
+criterion_group!(benches, heads, proofs);
 criterion_main!(benches);
