@@ -36,7 +36,7 @@ packages: setup ## Make a Debian package and an archive with a program that need
 
 demo: build ## Generate the demo case, load it and take the guided tour
 	$(TARGET)/release/retrograph demo --data $(DATA) --size $(SIZE)
-	@echo; REQUIREMENTS=examples/receipts/requirements.txt scripts/python.sh examples/receipts/check.py \
+	@echo; REQUIREMENTS=examples/receipts/requirements.txt scripts/python.sh examples/receipts/check_receipt.py \
 		$(DATA)/demo.cose $(DATA)/signing.pub || echo "A tool of others has not confirmed the receipt; it takes python3-venv and PyPI."
 
 cluster: build ## Run a cluster of three members on this machine (CLUSTER_DATA and CLUSTER_PORT say where)

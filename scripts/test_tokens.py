@@ -17,7 +17,7 @@ from sd_jwt.holder import SDJWTHolder
 from sd_jwt.verifier import SDJWTVerifier
 
 QUERY = "RETURN $name + ' ~ \"ä\"' AS name"
-CHECK = pathlib.Path(__file__).resolve().parent.parent / "examples" / "receipts" / "check.py"
+CHECK = pathlib.Path(__file__).resolve().parent.parent / "examples" / "receipts" / "check_receipt.py"
 FIELDS = {"query", "parameters", "principal", "purpose", "rows"}
 
 

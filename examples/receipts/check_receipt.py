@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks a receipt with scitt-cose, and nothing of Retrograph: python check.py r.cose signing.pub"""
+"""Checks a receipt with scitt-cose, and nothing of Retrograph: python check_receipt.py r.cose signing.pub"""
 import base64
 import pathlib
 import sys
