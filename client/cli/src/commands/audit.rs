@@ -85,7 +85,7 @@ fn redeem(place: &Place, promise: &Path, to: &Path) -> Result<(), Failure> {
     }
     Err(Failure::new(
         "no graph here has this receipt for you; once the deadline has passed that `retrograph verify` tells, the promise is \
-         broken, and proves that",
+         broken",
     ))
 }
 
