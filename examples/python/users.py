@@ -4,6 +4,7 @@
 """
 
 import os
+import time
 
 from neo4j import GraphDatabase
 from neo4j.exceptions import AuthError, ClientError, CypherSyntaxError, Forbidden
@@ -28,14 +29,26 @@ def refusal(driver, text, **parameters):
     """The code with which a statement is refused."""
     try:
         driver.execute_query(text, parameters)
+    except AuthError:
+        raise
     except ClientError as error:
         return error.code
     raise AssertionError(f"this was not refused: {text}")
 
 
+def once_known(ask):
+    """Asks until the password is known: a member of a cluster that has just started hears of it a moment late."""
+    for _ in range(10):
+        try:
+            return ask()
+        except AuthError:
+            time.sleep(1)
+    return ask()
+
+
 def choose_password():
     with GraphDatabase.driver(URI, auth=("eva", FIRST)) as eva:
-        code = refusal(eva, "RETURN 1")
+        code = once_known(lambda: refusal(eva, "RETURN 1"))
         assert code == "Neo.ClientError.Security.CredentialsExpired", code
         change = "ALTER CURRENT USER SET PASSWORD FROM $old TO $new"
         code = refusal(eva, change, old="not this one", new=OWN)
@@ -46,7 +59,7 @@ def choose_password():
 def work(admin):
     """What the role allows goes, nothing else does, and what is granted meanwhile counts at once."""
     with GraphDatabase.driver(URI, auth=("eva", OWN)) as eva:
-        assert eva.execute_query("MATCH (n) RETURN count(n) >= 0 AS yes").records[0]["yes"]
+        assert once_known(lambda: eva.execute_query("MATCH (n) RETURN count(n) >= 0 AS yes")).records[0]["yes"]
         for text in ["CREATE (:Ship)", "SHOW USERS", "GRANT ROLE admin TO eva"]:
             try:
                 eva.execute_query(text)
