@@ -425,7 +425,28 @@ impl Graph {
 
     /// Does what [`Self::verify`] does, and says how much there is of everything.
     pub fn check_rows(&self) -> Result<Verified, GraphError> {
-        self.replica().verify()
+        (1..=self.latest().0).try_for_each(|version| self.verify_commit(Version(version)))?;
+        self.verify_all_but_commits(&|| Ok(()))
+    }
+
+    /// Checks a commit as far as it is kept: behind the horizon what it changed is gone, and its header is checked alone.
+    ///
+    /// # Errors
+    /// As [`Self::verify_version`].
+    pub fn verify_commit(&self, version: Version) -> Result<(), GraphError> {
+        self.replica().verify_commit(version)
+    }
+
+    /// Checks every row's checksum, every statement and other entry, that the ledger's root follows from its leaves, and that
+    /// current rows of adjacency, labels and rules are those of the elements. The graph may be written meanwhile.
+    ///
+    /// # Errors
+    /// Something does not hold, the store cannot be read, or `go_on` fails, which is asked often.
+    pub fn verify_all_but_commits<E: From<GraphError>>(
+        &self,
+        go_on: &dyn Fn() -> Result<(), E>,
+    ) -> Result<Verified, E> {
+        self.replica().verify_all_but_commits(go_on)
     }
 
     /// Begins a transaction on the view of the latest version.

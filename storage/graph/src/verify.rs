@@ -202,30 +202,35 @@ impl Replica {
         }
     }
 
-    /// Checks every row's checksum, every commit, statement and other entry, that the ledger's root follows from its
-    /// leaves, and that current rows of adjacency, labels and rules are those of the elements.
-    ///
-    /// What commits up to the horizon changed is gone: of them, the headers are checked.
-    pub fn verify(&self) -> Result<Verified, GraphError> {
-        self.store.verify()?;
-        let (horizon, latest) = (self.horizon(), self.latest());
-        for version in (1..=latest.0).map(Version) {
-            if version > horizon {
-                self.verify_version(version)?;
-                continue;
-            }
-            if let Some(bytes) = self.store.get(Family::Entry, &commit_key(version))? {
-                let row = CommitRow::decode(&bytes)?;
-                self.verify_leaf(row.leaf, row.header, || format!("commit {version}"))?;
-            }
+    /// See [`Graph::verify_commit`](crate::Graph::verify_commit).
+    pub fn verify_commit(&self, version: Version) -> Result<(), GraphError> {
+        match self.verify_version(version) {
+            // The horizon may also have passed it meanwhile.
+            Err(_) if version <= self.horizon() => {}
+            found => return found,
         }
+        let Some(bytes) = self.store.get(Family::Entry, &commit_key(version))? else {
+            return Ok(());
+        };
+        let row = CommitRow::decode(&bytes)?;
+        self.verify_leaf(row.leaf, row.header, || format!("commit {version}"))
+    }
+
+    /// See [`Graph::verify_all_but_commits`](crate::Graph::verify_all_but_commits).
+    pub fn verify_all_but_commits<E: From<GraphError>>(
+        &self,
+        go_on: &dyn Fn() -> Result<(), E>,
+    ) -> Result<Verified, E> {
+        self.store.verify().map_err(GraphError::from)?;
+        go_on()?;
         let statements = self.verify_statements()?;
+        go_on()?;
         self.verify_entries()?;
         self.verify_root()?;
         Ok(Verified {
-            commits: latest.0,
+            commits: self.latest().0,
             statements,
-            rows: self.verify_derived()?,
+            rows: self.verify_derived(go_on)?,
         })
     }
 }

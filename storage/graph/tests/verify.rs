@@ -10,7 +10,7 @@ use retrograph_graph::kv::{Family, MemoryStore, WriteBatch};
 use retrograph_graph::rows::entry::statement_key;
 use retrograph_graph::rows::{AdjacencyKey, element_key, from_value, label_key};
 use retrograph_graph::value::Value;
-use retrograph_graph::{CommitInfo, Graph, Isolation, Sequence};
+use retrograph_graph::{CommitError, CommitInfo, Graph, Isolation, Sequence};
 use retrograph_ledger::root_of;
 
 /// Two nodes with an indexed name and a relationship between them, and a statement.
@@ -173,4 +173,20 @@ fn a_graph_that_is_rebuilt_has_nothing_but_what_the_ledger_says() {
     refusal(&graph, |batch| batch.put(Family::Element, &ada, &record));
     let refused = rebuild(&root).err().unwrap().to_string();
     assert!(refused.contains("commit 2"), "{refused}");
+}
+
+#[test]
+fn what_is_written_meanwhile_is_no_fault() {
+    let graph = graph();
+    let write = || {
+        let transaction = graph.begin(Isolation::Serializable);
+        let (label, sequence) = (transaction.label_id("Person")?, Sequence::default());
+        let node = transaction.create_node(sequence, &[label], vec![])?;
+        let knows = transaction.type_id("KNOWS")?;
+        transaction.create_relationship(sequence, knows, node, node, vec![])?;
+        transaction.commit(CommitInfo::default())?;
+        Ok::<_, CommitError>(())
+    };
+    let checked = graph.verify_all_but_commits(&write).unwrap();
+    assert!(checked.rows < graph.check_rows().unwrap().rows);
 }

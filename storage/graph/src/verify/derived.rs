@@ -2,12 +2,16 @@
 //!
 //! Each element is asked for the rows that it has to have, and they are looked up; if there are more than these, each
 //! row is asked for its element. So a row that was taken away is found as well as one that was put in.
+//!
+//! All rows are read by cursors that were opened between two entries, so the graph may be written meanwhile.
+
+use std::sync::Arc;
 
 use crate::catalog::Catalog;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, LabelId};
-use crate::kv::Family;
+use crate::kv::{Family, RowCursor};
 use crate::replica::Replica;
 use crate::rows::meta::TokenKind;
 use crate::rows::{
@@ -16,98 +20,150 @@ use crate::rows::{
 };
 use crate::rule::{RuleDefinition, Target};
 
-/// Takes a row by where it lies.
-type Visit<'v> = dyn FnMut(Family, &[u8]) -> Result<(), GraphError> + 'v;
-
 /// A row by where it lies.
 type Row = (Family, Key);
 
+/// A cursor over a whole family.
+type Cursor<'s> = Box<dyn RowCursor + 's>;
+
+/// The rows that follow from elements.
+struct Derived<'s> {
+    catalog: Arc<Catalog>,
+    adjacency: Cursor<'s>,
+    index: Cursor<'s>,
+}
+
 impl Replica {
     /// Checks them both ways. Returns how many there are.
-    pub(super) fn verify_derived(&self) -> Result<u64, GraphError> {
-        let catalog = self.catalog.load();
-        let mut expected = 0;
-        let mut elements = self
-            .store
-            .scan(Family::Element, &[0], &prefix_end(&[1]), false)?;
-        let mut rows = Vec::new();
+    pub(super) fn verify_derived<E: From<GraphError>>(
+        &self,
+        go_on: &dyn Fn() -> Result<(), E>,
+    ) -> Result<u64, E> {
+        let (mut elements, mut derived) = self.present_rows()?;
+        let (mut expected, mut found) = (0, 0);
         while elements.valid() {
-            let element = read_element_key(elements.key())?;
-            let record = RecordRef::parse(elements.value())?;
-            derive(&catalog, element, &record, &mut rows)?;
-            for (family, row) in rows.drain(..) {
-                if !self.store.get_with(family, &row, &mut |_| ())? {
-                    let row = describe(&catalog, family, &row);
-                    let detail = format!("{element:?} lacks {row}");
-                    return Err(GraphError::corrupt("derived rows", detail));
-                }
-                expected += 1;
-            }
+            go_on()?;
+            expected += derived.check_rows_of(elements.key(), elements.value())?;
             elements.next();
         }
-        elements.status()?;
-        let mut found = 0;
-        self.each_derived(&catalog, &mut |_, _| {
+        elements.status().map_err(GraphError::from)?;
+        derived.each(&mut |_, _, _| {
             found += 1;
-            Ok(())
+            go_on()
         })?;
         if found != expected {
-            self.each_derived(&catalog, &mut |family, row| {
-                self.check_element_of(&catalog, family, row)
+            derived.each(&mut |catalog, family, row| {
+                check_element_of(catalog, &mut elements, family, row)?;
+                go_on()
             })?;
             let detail = format!("{found} where elements have {expected}");
-            return Err(GraphError::corrupt("derived rows", detail));
+            return Err(GraphError::corrupt("derived rows", detail).into());
         }
         Ok(found)
     }
 
+    /// The rows of elements and those that follow from them, of one state.
+    fn present_rows(&self) -> Result<(Cursor<'_>, Derived<'_>), GraphError> {
+        let _between_entries = self.machine.lock();
+        let all = |family| self.store.scan(family, &[], &prefix_end(&[]), false);
+        let derived = Derived {
+            catalog: self.catalog.load_full(),
+            adjacency: all(Family::Adjacency)?,
+            index: all(Family::Index)?,
+        };
+        let end = prefix_end(&[1]);
+        Ok((
+            self.store.scan(Family::Element, &[0], &end, false)?,
+            derived,
+        ))
+    }
+}
+
+impl Derived<'_> {
+    /// Checks that the element of a row has all its rows. Returns how many they are.
+    fn check_rows_of(&mut self, key: &[u8], record: &[u8]) -> Result<u64, GraphError> {
+        let (element, mut rows) = (read_element_key(key)?, Vec::new());
+        derive(
+            &self.catalog,
+            element,
+            &RecordRef::parse(record)?,
+            &mut rows,
+        )?;
+        for (family, row) in &rows {
+            let cursor = match family {
+                Family::Adjacency => &mut self.adjacency,
+                _ => &mut self.index,
+            };
+            if !has(cursor, row)? {
+                let row = describe(&self.catalog, *family, row);
+                let detail = format!("{element:?} lacks {row}");
+                return Err(GraphError::corrupt("derived rows", detail));
+            }
+        }
+        Ok(rows.len() as u64)
+    }
+
     /// Hands over the rows that there are: of adjacency, of labels, and of rules whose rows are complete.
-    fn each_derived(&self, catalog: &Catalog, each: &mut Visit<'_>) -> Result<(), GraphError> {
-        let labels = catalog.tokens_of(TokenKind::Label);
+    fn each<E: From<GraphError>>(
+        &mut self,
+        each: &mut impl FnMut(&Catalog, Family, &[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let labels = self.catalog.tokens_of(TokenKind::Label);
         let labels = labels.map(|label| label_prefix(LabelId(label)));
-        let rules = catalog.all_rules().filter(|rule| has_all_rows(rule));
+        let rules = self.catalog.all_rules().filter(|rule| has_all_rows(rule));
         let sets = labels.chain(rules.map(|rule| rule.set().prefix));
-        let sets = sets.map(|prefix| (Family::Index, prefix.clone(), prefix_end(&prefix)));
-        let adjacency = (Family::Adjacency, Key::new(), prefix_end(&[]));
-        for (family, lower, upper) in std::iter::once(adjacency).chain(sets) {
-            let mut rows = self.store.scan(family, &lower, &upper, false)?;
-            while rows.valid() {
-                each(family, rows.key())?;
+        let sets = sets.map(|prefix| (Family::Index, prefix));
+        for (family, prefix) in std::iter::once((Family::Adjacency, Key::new())).chain(sets) {
+            let rows = match family {
+                Family::Adjacency => &mut self.adjacency,
+                _ => &mut self.index,
+            };
+            rows.seek(&prefix);
+            while rows.valid() && rows.key().starts_with(&prefix) {
+                each(&self.catalog, family, rows.key())?;
                 rows.next();
             }
-            rows.status()?;
+            rows.status().map_err(GraphError::from)?;
         }
         Ok(())
     }
+}
 
-    /// Fails if a row is not one of its element.
-    fn check_element_of(
-        &self,
-        catalog: &Catalog,
-        family: Family,
-        row: &[u8],
-    ) -> Result<(), GraphError> {
-        let element = match family {
-            Family::Adjacency => AdjacencyKey::read(row)?.relationship.into(),
-            _ => {
-                let mut rules = catalog.all_rules();
-                match rules.find(|rule| row.starts_with(&rule.set().prefix)) {
-                    Some(rule) => rule.element_of(row)?,
-                    None => read_trailing_node(row)?.into(),
-                }
+/// Whether there is a row; the cursor stands on it then.
+fn has(rows: &mut Cursor<'_>, key: &[u8]) -> Result<bool, GraphError> {
+    rows.seek(key);
+    rows.status()?;
+    Ok(rows.valid() && rows.key() == key)
+}
+
+/// Fails if a row is not one of its element.
+fn check_element_of(
+    catalog: &Catalog,
+    elements: &mut Cursor<'_>,
+    family: Family,
+    row: &[u8],
+) -> Result<(), GraphError> {
+    let element = match family {
+        Family::Adjacency => AdjacencyKey::read(row)?.relationship.into(),
+        _ => {
+            let mut rules = catalog.all_rules();
+            match rules.find(|rule| row.starts_with(&rule.set().prefix)) {
+                Some(rule) => rule.element_of(row)?,
+                None => read_trailing_node(row)?.into(),
             }
-        };
-        let mut rows = Vec::new();
-        if let Some(record) = self.store.get(Family::Element, &element_key(element))? {
-            derive(catalog, element, &RecordRef::parse(&record)?, &mut rows)?;
         }
-        if rows.iter().any(|(of, key)| *of == family && **key == *row) {
-            return Ok(());
-        }
-        let row = describe(catalog, family, row);
-        let detail = format!("{element:?} is not what {row} says");
-        Err(GraphError::corrupt("derived rows", detail))
+    };
+    let mut rows = Vec::new();
+    if has(elements, &element_key(element))? {
+        let record = RecordRef::parse(elements.value())?;
+        derive(catalog, element, &record, &mut rows)?;
     }
+    if rows.iter().any(|(of, key)| *of == family && **key == *row) {
+        return Ok(());
+    }
+    let row = describe(catalog, family, row);
+    let detail = format!("{element:?} is not what {row} says");
+    Err(GraphError::corrupt("derived rows", detail))
 }
 
 /// Whether a rule has the rows of all its elements.
