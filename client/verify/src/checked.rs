@@ -10,7 +10,7 @@ use retrograph_receipt::{
     RowProof, Statement, commitment,
 };
 
-use crate::message::Message;
+use crate::message::{Message, Protected};
 use crate::refusal::{Part, Refusal};
 
 /// The longest receipt that is read. One in a ledger of ten million leaves has some 1,500 bytes.
@@ -45,6 +45,29 @@ pub struct TreeHead {
     pub root: Hash,
 }
 
+impl TreeHead {
+    /// Checks that this ledger is the beginning of the one with another head. `consistency` is the proof of that between the
+    /// two sizes; it is empty if they are equal.
+    pub fn check_start_of(&self, head: &Self, consistency: &[Hash]) -> Result<(), Refusal> {
+        if head.size < self.size {
+            return Err(Refusal::StaleHead {
+                head: head.size,
+                receipt: self.size,
+            });
+        }
+        let receipt = (self.size, &self.root);
+        verify_consistency(receipt, (head.size, &head.root), consistency).map_err(|source| {
+            match source {
+                ProofError::Root => Refusal::ForkedHead,
+                source => Refusal::Proof {
+                    part: Part::Consistency,
+                    source,
+                },
+            }
+        })
+    }
+}
+
 /// A receipt whose signatures and inclusion were checked.
 #[derive(Debug, Clone)]
 pub struct Checked {
@@ -66,11 +89,18 @@ pub fn check(
     ledger_keys: &[PublicKey],
 ) -> Result<Checked, Refusal> {
     let (message, statement) = signed(Part::Receipt, receipt, CONTENT_TYPE, issuer_keys)?;
-    let (header, payload) = (&message.header, message.payload.unwrap_or_default());
-    let inclusion = inclusion_of(message.unprotected).map_err(malformed(Part::Receipt))?;
-    let (index, head) = check_inclusion(inclusion, &statement, payload, ledger_keys)?;
+    let (index, head) = check_inclusion(&message, ledger_keys, |of| {
+        about(&statement, Part::Inclusion, of.subject)?;
+        match *of.issuer == *statement.ledger {
+            true => Ok(()),
+            false => Err(Refusal::OtherLedger {
+                expected: statement.ledger.to_string(),
+                found: of.issuer.to_owned(),
+            }),
+        }
+    })?;
     Ok(Checked {
-        issuer: header.issuer.to_owned(),
+        issuer: message.header.issuer.to_owned(),
         statement,
         index,
         head,
@@ -84,6 +114,20 @@ pub(crate) fn signed<'a>(
     content_type: &str,
     keys: &[PublicKey],
 ) -> Result<(Message<'a>, Statement), Refusal> {
+    let message = signed_message(part, bytes, content_type, keys)?;
+    let payload = message.payload.unwrap_or_default();
+    let statement = Statement::decode(payload).map_err(malformed(Part::Statement))?;
+    about(&statement, part, message.header.subject)?;
+    Ok((message, statement))
+}
+
+/// A message of a content type, if one of the keys has signed it.
+pub(crate) fn signed_message<'a>(
+    part: Part,
+    bytes: &'a [u8],
+    content_type: &str,
+    keys: &[PublicKey],
+) -> Result<Message<'a>, Refusal> {
     limit(part, bytes, RECEIPT_BYTES_MAX)?;
     let message = Message::read(part, bytes)?;
     let header = &message.header;
@@ -91,11 +135,8 @@ pub(crate) fn signed<'a>(
         let found = header.content_type.unwrap_or_default();
         return Err(Refusal::ContentType(found.to_owned()));
     }
-    let payload = message.payload.unwrap_or_default();
-    message.verify(payload, keys)?;
-    let statement = Statement::decode(payload).map_err(malformed(Part::Statement))?;
-    about(&statement, part, header.subject)?;
-    Ok((message, statement))
+    message.verify(message.payload.unwrap_or_default(), keys)?;
+    Ok(message)
 }
 
 /// What a receipt or a promise claims to state. Nothing is checked but its form: for finding out which receipt a file is.
@@ -111,22 +152,7 @@ impl Checked {
     /// had from a witness, another member or an earlier check. `consistency` is the proof of that
     /// between the two sizes; it is empty if they are equal.
     pub fn check_head(&self, head: &TreeHead, consistency: &[Hash]) -> Result<(), Refusal> {
-        if head.size < self.head.size {
-            return Err(Refusal::StaleHead {
-                head: head.size,
-                receipt: self.head.size,
-            });
-        }
-        let receipt = (self.head.size, &self.head.root);
-        verify_consistency(receipt, (head.size, &head.root), consistency).map_err(|source| {
-            match source {
-                ProofError::Root => Refusal::ForkedHead,
-                source => Refusal::Proof {
-                    part: Part::Consistency,
-                    source,
-                },
-            }
-        })
+        self.head.check_start_of(head, consistency)
     }
 
     /// Checks that this opening is the one of the receipt, and reads it.
@@ -180,26 +206,21 @@ pub(crate) fn check_opening(statement: &Statement, opening: &[u8]) -> Result<Ope
     Ok(opening)
 }
 
-/// Checks the ledger's word that it holds `payload`, and returns where.
-fn check_inclusion(
-    receipt: &[u8],
-    statement: &Statement,
-    payload: &[u8],
+/// Checks the word of a ledger that it holds the payload of a receipt, and returns where. `check_names` is given what the
+/// ledger says of itself and of the leaf.
+pub(crate) fn check_inclusion(
+    receipt: &Message<'_>,
     keys: &[PublicKey],
+    check_names: impl FnOnce(&Protected<'_>) -> Result<(), Refusal>,
 ) -> Result<(u64, TreeHead), Refusal> {
-    let part = Part::Inclusion;
+    let (part, payload) = (Part::Inclusion, receipt.payload.unwrap_or_default());
+    let receipt = inclusion_of(receipt.unprotected).map_err(malformed(Part::Receipt))?;
     let message = Message::read(part, receipt)?;
     let header = &message.header;
     if header.tree != Some(RFC9162_SHA256) {
         return Err(Refusal::OtherTree);
     }
-    about(statement, part, header.subject)?;
-    if *header.issuer != *statement.ledger {
-        return Err(Refusal::OtherLedger {
-            expected: statement.ledger.to_string(),
-            found: header.issuer.to_owned(),
-        });
-    }
+    check_names(header)?;
     let proof = Proof::read(message.unprotected).map_err(malformed(part))?;
     if header.tree_size != Some(proof.size) {
         return Err(Refusal::TreeSize {

@@ -10,6 +10,7 @@
 //!                            ──check_opening► query, parameters, principal
 //!                            ──check_row────► a row, its columns
 //! promise ──check_promise──► Promised ──check_kept──► the receipt that keeps it
+//! receipt of a commit ──check_commit──► who made which version, when and as what
 //! proof of a property ──check_property──► which commit gave which element which value
 //! ```
 //!
@@ -18,6 +19,8 @@
 //! no engine, reads no clock and opens no connection.
 
 mod checked;
+mod commit;
+mod header;
 mod message;
 mod promise;
 mod property;
@@ -26,6 +29,8 @@ mod refusal;
 pub use checked::{
     Checked, PublicKey, RECEIPT_BYTES_MAX, SHOWN_BYTES_MAX, TreeHead, check, stated,
 };
+pub use commit::{Committed, check_commit, is_commit};
+pub use header::Header;
 pub use promise::{Promised, check_promise, is_promise};
 pub use property::{Element, Written, check_property, read_property};
 pub use refusal::{Part, Refusal};

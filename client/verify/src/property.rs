@@ -1,6 +1,6 @@
 //! That a commit gave one property a value.
 //!
-//! Headers of commits and leaves of effects are read here by what docs/reference/storage-format.md says of them, and by
+//! Leaves of effects are read here by what docs/reference/storage-format.md says of them, and by
 //! no code of the store.
 
 use retrograph_ledger::{Hash, leaf_hash, verify_inclusion};
@@ -8,6 +8,7 @@ use retrograph_receipt::{EffectProof, PropertyProof};
 use sha2::{Digest, Sha256};
 
 use crate::checked::{SHOWN_BYTES_MAX, TreeHead, limit, malformed};
+use crate::header::{Bytes, Header};
 use crate::refusal::{Part, Refusal};
 
 /// The tags of effects: a node is put, a relationship is put, a name gets its number.
@@ -16,11 +17,6 @@ const RELATIONSHIP: u8 = 0x03;
 const TOKEN: u8 = 0x10;
 /// The kind of the names of properties.
 const KEY: u8 = 2;
-
-/// The flags of a header that say that it has a text, that it is a step of a job, and that it has a token.
-const TEXTS: [u8; 4] = [2, 4, 8, 16];
-const JOB: u8 = 32;
-const HAS_TOKEN: u8 = 64;
 
 /// A node or a relationship, by its id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,43 +88,6 @@ fn check_effect(proof: &EffectProof, head: &TreeHead) -> Result<Header, Refusal>
     Ok(header)
 }
 
-/// What is needed of the header of a commit.
-struct Header {
-    version: u64,
-    time: i64,
-    actor: String,
-    /// The number of its effects, and the root over them.
-    effects: u64,
-    root: Hash,
-}
-
-impl Header {
-    fn read(header: &[u8]) -> Option<Self> {
-        let mut bytes = Bytes(header);
-        let [1, flags] = *bytes.take(2)? else {
-            return None;
-        };
-        let (version, time) = (bytes.number()?, bytes.number()?);
-        let actor = String::from_utf8(bytes.counted()?.to_vec()).ok()?;
-        for _ in TEXTS.iter().filter(|flag| flags & **flag != 0) {
-            bytes.counted()?;
-        }
-        if flags & JOB != 0 {
-            let (_name, _step, _watermark) = (bytes.counted()?, bytes.number()?, bytes.counted()?);
-        }
-        if flags & HAS_TOKEN != 0 {
-            bytes.take(16)?;
-        }
-        Some(Self {
-            version,
-            time: (time >> 1).cast_signed() ^ -(time & 1).cast_signed(),
-            actor,
-            effects: bytes.number()?,
-            root: Hash(bytes.0.try_into().ok()?),
-        })
-    }
-}
-
 /// The element that the leaf of an effect is about, and the hash that it has of a property.
 fn hash_of(effect: &[u8], key: u64) -> Option<(Element, &[u8])> {
     let mut bytes = Bytes(effect);
@@ -157,33 +116,5 @@ fn name_of(effect: &[u8], key: u64) -> Option<String> {
     if bytes.take(2)? != [TOKEN, KEY] || bytes.number()? != key {
         return None;
     }
-    String::from_utf8(bytes.counted()?.to_vec()).ok()
-}
-
-/// What is left to be read.
-struct Bytes<'a>(&'a [u8]);
-
-impl<'a> Bytes<'a> {
-    fn take(&mut self, count: usize) -> Option<&'a [u8]> {
-        self.0.split_off(..count)
-    }
-
-    /// A number in groups of seven bits, the lowest first.
-    fn number(&mut self) -> Option<u64> {
-        let mut number = 0;
-        for shift in (0..u64::BITS).step_by(7) {
-            let byte = self.take(1)?[0];
-            number |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Some(number);
-            }
-        }
-        None
-    }
-
-    /// Bytes behind their number.
-    fn counted(&mut self) -> Option<&'a [u8]> {
-        let count = usize::try_from(self.number()?).ok()?;
-        self.take(count)
-    }
+    bytes.text()
 }

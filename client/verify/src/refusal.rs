@@ -149,6 +149,9 @@ pub enum Refusal {
     /// The ledger of the receipt is not the one of the tree head: there are two histories.
     #[error("the ledger was forked: that of the receipt is no part of the tree head given")]
     ForkedHead,
+    /// The receipt of a commit has something else in it, or names another commit or ledger.
+    #[error("the receipt is not of the commit that it names")]
+    NoCommit,
     /// A promise does not say by when.
     #[error("the promise has no deadline")]
     NoDeadline,

@@ -12,6 +12,8 @@
 //!      statement, signature ])
 //! ```
 //!
+//! The receipt of a commit has the header of the commit in place of a statement: that is the data of its leaf.
+//!
 //! The root alone does not settle how many leaves the ledger had: the same hashes can lead to it
 //! through a tree of 10 leaves and through one of 11. So the ledger signs the size, too, as a
 //! private claim.
@@ -27,6 +29,8 @@ use crate::statement::Statement;
 pub const CONTENT_TYPE: &str = "application/vnd.retrograph.statement+cbor";
 /// The content type of a statement that is promised.
 pub const PROMISE_CONTENT_TYPE: &str = "application/vnd.retrograph.promise+cbor";
+/// The content type of the header of a commit.
+pub const COMMIT_CONTENT_TYPE: &str = "application/vnd.retrograph.commit";
 /// The header parameter that holds COSE Receipts (RFC 9942).
 pub const RECEIPTS: i64 = 394;
 /// The header parameter that says of what kind of tree a COSE Receipt is.
@@ -64,6 +68,35 @@ pub struct Inclusion {
     pub path: Vec<Hash>,
 }
 
+/// A commit, as the ledger of its graph holds it.
+#[derive(Debug, Clone, Copy)]
+pub struct Commit<'a> {
+    /// The name of the ledger.
+    pub ledger: &'a str,
+    /// The version that it made.
+    pub version: u64,
+    /// Its time, in microseconds since 1970.
+    pub time: i64,
+    /// Its header.
+    pub header: &'a [u8],
+}
+
+/// What messages about a commit name as their subject.
+#[must_use]
+pub fn commit_subject(ledger: &str, version: u64) -> String {
+    format!("{ledger}@{version}")
+}
+
+/// A leaf of a ledger, and what its receipt says of it.
+struct Leaf<'a> {
+    ledger: &'a str,
+    subject: String,
+    content_type: &'a str,
+    /// In microseconds since 1970.
+    time: i64,
+    data: Vec<u8>,
+}
+
 /// The receipt of a statement: signed in the name of `issuer` with `key`, with a proof that the
 /// ledger signs with `ledger_key`. Equal arguments give equal bytes.
 #[must_use]
@@ -74,17 +107,53 @@ pub fn receipt(
     inclusion: &Inclusion,
     ledger_key: SigningKey<'_>,
 ) -> Vec<u8> {
-    let proof = ledger_receipt(statement, inclusion, ledger_key);
-    let issued_at = statement.answered_at.div_euclid(1_000_000);
+    let leaf = Leaf {
+        ledger: &statement.ledger,
+        subject: statement.id.to_string(),
+        content_type: CONTENT_TYPE,
+        time: statement.answered_at,
+        data: statement.encode(),
+    };
+    leaf_receipt(leaf, issuer, key, inclusion, ledger_key)
+}
+
+/// The same for a commit.
+#[must_use]
+pub fn commit_receipt(
+    commit: &Commit<'_>,
+    issuer: &str,
+    key: SigningKey<'_>,
+    inclusion: &Inclusion,
+    ledger_key: SigningKey<'_>,
+) -> Vec<u8> {
+    let leaf = Leaf {
+        ledger: commit.ledger,
+        subject: commit_subject(commit.ledger, commit.version),
+        content_type: COMMIT_CONTENT_TYPE,
+        time: commit.time,
+        data: commit.header.to_vec(),
+    };
+    leaf_receipt(leaf, issuer, key, inclusion, ledger_key)
+}
+
+fn leaf_receipt(
+    leaf: Leaf<'_>,
+    issuer: &str,
+    key: SigningKey<'_>,
+    inclusion: &Inclusion,
+    ledger_key: SigningKey<'_>,
+) -> Vec<u8> {
+    let proof = ledger_receipt(&leaf, inclusion, ledger_key);
+    let issued_at = leaf.time.div_euclid(1_000_000);
     let claim = (iana::CwtClaimName::Iat as i64, issued_at.into());
-    let protected = header(statement, issuer, key, claim)
-        .content_type(CONTENT_TYPE.to_owned())
+    let protected = header(&leaf.subject, issuer, key, claim)
+        .content_type(leaf.content_type.to_owned())
         .build();
     let proofs = Value::Array(vec![Value::Bytes(proof)]);
     let message = CoseSign1Builder::new()
         .protected(protected)
         .unprotected(HeaderBuilder::new().value(RECEIPTS, proofs).build())
-        .payload(statement.encode())
+        .payload(leaf.data)
         .create_signature(&[], |message| (key.sign)(message).to_vec());
     encode(message)
 }
@@ -92,9 +161,14 @@ pub fn receipt(
 /// The word of `issuer` that the ledger holds a statement by a deadline, in seconds since 1970.
 #[must_use]
 pub fn promise(statement: &Statement, issuer: &str, key: SigningKey<'_>, deadline: i64) -> Vec<u8> {
-    let protected = header(statement, issuer, key, (DEADLINE, deadline.into()))
-        .content_type(PROMISE_CONTENT_TYPE.to_owned())
-        .build();
+    let protected = header(
+        &statement.id.to_string(),
+        issuer,
+        key,
+        (DEADLINE, deadline.into()),
+    )
+    .content_type(PROMISE_CONTENT_TYPE.to_owned())
+    .build();
     let message = CoseSign1Builder::new()
         .protected(protected)
         .payload(statement.encode())
@@ -102,8 +176,8 @@ pub fn promise(statement: &Statement, issuer: &str, key: SigningKey<'_>, deadlin
     encode(message)
 }
 
-/// The ledger's word that it holds the statement.
-fn ledger_receipt(statement: &Statement, inclusion: &Inclusion, key: SigningKey<'_>) -> Vec<u8> {
+/// The ledger's word that it holds the leaf.
+fn ledger_receipt(leaf: &Leaf<'_>, inclusion: &Inclusion, key: SigningKey<'_>) -> Vec<u8> {
     let mut proof = Writer::new();
     proof.begin_list();
     proof.unsigned(inclusion.size);
@@ -113,7 +187,7 @@ fn ledger_receipt(statement: &Statement, inclusion: &Inclusion, key: SigningKey<
     let proofs = Value::Array(vec![Value::Bytes(proof.into_bytes())]);
     let proofs = Value::Map(vec![(INCLUSION_PROOFS.into(), proofs)]);
     let claim = (TREE_SIZE, inclusion.size.into());
-    let protected = header(statement, &statement.ledger, key, claim)
+    let protected = header(&leaf.subject, leaf.ledger, key, claim)
         .value(TREE, RFC9162_SHA256.into())
         .build();
     let message = CoseSign1Builder::new()
@@ -128,12 +202,11 @@ fn ledger_receipt(statement: &Statement, inclusion: &Inclusion, key: SigningKey<
 /// What both headers say: the algorithm, the key, who says something of which receipt, and one
 /// claim more.
 fn header(
-    statement: &Statement,
+    subject: &str,
     issuer: &str,
     key: SigningKey<'_>,
     (claim, value): (i64, Value),
 ) -> HeaderBuilder {
-    let subject = statement.id.to_string();
     let claims = vec![
         ((iana::CwtClaimName::Iss as i64).into(), issuer.into()),
         ((iana::CwtClaimName::Sub as i64).into(), subject.into()),

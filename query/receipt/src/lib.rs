@@ -28,8 +28,9 @@ mod statement;
 
 pub use answer::{Answer, AnswerRoot, RowOrder};
 pub use cose::{
-    CONTENT_TYPE, DEADLINE, INCLUSION_PROOFS, Inclusion, PROMISE_CONTENT_TYPE, PROOFS, RECEIPTS,
-    RFC9162_SHA256, SigningKey, TREE, TREE_SIZE, promise, receipt,
+    COMMIT_CONTENT_TYPE, CONTENT_TYPE, Commit, DEADLINE, INCLUSION_PROOFS, Inclusion,
+    PROMISE_CONTENT_TYPE, PROOFS, RECEIPTS, RFC9162_SHA256, SigningKey, TREE, TREE_SIZE,
+    commit_receipt, commit_subject, promise, receipt,
 };
 pub use element::Temporal;
 pub use opening::Opening;

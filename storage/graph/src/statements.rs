@@ -56,8 +56,7 @@ impl Graph {
         };
         let (index, stated) = read_row(*id, &value)?;
         let (size, root) = self.ledger_root();
-        let path = self.ledger().inclusion_proof(index, size);
-        let path = path.map_err(|error| GraphError::corrupt("ledger tiles", error))?;
+        let path = self.inclusion_proof(index, size)?;
         Ok(Some(StatedLeaf {
             public: stated.public.to_vec(),
             private: stated.private.to_vec(),
@@ -66,6 +65,15 @@ impl Graph {
             root,
             path,
         }))
+    }
+
+    /// The hashes beside the way from a leaf to the root that the ledger had at a size.
+    ///
+    /// # Errors
+    /// The ledger has no such leaf or size, or its tiles cannot be read.
+    pub fn inclusion_proof(&self, leaf: u64, size: u64) -> Result<Vec<Hash>, GraphError> {
+        let path = self.ledger().inclusion_proof(leaf, size);
+        path.map_err(|error| GraphError::corrupt("ledger tiles", error))
     }
 
     /// Hands over the statements from the first to the last id, both included, until one is enough.
