@@ -600,8 +600,8 @@ impl Database {
         };
         let group = opening.open(id, &info.name)?;
         self.groups.lock().insert(id, group.clone());
-        if group.graph().has_populating_index() && !self.is_read_only() {
-            // Where the process that created it left off.
+        if !self.is_read_only() {
+            // Indexes are built on from where the process that created them left off.
             self.notifier.ring();
         }
         Ok(group.graph().clone())

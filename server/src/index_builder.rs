@@ -4,18 +4,23 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
 use retrograph_errors::chain;
 use retrograph_graph::background;
-use retrograph_graph::{BuildWaker, StepBounds};
+use retrograph_graph::ids::IndexId;
+use retrograph_graph::{BuildWaker, CommitError, Graph, StepBounds};
 use retrograph_raft::GroupId;
 
 use crate::maintenance::Groups;
+use crate::receipts::record_builds;
 
 /// After a step that failed, the next one is tried when this has passed.
 const RETRY: Duration = Duration::from_secs(1);
+
+/// How often it is stated in the ledger how far indexes have come.
+const RECORD_PERIOD: Duration = Duration::from_secs(5);
 
 /// Wakes the thread, and says what it met.
 #[derive(Clone, Default)]
@@ -104,7 +109,34 @@ impl Drop for IndexBuilder {
 fn run(groups: &Groups, notifier: &Notifier) {
     while notifier.wait() {
         // Round after round, until a round finds nothing that can be built.
-        while build_round(groups, notifier) {}
+        let mut recorded = HashMap::new();
+        while build_round(groups, notifier, &mut recorded) {}
+    }
+}
+
+/// When the builds of a graph were last recorded, and which indexes were populating then.
+#[derive(Default)]
+struct Recorded(Option<(Instant, Vec<IndexId>)>);
+
+impl Recorded {
+    /// Records them if that is due. Returns whether an index is populating.
+    fn update(&mut self, graph: &Graph) -> Result<bool, CommitError> {
+        let builds = graph.index_builds().into_iter();
+        let builds = builds.filter(|index| index.failure.is_none());
+        let populating: Vec<_> = builds.map(|index| index.id).collect();
+        let (is_populating, last) = (!populating.is_empty(), self.0.as_ref());
+        if last.is_none_or(|(at, then)| at.elapsed() >= RECORD_PERIOD || *then != populating) {
+            record_builds(graph)?;
+            self.0 = Some((Instant::now(), populating));
+        }
+        Ok(is_populating)
+    }
+
+    /// Takes a step, if there is one to take, between the records that are due.
+    fn step(&mut self, graph: &Graph) -> Result<bool, CommitError> {
+        let was_taken = self.update(graph)? && graph.build_step(StepBounds::default())?;
+        self.update(graph)?;
+        Ok(was_taken)
     }
 }
 
@@ -113,7 +145,11 @@ fn run(groups: &Groups, notifier: &Notifier) {
     clippy::print_stderr,
     reason = "the embedded member has no log to write to"
 )]
-fn build_round(groups: &Groups, notifier: &Notifier) -> bool {
+fn build_round(
+    groups: &Groups,
+    notifier: &Notifier,
+    recorded: &mut HashMap<GroupId, Recorded>,
+) -> bool {
     let open: Vec<_> = groups
         .lock()
         .iter()
@@ -127,7 +163,7 @@ fn build_round(groups: &Groups, notifier: &Notifier) -> bool {
         if group.is_led_elsewhere() {
             continue;
         }
-        match group.graph().build_step(StepBounds::default()) {
+        match recorded.entry(id).or_default().step(group.graph()) {
             Ok(was_taken) => {
                 is_more |= was_taken;
                 notifier.0.state.lock().troubles.remove(&id);

@@ -51,8 +51,8 @@ pub use fork::ForkError;
 pub use group::FlushError;
 pub use member::{Member, MemberIdentity};
 pub use receipts::{
-    Difference, ExportStep, Receipt, ReceiptError, ReceiptPolicy, Recorder, Replay, ReplayError,
-    Scope, Verdict, Wanted,
+    Difference, JobKind, JobState, JobStep, Receipt, ReceiptError, ReceiptPolicy, Recorder, Replay,
+    ReplayError, Scope, Verdict, Wanted,
 };
 pub use registry::{GraphInfo, RegistryError};
 pub use retention::Retention;

@@ -6,11 +6,10 @@
 //! holds it: it is made when somebody fetches it. A promise is the public part, signed at once, before the ledger has it.
 
 mod disclosure;
-mod exports;
+mod jobs;
 mod key_procedures;
 mod keys;
 mod ledgers;
-mod manifest;
 mod outbox;
 mod policy;
 mod procedures;
@@ -48,7 +47,8 @@ use outbox::{Outbox, Unsent};
 use policy::Policies;
 use rows::HashedRows;
 
-pub use exports::ExportStep;
+pub(crate) use jobs::record_builds;
+pub use jobs::{JobKind, JobState, JobStep};
 pub use policy::ReceiptPolicy;
 pub(crate) use procedures::register;
 pub use records::Recorder;
@@ -66,8 +66,8 @@ pub(crate) struct Receipts {
     policies: Policies,
     keys: SigningKeys,
     heads: Heads,
-    /// Held while a step of an export is stated.
-    exporting: Mutex<()>,
+    /// Held while a step of a job is stated.
+    stepping: Mutex<()>,
     /// A random number that tells this run from others.
     run: u64,
     given: Mutex<Given>,
@@ -89,7 +89,7 @@ impl Default for Receipts {
             policies: Policies::default(),
             keys: SigningKeys::default(),
             heads: Heads::default(),
-            exporting: Mutex::default(),
+            stepping: Mutex::default(),
             run: rand::random(),
             given: Mutex::default(),
         }

@@ -16,12 +16,11 @@ use retrograph_graph::ids::{ElementId, SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_receipt::{Opening, Plan, ReceiptId, Statement};
 
-use super::manifest::manifest;
 use super::records::LAST_RECEIPT;
 use super::releases::Release;
 use super::replay::{Difference, ReplayError, Verdict};
 use super::values::read_parameters;
-use super::{ReceiptPolicy, disclosure, exports, key_procedures, start_of_id};
+use super::{ReceiptPolicy, disclosure, jobs, key_procedures, start_of_id};
 use crate::database::Database;
 use crate::procedures::{is_true, open, procedure, text};
 use crate::registry;
@@ -60,12 +59,12 @@ pub(crate) fn register(database: &Arc<Database>) {
         policies(database),
         list(database),
         fetch(database),
+        fetch_of_commit(database),
         replay(database),
-        manifest(database),
-        exports::record(database),
     ];
     let all = std::iter::once(policy).chain(others);
     let all = all.chain(disclosure::procedures(database));
+    let all = all.chain(jobs::procedures(database));
     for procedure in all.chain(key_procedures::procedures(database)) {
         database.engine().register_procedure(procedure);
     }
@@ -298,6 +297,35 @@ fn fetch(database: &Arc<Database>) -> Procedure {
                 false => Value::Bytes(receipt.opening.into()),
             };
             sink(vec![Value::Bytes(receipt.receipt.into()), opening])
+        }),
+    )
+}
+
+fn fetch_of_commit(database: &Arc<Database>) -> Procedure {
+    listing(
+        database,
+        "graph.commitReceipt",
+        "The receipt of the commit that made a `version` of this graph: who made it, when and as what, signed, with the proof \
+         that the ledger holds it. Acts of administration are commits of `system`. No row if there is none for the caller: \
+         who may not audit gets those of their own commits.",
+        &[("version", Type::Integer)],
+        1,
+        &[("receipt", Type::Bytes)],
+        Box::new(|database, context, arguments, sink| {
+            let Some(Value::Int(version @ 1..)) = arguments.first() else {
+                return Err(RuntimeError::argument("a version is a number from 1 on").into());
+            };
+            let (graph, version) = (context.read.graph(), Version(version.cast_unsigned()));
+            if version > graph.latest() {
+                return Ok(());
+            }
+            let header = graph.commit_header(version)?;
+            if !header.is_some_and(|of| sees_all(context) || of.actor == context.caller.actor) {
+                return Ok(());
+            }
+            let found = database.commit_receipt(graph, version);
+            let found = found.map_err(|error| error.of_query(None))?;
+            found.map_or(Ok(()), |receipt| sink(vec![Value::Bytes(receipt.into())]))
         }),
     )
 }

@@ -6,7 +6,7 @@
 //! ```text
 //! tree head  f1 ‖ hash of the ledger's name(7) ‖ size(8)     the three lines of the head
 //! key        f2 ‖ hash of the note(15)                       the signed note
-//! export     f3 ‖ …                                          in the ledger of its graph, see `exports`
+//! job        f3 ‖ …                                          in the ledger of its graph, see `jobs`
 //! ```
 
 use std::collections::HashSet;
@@ -31,7 +31,7 @@ pub(super) const LAST_RECEIPT: [u8; 16] = id_of(&[0xef], 0xff);
 
 const HEAD: u8 = 0xf1;
 const KEY: u8 = 0xf2;
-pub(super) const EXPORT: u8 = 0xf3;
+pub(super) const JOB: u8 = 0xf3;
 
 /// How often tree heads are recorded, of ledgers that have grown.
 const PERIOD: Duration = Duration::from_secs(5);
@@ -52,7 +52,7 @@ fn head_id(ledger: &str, size: u64) -> [u8; 16] {
 pub(super) type Record = (u64, Vec<u8>);
 
 /// The records from one id to another, up to so many.
-pub(super) fn records(
+fn records(
     graph: &Graph,
     bounds: [[u8; 16]; 2],
     count_max: usize,

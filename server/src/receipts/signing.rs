@@ -1,12 +1,16 @@
 //! Signing, and the receipts of statements that were made: they are signed when somebody fetches them.
 
 use parking_lot::Mutex;
-use retrograph_graph::Graph;
+use retrograph_graph::commit::CommitHeader;
+use retrograph_graph::ids::Version;
+use retrograph_graph::{Graph, GraphError};
 use retrograph_keys::{KeyStore, Passphrase, StoredKey};
-use retrograph_receipt::{Inclusion, ReceiptId, SigningKey, Statement, receipt};
+use retrograph_receipt::{
+    Commit, Inclusion, ReceiptId, SigningKey, Statement, commit_receipt, receipt,
+};
 
 use super::keys::NAME;
-use super::{Receipt, ReceiptError};
+use super::{Receipt, ReceiptError, ledger_name};
 use crate::database::Database;
 
 impl Database {
@@ -31,6 +35,40 @@ impl Database {
             receipt: self.sign(|key| receipt(&statement, NAME, key, &inclusion, key))?,
             opening: leaf.private,
         }))
+    }
+
+    /// The receipt of the commit that made a version; `None` if the graph has no such commit.
+    ///
+    /// # Errors
+    /// The keys cannot be used, or the store cannot be read.
+    pub fn commit_receipt(
+        &self,
+        graph: &Graph,
+        version: Version,
+    ) -> Result<Option<Vec<u8>>, ReceiptError> {
+        let Some(((index, header), identity)) = graph.commit_leaf(version)?.zip(graph.identity())
+        else {
+            return Ok(None);
+        };
+        let (size, root) = graph.ledger_root();
+        let path = graph.inclusion_proof(index, size);
+        let inclusion = Inclusion {
+            index,
+            size,
+            root,
+            path: path?,
+        };
+        let commit = Commit {
+            ledger: &ledger_name(&identity.graph),
+            version: version.0,
+            time: CommitHeader::decode(&header)
+                .map_err(GraphError::from)?
+                .time
+                .0,
+            header: &header,
+        };
+        let signed = self.sign(|key| commit_receipt(&commit, NAME, key, &inclusion, key));
+        signed.map(Some)
     }
 
     /// The public key that signs receipts, as those who check them are given it; made when first asked for.

@@ -41,7 +41,7 @@ use crate::rows::meta::Statistic;
 use crate::rule::{RuleDefinition, Target};
 use crate::transaction::rules::named;
 
-/// Told when there is an index to be built; see [`GraphOptions::index_builder`].
+/// Told when there may be an index to be built; see [`GraphOptions::index_builder`].
 ///
 /// [`GraphOptions::index_builder`]: crate::GraphOptions::index_builder
 pub type BuildWaker = Arc<dyn Fn() + Send + Sync>;
@@ -198,6 +198,10 @@ pub struct IndexBuild {
     pub id: IndexId,
     /// Its name.
     pub name: Arc<str>,
+    /// The version that created it.
+    pub created: Version,
+    /// Whether it was dropped since.
+    pub is_dropped: bool,
     /// How far it has come.
     pub build: Build,
     /// How much of it is done, from 0 to 1.
@@ -227,14 +231,17 @@ impl Graph {
     /// The indexes that do not answer yet, or never will: populating or failed, by number.
     #[must_use]
     pub fn index_builds(&self) -> Vec<IndexBuild> {
-        let replica = self.replica();
-        let catalog = replica.catalog.load();
-        let rules = catalog.all_rules();
-        let rules = rules.filter(|rule| rule.dropped.is_none());
-        rules
-            .filter_map(|rule| self.rule_build(rule))
-            .filter(|build| build.build != Build::Complete)
-            .collect()
+        let mut builds = self.all_index_builds();
+        builds.retain(|index| !index.is_dropped && index.build != Build::Complete);
+        builds
+    }
+
+    /// The indexes that were ever built in steps, or begun to be, by number.
+    #[must_use]
+    pub fn all_index_builds(&self) -> Vec<IndexBuild> {
+        let catalog = self.replica().catalog.load_full();
+        let builds = catalog.all_rules().filter_map(|rule| self.rule_build(rule));
+        builds.collect()
     }
 
     /// How far the rows of a rule have come that are built step by step.
@@ -277,6 +284,8 @@ impl Graph {
         Some(IndexBuild {
             id: rule.id,
             name: Arc::clone(&rule.name),
+            created: rule.created,
+            is_dropped: rule.dropped.is_some(),
             build,
             done,
             failure,
@@ -323,7 +332,9 @@ impl Graph {
     /// Tells the builder if there is something to be built. Without one, builds it here.
     pub(crate) fn build_what_is_new(&self) {
         if self.options.index_builder.is_some() {
-            self.wake_builder();
+            if self.has_populating_index() {
+                self.wake_builder();
+            }
         } else {
             // The index was created all the same, and says of itself that it is populating; the log
             // that failed here fails whoever writes next.
@@ -332,9 +343,7 @@ impl Graph {
     }
 
     pub(crate) fn wake_builder(&self) {
-        if let Some(waker) = &self.options.index_builder
-            && self.has_populating_index()
-        {
+        if let Some(waker) = &self.options.index_builder {
             waker();
         }
     }

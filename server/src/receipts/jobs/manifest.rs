@@ -8,10 +8,12 @@ use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 
-use super::exports;
-use super::procedures::{int, listing, may_audit, sees_all};
+use super::builds::job_named;
+use super::procedures::sees;
+use super::step::{JobKind, steps};
 use crate::database::Database;
 use crate::procedures::text;
+use crate::receipts::procedures::{int, listing, may_audit, sees_all};
 
 const NAME: &str = "graph.manifest";
 
@@ -22,10 +24,14 @@ pub(super) fn manifest(database: &Arc<Database>) -> Procedure {
     listing(
         database,
         NAME,
-        "The steps of a `job` in their order, of the `kind` 'import' unless it is 'export': the number of the leaf in the \
-         ledger, what the leaf hashes, the proof, and the signed tree head that it leads to. For those who may audit, and of \
-         an export for who made it.",
-        &[("job", Type::String), ("kind", Type::String)],
+        "The steps of a `job` in their order, or those `from` one on: the number of the leaf in the ledger, what the leaf \
+         hashes, the proof, and the signed tree head that it leads to. The `kind` tells jobs of one name apart: 'import', \
+         'export', 'query', 'verification' or 'index'. For those who may audit, and but for imports for whose job it is.",
+        &[
+            ("job", Type::String),
+            ("kind", Type::String),
+            ("from", Type::Integer),
+        ],
         1,
         &[
             ("version", Type::Integer),
@@ -36,13 +42,16 @@ pub(super) fn manifest(database: &Arc<Database>) -> Procedure {
         ],
         Box::new(|database, context, arguments, sink| {
             let job = text(arguments, 0);
+            let first = match arguments.get(2) {
+                Some(Value::Int(first)) => u32::try_from(*first.max(&0)).unwrap_or(u32::MAX),
+                _ => 0,
+            };
             let steps = match &*text(arguments, 1) {
-                "" | "import" => of_import(context, &job)?,
-                "export" => of_export(context, &job)?,
-                other => {
-                    let message =
-                        format!("{other:?} is no kind of job; there are 'import' and 'export'");
-                    return Err(RuntimeError::argument(message).into());
+                "" => of_any(context, &job, first)?,
+                "import" => of_import(context, &job, first)?,
+                kind => {
+                    let kind = kind.parse().map_err(RuntimeError::argument)?;
+                    of_kind(context, (kind, &job), first)?
                 }
             };
             if steps.is_empty() {
@@ -75,12 +84,29 @@ pub(super) fn manifest(database: &Arc<Database>) -> Procedure {
     )
 }
 
-fn of_import(context: &CallContext<'_>, job: &str) -> Result<Vec<Step>, QueryError> {
+/// The steps of the first kind of job that has one of a name.
+fn of_any(context: &CallContext<'_>, job: &str, first: u32) -> Result<Vec<Step>, QueryError> {
+    let mut found = match sees_all(context) {
+        true => of_import(context, job, first)?,
+        false => Vec::new(),
+    };
+    for kind in JobKind::ALL {
+        if found.is_empty() {
+            found = of_kind(context, (kind, job), first)?;
+        }
+    }
+    if found.is_empty() {
+        may_audit(context, NAME)?;
+    }
+    Ok(found)
+}
+
+fn of_import(context: &CallContext<'_>, job: &str, first: u32) -> Result<Vec<Step>, QueryError> {
     may_audit(context, NAME)?;
     let graph = context.read.graph();
     let mut found = Vec::new();
     for (version, step) in graph.job_steps()? {
-        if *step.id == *job {
+        if *step.id == *job && step.sequence >= first.into() {
             let commit = graph.commit_leaf(version)?;
             found.extend(commit.map(|(leaf, entry)| (version.0, leaf, entry)));
         }
@@ -88,10 +114,18 @@ fn of_import(context: &CallContext<'_>, job: &str) -> Result<Vec<Step>, QueryErr
     Ok(found)
 }
 
-fn of_export(context: &CallContext<'_>, job: &str) -> Result<Vec<Step>, QueryError> {
-    let mut steps = exports::steps(context.read.graph(), job, 1)?;
-    steps.retain(|(_, _, step)| sees_all(context) || *step.actor == *context.caller.actor);
-    let steps = steps.into_iter();
+fn of_kind(
+    context: &CallContext<'_>,
+    (kind, job): (JobKind, &str),
+    first: u32,
+) -> Result<Vec<Step>, QueryError> {
+    let graph = context.read.graph();
+    let job = match kind {
+        JobKind::Index => job_named(graph, job),
+        _ => job.to_owned(),
+    };
+    let steps = steps(graph, (kind, &job), first)?.into_iter();
+    let steps = steps.filter(|(_, _, step)| sees(context, step));
     Ok(steps
         .map(|(leaf, data, step)| (step.version, leaf, data))
         .collect())

@@ -1,0 +1,247 @@
+//! Jobs by procedure: listing them, taking their steps, and ending them.
+//!
+//! Everybody sees their own; those who may audit see all.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use retrograph_engine::functions::{CallContext, Procedure, instant_utc};
+use retrograph_engine::types::Type;
+use retrograph_engine::{QueryError, Refusal, RuntimeError};
+use retrograph_errors::chain;
+use retrograph_graph::Graph;
+use retrograph_graph::value::Value;
+
+use super::manifest::manifest;
+use super::step::{JobKind, JobState, JobStep, all_steps, last_step};
+use super::verification;
+use crate::database::Database;
+use crate::procedures::{is_true, text};
+use crate::receipts::procedures::{int, listing, may_audit, sees_all};
+use crate::registry;
+
+/// For how long after a step a job counts as running, in microseconds. Those who run one take steps more often.
+const RUNNING_MICROS: i64 = 60_000_000;
+
+/// What is told of a job.
+const COLUMNS: [(&str, Type); 11] = [
+    ("kind", Type::String),
+    ("job", Type::String),
+    ("state", Type::String),
+    ("subject", Type::String),
+    ("user", Type::String),
+    ("version", Type::Integer),
+    ("steps", Type::Integer),
+    ("done", Type::Integer),
+    ("total", Type::Integer),
+    ("remark", Type::String),
+    ("started", Type::DateTime),
+];
+
+pub(in crate::receipts) fn procedures(database: &Arc<Database>) -> [Procedure; 5] {
+    [
+        list(database),
+        record(database),
+        verify(database),
+        cancel(database),
+        manifest(database),
+    ]
+}
+
+/// Whether a caller is told of a step.
+pub(super) fn sees(context: &CallContext<'_>, step: &JobStep) -> bool {
+    sees_all(context) || *step.actor == *context.caller.actor
+}
+
+fn kind(arguments: &[Value], at: usize) -> Result<JobKind, RuntimeError> {
+    text(arguments, at).parse().map_err(RuntimeError::argument)
+}
+
+fn refuse(step: &JobStep, last: Option<&JobStep>) -> Result<(), RuntimeError> {
+    step.misfit(last).map_or(Ok(()), |reason| {
+        let message = format!("the {} `{}` {reason}", step.kind, step.job);
+        Err(RuntimeError::argument(message))
+    })
+}
+
+/// States a step if it is the next of its job.
+fn append(database: &Database, graph: &Graph, step: &mut JobStep) -> Result<(), QueryError> {
+    let _one_at_a_time = database.receipts.stepping.lock();
+    let last = last_step(graph, (step.kind, &step.job), step.step.saturating_sub(1))?;
+    refuse(step, last.as_ref())?;
+    Ok(step.state_in(graph)?)
+}
+
+fn list(database: &Arc<Database>) -> Procedure {
+    listing(
+        database,
+        "graph.jobs",
+        "The exports, long queries, verifications and builds of indexes of this graph, and how far they have come. One that has \
+         not ended is `running`, and `at rest` after a minute without a step. Who may not audit sees their own.",
+        &[],
+        0,
+        &COLUMNS,
+        Box::new(|database, context, _, sink| {
+            let graph = context.read.graph();
+            let mut jobs = BTreeMap::new();
+            all_steps(graph, |step| {
+                if sees(context, &step) {
+                    let job = (step.kind, step.job.clone());
+                    let started = jobs.get(&job).map_or(step.time, |(started, _)| *started);
+                    jobs.insert(job, (started, step));
+                }
+            })?;
+            let users = registry::users(database.system.graph());
+            let users = users.map_err(|error| RuntimeError::argument(chain(&error)))?;
+            for (started, last) in jobs.into_values() {
+                let state = match last.state {
+                    JobState::Unfinished if graph.now().0 - last.time < RUNNING_MICROS => "running",
+                    JobState::Unfinished => "at rest",
+                    ended => ended.name(),
+                };
+                let user = users.get(&*last.actor).cloned();
+                sink(vec![
+                    Value::string(last.kind.name()),
+                    Value::string(last.job),
+                    Value::string(state),
+                    Value::string(last.subject),
+                    Value::String(user.unwrap_or_else(|| last.actor.into())),
+                    int(last.version),
+                    int(last.step.into()),
+                    int(last.done),
+                    last.total.map_or(Value::Null, int),
+                    last.remark.map_or(Value::Null, Value::string),
+                    instant_utc(started),
+                ])?;
+            }
+            Ok(())
+        }),
+    )
+}
+
+fn record(database: &Arc<Database>) -> Procedure {
+    listing(
+        database,
+        "graph.recordStep",
+        "States in the ledger that the caller has written so many `bytes` from a `version` of this graph, as the next `step` of \
+         a `job` of the `kind` 'export' or 'query'. `retrograph export` and `retrograph query` call it for --job.",
+        &[
+            ("job", Type::String),
+            ("kind", Type::String),
+            ("step", Type::Integer),
+            ("version", Type::Integer),
+            ("subject", Type::String),
+            ("bytes", Type::Integer),
+            ("sha256", Type::String),
+            ("complete", Type::Boolean),
+        ],
+        8,
+        &[("step", Type::Integer)],
+        Box::new(|database, context, arguments, sink| {
+            let graph = context.read.graph();
+            let number = |at: usize, most: u64| match arguments.get(at) {
+                Some(Value::Int(number @ 0..)) if number.cast_unsigned() <= most => {
+                    Ok(number.cast_unsigned())
+                }
+                _ => Err(RuntimeError::argument(
+                    "a step, a version or a size is none",
+                )),
+            };
+            let kind @ (JobKind::Export | JobKind::Query) = kind(arguments, 1)? else {
+                return Err(RuntimeError::argument("the server states such steps itself").into());
+            };
+            let (job, version) = (text(arguments, 0), number(3, graph.latest().0)?);
+            let mut step = JobStep {
+                step: number(2, (u32::MAX - 1).into())? as u32,
+                subject: text(arguments, 4).to_string(),
+                done: number(5, u64::MAX)?,
+                sha256: Some(text(arguments, 6).to_string()),
+                state: match is_true(arguments, 7) {
+                    true => JobState::Complete,
+                    false => JobState::Unfinished,
+                },
+                ..JobStep::first(kind, &job, &context.caller.actor, version)
+            };
+            append(database, graph, &mut step)?;
+            sink(vec![Value::Int(step.step.into())])
+        }),
+    )
+}
+
+fn verify(database: &Arc<Database>) -> Procedure {
+    const NAME: &str = "graph.verify";
+    listing(
+        database,
+        NAME,
+        "Takes the next step of a `job` that checks all that this graph stores, and begins it if there is none. It is to be \
+         called until the `state` is no longer 'unfinished'; `retrograph job verify` does. For those who may audit.",
+        &[("job", Type::String)],
+        1,
+        &[
+            ("state", Type::String),
+            ("done", Type::Integer),
+            ("total", Type::Integer),
+            ("remark", Type::String),
+        ],
+        Box::new(|database, context, arguments, sink| {
+            may_audit(context, NAME)?;
+            let (graph, job) = (context.read.graph(), text(arguments, 0));
+            let mut step = match last_step(graph, (JobKind::Verification, &job), 1)? {
+                None => verification::first(context, &job),
+                Some(last) => {
+                    let mut step = JobStep {
+                        actor: context.caller.actor.to_string(),
+                        ..last.next()
+                    };
+                    refuse(&step, Some(&last))?;
+                    verification::take(context, &mut step)?;
+                    step
+                }
+            };
+            append(database, graph, &mut step)?;
+            sink(vec![
+                Value::string(step.state.name()),
+                int(step.done),
+                int(step.version),
+                step.remark.map_or(Value::Null, Value::string),
+            ])
+        }),
+    )
+}
+
+fn cancel(database: &Arc<Database>) -> Procedure {
+    listing(
+        database,
+        "graph.cancelJob",
+        "Ends a `job` of the `kind` 'export', 'query' or 'verification' for good: its next step is refused. No row if there \
+         is none. For whoever began it, and those who administer.",
+        &[("job", Type::String), ("kind", Type::String)],
+        2,
+        &[("step", Type::Integer)],
+        Box::new(|database, context, arguments, sink| {
+            let (graph, kind) = (context.read.graph(), kind(arguments, 1)?);
+            if kind == JobKind::Index {
+                return Err(RuntimeError::argument("DROP INDEX ends the build of one").into());
+            }
+            let one_at_a_time = database.receipts.stepping.lock();
+            let last = last_step(graph, (kind, &text(arguments, 0)), 1)?;
+            let Some(last) = last.filter(|last| sees(context, last)) else {
+                return Ok(());
+            };
+            let caller = context.caller;
+            if caller.is_confined && *last.actor != *caller.actor {
+                let reason = format!("the {kind} `{}` was begun by somebody else", last.job);
+                return Err(Refusal::Forbidden(reason).into());
+            }
+            let mut step = JobStep {
+                state: JobState::Cancelled,
+                remark: Some(format!("by {}", caller.actor)),
+                ..last.next()
+            };
+            refuse(&step, Some(&last))?;
+            step.state_in(graph)?;
+            drop(one_at_a_time);
+            sink(vec![Value::Int(step.step.into())])
+        }),
+    )
+}
