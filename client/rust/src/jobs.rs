@@ -1,9 +1,12 @@
-//! Long work at a server: transactions that run, indexes that are being built, imports that were made.
+//! Long work at a server: transactions that run, indexes that are being built, imports, exports, long queries and
+//! verifications.
 
 use retrograph_proto::v1;
+use retrograph_proto::v1::follow_job_response::Part;
 use retrograph_proto::v1::jobs_client::JobsClient;
+use tonic::Streaming;
 
-use crate::client::{Client, call, pages};
+use crate::client::{Client, Link, call, pages};
 use crate::error::Error;
 use crate::temporal::Timestamp;
 use crate::wire;
@@ -20,6 +23,12 @@ pub enum JobKind {
     Import,
     /// Something that this client does not know yet.
     Unknown,
+    /// A version that a client writes to a file.
+    Export,
+    /// The answer of a query that a client writes to a file.
+    Query,
+    /// A check of all that a graph stores.
+    Verification,
 }
 
 /// How far a job is.
@@ -36,6 +45,12 @@ pub enum JobState {
     AtRest,
     /// Something that this client does not know yet.
     Unknown,
+    /// It has done all. Imports are at rest then.
+    Complete,
+    /// Somebody has ended it.
+    Cancelled,
+    /// It has ended with what [`Job::trouble`] says.
+    Failed,
 }
 
 /// A job.
@@ -58,7 +73,7 @@ pub struct Job {
     pub started: Option<Timestamp>,
     /// How much of it is done, from 0 to 100, where that is known.
     pub percent: Option<f64>,
-    /// Of an import: how many steps it has taken.
+    /// How many steps it has taken; not of transactions and indexes.
     pub steps: Option<u64>,
     /// Of an import: the version that its last step made.
     pub last_version: Option<u64>,
@@ -72,6 +87,9 @@ impl From<v1::Job> for Job {
             v1::JobKind::Transaction => JobKind::Transaction,
             v1::JobKind::IndexBuild => JobKind::IndexBuild,
             v1::JobKind::Import => JobKind::Import,
+            v1::JobKind::Export => JobKind::Export,
+            v1::JobKind::Query => JobKind::Query,
+            v1::JobKind::Verification => JobKind::Verification,
             v1::JobKind::Unspecified => JobKind::Unknown,
         };
         let state = match job.state() {
@@ -79,6 +97,9 @@ impl From<v1::Job> for Job {
             v1::JobState::Stalled => JobState::Stalled,
             v1::JobState::Ending => JobState::Ending,
             v1::JobState::AtRest => JobState::AtRest,
+            v1::JobState::Complete => JobState::Complete,
+            v1::JobState::Cancelled => JobState::Cancelled,
+            v1::JobState::Failed => JobState::Failed,
             v1::JobState::Unspecified => JobState::Unknown,
         };
         let text = |text: String| (!text.is_empty()).then_some(text);
@@ -152,6 +173,9 @@ impl Jobs {
             JobKind::Transaction => v1::JobKind::Transaction,
             JobKind::IndexBuild => v1::JobKind::IndexBuild,
             JobKind::Import => v1::JobKind::Import,
+            JobKind::Export => v1::JobKind::Export,
+            JobKind::Query => v1::JobKind::Query,
+            JobKind::Verification => v1::JobKind::Verification,
             JobKind::Unknown => v1::JobKind::Unspecified,
         });
         let message = v1::ListJobsRequest {
@@ -164,8 +188,63 @@ impl Jobs {
     }
 }
 
+/// A part of the manifest of a job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ManifestPart {
+    /// The next step.
+    Step {
+        /// Which leaf of the ledger of the graph it is.
+        leaf: u64,
+        /// The data of that leaf: the header of a commit for an import, else JSON.
+        entry: Vec<u8>,
+    },
+    /// The signed tree head that the proofs lead to; it follows the last step.
+    TreeHead(String),
+    /// The hashes beside the way from a step to the root; they come in the order of the steps.
+    Proof(Vec<Vec<u8>>),
+}
+
+/// The manifest of a job, as it grows.
+pub struct FollowedJob {
+    link: Link,
+    answer: Streaming<v1::FollowJobResponse>,
+}
+
+impl FollowedJob {
+    /// The next part; nothing at the end.
+    ///
+    /// # Errors
+    /// If there is no such job that one may see, or the connection breaks.
+    pub async fn next(&mut self) -> Result<Option<ManifestPart>, Error> {
+        let message = self.answer.message().await;
+        let Some(message) = message.map_err(|status| self.link.error(status))? else {
+            return Ok(None);
+        };
+        Ok(Some(match message.part {
+            Some(Part::Step(v1::ManifestStep { leaf, entry })) => {
+                ManifestPart::Step { leaf, entry }
+            }
+            Some(Part::TreeHead(head)) => ManifestPart::TreeHead(head),
+            Some(Part::Proof(proof)) => ManifestPart::Proof(proof.hashes),
+            None => return Err(wire::not_understood("a part of a manifest is empty")),
+        }))
+    }
+}
+
 impl Client {
-    /// What runs, is being built and was imported.
+    /// The steps of a job from the first on, while they are taken, and their proofs once it has ended or is at rest.
+    ///
+    /// # Errors
+    /// If the server cannot be reached or refuses.
+    pub async fn follow_job(&self, id: impl Into<String>) -> Result<FollowedJob, Error> {
+        let message = v1::FollowJobRequest { job_id: id.into() };
+        let answer = call!(self, true, JobsClient, follow_job, message)?;
+        let link = self.link();
+        Ok(FollowedJob { link, answer })
+    }
+
+    /// What runs, is being built, and was done as a job.
     pub fn jobs(&self) -> Jobs {
         Jobs::new(self.clone())
     }
@@ -181,7 +260,7 @@ impl Client {
         job.ok_or_else(|| wire::not_understood("a job was found, but it is not told"))
     }
 
-    /// Ends a job: a transaction is terminated, an index that is being built is dropped.
+    /// Ends a job: a transaction is terminated, an index that is being built is dropped, others take no further step.
     ///
     /// # Errors
     /// If there is none that one may end.

@@ -108,7 +108,7 @@ pub use import::{
     ImportId, ImportMode, ImportNews, ImportOptions, ImportProgress, ImportSource, Imported,
     ImportedChange, RejectsMax,
 };
-pub use jobs::{Job, JobKind, JobState, Jobs};
+pub use jobs::{FollowedJob, Job, JobKind, JobState, Jobs, ManifestPart};
 pub use moment::Moment;
 pub use options::Isolation;
 pub use query::{Query, Statement};

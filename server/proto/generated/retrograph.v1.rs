@@ -3313,7 +3313,7 @@ pub struct Job {
     /// How much of it is done, from 0 to 100, where that is known.
     #[prost(double, optional, tag = "8")]
     pub percent: ::core::option::Option<f64>,
-    /// For an import: how many steps it has taken.
+    /// How many steps it has taken; not for transactions and indexes.
     #[prost(uint64, optional, tag = "9")]
     pub steps: ::core::option::Option<u64>,
     /// For an import: the version its last step made.
@@ -3373,6 +3373,53 @@ pub struct CancelJobRequest {
 /// The job has been told to end.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CancelJobResponse {}
+/// Names a job to be followed.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FollowJobRequest {
+    /// Its name. That of an index that is built already is taken, too.
+    #[prost(string, tag = "1")]
+    pub job_id: ::prost::alloc::string::String,
+}
+/// A part of a manifest.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FollowJobResponse {
+    /// Which.
+    #[prost(oneof = "follow_job_response::Part", tags = "1, 2, 3")]
+    pub part: ::core::option::Option<follow_job_response::Part>,
+}
+/// Nested message and enum types in `FollowJobResponse`.
+pub mod follow_job_response {
+    /// Which.
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Part {
+        /// The next step.
+        #[prost(message, tag = "1")]
+        Step(super::ManifestStep),
+        /// The signed tree head that the proofs lead to; it follows the last step.
+        #[prost(string, tag = "2")]
+        TreeHead(::prost::alloc::string::String),
+        /// The proof of a step; they come in the order of the steps.
+        #[prost(message, tag = "3")]
+        Proof(super::ManifestProof),
+    }
+}
+/// A step of a job.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ManifestStep {
+    /// Which leaf of the ledger of the graph it is.
+    #[prost(uint64, tag = "1")]
+    pub leaf: u64,
+    /// The data of that leaf: the header of a commit for an import, else JSON.
+    #[prost(bytes = "vec", tag = "2")]
+    pub entry: ::prost::alloc::vec::Vec<u8>,
+}
+/// The proof that the ledger holds a step.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ManifestProof {
+    /// The hashes beside the way from its leaf to the root, as RFC 9162 has them.
+    #[prost(bytes = "vec", repeated, tag = "1")]
+    pub hashes: ::prost::alloc::vec::Vec<::prost::alloc::vec::Vec<u8>>,
+}
 /// What a job does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -3385,6 +3432,12 @@ pub enum JobKind {
     IndexBuild = 2,
     /// Data that was imported in steps.
     Import = 3,
+    /// A version that a client writes to a file.
+    Export = 4,
+    /// The answer of a query that a client writes to a file.
+    Query = 5,
+    /// A check of all that a graph stores.
+    Verification = 6,
 }
 impl JobKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3397,6 +3450,9 @@ impl JobKind {
             Self::Transaction => "JOB_KIND_TRANSACTION",
             Self::IndexBuild => "JOB_KIND_INDEX_BUILD",
             Self::Import => "JOB_KIND_IMPORT",
+            Self::Export => "JOB_KIND_EXPORT",
+            Self::Query => "JOB_KIND_QUERY",
+            Self::Verification => "JOB_KIND_VERIFICATION",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3406,6 +3462,9 @@ impl JobKind {
             "JOB_KIND_TRANSACTION" => Some(Self::Transaction),
             "JOB_KIND_INDEX_BUILD" => Some(Self::IndexBuild),
             "JOB_KIND_IMPORT" => Some(Self::Import),
+            "JOB_KIND_EXPORT" => Some(Self::Export),
+            "JOB_KIND_QUERY" => Some(Self::Query),
+            "JOB_KIND_VERIFICATION" => Some(Self::Verification),
             _ => None,
         }
     }
@@ -3424,6 +3483,12 @@ pub enum JobState {
     Ending = 3,
     /// It has taken all the steps that are recorded and does not run on this server.
     AtRest = 4,
+    /// It has done all. Imports are at rest then.
+    Complete = 5,
+    /// Somebody has ended it.
+    Cancelled = 6,
+    /// It has ended with what `trouble` says.
+    Failed = 7,
 }
 impl JobState {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3437,6 +3502,9 @@ impl JobState {
             Self::Stalled => "JOB_STATE_STALLED",
             Self::Ending => "JOB_STATE_ENDING",
             Self::AtRest => "JOB_STATE_AT_REST",
+            Self::Complete => "JOB_STATE_COMPLETE",
+            Self::Cancelled => "JOB_STATE_CANCELLED",
+            Self::Failed => "JOB_STATE_FAILED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3447,6 +3515,9 @@ impl JobState {
             "JOB_STATE_STALLED" => Some(Self::Stalled),
             "JOB_STATE_ENDING" => Some(Self::Ending),
             "JOB_STATE_AT_REST" => Some(Self::AtRest),
+            "JOB_STATE_COMPLETE" => Some(Self::Complete),
+            "JOB_STATE_CANCELLED" => Some(Self::Cancelled),
+            "JOB_STATE_FAILED" => Some(Self::Failed),
             _ => None,
         }
     }
@@ -3462,7 +3533,7 @@ pub mod jobs_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// Long work: indexes that are being built, transactions that run, and imports that were made.
+    /// Long work: transactions that run, indexes that are being built, imports, exports, long queries and verifications.
     #[derive(Debug, Clone)]
     pub struct JobsClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -3579,7 +3650,7 @@ pub mod jobs_client {
             self.inner.unary(req, path, codec).await
         }
         /// Ends a job: a transaction is terminated, an index that is being built is dropped, an import that runs ends after
-        /// the commit that it is at.
+        /// the commit that it is at, and the others take no further step.
         pub async fn cancel_job(
             &mut self,
             request: impl tonic::IntoRequest<super::CancelJobRequest>,
@@ -3603,6 +3674,32 @@ pub mod jobs_client {
             req.extensions_mut()
                 .insert(GrpcMethod::new("retrograph.v1.Jobs", "CancelJob"));
             self.inner.unary(req, path, codec).await
+        }
+        /// The manifest of a job as it grows: its steps from the first on, and once it has ended or is at rest a signed tree head
+        /// and a proof for each step. Transactions have none.
+        pub async fn follow_job(
+            &mut self,
+            request: impl tonic::IntoRequest<super::FollowJobRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::FollowJobResponse>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/retrograph.v1.Jobs/FollowJob",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("retrograph.v1.Jobs", "FollowJob"));
+            self.inner.server_streaming(req, path, codec).await
         }
     }
 }
@@ -3633,7 +3730,7 @@ pub mod jobs_server {
             request: tonic::Request<super::GetJobRequest>,
         ) -> std::result::Result<tonic::Response<super::GetJobResponse>, tonic::Status>;
         /// Ends a job: a transaction is terminated, an index that is being built is dropped, an import that runs ends after
-        /// the commit that it is at.
+        /// the commit that it is at, and the others take no further step.
         async fn cancel_job(
             self: std::sync::Arc<Self>,
             request: tonic::Request<super::CancelJobRequest>,
@@ -3641,8 +3738,20 @@ pub mod jobs_server {
             tonic::Response<super::CancelJobResponse>,
             tonic::Status,
         >;
+        /// Server streaming response type for the FollowJob method.
+        type FollowJobStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::FollowJobResponse, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// The manifest of a job as it grows: its steps from the first on, and once it has ended or is at rest a signed tree head
+        /// and a proof for each step. Transactions have none.
+        async fn follow_job(
+            self: std::sync::Arc<Self>,
+            request: tonic::Request<super::FollowJobRequest>,
+        ) -> std::result::Result<tonic::Response<Self::FollowJobStream>, tonic::Status>;
     }
-    /// Long work: indexes that are being built, transactions that run, and imports that were made.
+    /// Long work: transactions that run, indexes that are being built, imports, exports, long queries and verifications.
     #[derive(Debug)]
     pub struct JobsServer<T> {
         inner: Arc<T>,
@@ -3844,6 +3953,52 @@ pub mod jobs_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/retrograph.v1.Jobs/FollowJob" => {
+                    #[allow(non_camel_case_types)]
+                    struct FollowJobSvc<T: Jobs>(pub Arc<T>);
+                    impl<
+                        T: Jobs,
+                    > tonic::server::ServerStreamingService<super::FollowJobRequest>
+                    for FollowJobSvc<T> {
+                        type Response = super::FollowJobResponse;
+                        type ResponseStream = T::FollowJobStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FollowJobRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Jobs>::follow_job(inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = FollowJobSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

@@ -1,6 +1,6 @@
-//! `Jobs`: transactions that run, indexes that are being built, imports that were made.
+//! `Jobs`: transactions that run, indexes that are being built, imports, exports, long queries and verifications.
 //!
-//! The names say what they are: `transaction:<id>`, `index:<graph>:<name>`, `import:<graph>:<job>`.
+//! The names say what they are: `transaction:<id>`, else `<kind>:<graph>:<name>`.
 
 use std::sync::Arc;
 
@@ -15,7 +15,9 @@ use tonic::{Code, Request, Response, Status};
 
 use super::api::Api;
 use super::caller::Call;
+use super::responses::RequestStream;
 use super::schema::text;
+use super::time::given;
 use super::{elements, page, status, terms};
 use crate::failures;
 use crate::target::{Terms, instant_of};
@@ -27,32 +29,47 @@ const IMPORTS: &str = "\
     CALL graph.commits(first, first) YIELD source, actor, time \
     RETURN job, source, actor, time, steps, last ORDER BY job";
 
-const ALL: [JobKind; 3] = [JobKind::Transaction, JobKind::IndexBuild, JobKind::Import];
+/// The jobs that state their steps in the ledger, of one kind.
+const STATED: &str = "\
+    CALL graph.jobs() YIELD kind, job, state, subject, user, started, steps, done, total, remark WHERE kind = $kind \
+    RETURN job, state, subject, user, started, steps, done, total, remark";
 
-fn number(row: &[Output], at: usize) -> Option<u64> {
+/// The kinds, with what their names begin with.
+const KINDS: [(JobKind, &str); 6] = [
+    (JobKind::Transaction, "transaction"),
+    (JobKind::IndexBuild, "index"),
+    (JobKind::Import, "import"),
+    (JobKind::Export, "export"),
+    (JobKind::Query, "query"),
+    (JobKind::Verification, "verification"),
+];
+
+pub(super) fn name_of(kind: JobKind) -> &'static str {
+    let found = KINDS.iter().find(|(known, _)| *known == kind);
+    found.map_or("", |(_, name)| name)
+}
+
+pub(super) fn number(row: &[Output], at: usize) -> Option<u64> {
     match row.get(at) {
         Some(Output::Value(Value::Int(number))) => u64::try_from(*number).ok(),
         _ => None,
     }
 }
 
-fn not_found(id: &str) -> Status {
+pub(super) fn not_found(id: &str) -> Status {
     let message = format!("there is no job `{id}` that you may see");
     status::of_call(ErrorCode::JobNotFound, message)
 }
 
 /// The kind, graph and name of a job; the graph of a transaction is not known by its id.
-fn parts(id: &str) -> Option<(JobKind, &str, &str)> {
+pub(super) fn parts(id: &str) -> Option<(JobKind, &str, &str)> {
     let (kind, rest) = id.split_once(':')?;
+    let (kind, _) = KINDS.into_iter().find(|(_, name)| *name == kind)?;
     match kind {
-        "transaction" => Some((JobKind::Transaction, "", rest)),
-        "index" => rest
+        JobKind::Transaction => Some((kind, "", rest)),
+        _ => rest
             .split_once(':')
-            .map(|(graph, name)| (JobKind::IndexBuild, graph, name)),
-        "import" => rest
-            .split_once(':')
-            .map(|(graph, name)| (JobKind::Import, graph, name)),
-        _ => None,
+            .map(|(graph, name)| (kind, graph, name)),
     }
 }
 
@@ -93,7 +110,8 @@ impl Api {
                 let found = match kind {
                     JobKind::IndexBuild => self.index_builds(call, name),
                     JobKind::Import => self.imports(call, name),
-                    _ => continue,
+                    JobKind::Transaction | JobKind::Unspecified => continue,
+                    _ => self.stated_jobs(call, name, *kind),
                 };
                 match found {
                     Ok(found) => jobs.extend(found),
@@ -192,7 +210,40 @@ impl Api {
         Ok(rows.into_iter().map(job).collect())
     }
 
-    fn job(&self, call: &Call, id: &str) -> Result<v1::Job, Status> {
+    fn stated_jobs(&self, call: &Call, graph: &str, kind: JobKind) -> Result<Vec<v1::Job>, Status> {
+        let (target, options) = self.target(call, graph, read_only())?;
+        let parameters = given([("kind", Value::string(name_of(kind)))]);
+        let rows = self.rows(&target, &options, STATED, &parameters)?;
+        let job = |row: Vec<Output>| {
+            let (state, trouble) = match &*text(&row, 1) {
+                "running" => (JobState::Running, String::new()),
+                "complete" => (JobState::Complete, String::new()),
+                "cancelled" => (JobState::Cancelled, String::new()),
+                "failed" => (JobState::Failed, text(&row, 8)),
+                _ => (JobState::AtRest, String::new()),
+            };
+            let progress = number(&row, 6).zip(number(&row, 7));
+            v1::Job {
+                job_id: format!("{}:{graph}:{}", name_of(kind), text(&row, 0)),
+                kind: kind.into(),
+                state: state.into(),
+                graph: graph.to_owned(),
+                subject: text(&row, 2),
+                user: text(&row, 3),
+                started: match row.get(4) {
+                    Some(Output::Value(time)) => elements::time(time),
+                    _ => None,
+                },
+                percent: progress.map(|(done, total)| 100.0 * done as f64 / total.max(1) as f64),
+                steps: number(&row, 5),
+                last_version: None,
+                trouble,
+            }
+        };
+        Ok(rows.into_iter().map(job).collect())
+    }
+
+    pub(super) fn job(&self, call: &Call, id: &str) -> Result<v1::Job, Status> {
         let (kind, graph, _) = parts(id).ok_or_else(|| not_found(id))?;
         let jobs = self.jobs(call, graph, &[kind])?;
         let found = jobs.into_iter().find(|job| job.job_id == id);
@@ -215,6 +266,16 @@ fn graph_of(database: &str) -> String {
 
 #[tonic::async_trait]
 impl Jobs for Api {
+    type FollowJobStream = RequestStream<v1::FollowJobResponse>;
+
+    async fn follow_job(
+        self: Arc<Self>,
+        request: Request<v1::FollowJobRequest>,
+    ) -> Result<Response<Self::FollowJobStream>, Status> {
+        let call = Call::of(&request)?;
+        Ok(self.manifest(call, request.into_inner().job_id))
+    }
+
     async fn list_jobs(
         self: Arc<Self>,
         request: Request<v1::ListJobsRequest>,
@@ -232,7 +293,7 @@ impl Jobs for Api {
             });
         let mut kinds = kinds.collect::<Result<Vec<_>, _>>()?;
         if kinds.is_empty() {
-            kinds = ALL.to_vec();
+            kinds.extend(KINDS.map(|(kind, _)| kind));
         }
         let listed = self.work(move |api| {
             let jobs = api.jobs(&call, &request.graph, &kinds)?;
@@ -275,7 +336,11 @@ impl Jobs for Api {
                     let name = name.replace('`', "``");
                     (format!("DROP INDEX `{name}`"), Parameters::new())
                 }
-                _ => return api.cancel_import(&call, &id),
+                JobKind::Import => return api.cancel_import(&call, &id),
+                _ => {
+                    let parameters = given([("job", name.into()), ("kind", name_of(kind).into())]);
+                    ("CALL graph.cancelJob($job, $kind)".to_owned(), parameters)
+                }
             };
             let rows = api.rows(&target, &options, &statement, &parameters)?;
             let is_gone = kind == JobKind::Transaction

@@ -20,6 +20,7 @@ mod elements;
 mod imported;
 mod imports;
 mod jobs;
+mod manifests;
 mod methods;
 mod observed;
 mod opaque;
