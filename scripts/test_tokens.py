@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The reference implementation of SD-JWT checks what `retrograph disclose --fields` writes, and scitt-cose the receipt.
+"""The reference implementation of SD-JWT checks what `retrograph disclose --fields` writes, and scitt-cose real receipts.
 
     scripts/python.sh scripts/test_tokens.py target/debug/retrograph
 """
@@ -52,7 +52,8 @@ def main() -> None:
         receipt = run("verify", "r.cose", "--log-key", "data/signing.pub")
         whole = (folder / "r.cose").read_bytes()
         (folder / "changed.cose").write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
-        for file, code in [("r.cose", 0), ("changed.cose", 1)]:
+        run("receipts", "get", "system", "--commit", "1", "--to", "act.cose")
+        for file, code in [("r.cose", 0), ("changed.cose", 1), ("act.cose", 0)]:
             checked = subprocess.run([sys.executable, CHECK, file, "data/signing.pub"], cwd=folder, check=False, capture_output=True)
             assert checked.returncode == code and file.encode() in checked.stdout + checked.stderr, checked
         token = (folder / "r.jwt").read_text()

@@ -474,6 +474,12 @@ pub struct QueryArguments {
     /// With --receipt: write the promise of the receipt, which waits for no disk
     #[arg(long, requires = "receipt")]
     pub promise: bool,
+    /// Run one long query as a job of this name, which reads one version: if it is stopped, the same command goes on with it
+    #[arg(long, value_name = "NAME", requires = "to", conflicts_with = "receipt")]
+    pub job: Option<String>,
+    /// With --job: the file for the rows, as --output json or csv says
+    #[arg(long, value_name = "FILE", requires = "job")]
+    pub to: Option<PathBuf>,
     /// How results are printed
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub output: Format,

@@ -16,8 +16,17 @@ pub struct Progress {
 impl Progress {
     /// Progress that is not visible yet. On what is no terminal it never becomes so.
     pub fn new(what: &str) -> Self {
+        Self::shown_as(what, "{prefix} {wide_bar} {percent:>3} % {msg}")
+    }
+
+    /// The same for work of which nobody knows how much it is.
+    pub fn without_end(what: &str) -> Self {
+        Self::shown_as(what, "{prefix} {spinner} {msg}")
+    }
+
+    fn shown_as(what: &str, template: &str) -> Self {
         let bar = ProgressBar::with_draw_target(Some(0), ProgressDrawTarget::hidden());
-        let style = ProgressStyle::with_template("{prefix} {wide_bar} {percent:>3} % {msg}");
+        let style = ProgressStyle::with_template(template);
         bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
         bar.set_prefix(what.to_owned());
         Self {

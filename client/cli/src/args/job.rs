@@ -2,13 +2,13 @@
 
 use clap::Subcommand;
 
-use super::ServerArguments;
+use super::{ManifestForm, ServerArguments};
 use crate::output::Format;
 
 /// `retrograph job …`
 #[derive(Debug, Subcommand)]
 pub enum JobAction {
-    /// List transactions that run, indexes that are being built, and imports
+    /// List transactions that run, indexes that are being built, imports, exports, long queries and verifications
     #[command(after_help = "Example: retrograph job list harbor")]
     List {
         /// The graph [default: all]
@@ -38,7 +38,30 @@ pub enum JobAction {
         #[command(flatten)]
         server: ServerArguments,
     },
-    /// End a job: a transaction is terminated, an index is dropped, an import stops behind its commit
+    /// Follow a job to its end, and print its manifest
+    #[command(
+        after_help = "Example: retrograph job manifest import:harbor:people > people.manifest"
+    )]
+    Manifest {
+        /// Its id
+        id: String,
+        /// How it is written
+        #[arg(long = "as", value_enum, default_value_t = ManifestForm::Lines)]
+        form: ManifestForm,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Check all that a graph stores while it is served; if that is stopped, the same command goes on with it
+    #[command(after_help = "Example: retrograph job verify harbor january")]
+    Verify {
+        /// The graph
+        graph: String,
+        /// The name of the job
+        job: String,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// End a job: a transaction is terminated, an index is dropped, the others stop behind the step that they are at
     #[command(after_help = "Example: retrograph job cancel import:harbor:people")]
     Cancel {
         /// Its id
@@ -55,6 +78,8 @@ impl JobAction {
             Self::List { server, .. }
             | Self::Show { server, .. }
             | Self::Watch { server, .. }
+            | Self::Manifest { server, .. }
+            | Self::Verify { server, .. }
             | Self::Cancel { server, .. } => server,
         }
     }

@@ -34,16 +34,16 @@ pub struct VerifyArguments {
     /// The promise that the receipt is to keep
     #[arg(long, value_name = "FILE", requires = "receipt")]
     pub promise: Option<PathBuf>,
-    /// Where the ledger is published, such as http://db1:7689/ledger/ID: it must still go on from the receipt
+    /// Where the ledger is published, such as http://db1:7689/ledger/ID: it must still go on from the receipt or manifest
     #[arg(long, value_name = "URL", conflicts_with = "store")]
     pub ledger: Option<String>,
     /// The certificate authorities of that address [default: those of the system]
     #[arg(long, value_name = "FILE", requires = "ledger")]
     pub ca: Option<PathBuf>,
-    /// Check the manifest of an import or an export
+    /// Check the manifest of a job
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "store", "head"])]
     pub manifest: Option<PathBuf>,
-    /// With --manifest: the file that the export is to have written
+    /// With --manifest: the file that the export or query is to have written
     #[arg(long, value_name = "FILE", requires = "manifest")]
     pub file: Option<PathBuf>,
     /// Check the proof of a property, as `retrograph disclose` wrote it
@@ -77,7 +77,7 @@ pub struct VerifyArguments {
 pub struct ManifestArguments {
     /// The graph
     pub graph: String,
-    /// The name of the job; of an import that of its file, unless --job gave another
+    /// The name of the job or index; of an import that of its file, unless --job gave another
     pub job: String,
     /// How it is written
     #[arg(long = "as", value_enum, default_value_t = ManifestForm::Lines)]
@@ -92,6 +92,8 @@ pub struct ManifestArguments {
 pub enum ManifestForm {
     /// A line of JSON for each step, with its proof
     Lines,
+    /// The first and the last of these lines, which says what all steps did
+    Rollup,
     /// W3C PROV-JSON
     Prov,
     /// Events of OpenLineage, one a line
@@ -254,7 +256,11 @@ pub enum ReceiptsAction {
         /// The graph
         graph: String,
         /// Its id
-        id: String,
+        #[arg(required_unless_present = "commit")]
+        id: Option<String>,
+        /// That of the commit which made this version; acts of administration are commits of the graph `system`
+        #[arg(long, value_name = "VERSION", conflicts_with = "id")]
+        commit: Option<u64>,
         /// Where it is written
         #[arg(long, value_name = "FILE")]
         to: PathBuf,

@@ -9,7 +9,7 @@ use super::query;
 use super::receipt::{id_of, rows};
 use crate::args::{AuditArguments, QueryArguments, ReceiptsAction};
 use crate::conversation::{Conversation, Proof};
-use crate::evidence::write;
+use crate::evidence::{write, write_file};
 use crate::failure::Failure;
 use crate::past::{Point, literal};
 use crate::remote::Place;
@@ -61,13 +61,23 @@ pub fn receipts(place: &Place, action: ReceiptsAction) -> Result<(), Failure> {
             ..QueryArguments::default()
         },
         ReceiptsAction::Redeem { promise, to, .. } => return redeem(place, &promise, &to),
-        ReceiptsAction::Get { graph, id, to, .. } => {
+        ReceiptsAction::Get {
+            graph,
+            id,
+            commit,
+            to,
+            ..
+        } => {
             let mut session = query::begin(place, &QueryArguments::default())?;
             session.use_graph(&graph)?;
-            let Some(proof) = fetch(&mut *session, id.into())? else {
-                return Err(Failure::new("the graph has no such receipt for you"));
+            let none = || Failure::new("the graph has no such receipt for you");
+            return match commit {
+                Some(version) => write_file(&to, &of_commit(&*session, version)?.ok_or_else(none)?),
+                None => {
+                    let found = fetch(&mut *session, id.unwrap_or_default().into())?;
+                    write(&to, &found.ok_or_else(none)?)
+                }
             };
-            return write(&to, &proof);
         }
     };
     query::run(place, query)
@@ -93,6 +103,17 @@ fn redeem(place: &Place, promise: &Path, to: &Path) -> Result<(), Failure> {
 fn bounds(period: [&Option<Point>; 2]) -> String {
     let bounds = period.map(|bound| bound.as_ref().map_or("null", Point::text));
     bounds.join(", ")
+}
+
+/// The receipt of the commit that made a version.
+fn of_commit(session: &dyn Conversation, version: u64) -> Result<Option<Vec<u8>>, Failure> {
+    let asked = format!("CALL graph.commitReceipt({version}) YIELD receipt RETURN [receipt]");
+    Ok(
+        match rows(session, &asked)?.first().and_then(|row| row.first()) {
+            Some(Value::Bytes(receipt)) => Some(receipt.to_vec()),
+            _ => None,
+        },
+    )
 }
 
 /// A receipt that the graph keeps.

@@ -13,8 +13,9 @@ use retrograph_ingest::export::{
     relationship_line, schema_line,
 };
 use retrograph_ingest::schema;
+use retrograph_server::JobKind;
 
-use super::export_job::ExportJob;
+use super::job_file::{JobFile, Order};
 use crate::args::{ExportArguments, ExportFormat};
 use crate::conversation::Conversation;
 use crate::failure::{Failure, chain};
@@ -86,8 +87,8 @@ fn open_job(
     name: &str,
     version: Version,
     arguments: &ExportArguments,
-) -> Result<ExportJob, Failure> {
-    let form = match arguments {
+) -> Result<JobFile, Failure> {
+    let subject = match arguments {
         ExportArguments { history: true, .. } => "history",
         ExportArguments { times: true, .. } => "times",
         _ => "state",
@@ -97,14 +98,15 @@ fn open_job(
         .to
         .as_deref()
         .ok_or_else(|| Failure::new("a job needs --to"))?;
-    let job = ExportJob::open(session, (name, form), version, path)?;
-    if job.version() != version && arguments.moment.moment() != Moment::Now {
-        let began = job.version();
-        return Err(Failure::new(format!(
-            "the export `{name}` is of version {began}"
-        )));
-    }
-    Ok(job)
+    let order = Order {
+        kind: JobKind::Export,
+        name,
+        subject,
+        version,
+        is_named: arguments.moment.moment() != Moment::Now,
+        path,
+    };
+    JobFile::open(session, order)
 }
 
 /// A graph of a server, read by queries of one version.

@@ -2,14 +2,17 @@
 
 use std::time::Duration;
 
-use retrograph_client::{Error, Job, JobState};
+use retrograph_client::{Error, Job, JobState, ManifestPart};
 use retrograph_engine::Output;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 
-use crate::args::JobAction;
+use super::receipt::rows;
+use super::{manifest, query};
+use crate::args::{JobAction, QueryArguments};
 use crate::failure::{Failure, Kind};
+use crate::manifest::Manifest;
 use crate::moment::format_instant;
 use crate::output::{Format, Printer};
 use crate::progress::Progress;
@@ -21,22 +24,93 @@ const PERIOD: Duration = Duration::from_millis(500);
 
 /// Runs the action.
 pub fn run(place: &Place, action: &JobAction) -> Result<(), Failure> {
+    match action {
+        JobAction::List { graph, output, .. } => {
+            let connection = connect(place)?;
+            let jobs = connection.client().jobs();
+            let jobs = jobs.of_graph(graph.clone().unwrap_or_default());
+            print(&connection.wait(jobs.fetch())?, *output)
+        }
+        JobAction::Show { id, output, .. } => {
+            let connection = connect(place)?;
+            print(&[connection.wait(connection.client().job(id))?], *output)
+        }
+        JobAction::Watch { id, .. } => watch(&connect(place)?, id),
+        JobAction::Manifest { id, form, .. } => {
+            manifest::print(&follow(&connect(place)?, id)?, *form)
+        }
+        JobAction::Verify { graph, job, .. } => verify(place, graph, job),
+        JobAction::Cancel { id, .. } => {
+            let connection = connect(place)?;
+            Ok(connection.wait(connection.client().cancel_job(id))?)
+        }
+    }
+}
+
+fn connect(place: &Place) -> Result<Connection, Failure> {
     let Place::There(server) = place else {
         let message =
             "jobs run at a server, and none has this data directory: name one with --server";
         return Err(Failure::of(Kind::Data, message));
     };
-    let connection = Connection::open(server)?;
-    let client = connection.client();
-    match action {
-        JobAction::List { graph, output, .. } => {
-            let jobs = client.jobs().of_graph(graph.clone().unwrap_or_default());
-            print(&connection.wait(jobs.fetch())?, *output)
+    Connection::open(server)
+}
+
+/// Takes the steps of a verification that are left.
+fn verify(place: &Place, graph: &str, job: &str) -> Result<(), Failure> {
+    let mut session = query::begin(place, &QueryArguments::default())?;
+    session.use_graph(graph)?;
+    session.parameters_mut().insert("job".into(), job.into());
+    let step = "CALL graph.verify($job) YIELD state, done, total, remark \
+                RETURN [state, done, total, coalesce(remark, '')]";
+    let mut progress = Progress::new(job);
+    let ended = loop {
+        let found = match rows(&*session, step) {
+            Ok(mut found) => found.pop().unwrap_or_default(),
+            Err(failure) => break Err(failure),
+        };
+        use Value::{Int, String};
+        match &found[..] {
+            [String(state), Int(done), Int(total), _] if &**state == "unfinished" => {
+                progress.set(done.cast_unsigned(), total.cast_unsigned(), || {
+                    "commits".into()
+                });
+            }
+            [String(state), _, _, String(remark)] if &**state == "complete" => {
+                break Ok(format!("{graph}: {remark}"));
+            }
+            [_, _, _, String(remark)] => break Err(Failure::new(format!("{graph}: {remark}"))),
+            _ => break Err(Failure::new("the server says something else than a step")),
         }
-        JobAction::Show { id, output, .. } => print(&[connection.wait(client.job(id))?], *output),
-        JobAction::Watch { id, .. } => watch(&connection, id),
-        JobAction::Cancel { id, .. } => Ok(connection.wait(client.cancel_job(id))?),
+    };
+    progress.finish();
+    ended.map(|found| terminal::remark(&found))
+}
+
+/// The manifest of a job, from nothing but its stream.
+fn follow(connection: &Connection, id: &str) -> Result<Manifest, Failure> {
+    let mut progress = Progress::without_end(id);
+    let (mut steps, mut head, mut proofs) = (Vec::new(), String::new(), Vec::new());
+    let followed = connection.wait(async {
+        let mut job = connection.client().follow_job(id).await?;
+        while let Some(part) = job.next().await? {
+            match part {
+                ManifestPart::Step { leaf, entry } => steps.push((leaf, entry)),
+                ManifestPart::TreeHead(signed) => head = signed,
+                ManifestPart::Proof(hashes) => proofs.push(hashes),
+                _ => {}
+            }
+            progress.set(0, 0, || terminal::count(steps.len() as u64, "step"));
+        }
+        Ok::<_, Error>(())
+    });
+    progress.finish();
+    followed?;
+    if steps.len() != proofs.len() {
+        return Err(Failure::new(format!("the manifest of {id} is cut short")));
     }
+    let graph = id.split(':').nth(1).unwrap_or_default();
+    Manifest::new(graph, &head, steps.into_iter().zip(proofs))
 }
 
 fn watch(connection: &Connection, id: &str) -> Result<(), Failure> {
@@ -60,7 +134,8 @@ fn watch(connection: &Connection, id: &str) -> Result<(), Failure> {
                 found => found?,
             };
         }
-        Ok::<_, Error>(job.trouble)
+        let cancelled = (job.state == JobState::Cancelled).then(|| "it was cancelled".to_owned());
+        Ok::<_, Error>(job.trouble.or(cancelled))
     });
     progress.finish();
     match watched? {
@@ -82,6 +157,9 @@ fn print(jobs: &[Job], format: Format) -> Result<(), Failure> {
             JobState::Stalled => "stalled",
             JobState::Ending => "ending",
             JobState::AtRest => "at rest",
+            JobState::Complete => "complete",
+            JobState::Cancelled => "cancelled",
+            JobState::Failed => "failed",
             _ => "unknown",
         };
         let started = job

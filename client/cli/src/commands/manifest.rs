@@ -12,30 +12,43 @@ use crate::manifest::{Manifest, document, events};
 use crate::remote::Place;
 use crate::terminal;
 
-/// Prints the manifest of an import or an export.
+/// Prints the manifest of a job.
 pub fn manifest(place: &Place, arguments: &ManifestArguments) -> Result<(), Failure> {
     let mut session = query::begin(place, &QueryArguments::default())?;
     session.use_graph(&arguments.graph)?;
     let job = Value::string(arguments.job.as_str());
     session.parameters_mut().insert("job".to_owned(), job);
-    let steps = |call: &str| {
-        let asked =
-            format!("CALL {call} YIELD leaf, entry, proof, head RETURN [leaf, entry, proof, head]");
-        rows(&*session, &asked)
-    };
-    // Who may not audit can still be the one who exported.
-    let found = match steps("graph.manifest($job)") {
-        Ok(found) if !found.is_empty() => found,
-        none => match steps("graph.manifest($job, 'export')") {
-            Ok(found) if !found.is_empty() => found,
-            _ => none?,
-        },
-    };
-    let manifest = Manifest::new(&arguments.graph, &arguments.job, &found)?;
-    let lines = match arguments.form {
+    let asked = "CALL graph.manifest($job) YIELD leaf, entry, proof, head RETURN [leaf, entry, proof, head]";
+    let (found, mut head, mut steps) = (rows(&*session, asked)?, "", Vec::new());
+    for row in &found {
+        use Value::{Bytes, Int, List, String};
+        let [Int(leaf), Bytes(entry), List(proof), String(signed)] = &row[..] else {
+            return Err(Failure::new("the server says something else than a step"));
+        };
+        let hashes = proof.iter().map(|hash| match hash {
+            Bytes(bytes) => bytes.to_vec(),
+            _ => Vec::new(),
+        });
+        steps.push(((leaf.cast_unsigned(), entry.to_vec()), hashes.collect()));
+        head = signed;
+    }
+    let (graph, job) = (&arguments.graph, &arguments.job);
+    if steps.is_empty() {
+        return Err(Failure::new(format!(
+            "`{graph}` has no import `{job}`, and no other such job; `retrograph log` tells sources, `CALL graph.jobs()` the \
+             others"
+        )));
+    }
+    print(&Manifest::new(graph, head, steps)?, arguments.form)
+}
+
+/// Prints a manifest in a form.
+pub fn print(manifest: &Manifest, form: ManifestForm) -> Result<(), Failure> {
+    let lines = match form {
         ManifestForm::Lines => manifest.lines(),
-        ManifestForm::Prov => vec![document(&manifest)],
-        ManifestForm::Openlineage => events(&manifest),
+        ManifestForm::Rollup => manifest.rolled_up().lines(),
+        ManifestForm::Prov => vec![document(manifest)],
+        ManifestForm::Openlineage => events(manifest),
     };
     let mut out = terminal::results();
     for line in lines {

@@ -2,10 +2,12 @@
 
 use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 
 use retrograph_cypher::split_statements;
 use retrograph_server::Wanted;
 
+use super::query_job;
 use crate::args::QueryArguments;
 use crate::conversation::{Conversation, Origin, Ran, choose};
 use crate::evidence;
@@ -23,34 +25,55 @@ pub fn run(place: &Place, arguments: QueryArguments) -> Result<(), Failure> {
     if statements.is_empty() {
         return Err(Failure::new(format!("{name} holds no statement")));
     }
-    let mut conversation = begin(place, &arguments)?;
-    converse(&mut *conversation, arguments, &statements, &script, &name)
+    let origin = Origin {
+        script: &script,
+        name: &name,
+    };
+    let begin = opener(place, &arguments)?;
+    let prepared = || {
+        let mut session = begin()?;
+        prepare(&mut *session, &arguments)?;
+        Ok(session)
+    };
+    match (&arguments.job, &arguments.to, &statements[..]) {
+        (Some(job), Some(to), [statement]) => {
+            query_job::run(&prepared, (statement, origin), arguments.output, (job, to))
+        }
+        (Some(_), _, _) => Err(Failure::of(
+            Kind::Usage,
+            "a job is one statement, and there are several",
+        )),
+        (None, _, _) => converse(&mut *prepared()?, &arguments, &statements, origin),
+    }
 }
+
+/// Begins conversations, in any thread.
+pub type Opener<'o> = dyn Fn() -> Result<Box<dyn Conversation>, Failure> + Sync + 'o;
 
 /// Begins a conversation where the graphs are.
 pub fn begin(place: &Place, arguments: &QueryArguments) -> Result<Box<dyn Conversation>, Failure> {
+    opener(place, arguments)?()
+}
+
+fn opener<'o>(place: &'o Place, arguments: &QueryArguments) -> Result<Box<Opener<'o>>, Failure> {
     match place {
         Place::Here(data) => {
             let database = open(data)?;
             read_csv_from(&database, arguments.import_dir.as_deref())?;
             let actor = actor(arguments.actor.as_deref());
-            Ok(Box::new(Session::new(database, actor)))
+            Ok(Box::new(move || {
+                Ok(Box::new(Session::new(Arc::clone(&database), actor.clone())))
+            }))
         }
         Place::There(server) => {
             server.refuse_local(&arguments.actor, &arguments.import_dir)?;
-            Ok(Box::new(Remote::open(server)?))
+            Ok(Box::new(move || Ok(Box::new(Remote::open(server)?))))
         }
     }
 }
 
-/// The same for every place where the graph can be.
-fn converse(
-    session: &mut dyn Conversation,
-    arguments: QueryArguments,
-    statements: &[&str],
-    script: &str,
-    name: &str,
-) -> Result<(), Failure> {
+/// Gives a conversation its graph, moment and parameters.
+fn prepare(session: &mut dyn Conversation, arguments: &QueryArguments) -> Result<(), Failure> {
     if !choose(session, arguments.graph.as_deref())? {
         let names = session.graphs()?.into_iter().map(|graph| graph.name);
         let names: Vec<String> = names.collect();
@@ -67,8 +90,19 @@ fn converse(
     if let Some(path) = &arguments.params {
         *session.parameters_mut() = crate::parameters::read_file(path)?;
     }
-    session.parameters_mut().extend(arguments.parameters);
-    let origin = Origin { script, name };
+    session
+        .parameters_mut()
+        .extend(arguments.parameters.clone());
+    Ok(())
+}
+
+/// The same for every place where the graph can be.
+fn converse(
+    session: &mut dyn Conversation,
+    arguments: &QueryArguments,
+    statements: &[&str],
+    origin: Origin<'_>,
+) -> Result<(), Failure> {
     let receipt = arguments.receipt.as_deref();
     if receipt.is_some() {
         if statements.len() > 1 {

@@ -9,7 +9,8 @@ use retrograph_heads::SignedHead;
 use retrograph_receipt::cbor::diagnostic;
 use retrograph_receipt::{Opening, Plan, RowOrder, Statement};
 use retrograph_verify::{
-    Checked, Element, Refusal, TreeHead, check_promise, check_property, is_promise, read_property,
+    Element, Refusal, TreeHead, check_commit, check_promise, check_property, is_commit, is_promise,
+    read_property,
 };
 
 use super::verify_store::verify_store;
@@ -44,13 +45,20 @@ pub fn verify(data: &Path, arguments: &VerifyArguments) -> Result<(), Failure> {
         if let Some(written) = &arguments.file {
             manifest.check_file(written)?;
         }
+        let head = manifest.head().head();
+        let today = of_ledger((head.origin(), &tree(head)), key, arguments)?;
         terminal::remark(&manifest.summary());
+        for (what, value) in today {
+            terminal::remark(&format!("{what}: {value}"));
+        }
         return Ok(());
     }
     let facts = if arguments.property.is_some() {
         of_property(file, key)?
     } else if is_promise(&read(file)?) {
         of_promise(file, key, arguments)?
+    } else if is_commit(&read(file)?) {
+        of_commit(file, key, arguments)?
     } else {
         of_receipt(file, key, arguments)?
     };
@@ -159,24 +167,8 @@ fn of_receipt(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Fa
         kept.map_err(worthless(path))?;
         facts.push(("promise", "kept".to_owned()));
     }
-    let ledger = arguments.ledger.as_ref();
-    let ledger = ledger.map(|url| PublishedLedger::new(url, arguments.ca.as_deref()));
-    let ledger = ledger.transpose()?;
-    if let Some(ledger) = &ledger {
-        let head = ledger.head()?;
-        let of_others =
-            |error| Failure::new(format!("the ledger has a tree head of others: {error}"));
-        head.verify(&verifier_keys(key)?).map_err(of_others)?;
-        leads_to(&checked, &tree(head.head()), Some(ledger))?;
-        facts.push((
-            "ledger today",
-            format!("goes on, {} leaves", head.head().size()),
-        ));
-    }
-    if let Some(path) = &arguments.head {
-        let head = evidence::head(path, key, arguments.witness_key.as_deref())?;
-        facts.push(("tree head", under_head(&checked, &head, ledger.as_ref())?));
-    }
+    let proven = (&*checked.statement.ledger, &checked.head);
+    facts.extend(of_ledger(proven, key, arguments)?);
     if let Some(path) = &arguments.row {
         let row = checked.check_row(&read(path)?).map_err(|refusal| {
             let path = path.display();
@@ -191,6 +183,81 @@ fn of_receipt(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Fa
     Ok(facts)
 }
 
+fn of_commit(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Facts, Failure> {
+    let of_answers = [&arguments.row, &arguments.open, &arguments.promise];
+    if of_answers.into_iter().any(Option::is_some) {
+        let message = format!(
+            "{} is of a commit, and that needs the receipt of an answer",
+            file.display()
+        );
+        return Err(Failure::of(Kind::Usage, message));
+    }
+    let keys = evidence::keys(key)?;
+    let checked = check_commit(&read(file)?, &keys, &keys).map_err(worthless(file))?;
+    let today = of_ledger((&checked.ledger, &checked.head), key, arguments)?;
+    let header = checked.header;
+    let when = if header.is_asserted {
+        "said to be of"
+    } else {
+        "of"
+    };
+    let mut facts = vec![
+        ("ledger", checked.ledger),
+        (
+            "leaf",
+            format!("{} of {}", checked.index, checked.head.size),
+        ),
+        ("version", header.version.to_string()),
+        (when, instant(header.time)),
+        ("actor", header.actor),
+    ];
+    let texts = [
+        ("on behalf of", header.on_behalf_of),
+        ("source", header.source),
+        ("activity", header.activity),
+        ("purpose", header.purpose),
+    ];
+    facts.extend(
+        texts
+            .into_iter()
+            .filter_map(|(what, text)| Some((what, text?))),
+    );
+    facts.push(("changes", header.effects.to_string()));
+    facts.extend(today);
+    Ok(facts)
+}
+
+/// The name of a ledger, and the tree head of it that a proof has led to.
+type Proven<'a> = (&'a str, &'a TreeHead);
+
+/// What follows for a proof from the ledger as it is published, and from a tree head of others.
+fn of_ledger(
+    proven: Proven<'_>,
+    key: &Path,
+    arguments: &VerifyArguments,
+) -> Result<Facts, Failure> {
+    let mut facts = Vec::new();
+    let ledger = arguments.ledger.as_ref();
+    let ledger = ledger.map(|url| PublishedLedger::new(url, arguments.ca.as_deref()));
+    let ledger = ledger.transpose()?;
+    if let Some(ledger) = &ledger {
+        let head = ledger.head()?;
+        let of_others =
+            |error| Failure::new(format!("the ledger has a tree head of others: {error}"));
+        head.verify(&verifier_keys(key)?).map_err(of_others)?;
+        leads_to(proven.1, &tree(head.head()), Some(ledger))?;
+        facts.push((
+            "ledger today",
+            format!("goes on, {} leaves", head.head().size()),
+        ));
+    }
+    if let Some(path) = &arguments.head {
+        let head = evidence::head(path, key, arguments.witness_key.as_deref())?;
+        facts.push(("tree head", under_head(proven, &head, ledger.as_ref())?));
+    }
+    Ok(facts)
+}
+
 fn needs_ledger() -> Failure {
     let message = "the way from the receipt to that tree head needs the hashes of the ledger: say with --ledger where it is";
     Failure::of(Kind::Usage, message)
@@ -198,18 +265,18 @@ fn needs_ledger() -> Failure {
 
 /// Checks that the ledger of a receipt is the beginning of that with a head.
 fn leads_to(
-    checked: &Checked,
+    proven: &TreeHead,
     head: &TreeHead,
     ledger: Option<&PublishedLedger>,
 ) -> Result<(), Failure> {
-    let proof = match checked.head.size < head.size {
+    let proof = match proven.size < head.size {
         true => ledger
             .ok_or_else(needs_ledger)?
-            .consistency(checked.head.size, head.size)?,
+            .consistency(proven.size, head.size)?,
         false => Vec::new(),
     };
-    checked
-        .check_head(head, &proof)
+    proven
+        .check_start_of(head, &proof)
         .map_err(|refusal| match refusal {
             Refusal::StaleHead { .. } => Failure::new(refusal.to_string()),
             _ => Failure::new(format!(
@@ -220,24 +287,22 @@ fn leads_to(
 
 /// Checks that a tree head vouches for a receipt: it is of its ledger, or of one that records a head of that. Says how.
 fn under_head(
-    checked: &Checked,
+    (name, proven): Proven<'_>,
     head: &SignedHead,
     ledger: Option<&PublishedLedger>,
 ) -> Result<String, Failure> {
     let (origin, head) = (head.head().origin(), tree(head.head()));
-    if *origin == *checked.statement.ledger {
-        leads_to(checked, &head, ledger)?;
+    if *origin == *name {
+        leads_to(proven, &head, ledger)?;
         return Ok(format!("holds it, {} leaves", head.size));
     }
     let ledger = ledger.ok_or_else(needs_ledger)?;
-    let record = ledger.recorded_head(checked.head.size)?;
+    let record = ledger.recorded_head(proven.size)?;
     let recorded = String::from_utf8_lossy(&record.data).parse::<retrograph_heads::TreeHead>();
-    let recorded = recorded
-        .ok()
-        .filter(|recorded| *recorded.origin() == *checked.statement.ledger);
+    let recorded = recorded.ok().filter(|recorded| *recorded.origin() == *name);
     let recorded =
         recorded.ok_or_else(|| Failure::new("the record is no tree head of this ledger"))?;
-    leads_to(checked, &tree(&recorded), Some(ledger))?;
+    leads_to(proven, &tree(&recorded), Some(ledger))?;
     ledger.system().check_record(&record, &head)?;
     Ok(format!(
         "of {origin}, records {} leaves of this ledger",

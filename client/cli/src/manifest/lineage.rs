@@ -26,7 +26,11 @@ pub fn events(manifest: &Manifest) -> Vec<Json> {
     let (Some(first), Some(last)) = (manifest.steps.first(), manifest.steps.last()) else {
         return Vec::new();
     };
-    let mut sources: Vec<&str> = manifest.steps.iter().map(super::Step::file).collect();
+    let mut sources: Vec<&str> = manifest
+        .steps
+        .iter()
+        .filter_map(super::Step::file)
+        .collect();
     sources.sort_unstable();
     sources.dedup();
     let files = sources.iter();
@@ -35,7 +39,7 @@ pub fn events(manifest: &Manifest) -> Vec<Json> {
         .collect();
     let ledger = manifest.head.head().origin();
     let graph = json!([{"namespace": ledger, "name": manifest.graph}]);
-    let (inputs, outputs) = match manifest.export() {
+    let (inputs, outputs) = match manifest.last() {
         Some(_) => (graph, files),
         None => (files, graph),
     };
@@ -53,7 +57,8 @@ pub fn events(manifest: &Manifest) -> Vec<Json> {
     };
     let now = match manifest.state() {
         "complete" => "COMPLETE",
-        "removed" => "ABORT",
+        "removed" | "cancelled" => "ABORT",
+        "failed" => "FAIL",
         _ => "RUNNING",
     };
     vec![event("START", first.time()), event(now, last.time())]

@@ -1,4 +1,4 @@
-//! The manifest of an import or an export: its steps, each with the proof that the ledger of the graph holds it.
+//! The manifest of a job: its steps, each with the proof that the ledger of the graph holds it.
 //!
 //! ```text
 //! {"job": "people", "head": "<signed tree head>"}
@@ -8,7 +8,8 @@
 //! ```
 //!
 //! `entry` is what the ledger holds of a step, for an import the header of a commit; everything else that a line says follows from it, so that a reader who
-//! trusts nobody needs no more.
+//! trusts nobody needs no more. Each step says how much was done by then, so a *roll-up* has the first and the last alone, and
+//! `"rollup": true` in its first line.
 
 mod lineage;
 mod prov;
@@ -18,11 +19,11 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use retrograph_graph::value::Value;
 use retrograph_heads::SignedHead;
 use retrograph_ingest::json::hexadecimal;
 use retrograph_keys::VerifierKey;
 use retrograph_ledger::{Hash, leaf_hash, verify_inclusion};
+use retrograph_server::JobStep;
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 
@@ -40,7 +41,12 @@ pub struct Manifest {
     graph: String,
     head: SignedHead,
     steps: Vec<Step>,
+    /// Whether steps between the first and the last are left out.
+    is_rolled_up: bool,
 }
+
+/// The number and the data of the leaf of a step, and its proof.
+pub type Proven = ((u64, Vec<u8>), Vec<Vec<u8>>);
 
 /// Bytes as digits.
 pub fn hex(bytes: &[u8]) -> String {
@@ -59,52 +65,70 @@ pub fn hash_of(mut bytes: impl Read) -> io::Result<String> {
 }
 
 impl Manifest {
-    /// Makes one of what `graph.manifest` says of a job: lists of leaf, entry, proof and tree head.
-    pub fn new(graph: &str, job: &str, rows: &[Vec<Value>]) -> Result<Self, Failure> {
-        let failed = |reason: &str| Failure::new(format!("the manifest of `{job}`: {reason}"));
-        let mut head = None;
-        let mut steps = Vec::with_capacity(rows.len());
-        for row in rows {
-            let [
-                Value::Int(leaf),
-                Value::Bytes(entry),
-                Value::List(proof),
-                Value::String(shown),
-            ] = &row[..]
-            else {
-                return Err(failed("the server says something else"));
-            };
-            let hashes = proof.iter().map(|hash| match hash {
-                Value::Bytes(bytes) => Hash::try_from(&bytes[..]).ok(),
-                _ => None,
-            });
-            let proof = hashes.collect::<Option<_>>();
+    /// Makes one of what a server says of a job in a graph: a signed tree head, and steps that are proven by it.
+    pub fn new(
+        graph: &str,
+        head: &str,
+        proven: impl IntoIterator<Item = Proven>,
+    ) -> Result<Self, Failure> {
+        let failed = |reason: &str| Failure::new(format!("the server gives no manifest: {reason}"));
+        let mut steps = Vec::new();
+        for ((leaf, entry), proof) in proven {
+            let proof = proof.iter().map(|hash| Hash::try_from(&hash[..]).ok());
+            let proof = proof.collect::<Option<_>>();
             let proof = proof.ok_or_else(|| failed("a proof is of no hashes"))?;
-            let step = Step::new(leaf.cast_unsigned(), entry.to_vec(), proof);
-            steps.push(step.map_err(|reason| failed(&reason))?);
-            head.get_or_insert(shown);
+            steps.push(Step::new(leaf, entry, proof).map_err(|reason| failed(&reason))?);
         }
-        let Some(head) = head else {
-            let message = format!(
-                "`{graph}` has no import `{job}`, and no such export; `retrograph log` tells sources"
-            );
-            return Err(Failure::new(message));
-        };
+        let first = steps.first().ok_or_else(|| failed("it has no step"))?;
         let head = SignedHead::parse(head.as_bytes());
         Ok(Self {
-            job: job.to_owned(),
+            job: first.job.clone(),
             graph: graph.to_owned(),
             head: head.map_err(|error| failed(&error.to_string()))?,
             steps,
+            is_rolled_up: false,
         })
     }
 
-    /// The last step, if it is an export.
-    fn export(&self) -> Option<&retrograph_server::ExportStep> {
+    /// The same with its first and its last step alone.
+    pub fn rolled_up(&self) -> Self {
+        let last = self.steps.iter().skip(1).next_back();
+        Self {
+            job: self.job.clone(),
+            graph: self.graph.clone(),
+            head: self.head.clone(),
+            steps: self
+                .steps
+                .first()
+                .into_iter()
+                .chain(last)
+                .cloned()
+                .collect(),
+            is_rolled_up: true,
+        }
+    }
+
+    /// The signed tree head that its proofs lead to.
+    pub const fn head(&self) -> &SignedHead {
+        &self.head
+    }
+
+    /// What the job does.
+    fn kind(&self) -> &'static str {
+        self.steps.first().map_or("import", Step::kind)
+    }
+
+    /// The last step, unless it is an import.
+    fn last(&self) -> Option<&JobStep> {
         match &self.steps.last()?.did {
-            Did::Export(step) => Some(step),
+            Did::Other(step) => Some(step),
             Did::Import { .. } => None,
         }
+    }
+
+    /// How many steps the job has taken.
+    fn step_count(&self) -> u64 {
+        self.steps.last().map_or(0, |last| last.sequence)
     }
 
     /// What the last step says of the whole.
@@ -112,28 +136,31 @@ impl Manifest {
         self.steps.last().map_or("unfinished", Step::state)
     }
 
-    /// How many changes the steps made.
-    fn changes(&self) -> u64 {
-        self.steps.iter().map(Step::changes).sum()
+    /// How many changes the steps made; a roll-up does not tell.
+    fn changes(&self) -> Option<u64> {
+        (!self.is_rolled_up).then(|| self.steps.iter().map(Step::changes).sum())
     }
 
     /// The lines of the manifest.
     pub fn lines(&self) -> Vec<Json> {
-        let first = json!({
+        let mut first = json!({
             "job": self.job,
             "head": self.head.to_string(),
         });
-        let end = match self.export() {
+        if self.is_rolled_up {
+            first["rollup"] = true.into();
+        }
+        let end = match self.last() {
             Some(last) => json!({
-                "steps": self.steps.len(),
-                "bytes": last.bytes,
+                "steps": self.step_count(),
+                "done": last.done,
                 "sha256": last.sha256,
                 "state": self.state(),
             }),
             None => {
                 let last = self.steps.last().and_then(Step::consumed);
                 json!({
-                    "steps": self.steps.len(),
+                    "steps": self.step_count(),
                     "changes": self.changes(),
                     "events": last.map(|last| last.events),
                     "rejects": last.map(|last| last.rejects),
@@ -178,6 +205,7 @@ impl Manifest {
             graph: head.head().origin().to_owned(),
             head,
             steps: Vec::new(),
+            is_rolled_up: first["rollup"] == true,
         };
         for (number, line) in (2..).zip(steps) {
             let refused = |reason: &str| refused(number, reason);
@@ -196,11 +224,16 @@ impl Manifest {
             verify_inclusion(&leaf_hash(&entry), leaf, root.size(), root.root(), &proof)
                 .map_err(|error| refused(&error.to_string()))?;
             let step = Step::new(leaf, entry, proof).map_err(|reason| refused(&reason))?;
-            if step.job != manifest.job {
+            let is_alike = manifest
+                .steps
+                .first()
+                .is_none_or(|it| it.kind() == step.kind());
+            if step.job != manifest.job || !is_alike {
                 return Err(refused("it is of another job"));
             }
             let last = manifest.steps.last().map_or(0, |last| last.sequence);
-            if step.sequence != last + 1 {
+            let may_skip = manifest.is_rolled_up && last == 1 && step.sequence > last;
+            if step.sequence != last + 1 && !may_skip {
                 return Err(refused(&format!("step {} is missing", last + 1)));
             }
             if step.line() != *line {
@@ -217,35 +250,41 @@ impl Manifest {
         Ok(manifest)
     }
 
-    /// Checks that a file is what the export wrote.
+    /// Checks that a file is what the job wrote.
     pub fn check_file(&self, path: &Path) -> Result<(), Failure> {
         let (job, shown) = (&self.job, path.display());
-        let last = self.export().filter(|last| last.complete);
-        let last = last.ok_or_else(|| Failure::new(format!("`{job}` is no complete export")))?;
+        let last = self.last().filter(|_| self.state() == "complete");
+        let stated = last.and_then(|last| last.sha256.as_ref());
+        let stated =
+            stated.ok_or_else(|| Failure::new(format!("`{job}` has completed no file")))?;
         let found = File::open(path).and_then(hash_of);
         match found.map_err(|error| Failure::new(format!("cannot read {shown}: {error}")))? {
-            found if found == last.sha256 => Ok(()),
+            found if found == *stated => Ok(()),
             _ => Err(Failure::new(format!("{shown} is not what `{job}` wrote"))),
         }
     }
 
     /// What was found, for people.
     pub fn summary(&self) -> String {
-        let (kind, steps) = match self.export() {
-            Some(last) => (
-                "export",
-                format!(
-                    "steps with {} bytes of version {}",
-                    last.bytes, last.version
-                ),
-            ),
-            None => ("import", format!("commits with {} changes", self.changes())),
+        let steps = match (self.last(), self.changes()) {
+            (Some(last), _) if last.sha256.is_some() => {
+                format!("steps with {} bytes of version {}", last.done, last.version)
+            }
+            (Some(last), _) => format!("steps for version {}", last.version),
+            (None, Some(changes)) => format!("commits with {changes} changes"),
+            (None, None) => "commits".to_owned(),
         };
         format!(
-            "the {kind} `{}` is {}: {} {steps}, each in the ledger `{}` of {} leaves",
+            "the {} `{}` is {}: {} {steps}, {} in the ledger `{}` of {} leaves",
+            self.kind(),
             self.job,
             self.state(),
-            self.steps.len(),
+            self.step_count(),
+            if self.is_rolled_up {
+                "the first and the last"
+            } else {
+                "each"
+            },
             self.head.head().origin(),
             self.head.head().size()
         )

@@ -38,13 +38,16 @@ impl Names {
 
 /// The document.
 pub fn document(manifest: &Manifest) -> Json {
-    let is_export = manifest.export().is_some();
-    let activity = if is_export { "rg:export" } else { "rg:import" };
+    // All but imports read the graph.
+    let reads = manifest.last().is_some();
+    let activity = &*format!("rg:{}", manifest.kind());
     let (mut sources, mut actors) = (Names::new("source"), Names::new("actor"));
     let mut entities = Map::new();
     let mut versions = Map::new();
     for step in &manifest.steps {
-        sources.of(step.file());
+        if let Some(file) = step.file() {
+            sources.of(file);
+        }
         actors.of(&step.actor);
         let version = step.version;
         let name = format!("rg:version{version}");
@@ -54,7 +57,7 @@ pub fn document(manifest: &Manifest) -> Json {
             json!({"prov:label": label, "rg:leaf": step.leaf}),
         );
         let by = json!({"prov:entity": name, "prov:activity": activity, "prov:time": step.time()});
-        let relation = if is_export { "used" } else { "generated" };
+        let relation = if reads { "used" } else { "generated" };
         versions.insert(format!("_:{relation}{version}"), by);
     }
     let relations = |names: &Names, prefix: &str, role: &str| {
@@ -65,7 +68,7 @@ pub fn document(manifest: &Manifest) -> Json {
         });
         relations.collect::<Map<_, _>>()
     };
-    let (used, generated) = match is_export {
+    let (used, generated) = match reads {
         true => (versions, relations(&sources, "generated", "prov:entity")),
         false => (relations(&sources, "used", "prov:entity"), versions),
     };

@@ -4,13 +4,14 @@ use retrograph_graph::commit::CommitHeader;
 use retrograph_graph::ids::SystemTime;
 use retrograph_ingest::Consumed;
 use retrograph_ledger::Hash;
-use retrograph_server::ExportStep;
+use retrograph_server::JobStep;
 use serde_json::{Map, Value as Json, json};
 
 use super::hex;
 use crate::moment::format_instant;
 
 /// See the module.
+#[derive(Clone)]
 pub struct Step {
     pub leaf: u64,
     pub entry: Vec<u8>,
@@ -26,27 +27,29 @@ pub struct Step {
 }
 
 /// What a step did.
+#[derive(Clone)]
 pub enum Did {
     Import {
         header: Box<CommitHeader>,
         consumed: Option<Consumed>,
     },
-    Export(ExportStep),
+    /// What makes no commits.
+    Other(JobStep),
 }
 
 impl Step {
     pub fn new(leaf: u64, entry: Vec<u8>, proof: Vec<Hash>) -> Result<Self, String> {
-        if let Some(step) = ExportStep::decode(&entry) {
+        if let Some(step) = JobStep::decode(&entry) {
             return Ok(Self {
                 leaf,
                 entry,
                 proof,
-                job: step.export.clone(),
+                job: step.job.clone(),
                 sequence: step.step.into(),
                 version: step.version,
                 time: SystemTime(step.time),
                 actor: step.actor.clone(),
-                did: Did::Export(step),
+                did: Did::Other(step),
             });
         }
         let mut header = CommitHeader::decode(&entry).map_err(|error| error.to_string())?;
@@ -67,11 +70,19 @@ impl Step {
         })
     }
 
-    /// The file: the source as the commit names it, or that of an export by the name of its job.
-    pub fn file(&self) -> &str {
+    /// What the job does.
+    pub const fn kind(&self) -> &'static str {
         match &self.did {
-            Did::Import { header, .. } => header.source.as_deref().unwrap_or("unknown"),
-            Did::Export(_) => &self.job,
+            Did::Import { .. } => "import",
+            Did::Other(step) => step.kind.name(),
+        }
+    }
+
+    /// The file, if there is one: the source as the commit names it, or what is written by the name of its job.
+    pub fn file(&self) -> Option<&str> {
+        match &self.did {
+            Did::Import { header, .. } => Some(header.source.as_deref().unwrap_or("unknown")),
+            Did::Other(step) => step.sha256.as_ref().map(|_| &*self.job),
         }
     }
 
@@ -84,7 +95,7 @@ impl Step {
     pub const fn consumed(&self) -> Option<Consumed> {
         match &self.did {
             Did::Import { consumed, .. } => *consumed,
-            Did::Export(_) => None,
+            Did::Other(_) => None,
         }
     }
 
@@ -92,14 +103,14 @@ impl Step {
     pub fn changes(&self) -> u64 {
         match &self.did {
             Did::Import { header, .. } => header.effect_count,
-            Did::Export(_) => 0,
+            Did::Other(_) => 0,
         }
     }
 
     /// How the job stood with it.
     pub const fn state(&self) -> &'static str {
         match (&self.did, self.consumed()) {
-            (Did::Export(step), _) if step.complete => "complete",
+            (Did::Other(step), _) => step.state.name(),
             (_, Some(last)) if last.is_complete => "complete",
             (_, Some(last)) if last.is_removal => "removed",
             _ => "unfinished",
@@ -122,9 +133,14 @@ impl Step {
                 "rejects": consumed.map(|consumed| consumed.rejects),
                 "checksum": consumed.and_then(|consumed| consumed.checksum).map(|sum| hex(&sum)),
             }),
-            Did::Export(step) => {
-                json!({"form": step.form, "bytes": step.bytes, "sha256": step.sha256})
-            }
+            Did::Other(step) => json!({
+                "kind": step.kind.name(),
+                "subject": step.subject,
+                "done": step.done,
+                "total": step.total,
+                "sha256": step.sha256,
+                "remark": step.remark,
+            }),
         };
         let proof = json!({
             "leaf": self.leaf,

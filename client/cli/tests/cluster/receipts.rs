@@ -94,4 +94,74 @@ fn jobs_are_run_listed_and_proven_through_any_member() {
         "all.pub",
     ];
     here.run(&check).success();
+    let listed = run("job list neo4j --output csv").success();
+    assert!(
+        listed.contains("export:neo4j:january,complete,state,"),
+        "{listed}"
+    );
+
+    here.file("q.cypher", "MATCH (p) RETURN p.name ORDER BY p.name");
+    run("query neo4j --file q.cypher --output csv --job names --to names.csv").success();
+    let names = std::fs::read_to_string(here.directory().join("names.csv"));
+    assert_eq!(names.ok().as_deref(), Some("p.name\nAda\nBob\n"));
+    cluster
+        .query(member, "CREATE INDEX names FOR (p:P) ON (p.name)")
+        .success();
+    for job in [
+        "import:neo4j:people",
+        "query:neo4j:names",
+        "index:neo4j:names",
+    ] {
+        here.file("g.manifest", &run(&format!("job manifest {job}")).success());
+        let checked = here.run(&[&check[..3], &check[5..]].concat());
+        assert!(checked.err.contains("is complete"), "{checked:#?}");
+    }
+    assert!(
+        run("job manifest export:neo4j:none")
+            .failure(1)
+            .contains("no job")
+    );
+}
+
+#[test]
+fn a_verification_goes_on_at_the_next_leader_while_its_manifest_is_followed() {
+    let mut cluster = Cluster::of_three();
+    let leader = cluster.leader(0);
+    let member = (leader + 1) % 3;
+    cluster
+        .query(
+            member,
+            "UNWIND range(1, 500) AS i CREATE (:N {i: i})-[:R]->(:N)",
+        )
+        .success();
+    for job in ["goes_on", "ended"] {
+        cluster
+            .query(member, &format!("CALL graph.verify('{job}')"))
+            .success();
+    }
+    cluster.members[leader].kill();
+    let run = |line: &str| cluster.run(member, &line.split(' ').collect::<Vec<_>>());
+    eventually("another one leads", || {
+        let shown = run("job show verification:neo4j:ended --output csv");
+        shown.out.contains(",running,").then_some(())
+    });
+    run("job cancel verification:neo4j:ended").success();
+    assert!(
+        run("job verify neo4j ended")
+            .failure(1)
+            .contains("was cancelled")
+    );
+    let manifest = std::thread::scope(|scope| {
+        let followed = scope.spawn(|| run("job manifest verification:neo4j:goes_on"));
+        let verified = run("job verify neo4j goes_on");
+        assert!(
+            verified.err.contains("2000 index rows are right"),
+            "{verified:#?}"
+        );
+        followed.join().expect("it ends").success()
+    });
+    assert!(
+        manifest.ends_with("\"state\":\"complete\"}\n"),
+        "{manifest}"
+    );
 }

@@ -1,7 +1,7 @@
 //! Receipts, as somebody uses them who asks, one who audits, and one who only has the files.
 
 mod disclosure;
-mod exports;
+mod jobs;
 #[path = "../support/mod.rs"]
 mod support;
 mod trust;
@@ -302,4 +302,28 @@ fn an_auditor_builds_the_graph_anew_and_gets_the_same_answers() {
         "{checked:#?}"
     );
     checked.success();
+}
+
+#[test]
+fn transactions_and_acts_of_administration_have_receipts_of_their_commits() {
+    let retrograph = asked();
+    run(&retrograph, "receipts get g --commit 1 --to c.cose").success();
+    let said = verify(&retrograph, "c.cose --output csv").success();
+    assert!(said.contains("\nversion,1\n"), "{said}");
+    refuses_changes(&retrograph, "", "c.cose");
+    run(&retrograph, "receipts get g --commit 2 --to c.cose").failure(1);
+
+    run(&retrograph, "graph create harbor").success();
+    let last = "CALL graph.commits() YIELD version RETURN max(version)";
+    let last = retrograph
+        .run(&["query", "system", last, "--output", "csv"])
+        .success();
+    let last = last.lines().last().unwrap_or_default();
+    run(
+        &retrograph,
+        &format!("receipts get system --commit {last} --to a.cose"),
+    )
+    .success();
+    let said = verify(&retrograph, "a.cose --output csv").success();
+    assert!(said.contains("activity,create graph `harbor`"), "{said}");
 }
