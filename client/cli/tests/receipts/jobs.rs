@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use retrograph_server::{Database, OpenOptions};
+
 use crate::support::Retrograph;
 use crate::{run, verify};
 
@@ -12,7 +14,7 @@ const PAGES: &str = "WITH reduce(text = '', i IN range(1, 750) | text + '\\u0001
 
 /// Has the system kill a command when its file has one size after another. The graph changes meanwhile.
 fn kill(retrograph: &Retrograph, command: &str) {
-    for mebibytes in [3, 5, 5, 13] {
+    for mebibytes in [3, 5, 5, 11] {
         // The system kills it at that size.
         let program = env!("CARGO_BIN_EXE_retrograph");
         let line = format!(
@@ -187,7 +189,13 @@ fn verifications_and_indexes_have_manifests_that_outlast_the_history() {
         ]
     };
     let before = all();
-    run(&retrograph, "retention set g --hot 1ms").success();
+    {
+        // `retention set` keeps a minute at least.
+        let data = retrograph.directory().join("data");
+        let database = Database::open(&data, OpenOptions::default()).expect("it is closed");
+        let graph = database.graph("g").expect("it is there");
+        graph.retain_from(graph.latest()).expect("room");
+    }
     retrograph.query("AS OF VERSION 1 RETURN 1").failure(1);
     assert_eq!(all(), before);
     run(&retrograph, "job verify g pruned").success();
