@@ -12,9 +12,11 @@ use std::time::Duration;
 
 use retrograph_differential::generate::{Generator, parameters};
 use retrograph_engine::{Collected, Control, Parameters, QueryError, RowSink, RunOptions, Views};
+use retrograph_graph::ids::Version;
+use retrograph_graph::kv::Family;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, GraphError};
-use retrograph_receipt::{Opening, Plan, Statement};
+use retrograph_receipt::{Opening, Statement};
 use retrograph_server::{
     Database, OpenOptions, ReceiptPolicy, ReplayError, Scope, Verdict, Wanted,
 };
@@ -30,7 +32,8 @@ fn open(path: &std::path::Path) -> Arc<Database> {
 /// What a graph keeps of its answers.
 fn stated(graph: &Graph) -> Vec<(Statement, Opening)> {
     let mut found = Vec::new();
-    let each = graph.statements([[0; 16], [0xff; 16]], |stated| {
+    // Steps of jobs, such as builds of indexes, have greater ids.
+    let each = graph.statements([[0; 16], [0xef; 16]], |stated| {
         let statement = Statement::decode(stated.public).unwrap();
         let opening = Opening::decode(stated.private).unwrap();
         assert_eq!(opening.commitments(), statement.commitments);
@@ -104,35 +107,43 @@ fn versions_repeat_their_answers() {
     let mut verdicts: BTreeMap<String, u64> = BTreeMap::new();
     for world in 0..worlds {
         let graph = database.graph(&format!("g{world}")).unwrap();
-        for (statement, opening) in stated(&graph) {
-            // Those that failed on the way are not counted as answered.
-            if !statement.is_complete {
-                continue;
-            }
+        let mut stated = stated(&graph);
+        // Those that failed on the way are not counted as answered.
+        stated.retain(|(statement, _)| statement.is_complete);
+        if world % 2 == 1 {
+            let middle = Version(stated[stated.len() / 2].0.version);
+            graph.retain_from(middle).unwrap();
+            graph.sweep(&|| true).unwrap();
+        }
+        graph.flush().unwrap();
+        for family in Family::ALL {
+            graph.store().compact(family).unwrap();
+        }
+        for (statement, opening) in stated {
             let replayed = database.replay(&graph, &statement, &opening, None);
-            let verdict = replayed.map_or_else(
-                |error| format!("{error} of {}", opening.text),
-                |replayed| match replayed.verdict {
-                    Verdict::Differs => format!("differs {:?}: {}", statement.plan, opening.text),
-                    other => format!("{other:?} {:?}", statement.plan),
-                },
-            );
+            let verdict = match replayed.map(|replayed| replayed.verdict) {
+                Err(ReplayError::Pruned(_)) if statement.version < graph.horizon().0 => {
+                    "pruned".to_owned()
+                }
+                Err(error) => format!("{error} of {}", opening.text),
+                Ok(Verdict::Differs) => format!("differs {:?}: {}", statement.plan, opening.text),
+                Ok(other) => format!("{other:?} {:?}", statement.plan),
+            };
             *verdicts.entry(verdict).or_default() += 1;
         }
         graph.verify().unwrap();
     }
-    let count = |plan: Plan| {
-        let same = verdicts.get(&format!("Identical {plan:?}"));
-        same.copied().unwrap_or(0)
-    };
-    let (plain, pinned) = (count(Plan::Deterministic), count(Plan::Pinned));
-    let others = verdicts
-        .get("NotReplayable NotReplayable")
-        .copied()
-        .unwrap_or(0);
-    assert_eq!(plain + pinned + others, answered, "{verdicts:#?}");
+    println!("{verdicts:#?}");
+    let [plain, pinned, pruned, others] = [
+        "Identical Deterministic",
+        "Identical Pinned",
+        "pruned",
+        "NotReplayable NotReplayable",
+    ]
+    .map(|verdict| verdicts.get(verdict).copied().unwrap_or(0));
+    assert_eq!(plain + pinned + pruned + others, answered, "{verdicts:#?}");
     assert!(
-        plain > answered / 4 && pinned > answered / 10,
+        plain > answered / 6 && pinned > answered / 15 && pruned > 0,
         "{verdicts:#?}"
     );
 }

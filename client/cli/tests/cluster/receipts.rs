@@ -1,7 +1,12 @@
 //! Receipts and jobs in a cluster.
 
+use std::ops::Range;
+use std::time::Duration;
+
 use retrograph_bolt::Value;
 use retrograph_bolt::message::request::Mode;
+use retrograph_bolt::value::map;
+use retrograph_differential::generate::Generator;
 
 use crate::{Cluster, eventually, run};
 
@@ -53,6 +58,77 @@ fn what_members_answer_without_a_leader_is_stated_by_the_next_and_repeats() {
         let found = cluster.query(others[0], replayed).out;
         found.ends_with("\nidentical,40,2\n").then_some(())
     });
+}
+
+const SEED: u64 = 7;
+
+/// Asks a member random questions while the graph changes, and gives how many had an answer.
+fn ask_at_random(cluster: &Cluster, member: usize, numbers: Range<u64>) -> u64 {
+    let mut client = cluster.connect(member);
+    let mut is_answered = |text: &str, mode: Mode, purpose: &str| {
+        let mut asked = run(text, mode);
+        asked.parameters = map([
+            ("int", Value::Int(2)),
+            ("negative", Value::Int(-1)),
+            ("float", Value::Float(1.5)),
+            ("text", "ab".into()),
+            ("truth", Value::Bool(true)),
+            ("none", Value::Null),
+            ("list", Value::List([1, 2, 3].map(Value::Int).into())),
+            ("map", map([("a", Value::Int(1)), ("b", "x".into())]).into()),
+        ]);
+        asked.extra.metadata = map([("purpose", purpose)]);
+        asked.extra.timeout = Some(Duration::from_millis(200));
+        client.ask(asked).expect("sent");
+        client.answer().is_ok()
+    };
+    let mut answered = 0;
+    for number in numbers {
+        let mut generator = Generator::new(SEED, number);
+        if generator.chance(1, 10) {
+            is_answered(&generator.update(), Mode::Write, "change");
+        }
+        answered += u64::from(is_answered(&generator.query(), Mode::Read, "random"));
+    }
+    answered
+}
+
+#[test]
+fn random_answers_of_two_leaders_repeat_at_a_third_member() {
+    let count = std::env::var("RECEIPTS").map_or(200, |count| count.parse().expect("a number"));
+    let mut cluster = Cluster::of_three();
+    let first = cluster.leader(0);
+    for statement in Generator::new(SEED, 0).graph().into_iter().flatten() {
+        cluster.query(first, &statement);
+    }
+    let keep = ["receipts", "keep", "neo4j", "--for", "all", "--required"];
+    cluster.run(first, &keep).success();
+    let mut answered = ask_at_random(&cluster, first, 1..count / 2);
+    cluster.members[first].kill();
+    let member = (first + 1) % 3;
+    eventually("another one leads", || {
+        (cluster.query(member, "CREATE ()").code == 0).then_some(())
+    });
+    let second = cluster.leader(member);
+    answered += ask_at_random(&cluster, second, count / 2..count + 1);
+
+    let replayed = "CALL graph.receipts() YIELD id, purpose WHERE purpose = 'random' \
+                    CALL graph.replay(id) YIELD verdict RETURN verdict, count(*)";
+    let verdicts = cluster.query(3 - first - second, replayed).success();
+    println!("{answered} answers\n{verdicts}");
+    let mut identical = 0;
+    let counts = verdicts.lines().skip(1).map(|line| {
+        let (verdict, count) = line.split_once(',').expect("two columns");
+        let count: u64 = count.parse().expect("a number");
+        match verdict {
+            "identical" => identical = count,
+            other => assert_eq!(other, "not replayable", "{verdicts}"),
+        }
+        count
+    });
+    // What failed behind its first rows is stated, too.
+    assert!(counts.sum::<u64>() >= answered, "{answered}: {verdicts}");
+    assert!(identical > count / 2, "{verdicts}");
 }
 
 #[test]
