@@ -17,9 +17,9 @@
 
 use std::fmt;
 
-use hmac::{Hmac, KeyInit, Mac};
+pub(crate) use retrograph_ledger::sha256;
 use retrograph_ledger::{Hash, leaf_hash};
-use sha2::{Digest, Sha256};
+use ring::hmac;
 
 use crate::answer::RowOrder;
 use crate::statement::Field;
@@ -43,10 +43,6 @@ pub fn commitment(salt: &Salt, bytes: &[u8]) -> Hash {
     commitment_to_hash(salt, &sha256(bytes))
 }
 
-pub(crate) fn sha256(bytes: &[u8]) -> Hash {
-    Hash(Sha256::digest(bytes).into())
-}
-
 /// The commitment to the bytes that have this hash.
 pub(crate) fn commitment_to_hash(salt: &Salt, hash: &Hash) -> Hash {
     let mut data = [0; 48];
@@ -57,14 +53,11 @@ pub(crate) fn commitment_to_hash(salt: &Salt, hash: &Hash) -> Hash {
 
 /// Derives the salts of one receipt.
 #[derive(Clone)]
-pub(crate) struct Salts(Hmac<Sha256>);
+pub(crate) struct Salts(hmac::Key);
 
 impl Salts {
     pub(crate) fn new(secret: &Secret) -> Self {
-        // HMAC fills a shorter key up with zeros.
-        let mut key = [0; 64];
-        key[..32].copy_from_slice(&secret.0);
-        Self(Hmac::new(&key.into()))
+        Self(hmac::Key::new(hmac::HMAC_SHA256, &secret.0))
     }
 
     pub(crate) fn field(&self, field: Field) -> Salt {
@@ -95,9 +88,9 @@ impl Salts {
     }
 
     fn derive(&self, message: &[u8]) -> Salt {
-        let code = self.0.clone().chain_update(message).finalize().into_bytes();
+        let code = hmac::sign(&self.0, message);
         let mut salt = Salt::default();
-        salt.copy_from_slice(&code[..16]);
+        salt.copy_from_slice(&code.as_ref()[..16]);
         salt
     }
 }

@@ -17,8 +17,8 @@ use retrograph_graph::{Graph, STATED_BYTES_MAX, background};
 use crate::database::Database;
 use crate::trouble::report;
 
-/// For how long statements are gathered.
-const GATHERED: Duration = Duration::from_millis(200);
+/// For how long statements are gathered. Applying them takes a core from queries: a few at a time, none waits long.
+const GATHERED: Duration = Duration::from_millis(10);
 
 /// How long to wait after a failure.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -34,8 +34,8 @@
 use std::sync::Arc;
 
 use hmac::{Hmac, KeyInit, Mac};
-use retrograph_ledger::{Builder, Hash};
-use sha2::{Digest, Sha256};
+use retrograph_ledger::{Builder, Hash, sha256};
+use sha2::Sha256;
 
 use crate::encoding::canonical::canonical;
 use crate::encoding::record::{ElementState, RecordRef, encode_record};
@@ -491,7 +491,7 @@ impl EffectHasher {
                     .extend_from_slice(&property_salt(&commit_salt, element, key));
                 canonical(&value, &mut self.value);
                 put_u64(u64::from(key.0), &mut self.leaf);
-                self.leaf.extend_from_slice(&Sha256::digest(&self.value));
+                self.leaf.extend_from_slice(sha256(&self.value).as_bytes());
             }
         }
         self.leaves.push(&self.leaf);
@@ -534,7 +534,7 @@ fn property_salt(commit_salt: &[u8; 32], element: ElementId, key: KeyId) -> [u8;
     message[..32].copy_from_slice(commit_salt);
     message[32..41].copy_from_slice(&element_key(element));
     message[41..].copy_from_slice(&key.0.to_be_bytes());
-    Sha256::digest(message).into()
+    sha256(&message).0
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ mod proof;
 mod tile;
 
 pub use builder::{Builder, LEAVES_MAX, root_of};
-pub use hash::{Hash, LeafHasher, ParseHashError, empty_root, leaf_hash, node_hash};
+pub use hash::{Hash, LeafHasher, ParseHashError, empty_root, leaf_hash, node_hash, sha256};
 pub use ledger::{Appended, Ledger};
 pub use proof::{
     ProofError, TreeReader, root_from_inclusion, verify_consistency, verify_inclusion,
