@@ -555,9 +555,14 @@ fn too_large() -> GraphError {
     GraphError::corrupt("image", "a page would pass 4 GiB")
 }
 
-fn node_range(block: u64) -> ([u8; 8], [u8; 8]) {
+/// The first id of a block, and that behind it. The last block is asked for, too: its last id stands for null.
+const fn bounds(block: u64) -> [u64; 2] {
     let first = block * BLOCK_IDS;
-    (first.to_be_bytes(), (first + BLOCK_IDS).to_be_bytes())
+    [first, first.saturating_add(BLOCK_IDS)]
+}
+
+fn node_range(block: u64) -> ([u8; 8], [u8; 8]) {
+    bounds(block).map(u64::to_be_bytes).into()
 }
 
 fn elements(space: Space, block: u64) -> (ElementId, ElementId) {
@@ -565,7 +570,7 @@ fn elements(space: Space, block: u64) -> (ElementId, ElementId) {
         Space::Nodes => ElementId::Node(NodeId(id)),
         Space::Relationships => ElementId::Relationship(RelationshipId(id)),
     };
-    (of(block * BLOCK_IDS), of((block + 1) * BLOCK_IDS))
+    bounds(block).map(of).into()
 }
 
 fn local(key: &[u8]) -> std::result::Result<usize, DecodeError> {
