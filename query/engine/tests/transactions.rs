@@ -478,6 +478,24 @@ fn explain_shows_the_plan_and_profile_what_it_did() {
 }
 
 #[test]
+fn a_profile_tells_which_step_held_memory_and_where_it_read() {
+    let fixture = Fixture::new(&["UNWIND range(1, 100) AS i CREATE (:A {x: i})"]);
+    let profile = || {
+        let ran = fixture.run("PROFILE MATCH (n:A) RETURN n.x AS x ORDER BY x");
+        ran.unwrap().0.profile.unwrap()
+    };
+    fixture.graph.clear_images();
+    let cold = profile();
+    assert!(cold.iter().any(|step| step.store_reads > 0), "{cold:?}");
+    fixture.graph.warm().unwrap();
+    let warm = profile();
+    assert!(warm.iter().all(|step| step.store_reads == 0), "{warm:?}");
+    assert!(warm.iter().filter(|step| step.page_hits > 0).count() >= 2);
+    let holding = warm.iter().filter(|step| step.memory_bytes > 0);
+    assert!(matches!(holding.collect::<Vec<_>>()[..], [sort] if sort.memory_bytes >= 800));
+}
+
+#[test]
 fn an_index_that_does_not_reach_back_is_replaced_by_a_scan() {
     let fixture = Fixture::new(&["UNWIND range(1, 20) AS i CREATE (:A {x: i, s: 'a' + i})"]);
     let before = fixture.run(COUNT).unwrap().0.version.unwrap();

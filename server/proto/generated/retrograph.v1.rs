@@ -493,6 +493,15 @@ pub struct StepProfile {
     /// The time spent in it, without the steps after it.
     #[prost(message, optional, tag = "2")]
     pub time: ::core::option::Option<::prost_types::Duration>,
+    /// The most memory that it held.
+    #[prost(uint64, tag = "3")]
+    pub memory_bytes: u64,
+    /// How often it found a page of a read image.
+    #[prost(uint64, tag = "4")]
+    pub page_hits: u64,
+    /// How often it read a row of the store.
+    #[prost(uint64, tag = "5")]
+    pub store_reads: u64,
 }
 /// Names a query to be cancelled.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -50,6 +50,7 @@ mod outcomes;
 mod overlay;
 mod provenance;
 pub mod read;
+mod reads;
 mod rebuild;
 mod replica;
 pub mod replicate;
@@ -88,6 +89,7 @@ pub use read::{
     Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, Noted, RelationshipData,
     RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex, TextSearch,
 };
+pub use reads::Reads;
 pub use rule::{
     FULLTEXT_KEYS_MAX, Fulltext, IndexSort, PropertyTypes, RuleDefinition, RuleKind, Target,
 };

@@ -99,6 +99,12 @@ pub struct StepProfile {
     pub rows: u64,
     /// The time spent in it, without the steps after it.
     pub time: Duration,
+    /// The most memory that it held: rows, groups, sets of nodes, or changes. Batches that pass are not counted.
+    pub memory_bytes: u64,
+    /// How often it found a page of a read image.
+    pub page_hits: u64,
+    /// How often it read a row of the store.
+    pub store_reads: u64,
 }
 
 /// A remark on the text of a query.

@@ -26,6 +26,7 @@ use super::account::Account;
 use super::inner::Planner;
 use super::moment::Moment;
 use super::pipeline::State;
+use super::profiler::Profiler;
 use super::stated::StatedWrites;
 use crate::base::authorizer::Authorizer;
 use crate::base::csv::CsvSource;
@@ -100,13 +101,6 @@ pub(crate) struct Turns {
 pub(crate) struct Deleted {
     /// Nodes; the relationships are in [`Views::deleted`], with their types and ends.
     pub(crate) nodes: hashbrown::HashSet<NodeId>,
-}
-
-/// Row counts and times of steps.
-struct Profiler {
-    steps: Vec<StepProfile>,
-    current: usize,
-    since: Instant,
 }
 
 /// The states of the pipelines of subquery expressions by the address of the pipeline, which the plan
@@ -378,21 +372,14 @@ impl<'a> Context<'a> {
         self.limits.check()
     }
 
-    /// Counts rows and time by step; `steps` is how many there are.
+    /// Notes what each step does; `steps` is how many there are.
     pub(crate) fn profile(&mut self, steps: usize) {
-        self.profiler = Some(Box::new(Profiler {
-            steps: vec![StepProfile::default(); steps + 1],
-            current: steps,
-            since: Instant::now(),
-        }));
+        self.profiler = Some(Box::new(Profiler::new(steps)));
     }
 
     /// What was counted.
     pub(crate) fn take_profile(&mut self) -> Option<Vec<StepProfile>> {
-        self.profiler.take().map(|mut profiler| {
-            profiler.steps.pop();
-            profiler.steps
-        })
+        self.profiler.take().map(|profiler| profiler.finish())
     }
 
     /// The view that the running pipeline reads.
@@ -440,7 +427,7 @@ impl<'a> Context<'a> {
             view: self.view,
             seen: self.writer.as_ref().map(|writer| writer.seen),
             turn: self.turn(),
-            profiled: self.profiler.as_ref().map(|profiler| profiler.current),
+            profiled: self.profiler.as_ref().map(|profiler| profiler.current()),
             memory_bytes: self.memory_bytes,
         }
     }
@@ -463,10 +450,7 @@ impl<'a> Context<'a> {
     #[inline]
     pub(crate) fn count_rows(&mut self, rows: usize) {
         if let Some(profiler) = &mut self.profiler {
-            let current = profiler.current;
-            if let Some(step) = profiler.steps.get_mut(current) {
-                step.rows += rows as u64;
-            }
+            profiler.count_rows(rows);
         }
     }
 
@@ -631,6 +615,9 @@ impl<'a> Context<'a> {
         operator: &'static str,
         bytes: usize,
     ) -> Result<(), QueryError> {
+        if let Some(profiler) = &mut self.profiler {
+            profiler.hold(|held| held.saturating_add(bytes));
+        }
         self.memory_bytes = self.memory_bytes.saturating_add(bytes);
         self.check_memory(operator, self.memory_bytes)?;
         self.limits.account.operators(operator, self.memory_bytes)
@@ -658,6 +645,9 @@ impl<'a> Context<'a> {
         if bytes <= *last {
             return Ok(());
         }
+        if let Some(profiler) = &mut self.profiler {
+            profiler.hold(|held| held.saturating_add(bytes - *last));
+        }
         *last = bytes;
         self.changes_bytes = bytes.saturating_sub(*before);
         if bytes > Reservation::FREE_BYTES {
@@ -676,6 +666,9 @@ impl<'a> Context<'a> {
         operator: &'static str,
         bytes: usize,
     ) -> Result<(), QueryError> {
+        if let Some(profiler) = &self.profiler {
+            profiler.need(bytes);
+        }
         let bytes = self.memory_bytes.saturating_add(bytes);
         self.check_memory(operator, bytes)?;
         self.limits.account.cover(operator, bytes)
@@ -691,6 +684,9 @@ impl<'a> Context<'a> {
 
     /// Gives memory back.
     pub(crate) fn release(&mut self, bytes: usize) {
+        if let Some(profiler) = &mut self.profiler {
+            profiler.hold(|held| held.saturating_sub(bytes));
+        }
         self.memory_bytes = self.memory_bytes.saturating_sub(bytes);
         self.limits.account.released(self.memory_bytes);
     }
@@ -830,17 +826,6 @@ impl<'a> Context<'a> {
             })
             .collect();
         (tokens.is_empty() || !known.is_empty()).then_some(known)
-    }
-}
-
-impl Profiler {
-    fn switch(&mut self, to: usize) -> usize {
-        let now = Instant::now();
-        if let Some(step) = self.steps.get_mut(self.current) {
-            step.time += now - self.since;
-        }
-        self.since = now;
-        std::mem::replace(&mut self.current, to)
     }
 }
 

@@ -72,6 +72,9 @@ struct Line {
     estimated: String,
     rows: String,
     time: String,
+    memory: String,
+    pages: String,
+    reads: String,
 }
 
 /// A title, the cell of a line, and whether it holds numbers.
@@ -95,11 +98,15 @@ impl Table<'_> {
         let done = self
             .profile
             .and_then(|profile| profile.get(usize::from(step.id)));
+        let count = |of: fn(&StepProfile) -> u64| done.map(of).map(|count| count.to_string());
         self.lines.push(Line {
             name: format!("{}{name}", "  ".repeat(depth)),
             details,
             estimated: format!("{:.0}", step.rows_estimated.ceil()),
-            rows: done.map_or(String::new(), |done| done.rows.to_string()),
+            rows: count(|done| done.rows).unwrap_or_default(),
+            memory: count(|done| done.memory_bytes).unwrap_or_default(),
+            pages: count(|done| done.page_hits).unwrap_or_default(),
+            reads: count(|done| done.store_reads).unwrap_or_default(),
             time: done.map_or(String::new(), |done| {
                 format!("{:.3}", done.time.as_secs_f64() * 1e3)
             }),
@@ -619,6 +626,9 @@ impl Table<'_> {
         if self.profile.is_some() {
             columns.push(("rows", |line| &line.rows, true));
             columns.push(("ms", |line| &line.time, true));
+            columns.push(("bytes", |line| &line.memory, true));
+            columns.push(("pages", |line| &line.pages, true));
+            columns.push(("reads", |line| &line.reads, true));
         }
         let cells: Vec<Vec<String>> = std::iter::once(
             columns

@@ -4,9 +4,9 @@
 //! indented below it:
 //!
 //! ```text
-//! operator   details       estimated  rows     ms
-//! ScanNodes  (n:Person)          100   100  0.120
-//! Filter     n.age > 30           30    12  0.015
+//! operator   details       estimated  rows     ms  bytes  pages  reads
+//! ScanNodes  (n:Person)          100   100  0.120      0      2      0
+//! Filter     n.age > 30           30    12  0.015      0      0    100
 //! Return     n
 //! ```
 //!
@@ -43,6 +43,8 @@ struct Step {
     estimated: Option<f64>,
     rows: Option<i64>,
     milliseconds: Option<f64>,
+    /// The memory that it held, the pages that it found, and the rows of the store that it read.
+    used: [i64; 3],
 }
 
 /// The plan of a result, and the key under which it is told; nothing if none was asked for.
@@ -109,6 +111,11 @@ fn read(text: &str) -> Vec<Step> {
                 estimated: estimated.and_then(|number| number.parse().ok()),
                 rows: number(rows_end).and_then(|number| number.parse().ok()),
                 milliseconds: number(time_end).and_then(|number| number.parse().ok()),
+                used: ["bytes", "pages", "reads"].map(|title| {
+                    number(end(title))
+                        .and_then(|it| it.parse().ok())
+                        .unwrap_or(0)
+                }),
             }
         })
         .collect()
@@ -153,7 +160,11 @@ fn operator(step: Step, children: Vec<Value>, is_profiled: bool) -> Map {
     let rows = step.rows.unwrap_or_default();
     let hits = if reads { rows } else { 0 };
     let nanoseconds = (step.milliseconds.unwrap_or_default() * 1e6) as i64;
+    let [memory, pages, store_reads] = step.used.map(Value::Int);
     if is_profiled {
+        put("Memory", memory);
+        put("PageCacheHits", pages.clone());
+        put("PageCacheMisses", store_reads.clone());
         put("Rows", Value::Int(rows));
         put("DbHits", Value::Int(hits));
         put("Time", Value::Int(nanoseconds));
@@ -167,6 +178,8 @@ fn operator(step: Step, children: Vec<Value>, is_profiled: bool) -> Map {
     if is_profiled {
         operator.insert("rows".to_owned(), Value::Int(rows));
         operator.insert("dbHits".to_owned(), Value::Int(hits));
+        operator.insert("pageCacheHits".to_owned(), pages);
+        operator.insert("pageCacheMisses".to_owned(), store_reads);
         operator.insert("time".to_owned(), Value::Int(nanoseconds));
     }
     operator
@@ -199,12 +212,12 @@ mod tests {
     #[test]
     fn a_table_becomes_a_tree() {
         let table = "\
-operator     details            estimated  rows     ms
+operator     details            estimated  rows     ms  bytes  pages  reads
 ScanNodes    (ö:Person)               100   100  0.120
 Apply                                1000    12  1.000
   Argument                              1   100  0.000
   Expand     (ö)-[:KNOWS]->(x)          3    40  0.500
-Filter       EXISTS                     5    12  0.015
+Filter       EXISTS                     5    12  0.015      0      7     40
   EXISTS
     Argument                            1    12  0.000
     Expand   (x)-->(_1)                 2     3  0.001
@@ -228,6 +241,8 @@ Return       ö, x AS y
             (&Value::Int(12), &Value::Int(0))
         );
         assert_eq!(filter["time"], Value::Int(15_000));
+        assert_eq!(filter["pageCacheHits"], Value::Int(7));
+        assert_eq!(filter["pageCacheMisses"], Value::Int(40));
     }
 
     #[test]

@@ -317,6 +317,9 @@ pub fn summary_of(summary: &Summary, wanted: Wanted, stated: Option<Receipt>) ->
             .map(|step| v1::StepProfile {
                 rows: step.rows,
                 time: Some(terms::told(step.time)),
+                memory_bytes: step.memory_bytes,
+                page_hits: step.page_hits,
+                store_reads: step.store_reads,
             })
             .collect(),
         notifications: summary

@@ -11,6 +11,7 @@ use super::{
     BatchStep, Family, OrderedStore, RowCursor, SortedFile, SortedFileWriter, StoreError,
     WriteBatch,
 };
+use crate::reads::count_row;
 
 type Rows = BTreeMap<Vec<u8>, Arc<[u8]>>;
 type Families = [Arc<Rows>; 6];
@@ -67,6 +68,7 @@ impl OrderedStore for MemoryStore {
         key: &[u8],
         read: &mut dyn FnMut(&[u8]),
     ) -> Result<bool, StoreError> {
+        count_row();
         // The value is shared out of the lock first, so that `read` may use the store again.
         let value = self.state.read().live[family as usize].get(key).cloned();
         Ok(value.map(|value| read(&value)).is_some())
@@ -80,6 +82,7 @@ impl OrderedStore for MemoryStore {
         reverse: bool,
     ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
         let rows = Arc::clone(&self.state.read().live[family as usize]);
+        count_row();
         let mut cursor = MemoryCursor {
             rows,
             lower: lower.to_vec(),
@@ -242,6 +245,7 @@ impl RowCursor for MemoryCursor {
         let Some((key, _)) = self.row.take() else {
             return;
         };
+        count_row();
         if self.reverse {
             self.before(Bound::Excluded(key));
         } else {
@@ -250,6 +254,7 @@ impl RowCursor for MemoryCursor {
     }
 
     fn seek(&mut self, key: &[u8]) {
+        count_row();
         if self.reverse {
             if key >= self.upper.as_slice() {
                 self.before(Bound::Excluded(self.upper.clone()));

@@ -19,6 +19,7 @@ use super::{
     BatchStep, Family, OrderedStore, RowCursor, SortedFile, SortedFileWriter, StoreError,
     StoreStatistics, WriteBatch,
 };
+use crate::reads::count_row;
 
 const BLOCK_BYTES: usize = 16 << 10;
 const HISTORY_BLOCK_BYTES: usize = 64 << 10;
@@ -200,6 +201,7 @@ impl OrderedStore for RocksStore {
         key: &[u8],
         read: &mut dyn FnMut(&[u8]),
     ) -> Result<bool, StoreError> {
+        count_row();
         let found = self
             .db
             .get_pinned_cf(self.family(family), key)
@@ -214,6 +216,7 @@ impl OrderedStore for RocksStore {
         upper: &[u8],
         reverse: bool,
     ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
+        count_row();
         let mut options = ReadOptions::default();
         options.set_iterate_lower_bound(lower);
         options.set_iterate_upper_bound(upper);
@@ -396,6 +399,7 @@ impl RowCursor for RocksCursor<'_> {
         if !self.rows.valid() {
             return;
         }
+        count_row();
         if self.reverse {
             self.rows.prev();
         } else {
@@ -404,6 +408,7 @@ impl RowCursor for RocksCursor<'_> {
     }
 
     fn seek(&mut self, key: &[u8]) {
+        count_row();
         if self.reverse {
             self.rows.seek_for_prev(key);
         } else {

@@ -1,0 +1,38 @@
+//! How often a thread has read, for profiles of queries. Counting takes a nanosecond, and is always on.
+
+use std::cell::Cell;
+
+/// What a thread has read since it began, of all graphs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Reads {
+    /// How often it found a page of a read image. One page may answer for thousands of elements.
+    pub pages: u64,
+    /// How often it looked a row up in a store, or moved a cursor.
+    pub rows: u64,
+}
+
+thread_local! {
+    static PAGES: Cell<u64> = const { Cell::new(0) };
+    static ROWS: Cell<u64> = const { Cell::new(0) };
+}
+
+impl Reads {
+    /// Those of the calling thread.
+    #[must_use]
+    pub fn of_thread() -> Self {
+        Self {
+            pages: PAGES.get(),
+            rows: ROWS.get(),
+        }
+    }
+}
+
+#[inline]
+pub(crate) fn count_page() {
+    PAGES.set(PAGES.get() + 1);
+}
+
+#[inline]
+pub(crate) fn count_row() {
+    ROWS.set(ROWS.get() + 1);
+}
