@@ -24,6 +24,9 @@ pub(super) struct ViewSchema {
 /// Of the ends of relationships, a label that is said to be that of all has at least this share.
 const NEARLY_ALL: f64 = 0.95;
 
+/// The share of a label that none of a sample of ends has, at most.
+const MISSED: f64 = 0.01;
+
 impl ViewSchema {
     pub(super) fn new(read: &GraphRead) -> Self {
         Self {
@@ -159,7 +162,9 @@ impl Schema for ViewSchema {
 
     fn end_share(&self, type_id: TypeId, label: LabelId, is_start: bool) -> Option<f64> {
         self.of_ends(type_id, is_start, |labels| {
-            Some(labels.get(&label).copied().unwrap_or_default())
+            // A label that the sample has missed is rare, which is not none.
+            let of_nodes = self.nodes(Some(label)) as f64 / self.nodes(None).max(1) as f64;
+            Some(labels.get(&label).copied().unwrap_or(of_nodes.min(MISSED)))
         })
     }
 

@@ -1,6 +1,7 @@
 //! Samples, from which the planner learns what counts do not say.
 
 use std::collections::BTreeMap;
+use std::iter::successors;
 
 use super::{GraphRead, NodeData, Result, ScanCursor};
 use crate::blocks::BLOCK_IDS;
@@ -10,14 +11,13 @@ use crate::rows::Key;
 /// How many relationships are looked at in each place.
 const SAMPLED: usize = 2;
 
-/// At how many places of a block they are, and of the first one: what was made first may be of another kind than the rest.
-const PLACES: u64 = 4;
-const PLACES_OF_FIRST: u64 = 8;
+/// At how many places they are.
+const PLACES: u64 = 32;
 
 impl GraphRead {
     /// The labels of the nodes at which relationships of a type start, or else end, and about what share of them has each;
-    /// none if there are no such relationships. A few are looked at, in blocks of ids that lie ever farther apart. It is
-    /// nothing that a query reads, so nothing is noted.
+    /// none if there are no such relationships. A few are looked at, at even distances in the blocks of the type: what was
+    /// made first is often of another kind than the rest. It is nothing that a query reads, so nothing is noted.
     pub fn end_labels(
         &self,
         type_id: TypeId,
@@ -28,37 +28,32 @@ impl GraphRead {
             is_dated: false,
             ..self.clone()
         };
-        let (mut seen, mut labelled) = (0_u32, BTreeMap::<_, u32>::new());
-        let mut next = 0;
-        loop {
-            let block = read
-                .replica
-                .blocks
-                .read()
-                .relationships_from(next, &[type_id]);
-            let Some(block) = block else { break };
-            next = 2 * block + 1;
-            let places = match seen {
-                0 => PLACES_OF_FIRST,
-                _ => PLACES,
+        let blocks: Vec<u64> = {
+            let blocks = read.replica.blocks.read();
+            let from = |block| blocks.relationships_from(block, &[type_id]);
+            successors(from(0), |block| from(block + 1)).collect()
+        };
+        let mut ends = BTreeMap::new();
+        for place in 0..PLACES {
+            let at = place * blocks.len() as u64 * (BLOCK_IDS / PLACES);
+            let Some(block) = blocks.get((at / BLOCK_IDS) as usize) else {
+                break;
             };
-            let mut ends = Vec::with_capacity(SAMPLED * places as usize);
-            for place in 0..places {
-                let first = block * BLOCK_IDS + place * (BLOCK_IDS / places);
-                let mut cursor = ScanCursor::default();
-                if let Some(before) = first.checked_sub(1) {
-                    cursor.after = Some(Key::from_slice(&before.to_be_bytes()));
-                }
-                read.visit_relationships(&[type_id], &mut cursor, SAMPLED, |found| {
-                    let (_, _, start, end) = found;
-                    ends.push(if is_start { start } else { end });
-                })?;
+            let mut cursor = ScanCursor::default();
+            if let Some(before) = (block * BLOCK_IDS + at % BLOCK_IDS).checked_sub(1) {
+                cursor.after = Some(Key::from_slice(&before.to_be_bytes()));
             }
-            for end in ends {
-                seen += 1;
-                for label in read.node(end)?.iter().flat_map(NodeData::labels) {
-                    *labelled.entry(label).or_default() += 1;
-                }
+            // Places in a gap lead to the same ones, which count once.
+            read.visit_relationships(&[type_id], &mut cursor, SAMPLED, |found| {
+                let (id, _, start, end) = found;
+                ends.insert(id, if is_start { start } else { end });
+            })?;
+        }
+        let (mut seen, mut labelled) = (0_u32, BTreeMap::<_, u32>::new());
+        for end in ends.into_values() {
+            seen += 1;
+            for label in read.node(end)?.iter().flat_map(NodeData::labels) {
+                *labelled.entry(label).or_default() += 1;
             }
         }
         let share = |count| f64::from(count) / f64::from(seen);
