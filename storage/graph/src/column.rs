@@ -235,54 +235,6 @@ impl Column {
         }
     }
 
-    /// The column in another order: `rows` says for each row where it belongs, each place once.
-    pub(crate) fn restored(self, rows: impl Iterator<Item = usize> + Clone) -> Self {
-        fn place<T: Clone + Default>(from: Vec<T>, rows: impl Iterator<Item = usize>) -> Vec<T> {
-            let mut placed = vec![T::default(); from.len()];
-            for (value, row) in from.into_iter().zip(rows) {
-                placed[row] = value;
-            }
-            placed
-        }
-        let place_nulls = |nulls: Option<Bitmap>| {
-            nulls.map(|from| {
-                let mut placed = Bitmap::default();
-                let nulls = rows.clone().enumerate();
-                let nulls = nulls.filter(|(row, _)| from.contains(*row));
-                nulls.for_each(|(_, row)| placed.set(row));
-                placed
-            })
-        };
-        match self {
-            Self::Int { values, nulls } => Self::Int {
-                nulls: place_nulls(nulls),
-                values: place(values, rows),
-            },
-            Self::Float { values, nulls } => Self::Float {
-                nulls: place_nulls(nulls),
-                values: place(values, rows),
-            },
-            Self::Bool { values, nulls } => Self::Bool {
-                nulls: place_nulls(nulls),
-                values: place(values, rows),
-            },
-            Self::DateTime {
-                values,
-                nulls,
-                shown,
-            } => Self::DateTime {
-                nulls: place_nulls(nulls),
-                values: place(values, rows),
-                shown,
-            },
-            Self::Dictionary { codes, values } => Self::Dictionary {
-                codes: place(codes, rows),
-                values,
-            },
-            Self::Any(values) => Self::Any(place(values, rows)),
-        }
-    }
-
     /// The values of a column that holds any, which it becomes if it is not one yet.
     pub(crate) fn any(&mut self) -> &mut Vec<Value> {
         if !matches!(self, Self::Any(_)) {
@@ -386,11 +338,6 @@ mod tests {
             )
         };
         assert_eq!(text(&column), format!("{expected:?}"));
-        let placed = column.clone().restored([2, 1, 0].into_iter());
-        assert_eq!(
-            text(&placed),
-            format!("{:?}", expected.iter().rev().collect::<Vec<_>>())
-        );
         column.push(value(9, 3_600));
         assert!(
             matches!(&column, Column::Any(_)),
@@ -448,27 +395,6 @@ mod tests {
             shown(&widened),
             expected(&[text("b"), text("c"), text("a"), Value::Int(1)])
         );
-    }
-
-    #[test]
-    fn rows_are_put_back_into_their_order() {
-        let text = |text: &str| Value::String(text.into());
-        let columns = [
-            column(&[Value::Int(1), Value::Null, Value::Int(3)]),
-            column(&[Value::Float(0.5), Value::Null, Value::Float(2.5)]),
-            column(&[Value::Bool(true), Value::Null, Value::Bool(false)]),
-            column(&[text("a"), Value::Null, Value::Int(3)]),
-            Column::Dictionary {
-                codes: vec![1, NULL_CODE, 0],
-                values: [text("a"), text("b")].into(),
-            },
-        ];
-        for before in columns {
-            let after = before.clone().restored([2, 0, 1].into_iter());
-            for (row, place) in [2, 0, 1].into_iter().enumerate() {
-                assert!(after.get(place).equivalent(&before.get(row)), "{before:?}");
-            }
-        }
     }
 
     #[test]

@@ -21,6 +21,16 @@ pub struct Expansion {
 }
 
 impl Expansion {
+    /// One with room for so many entries.
+    #[must_use]
+    pub fn with_capacity(entries: usize, with_relationships: bool) -> Self {
+        Self {
+            rows: Vec::with_capacity(entries),
+            neighbours: Vec::with_capacity(entries),
+            relationships: Vec::with_capacity(if with_relationships { entries } else { 0 }),
+        }
+    }
+
     /// Forgets the entries and keeps the memory.
     pub fn clear(&mut self) {
         self.rows.clear();

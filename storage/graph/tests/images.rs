@@ -747,6 +747,43 @@ fn the_page_of_a_label_is_built_from_the_rows_of_its_stretch() {
 }
 
 #[test]
+fn many_properties_without_pages_are_read_in_one_pass() {
+    let store = Arc::new(Counting::default());
+    let graph = eager(Arc::clone(&store), ImageMemory::new(0));
+    let asked = || store.asked.load(Ordering::Relaxed);
+    let transaction = graph.begin(Isolation::Snapshot);
+    let key = transaction.key_id("k").unwrap();
+    let create = |number| transaction.create_node(SEQ, &[], vec![(key, Value::Int(number))]);
+    let nodes: Vec<_> = (0..5_000).map(|number| create(number).unwrap()).collect();
+    transaction.commit(CommitInfo::default()).unwrap();
+    let old = graph.read_latest();
+    let transaction = graph.begin(Isolation::Snapshot);
+    for (number, node) in nodes.iter().enumerate() {
+        match number % 7 {
+            0 | 1 => transaction.delete_node(SEQ, *node),
+            2 => transaction.set_property(SEQ, (*node).into(), key, Value::Null),
+            3 => transaction.set_property(SEQ, (*node).into(), key, Value::Int(-1)),
+            _ => Ok(()),
+        }
+        .unwrap();
+    }
+    transaction.commit(CommitInfo::default()).unwrap();
+    let twice = nodes.iter().step_by(3).flat_map(|node| [*node; 2]);
+    for read in [old, graph.read_latest()] {
+        for ids in [nodes.clone(), twice.clone().collect()] {
+            let (before, mut column) = (asked(), Column::default());
+            read.node_properties(&ids, key, &mut column).unwrap();
+            assert!(asked() - before < 20);
+            assert_eq!(column.len(), ids.len());
+            for (row, id) in ids.iter().enumerate() {
+                let expected = read.property((*id).into(), key).unwrap();
+                assert!(column.get(row).equivalent(&expected), "{id:?}");
+            }
+        }
+    }
+}
+
+#[test]
 fn a_key_without_a_name_has_no_pages() {
     let graph = Graph::in_memory().unwrap();
     let transaction = graph.begin(Isolation::Snapshot);

@@ -157,11 +157,18 @@ pub(crate) fn has_labels(
     if let (Vector::Nodes { ids: nodes, view }, Some(labels)) = (of, &ids)
         && !context.is_of_another_graph(*view)
     {
+        let read = context.read_in(*view);
+        if labels
+            .iter()
+            .all(|label| read.are_within_label(nodes, *label))
+        {
+            return Ok(Vector::Constant(Value::Bool(true)));
+        }
         let mut has: Vec<bool> = nodes.iter().map(|id| id.0 != NULL_ID).collect();
         let has_nulls = !has.iter().fold(true, |all, is_node| all & is_node);
         let nulls = has_nulls.then(|| has.iter().map(|is_node| !is_node).collect());
         for &label in labels {
-            context.read_in(*view).have_label(nodes, label, &mut has)?;
+            read.have_label(nodes, label, &mut has)?;
         }
         return Ok(Vector::Bool { values: has, nulls });
     }

@@ -1,6 +1,9 @@
 //! Sets of element ids.
 
 use hashbrown::HashSet;
+use retrograph_graph::ids::NodeId;
+
+use super::vector::NULL_ID;
 
 /// Ids below this are kept as bits: at most 8 MiB of them.
 const DENSE_MAX: u64 = 1 << 26;
@@ -40,6 +43,32 @@ impl IdSet {
         self.words[word] = before | bit;
         self.count += 1;
         true
+    }
+
+    /// Adds the ids of nodes, but for null. Whether one is new cannot be foreseen, so nothing branches on it.
+    pub(crate) fn insert_nodes(&mut self, nodes: &[NodeId]) {
+        let bits = nodes.iter().fold(0, |bits, node| bits | node.0);
+        if bits >= DENSE_MAX {
+            for node in nodes.iter().filter(|node| node.0 != NULL_ID) {
+                self.insert(node.0);
+            }
+            return;
+        }
+        let words = ((bits / 64) as usize + 1).next_power_of_two();
+        self.words.resize(words.max(self.words.len()), 0);
+        let (mut used, mut added) = (self.touched.len(), 0);
+        self.touched.resize(used + nodes.len(), 0);
+        let (words, touched) = (&mut self.words[..], &mut self.touched[..]);
+        for NodeId(id) in nodes {
+            let word = (id / 64) as usize;
+            let before = words[word];
+            words[word] = before | 1 << (id % 64);
+            added += u64::from(words[word] != before);
+            touched[used] = word as u32;
+            used += usize::from(before == 0);
+        }
+        self.touched.truncate(used);
+        self.count += added;
     }
 
     /// The number of ids.
@@ -89,5 +118,26 @@ mod tests {
         set.clear();
         assert_eq!(set.len(), 0);
         assert!(set.insert(64) && set.insert(u64::MAX));
+    }
+
+    #[test]
+    fn many_nodes_are_added_as_each_by_itself() {
+        let mut set = IdSet::default();
+        for ids in [
+            &[5, 64, 5, 70, 9_000][..],
+            &[],
+            &[70, NULL_ID, DENSE_MAX],
+            &[9_001],
+        ] {
+            set.insert_nodes(&ids.iter().copied().map(NodeId).collect::<Vec<_>>());
+        }
+        let mut ids: Vec<_> = set.ids().collect();
+        ids.sort_unstable();
+        assert_eq!(
+            (set.len(), ids),
+            (6, vec![5, 64, 70, 9_000, 9_001, DENSE_MAX])
+        );
+        set.clear();
+        assert!(set.insert(9_001));
     }
 }

@@ -187,6 +187,47 @@ impl ColumnPage {
         });
     }
 
+    /// The same for one element. Numbers go from array to array.
+    #[inline]
+    pub fn push(&self, local: u64, version: u64, rows: usize, out: &mut Column) {
+        let stage = self.stages.at(version);
+        let stage = stage.filter(|_| !self.delta.touches(local));
+        let Some((at, stage)) = stage.and_then(|stage| Some((stage.known(local)?, stage))) else {
+            return out.push(self.value(local, version));
+        };
+        match (&stage.entries.values, &mut *out) {
+            (Values::Int8(from), Column::Int { values, .. }) => values.push(from[at].into()),
+            (Values::Int16(from), Column::Int { values, .. }) => values.push(from[at].into()),
+            (Values::Int32(from), Column::Int { values, .. }) => values.push(from[at].into()),
+            (Values::Int64(from), Column::Int { values, .. }) => values.push(from[at]),
+            (Values::DateTime(from, own), Column::DateTime { values, shown, .. })
+                if own == shown =>
+            {
+                values.push(from[at]);
+            }
+            (from @ Values::Dictionary { .. }, out) => out.push(from.get(at)),
+            (from, out) => {
+                stage.shape(rows, out);
+                out.push(from.get(at));
+            }
+        }
+    }
+
+    /// Reads the place that an element is likely to have its value in, so that the processor fetches it.
+    #[inline]
+    pub fn touch(&self, local: u64) -> Option<u64> {
+        let at = local as usize;
+        Some(match &self.stages.latest().values {
+            Values::Int8(from) => *from.get(at)? as u64,
+            Values::Int16(from) => *from.get(at)? as u64,
+            Values::Int32(from) => *from.get(at)? as u64,
+            Values::Int64(from) | Values::DateTime(from, _) => *from.get(at)? as u64,
+            Values::Float(from) => from.get(at)?.to_bits(),
+            Values::Dictionary { codes, .. } => (*codes.get(at)?).into(),
+            Values::None | Values::Bool(_) => 0,
+        })
+    }
+
     /// The page of one moment, and the versions around it in which the base does not change.
     pub fn at(&self, version: u64) -> (Self, Range<u64>) {
         let values = (0..BLOCK_IDS).map(|local| self.value(local, version));
@@ -608,7 +649,11 @@ mod tests {
                 let ids: Vec<_> = (0..520).rev().step_by(3).map(NodeId).collect();
                 page.gather(7..510, version, 1_000, &mut column);
                 page.gather(Scattered(&ids), version, 1_000, &mut column);
-                for (row, local) in (7..510).chain(ids.iter().map(|id| id.0)).enumerate() {
+                for local in 0..520 {
+                    page.push(local, version, 1_000, &mut column);
+                }
+                let locals = (7..510).chain(ids.iter().map(|id| id.0)).chain(0..520);
+                for (row, local) in locals.enumerate() {
                     let expected = page.value(local, version);
                     assert!(column.get(row).equivalent(&expected), "{version} {local}");
                 }

@@ -183,6 +183,11 @@ impl<T> Stages<T> {
         self.earlier.iter().chain([&self.last])
     }
 
+    /// The entries of the last stage.
+    pub const fn latest(&self) -> &T {
+        &self.last.entries
+    }
+
     /// Bytes of memory, given those of the entries of a stage.
     pub fn bytes(&self, of_entries: impl Fn(&T) -> usize) -> usize {
         let of_changes = |changes: &Changes| size_of::<Changes>() + 6 * changes.locals.len();

@@ -1,20 +1,34 @@
 //! One property of many elements.
 //!
 //! Runs of ids of one block are copied from its page at once; ids that jump from block to block, as those of
-//! neighbours do, are read block by block and put back into their order. What has no page, or may have been written
-//! by the transaction itself, is read one by one.
+//! neighbours do, are read one by one from pages that are looked up once. A long run without a page is one
+//! pass over its rows. What may have been written by the transaction itself is read one by one.
 
-use std::ops::Range;
+use std::hint::black_box;
+use std::ops::{BitXor, ControlFlow, Range};
 
-use super::{GraphRead, Result};
+use super::{GraphRead, Result, place};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
-use crate::image::column::Scattered;
+use crate::image::column::{ColumnPage, Scattered};
+use crate::image::directory::Found;
 
-/// Ids with fewer runs within one block are read in the order given.
-const RUNS_MAX: usize = 16;
+/// Ids with fewer runs within one block are read run by run.
+const RUNS_MAX: usize = 8;
+
+/// How many pages are found again for ids that jump, at most.
+const PAGES_MAX: usize = 1_024;
+
+/// Looking up so many rows of a block takes about as long as passing all of them.
+const PASS_IDS_MIN: usize = 256;
+
+/// So many rows of a pass count as one miss of their page.
+const ROWS_PER_MISS: usize = 128;
+
+/// So many pages are taken to be in the cache of the processor.
+const PAGES_CACHED: usize = 32;
 
 /// The ids as a range, if they follow one another without a gap.
 fn row_of<T: Copy>(ids: &[T], id_of: impl Fn(T) -> u64) -> Option<Range<u64>> {
@@ -86,11 +100,7 @@ impl GraphRead {
         while next < ids.end {
             let block = next / BLOCK_IDS;
             let end = ids.end.min((block + 1) * BLOCK_IDS);
-            let page = match self.is_plain_at(space, next) {
-                true => self.replica.images.column(space, key, block, self.rows),
-                false => None,
-            };
-            match page {
+            match self.column_page(space, next, key) {
                 Some(found) => {
                     if self.own.is_some() {
                         for id in next..end {
@@ -102,9 +112,8 @@ impl GraphRead {
                     found.page.gather(locals, self.rows.0, rows, out);
                 }
                 None => {
-                    for id in next..end {
-                        out.push(self.property(make(id).into(), key)?);
-                    }
+                    let run: Vec<ElementId> = (next..end).map(|id| make(id).into()).collect();
+                    self.without_page(&run, key, out)?;
                 }
             }
             next = end;
@@ -113,7 +122,7 @@ impl GraphRead {
     }
 
     /// As [`properties`](GraphRead::properties), which looks up a page for each run of ids of one block: if there are
-    /// many runs, the ids are sorted by block before.
+    /// many runs, the pages are kept at hand.
     fn properties_in_order<T: Copy + Into<ElementId>>(
         &self,
         space: Space,
@@ -122,22 +131,101 @@ impl GraphRead {
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
-        let block_of = |id: &T| id_of(*id) / BLOCK_IDS;
         let (mut rest, mut runs) = (ids, 0);
         while !rest.is_empty() && runs < RUNS_MAX {
             rest = &rest[length_of_run(rest, &id_of)..];
             runs += 1;
         }
-        if self.written().is_some() || runs < RUNS_MAX {
+        if runs < RUNS_MAX {
             return self.properties(space, ids, id_of, key, out);
         }
-        let mut order: Vec<(u64, u32)> = ids.iter().map(block_of).zip(0..).collect();
-        order.sort_unstable();
-        let sorted: Vec<T> = order.iter().map(|(_, row)| ids[*row as usize]).collect();
-        let mut by_block = Column::default();
-        self.properties(space, &sorted, id_of, key, &mut by_block)?;
-        *out = by_block.restored(order.iter().map(|(_, row)| *row as usize));
+        // The number of the page of a block has its place by the block, and gives way to another one that has the same.
+        let places = ids.len().next_power_of_two().clamp(32, PAGES_MAX);
+        let (mut known, mut pages) = (vec![(u64::MAX, 0); places], Vec::new());
+        let number_of = |element: &T| {
+            let id = id_of(*element);
+            let (block, number) = &mut known[(id / BLOCK_IDS) as usize & (places - 1)];
+            if *block != id / BLOCK_IDS {
+                (*block, *number) = (id / BLOCK_IDS, pages.len());
+                pages.push(self.column_page(space, id, key));
+            }
+            *number
+        };
+        let numbers: Vec<usize> = ids.iter().map(number_of).collect();
+        let pages: Vec<_> = pages.iter().map(|it| Some(&it.as_ref()?.page)).collect();
+        let elements = || {
+            ids.iter()
+                .zip(&numbers)
+                .map(|(id, page)| (*id, pages[*page]))
+        };
+        if pages.len() > PAGES_CACHED {
+            // In so short a loop the processor waits for many at once, and has them at hand in the next.
+            let touch = |(id, page): (T, Option<&ColumnPage>)| page?.touch(id_of(id) % BLOCK_IDS);
+            black_box(elements().filter_map(touch).fold(0, BitXor::bitxor));
+        }
+        *out = Column::default();
+        for (element, page) in elements() {
+            match page {
+                Some(page) => {
+                    self.note_point(|| fact::element(element.into()));
+                    page.push(id_of(element) % BLOCK_IDS, self.rows.0, ids.len(), out);
+                }
+                None => out.push(self.property(element.into(), key)?),
+            }
+        }
         Ok(())
+    }
+
+    /// Appends a property of elements of one block that has no page of it.
+    fn without_page<T: Copy + Into<ElementId>>(
+        &self,
+        run: &[T],
+        key: KeyId,
+        out: &mut Column,
+    ) -> Result<()> {
+        let mut rest = run.iter().map(|id| (*id).into()).peekable();
+        if run.len() >= PASS_IDS_MIN && self.is_worth_a_pass(run, key) {
+            self.stored()
+                .scan_elements(run[0].into(), &mut |found, record| {
+                    while let Some(element) = rest.next_if(|element| *element <= found) {
+                        self.note_point(|| fact::element(element));
+                        let value = (element == found).then(|| record.property(key));
+                        out.push(value.transpose()?.flatten().unwrap_or_default());
+                    }
+                    Ok(match rest.peek() {
+                        Some(_) => ControlFlow::Continue(()),
+                        None => ControlFlow::Break(None),
+                    })
+                })?;
+        }
+        rest.try_for_each(|element| {
+            out.push(self.property(element, key)?);
+            Ok(())
+        })
+    }
+
+    /// Whether many elements of a block are best read by a pass over the rows. If so, their page counts as missed.
+    fn is_worth_a_pass<T: Copy + Into<ElementId>>(&self, run: &[T], key: KeyId) -> bool {
+        let (space, id) = place(run[0].into());
+        let is_worth = self.is_plain_at(space, id)
+            && run.is_sorted_by_key(|id| -> ElementId { (*id).into() })
+            && self.replica.images.records(space, id, self.rows).is_none();
+        if is_worth {
+            for _ in 0..run.len() / ROWS_PER_MISS {
+                self.column_page(space, id, key);
+            }
+        }
+        is_worth
+    }
+
+    /// The page with a property of the block of an element, if it shows what the view does.
+    fn column_page(&self, space: Space, id: u64, key: KeyId) -> Option<Found<ColumnPage>> {
+        let page = || {
+            self.replica
+                .images
+                .column(space, key, id / BLOCK_IDS, self.rows)
+        };
+        self.is_plain_at(space, id).then(page).flatten()
     }
 
     fn properties<T: Copy + Into<ElementId>>(
@@ -151,17 +239,10 @@ impl GraphRead {
         *out = Column::default();
         let rows = ids.len();
         while let Some(&first) = ids.first() {
-            let block = id_of(first) / BLOCK_IDS;
             let (run, rest) = ids.split_at(length_of_run(ids, &id_of));
             ids = rest;
-            let page = match self.is_plain_at(space, id_of(first)) {
-                true => self.replica.images.column(space, key, block, self.rows),
-                false => None,
-            };
-            let Some(found) = page else {
-                for id in run {
-                    out.push(self.property((*id).into(), key)?);
-                }
+            let Some(found) = self.column_page(space, id_of(first), key) else {
+                self.without_page(run, key, out)?;
                 continue;
             };
             if self.own.is_some() {

@@ -10,6 +10,7 @@ use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Vers
 use crate::kv::Family;
 use crate::overlay::Seen;
 use crate::provenance::{PROVENANCE_KEY, Provenance};
+use crate::replica::Replica;
 use crate::rows::closed::SetRange;
 use crate::rows::label_prefix;
 use crate::timeline::shown;
@@ -135,21 +136,47 @@ impl RelationshipData {
     }
 }
 
-impl GraphRead {
-    /// Hands the record of an element as stored to `read`, from its page if there is one.
-    pub(super) fn record<T>(
+/// The least and the greatest of some ids. Those that fit 32 bits, as most do, the processor compares several at a time.
+fn bounds(ids: &[NodeId]) -> (u64, u64) {
+    let start = (0, u32::MAX, 0);
+    let (bits, first, last) = ids.iter().fold(start, |(bits, first, last), NodeId(id)| {
+        (bits | id, first.min(*id as u32), last.max(*id as u32))
+    });
+    match u32::try_from(bits) {
+        Ok(_) => (first.into(), last.into()),
+        Err(_) => ids.iter().fold((u64::MAX, 0), |(first, last), NodeId(id)| {
+            (first.min(*id), last.max(*id))
+        }),
+    }
+}
+
+impl Replica {
+    /// Hands the record that an element has at a version to `read`, from its page if there is one.
+    pub(crate) fn record<T>(
         &self,
         element: ElementId,
+        version: Version,
         mut read: impl FnMut(&RecordRef<'_>) -> Result<T>,
     ) -> Result<Option<T>> {
         let (space, id) = place(element);
-        if let Some(found) = self.replica.images.records(space, id, self.rows) {
-            let record = found.page.get(id % BLOCK_IDS, self.rows.0);
+        if let Some(found) = self.images.records(space, id, version) {
+            let record = found.page.get(id % BLOCK_IDS, version.0);
             return record
                 .map(|bytes| read(&RecordRef::parse(bytes)?))
                 .transpose();
         }
-        self.stored().element(element, read)
+        self.stored(version).element(element, read)
+    }
+}
+
+impl GraphRead {
+    /// Hands the record of an element as stored to `read`.
+    pub(super) fn record<T>(
+        &self,
+        element: ElementId,
+        read: impl FnMut(&RecordRef<'_>) -> Result<T>,
+    ) -> Result<Option<T>> {
+        self.replica.record(element, self.rows, read)
     }
 
     fn source(&self, element: ElementId) -> Result<Option<Source>> {
@@ -280,6 +307,17 @@ impl GraphRead {
         }
     }
 
+    /// Whether all of some nodes are known at a glance to have a label: so have all ids from the least to the greatest.
+    #[must_use]
+    pub fn are_within_label(&self, ids: &[NodeId], label: LabelId) -> bool {
+        let is_shown = self.own.is_none() && self.is_plain(Space::Nodes);
+        let page = is_shown.then(|| self.replica.images.label(label, self.rows));
+        page.flatten().is_some_and(|found| {
+            let (first, last) = bounds(ids);
+            first <= last && found.page.covers(NodeId(first), NodeId(last))
+        })
+    }
+
     /// Takes `has` back for each of some nodes that does not exist or has no such label; asks only
     /// about those that have it.
     pub fn have_label(&self, ids: &[NodeId], label: LabelId, has: &mut [bool]) -> Result<()> {
@@ -287,14 +325,6 @@ impl GraphRead {
             true => self.replica.images.label(label, self.rows),
             false => None,
         };
-        let numbers = || ids.iter().map(|id| id.0);
-        if let Some(found) = &page
-            && self.own.is_none()
-            && let (Some(first), Some(last)) = (numbers().min(), numbers().max())
-            && found.page.covers(NodeId(first), NodeId(last))
-        {
-            return Ok(());
-        }
         let set = SetRange::new(Family::Index, label_prefix(label));
         for (id, has) in ids.iter().zip(has).filter(|(_, has)| **has) {
             *has = match &page {

@@ -192,7 +192,10 @@ impl GraphRead {
         }
         let found = self.replica.images.label(label, self.rows)?;
         let first = NodeId(cursor.next_id());
-        let (run, is_cut) = found.page.run(first, limit.max(1), self.rows.0)?;
+        let (whole, is_cut) = found.page.run(first, limit.max(1), self.rows.0)?;
+        // Within one block a property is one array, with one dictionary.
+        let run = whole.start..whole.end.min((whole.start / BLOCK_IDS + 1) * BLOCK_IDS);
+        let is_cut = is_cut || run != whole;
         let set = SetRange::new(Family::Index, label_prefix(label));
         let lower = cursor.next_key();
         cursor.advance(Some(&(run.end - 1).to_be_bytes()), !is_cut);

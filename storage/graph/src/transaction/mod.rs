@@ -474,8 +474,8 @@ impl Transaction {
         }
         drop(overlay);
         self.state.footprint.lock().point(key);
-        let stored = self.state.replica.stored(self.state.view);
-        Ok(stored.element(node.into(), |_| Ok(()))?.is_some())
+        let TransactionState { replica, view, .. } = &*self.state;
+        Ok(replica.record(node.into(), *view, |_| Ok(()))?.is_some())
     }
 
     fn put(

@@ -809,6 +809,10 @@ fn check_batches(read: &GraphRead, state: &State, names: &Names) {
     for label in &names.labels {
         let mut has: Vec<bool> = (0..nodes.len()).map(|row| row % 5 != 0).collect();
         read.have_label(&nodes, *label, &mut has).unwrap();
+        for pair in nodes.windows(2) {
+            let has = |id| state.nodes.get(id).is_some_and(|it| it.0.contains(label));
+            assert!(!read.are_within_label(pair, *label) || pair.iter().all(has));
+        }
         for (row, (id, has)) in nodes.iter().zip(has).enumerate() {
             let node = state.nodes.get(id);
             let expected = node.is_some_and(|(labels, _)| labels.contains(label));
