@@ -10,8 +10,8 @@ use super::pipeline::{Flow, Kind, Rest, State, row_count};
 use super::scan_relationships::{self, RelationshipScan};
 use super::vector::Vector;
 use super::{
-    csv, expand, kernels, nested, path, scan, schema, schema_errors, seek_rows, shortest, trail,
-    unwind, versions, write,
+    bound, csv, expand, kernels, nested, path, scan, schema, schema_errors, seek_rows, shortest,
+    trail, unwind, versions, write,
 };
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};
@@ -151,7 +151,7 @@ pub(super) fn operate(
             relationship,
             walk,
             from_bound,
-        } => expand::bind_ends(
+        } => bound::bind_ends(
             *relationship,
             walk,
             *from_bound,
@@ -170,7 +170,7 @@ pub(super) fn operate(
                 min: *min,
                 max: max.unwrap_or(u32::MAX),
             };
-            expand::bind_walk(*relationships, walk, range, &batch, live, context, rest)
+            bound::bind_walk(*relationships, walk, range, &batch, live, context, rest)
         }
         Operator::ShortestPath {
             walk,

@@ -1,15 +1,20 @@
-//! Expand: from nodes along relationships; and the check of relationships bound already.
+//! Expand: from nodes along relationships.
+//!
+//! The lists of many nodes are copied at once, and what a row must not use again is taken out afterwards. Where a run of
+//! rows is to be connected with one node, its list is read once and theirs not at all.
 
+use std::borrow::Cow;
+
+use retrograph_graph::Expansion;
 use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
-use retrograph_graph::value::{RelationshipRef, Value};
+use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
 use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
-use super::trail::Range;
-use super::vector::Vector;
+use super::vector::{NULL_ID, Vector};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::Slot;
 use crate::plan::operator::Walk;
@@ -46,6 +51,36 @@ impl<'b> Exclusions<'b> {
         }
         excluded
     }
+
+    /// Takes out of what was found the relationships that their rows have used. That is seldom.
+    fn remove_from(&self, found: &mut Expansion) {
+        let pairs = || found.rows.iter().zip(&found.relationships);
+        let may_have = |column: &&Vector| match column {
+            Vector::Relationships { ids, .. } => {
+                pairs().fold(false, |any, (row, id)| any | (ids[*row as usize] == *id))
+            }
+            Vector::Constant(Value::Relationship(used)) => found.relationships.contains(&used.id),
+            _ => true,
+        };
+        if !self.columns.iter().any(may_have) {
+            return;
+        }
+        let (mut kept, mut excluded) = (0, (u32::MAX, Excluded::new()));
+        for at in 0..found.len() {
+            let (row, id) = (found.rows[at], found.relationships[at]);
+            if excluded.0 != row {
+                excluded = (row, self.of(row as usize));
+            }
+            if !excluded.1.contains(&id) {
+                (found.rows[kept], found.relationships[kept]) = (row, id);
+                found.neighbours[kept] = found.neighbours[at];
+                kept += 1;
+            }
+        }
+        found.rows.truncate(kept);
+        found.neighbours.truncate(kept);
+        found.relationships.truncate(kept);
+    }
 }
 
 fn add_used(value: &Value, excluded: &mut Excluded) {
@@ -80,174 +115,305 @@ pub(crate) fn expand(
     let Some(types) = context.types(&walk.types) else {
         return Ok(Flow::More);
     };
-    let needs_node = !walk.into && live.contains(&walk.to);
-    let relationship = relationship.filter(|slot| live.contains(slot));
     let is_free = !walk.into && walk.distinct_from.is_empty();
     if live.is_empty() && is_free && batch.tags.is_none() {
         let from = batch.column(walk.from);
         return count_only(from, walk.direction, &types, batch, context, rest);
     }
-    let mut expander = RowExpander::new(batch, live, context.view, Vec::new());
-    if needs_node {
-        expander.added.push(Added::Nodes(walk.to, Vec::new()));
-    }
-    if let Some(slot) = relationship {
-        expander.added.push(Added::Relationships(slot, Vec::new()));
-    }
-    let mut found = Found {
-        nodes: needs_node.then(Vec::new),
-        relationships: relationship.map(|_| Vec::new()),
-        count: 0,
-    };
-    let walked = walk_rows(
+    let mut step = Step {
         walk,
-        &types,
+        types: &types,
         batch,
-        (&mut expander, &mut found),
-        context,
-        rest,
-    );
-    found.move_into(&mut expander);
-    expander.end(walked, context, rest)
+        exclusions: Exclusions::new(walk, batch),
+        node: Some(walk.to).filter(|slot| !walk.into && live.contains(slot)),
+        relationship: relationship.filter(|slot| live.contains(slot)),
+        expander: RowExpander::new(batch, live, context.view, Vec::new()).before(rest),
+        found: Expansion::default(),
+    };
+    let starts = Starts::of(batch.column(walk.from), batch.rows);
+    let walked = match walk.into {
+        true => step.walk_into(&starts, context, rest),
+        false => step.walk_on(&starts, context, rest),
+    };
+    step.hand_over();
+    let walked = match (walked, starts.failure) {
+        (Ok(Flow::More), Some(failure)) => Err(failure),
+        (walked, _) => walked,
+    };
+    step.expander.end(walked, context, rest)
 }
 
-fn walk_rows(
-    walk: &Walk,
-    types: &[TypeId],
-    batch: &Batch,
-    (expander, found): (&mut RowExpander<'_>, &mut Found),
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let exclusions = Exclusions::new(walk, batch);
-    let from = batch.column(walk.from);
-    let into = walk.into.then(|| batch.column(walk.to));
-    let shared = match into {
-        Some(Vector::Constant(Value::Node(to))) => {
-            SharedEnd::read(to.id, walk.direction, types, batch.rows, context)?
-        }
-        _ => None,
-    };
-    for (row, number) in (0..batch.rows).zip(0u32..) {
-        let Some(node) = node_of(from, row)? else {
-            continue;
+/// The nodes of a column that are not null, up to the first value that is no node.
+struct Starts<'b> {
+    nodes: Cow<'b, [NodeId]>,
+    /// Their rows, unless each row has one.
+    rows: Option<Vec<u32>>,
+    failure: Option<QueryError>,
+}
+
+impl<'b> Starts<'b> {
+    fn of(column: &'b Vector, rows: usize) -> Self {
+        let all = |nodes| Self {
+            nodes,
+            rows: None,
+            failure: None,
         };
-        let excluded = exclusions.of(row);
-        let excluded = excluded.as_slice();
-        let read = context.read();
-        match into {
-            None => read.expand(node, walk.direction, types, |neighbour, id, _| {
-                if !excluded.contains(&id) {
-                    found.add(neighbour, id);
-                }
-            })?,
-            Some(to) => {
-                let Some(to) = node_of(to, row)? else {
-                    continue;
-                };
-                let mut add = |neighbour, id| {
-                    if !excluded.contains(&id) {
-                        found.add(neighbour, id);
+        match column {
+            Vector::Nodes { ids, .. } if !ids.contains(&NodeId(NULL_ID)) => all(ids.into()),
+            Vector::NodeRange { first, .. } => {
+                all((first.0..first.0 + rows as u64).map(NodeId).collect())
+            }
+            Vector::Constant(Value::Node(node)) if rows == 1 => {
+                all(std::slice::from_ref(&node.id).into())
+            }
+            _ => {
+                let (mut nodes, mut places) = (Vec::new(), Vec::new());
+                let read = (0..rows).try_for_each(|row| {
+                    if let Some(node) = node_of(column, row)? {
+                        nodes.push(node);
+                        places.push(row as u32);
                     }
-                };
-                match &shared {
-                    Some(shared) => shared.ids_to(node).for_each(|id| add(to, id)),
-                    None => {
-                        read.expand_into(node, walk.direction, types, to, |neighbour, id, _| {
-                            add(neighbour, id);
-                        })?;
-                    }
+                    Ok(())
+                });
+                Self {
+                    nodes: nodes.into(),
+                    rows: Some(places),
+                    failure: read.err(),
                 }
             }
         }
-        let added = std::mem::take(&mut found.count);
-        expander
-            .origins
-            .resize(expander.origins.len() + added, number);
-        context.tick(1 + added)?;
-        if expander.is_full() {
-            found.move_into(expander);
-            if expander.flush(context, rest)? == Flow::Stop {
+    }
+
+    /// The same if all values are nodes or null.
+    fn of_all(column: &'b Vector, rows: usize) -> Result<Self, QueryError> {
+        let mut starts = Self::of(column, rows);
+        starts.failure.take().map_or(Ok(starts), Err)
+    }
+
+    /// The row of the node at a place.
+    fn row(&self, at: usize) -> u32 {
+        self.rows.as_ref().map_or(at as u32, |rows| rows[at])
+    }
+}
+
+/// For how many relationships of a node there is room before any is read.
+const DEGREE_EXPECTED: usize = 32;
+
+/// An expand at work on a batch.
+struct Step<'b> {
+    walk: &'b Walk,
+    types: &'b [TypeId],
+    batch: &'b Batch,
+    exclusions: Exclusions<'b>,
+    /// Where the node that is reached goes, and the relationship, if they are needed.
+    node: Option<Slot>,
+    relationship: Option<Slot>,
+    expander: RowExpander<'b>,
+    /// What the expander has not been given yet, by the rows of the batch.
+    found: Expansion,
+}
+
+impl Step<'_> {
+    /// Walks to whatever nodes there are.
+    fn walk_on(
+        &mut self,
+        starts: &Starts<'_>,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        let with_ids = self.relationship.is_some() || !self.walk.distinct_from.is_empty();
+        let (direction, mut done) = (self.walk.direction, 0);
+        while done < starts.nodes.len() {
+            let (nodes, wanted) = (&starts.nodes[done..], self.expander.wanted());
+            let expected = wanted.min(nodes.len() * DEGREE_EXPECTED);
+            let mut found = Expansion::with_capacity(expected, with_ids);
+            let read = context.read();
+            let count =
+                read.expand_batch(nodes, direction, self.types, with_ids, wanted, &mut found)?;
+            if done > 0 || starts.rows.is_some() {
+                for row in &mut found.rows {
+                    *row = starts.row(done + *row as usize);
+                }
+            }
+            done += count;
+            self.exclusions.remove_from(&mut found);
+            context.tick(count + found.len())?;
+            self.found = found;
+            if self.flush(context, rest)? == Flow::Stop {
                 return Ok(Flow::Stop);
             }
         }
+        Ok(Flow::More)
     }
-    Ok(Flow::More)
+
+    /// Walks to the nodes that the rows have already.
+    fn walk_into(
+        &mut self,
+        starts: &Starts<'_>,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        let (ends, direction) = (self.batch.column(self.walk.to), self.walk.direction);
+        context.tick(starts.nodes.len())?;
+        let (mut run_end, mut shared) = (0, Shared::Nothing);
+        for (at, &node) in starts.nodes.iter().enumerate() {
+            if at == run_end {
+                (run_end, shared) = self.run_from(at, starts, context)?;
+            }
+            if matches!(&shared, Shared::End(end) if !end.may_have(node)) {
+                continue;
+            }
+            let row = starts.row(at);
+            let Some(to) = node_of(ends, row as usize)? else {
+                continue;
+            };
+            if matches!(&shared, Shared::Start(start) if !start.may_have(to)) {
+                continue;
+            }
+            let (found, exclusions) = (&mut self.found, &self.exclusions);
+            let before = found.len();
+            let mut add = |id| {
+                if !exclusions.of(row as usize).contains(&id) {
+                    found.rows.push(row);
+                    found.relationships.push(id);
+                }
+            };
+            match &shared {
+                Shared::End(end) => end.ids_to(node).for_each(add),
+                Shared::Start(start) => start.ids_to(to).for_each(add),
+                Shared::Nothing => {
+                    let read = context.read();
+                    read.expand_into(node, direction, self.types, to, |_, id, _| add(id))?;
+                }
+            }
+            context.tick(self.found.len() - before)?;
+            if self.found.len() >= self.expander.wanted()
+                && self.flush(context, rest)? == Flow::Stop
+            {
+                return Ok(Flow::Stop);
+            }
+        }
+        Ok(Flow::More)
+    }
+
+    /// Where the run of rows ends that have the same start or the same end as the one at a place, and the list of that node.
+    fn run_from(
+        &self,
+        at: usize,
+        starts: &Starts<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<(usize, Shared), QueryError> {
+        let (ends, direction) = (self.batch.column(self.walk.to), self.walk.direction);
+        let (nodes, row) = (&starts.nodes[at..], |at| starts.row(at) as usize);
+        let of_start = nodes.iter().take_while(|node| **node == nodes[0]).count();
+        let of_end = match ends {
+            Vector::Constant(_) => nodes.len(),
+            Vector::Nodes { ids, .. } => (at..starts.nodes.len())
+                .take_while(|next| ids[row(*next)] == ids[row(at)])
+                .count(),
+            _ => 1,
+        };
+        let shared = match node_of(ends, row(at))? {
+            Some(to) if of_end >= of_start => {
+                let direction = direction.map(Direction::reverse);
+                Neighbours::read(to, direction, self.types, of_end, context)?.map(Shared::End)
+            }
+            Some(_) => Neighbours::read(nodes[0], direction, self.types, of_start, context)?
+                .map(Shared::Start),
+            None => None,
+        };
+        Ok((at + of_start.max(of_end), shared.unwrap_or(Shared::Nothing)))
+    }
+
+    fn flush(
+        &mut self,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        self.hand_over();
+        self.expander.flush(context, rest)
+    }
+
+    /// Gives the expander what was found; it has nothing else.
+    fn hand_over(&mut self) {
+        let found = std::mem::take(&mut self.found);
+        let nodes = self.node.map(|slot| Added::Nodes(slot, found.neighbours));
+        let ids = self
+            .relationship
+            .map(|slot| Added::Relationships(slot, found.relationships));
+        self.expander.origins = found.rows;
+        self.expander.added.clear();
+        self.expander.added.extend(nodes.into_iter().chain(ids));
+    }
 }
 
 /// Fewer rows are not worth reading the relationships of the node that they all are to be connected with.
-const SHARED_ROWS_MIN: usize = 8;
+const SHARED_ROWS_MIN: usize = 3;
 
 /// So many relationships of that node cost as much as one look for those between two nodes.
 const SHARED_RELATIONSHIPS_PER_ROW: u64 = 16;
 
-/// The relationships of a node to which many rows want to walk, by the node at the other end.
-struct SharedEnd(Vec<(NodeId, RelationshipId)>);
+/// The node that a run of rows has in common, if its relationships are worth reading.
+enum Shared {
+    Start(Neighbours),
+    End(Neighbours),
+    Nothing,
+}
 
-impl SharedEnd {
+/// The relationships of a node, by the node at the other end.
+struct Neighbours {
+    by_node: Vec<(NodeId, RelationshipId)>,
+    /// A bit for the last digits of each of these nodes: most rows have none, and need not be looked for.
+    bits: Box<[u64; 64]>,
+}
+
+impl Neighbours {
     /// Reads them, if that is cheaper than to look from each row's node.
     fn read(
-        to: NodeId,
+        node: NodeId,
         direction: Option<Direction>,
         types: &[TypeId],
         rows: usize,
         context: &mut Context<'_>,
     ) -> Result<Option<Self>, QueryError> {
-        let direction = direction.map(Direction::reverse);
         let read = context.read();
-        if rows < SHARED_ROWS_MIN
-            || read.degree(to, direction, types)? > rows as u64 * SHARED_RELATIONSHIPS_PER_ROW
-        {
+        if rows < SHARED_ROWS_MIN {
             return Ok(None);
         }
-        let mut found = Vec::new();
-        read.expand(to, direction, types, |neighbour, id, _| {
+        let degree = read.degree(node, direction, types)?;
+        if degree > rows as u64 * SHARED_RELATIONSHIPS_PER_ROW {
+            return Ok(None);
+        }
+        let mut found = Vec::with_capacity(degree as usize);
+        read.expand(node, direction, types, |neighbour, id, _| {
             found.push((neighbour, id));
         })?;
         // Those with one neighbour stay in the order in which a walk from there finds them.
         found.sort_by_key(|(neighbour, _)| *neighbour);
         context.tick(found.len())?;
-        Ok(Some(Self(found)))
+        let mut bits = Box::new([0; 64]);
+        for (NodeId(id), _) in &found {
+            bits[(id / 64 % 64) as usize] |= 1 << (id % 64);
+        }
+        Ok(Some(Self {
+            by_node: found,
+            bits,
+        }))
+    }
+
+    #[inline]
+    fn may_have(&self, NodeId(id): NodeId) -> bool {
+        self.bits[(id / 64 % 64) as usize] >> (id % 64) & 1 == 1
     }
 
     fn ids_to(&self, node: NodeId) -> impl Iterator<Item = RelationshipId> {
-        let first = self.0.partition_point(|(neighbour, _)| *neighbour < node);
-        let of_node = self.0[first..]
+        let first = self
+            .by_node
+            .partition_point(|(neighbour, _)| *neighbour < node);
+        let of_node = self.by_node[first..]
             .iter()
             .take_while(move |(neighbour, _)| *neighbour == node);
         of_node.map(|(_, id)| *id)
-    }
-}
-
-/// The new columns. They grow outside of the expander, so that the innermost loop appends to plain
-/// vectors.
-struct Found {
-    nodes: Option<Vec<NodeId>>,
-    relationships: Option<Vec<RelationshipId>>,
-    /// How many were found for the row at hand.
-    count: usize,
-}
-
-impl Found {
-    #[inline]
-    fn add(&mut self, neighbour: NodeId, id: RelationshipId) {
-        self.count += 1;
-        if let Some(nodes) = &mut self.nodes {
-            nodes.push(neighbour);
-        }
-        if let Some(relationships) = &mut self.relationships {
-            relationships.push(id);
-        }
-    }
-
-    fn move_into(&mut self, expander: &mut RowExpander<'_>) {
-        for added in &mut expander.added {
-            match (added, &mut self.nodes, &mut self.relationships) {
-                (Added::Nodes(_, ids), Some(nodes), _) => ids.append(nodes),
-                (Added::Relationships(_, ids), _, Some(found)) => ids.append(found),
-                _ => {}
-            }
-        }
     }
 }
 
@@ -260,7 +426,7 @@ fn count_only(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let (nodes, _) = nodes_of(from, batch.rows)?;
+    let nodes = Starts::of_all(from, batch.rows)?.nodes;
     let mut degrees = Vec::with_capacity(nodes.len());
     context
         .read()
@@ -278,41 +444,28 @@ fn count_only(
     )
 }
 
-/// The nodes of a column that are not null, and their rows.
-fn nodes_of(column: &Vector, rows: usize) -> Result<(Vec<NodeId>, Vec<u32>), QueryError> {
-    if let Vector::NodeRange { first, .. } = column {
-        let nodes = (first.0..first.0 + rows as u64).map(NodeId);
-        return Ok((nodes.collect(), all_rows(rows)));
-    }
-    let mut nodes = Vec::with_capacity(rows);
-    let mut places = Vec::with_capacity(rows);
-    for (row, number) in (0..rows).zip(0u32..) {
-        if let Some(node) = node_of(column, row)? {
-            nodes.push(node);
-            places.push(number);
-        }
-    }
-    Ok((nodes, places))
-}
-
 /// How many rows a walk makes of each row, where it excludes nothing.
 pub(crate) fn degrees(
     walk: &Walk,
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Vec<i64>, QueryError> {
-    let mut counts = vec![0; batch.rows];
     let Some(types) = context.types(&walk.types) else {
-        return Ok(counts);
+        return Ok(vec![0; batch.rows]);
     };
-    let (nodes, rows) = nodes_of(batch.column(walk.from), batch.rows)?;
-    let mut degrees = Vec::with_capacity(nodes.len());
+    let starts = Starts::of_all(batch.column(walk.from), batch.rows)?;
+    let mut degrees = Vec::with_capacity(starts.nodes.len());
     context
         .read()
-        .degrees(&nodes, walk.direction, &types, &mut degrees)?;
+        .degrees(&starts.nodes, walk.direction, &types, &mut degrees)?;
     context.tick(batch.rows)?;
+    let degrees = degrees.into_iter().map(u64::cast_signed);
+    let Some(rows) = starts.rows else {
+        return Ok(degrees.collect());
+    };
+    let mut counts = vec![0; batch.rows];
     for (row, degree) in rows.into_iter().zip(degrees) {
-        counts[row as usize] = i64::try_from(degree).unwrap_or(i64::MAX);
+        counts[row as usize] = degree;
     }
     Ok(counts)
 }
@@ -326,203 +479,18 @@ pub(crate) fn degree(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let Some(types) = context.types(&walk.types) else {
-        return Ok(Flow::More);
-    };
-    let (nodes, mut rows) = nodes_of(batch.column(walk.from), batch.rows)?;
-    let mut degrees = Vec::with_capacity(nodes.len());
-    context
-        .read()
-        .degrees(&nodes, walk.direction, &types, &mut degrees)?;
-    context.tick(batch.rows)?;
+    let mut degrees = degrees(walk, &batch, context)?;
     if degrees.contains(&0) {
-        let mut found = degrees.iter();
-        rows.retain(|_| found.next().is_some_and(|degree| *degree > 0));
-        degrees.retain(|degree| *degree > 0);
-    }
-    if rows.len() < batch.rows {
-        batch = batch.gather(&rows, live);
+        // Which rows stay cannot be foreseen, so nothing branches on it.
+        let (mut rows, mut kept) = (all_rows(batch.rows), 0);
+        for row in 0..batch.rows {
+            (rows[kept], degrees[kept]) = (row as u32, degrees[row]);
+            kept += usize::from(degrees[row] > 0);
+        }
+        degrees.truncate(kept);
+        batch = batch.gather(&rows[..kept], live);
     }
     batch.retain(live);
-    let degrees = degrees.into_iter();
-    let degrees = degrees.map(|degree| i64::try_from(degree).unwrap_or(i64::MAX));
-    batch.set(slot, Vector::ints(degrees.collect()));
+    batch.set(slot, Vector::ints(degrees));
     rest.push(context, batch)
-}
-
-fn type_allowed(types: &[TypeId], of: TypeId) -> bool {
-    types.is_empty() || types.contains(&of)
-}
-
-fn not_a_relationship(value: &Value) -> QueryError {
-    RuntimeError::type_error(format!(
-        "the pattern needs a relationship, but the variable holds {}",
-        value.type_name()
-    ))
-    .into()
-}
-
-/// A relationship that is bound already: checks type and direction and binds its ends.
-pub(crate) fn bind_ends(
-    relationship: Slot,
-    walk: &Walk,
-    from_bound: bool,
-    batch: &Batch,
-    live: &[Slot],
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let Some(types) = context.types(&walk.types) else {
-        return Ok(Flow::More);
-    };
-    let exclusions = Exclusions::new(walk, batch);
-    let column = batch.column(relationship);
-    let bound_from = from_bound.then(|| batch.column(walk.from));
-    let bound_to = walk.into.then(|| batch.column(walk.to));
-    // A pattern such as (a)-[r]-(a) names one node twice.
-    let is_loop = walk.from == walk.to && !from_bound && !walk.into;
-    let mut expander = RowExpander::new(batch, live, context.view, Vec::new());
-    if !from_bound {
-        expander.added.push(Added::Nodes(walk.from, Vec::new()));
-    }
-    if !walk.into && !is_loop {
-        expander.added.push(Added::Nodes(walk.to, Vec::new()));
-    }
-    for (row, number) in (0..batch.rows).zip(0u32..) {
-        let of: RelationshipRef = match column.get(row) {
-            Value::Relationship(of) => of,
-            Value::Null => continue,
-            other => return Err(not_a_relationship(&other)),
-        };
-        if exclusions.of(row).contains(&of.id) {
-            continue;
-        }
-        let Some((type_id, start, end)) = context.read().ends(of.id)? else {
-            continue;
-        };
-        if !type_allowed(&types, type_id) {
-            continue;
-        }
-        let both = [(start, end), (end, start)];
-        let ways = match walk.direction {
-            Some(Direction::Outgoing) => &both[..1],
-            Some(Direction::Incoming) => &both[1..],
-            None if start == end => &both[..1],
-            None => &both[..],
-        };
-        for &(from, to) in ways {
-            let fits = |column: Option<&Vector>, id: NodeId| {
-                column.map_or(Ok(true), |column| {
-                    Ok::<_, QueryError>(node_of(column, row)? == Some(id))
-                })
-            };
-            if !fits(bound_from, from)? || !fits(bound_to, to)? || (is_loop && from != to) {
-                continue;
-            }
-            for added in &mut expander.added {
-                if let Added::Nodes(slot, ids) = added {
-                    ids.push(if *slot == walk.from && !from_bound {
-                        from
-                    } else {
-                        to
-                    });
-                }
-            }
-            expander.origins.push(number);
-        }
-        if expander.flush_full(context, rest)? == Flow::Stop {
-            return Ok(Flow::Stop);
-        }
-    }
-    expander.flush(context, rest)
-}
-
-/// A list of relationships that is bound already: checks that it is a trail from a node.
-pub(crate) fn bind_walk(
-    relationships: Slot,
-    walk: &Walk,
-    range: Range,
-    batch: &Batch,
-    live: &[Slot],
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let Some(types) = context.types(&walk.types) else {
-        return Ok(Flow::More);
-    };
-    let exclusions = Exclusions::new(walk, batch);
-    let column = batch.column(relationships);
-    let from = batch.column(walk.from);
-    let bound_to = walk.into.then(|| batch.column(walk.to));
-    let mut expander = RowExpander::new(batch, live, context.view, Vec::new());
-    if !walk.into {
-        expander.added.push(Added::Nodes(walk.to, Vec::new()));
-    }
-    for (row, number) in (0..batch.rows).zip(0u32..) {
-        let Some(node) = node_of(from, row)? else {
-            continue;
-        };
-        let items = match column.get(row) {
-            Value::List(items) => items,
-            Value::Null => continue,
-            other => return Err(not_a_relationship(&other)),
-        };
-        if !range.contains(items.len()) {
-            continue;
-        }
-        let excluded = exclusions.of(row);
-        let end = walk_along(node, &items, walk.direction, &types, context, |id| {
-            excluded.contains(&id)
-        })?;
-        let Some(end) = end else { continue };
-        if let Some(to) = bound_to
-            && node_of(to, row)? != Some(end)
-        {
-            continue;
-        }
-        if let Some(Added::Nodes(_, ids)) = expander.added.first_mut() {
-            ids.push(end);
-        }
-        expander.origins.push(number);
-        if expander.flush_full(context, rest)? == Flow::Stop {
-            return Ok(Flow::Stop);
-        }
-    }
-    expander.flush(context, rest)
-}
-
-/// Where a trail of these relationships ends, if it is one.
-fn walk_along(
-    from: NodeId,
-    items: &[Value],
-    direction: Option<Direction>,
-    types: &[TypeId],
-    context: &Context<'_>,
-    is_excluded: impl Fn(RelationshipId) -> bool,
-) -> Result<Option<NodeId>, QueryError> {
-    let mut node = from;
-    let mut used: Vec<RelationshipId> = Vec::with_capacity(items.len());
-    for item in items {
-        let id = match item {
-            Value::Relationship(of) => of.id,
-            Value::Null => return Ok(None),
-            other => return Err(not_a_relationship(other)),
-        };
-        if used.contains(&id) || is_excluded(id) {
-            return Ok(None);
-        }
-        used.push(id);
-        let Some((type_id, start, end)) = context.read().ends(id)? else {
-            return Ok(None);
-        };
-        if !type_allowed(types, type_id) {
-            return Ok(None);
-        }
-        node = match direction {
-            Some(Direction::Outgoing) | None if start == node => end,
-            Some(Direction::Incoming) | None if end == node => start,
-            _ => return Ok(None),
-        };
-    }
-    Ok(Some(node))
 }

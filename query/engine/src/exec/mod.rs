@@ -3,9 +3,9 @@
 //! | module | subject |
 //! | --- | --- |
 //! | `vector`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
-//! | `context`, `account` | views, limits, counters and the transaction of an execution; what it has used |
+//! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
-//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `seek_rows`, `expand`, `trail`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `seek_rows`, `expand`, `bound`, `trail`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `distinct`, `sort`, `held` | operators that hold rows back |
 //! | `inner` | queries that a procedure is given as text |
 //! | `nested`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
@@ -22,6 +22,7 @@
 pub(crate) mod account;
 mod aggregate;
 pub(crate) mod batch;
+mod bound;
 mod by_length;
 pub(crate) mod context;
 mod csv;
@@ -43,6 +44,7 @@ mod moment;
 mod nested;
 mod path;
 pub(crate) mod pipeline;
+mod profiler;
 mod pushdown;
 mod row_expander;
 mod scan;

@@ -10,7 +10,7 @@ use super::context::Context;
 use super::pipeline::{Flow, Rest};
 use super::vector::Vector;
 use crate::base::error::QueryError;
-use crate::plan::Slot;
+use crate::plan::{Operator, Slot};
 
 /// The vector of these nodes; a constant if there is one.
 pub(crate) fn node_vector(ids: Vec<NodeId>, view: ViewNumber) -> Vector {
@@ -89,6 +89,19 @@ impl<'b> RowExpander<'b> {
             limit: BATCH_ROWS_FIRST,
             view,
         }
+    }
+
+    /// The same with full batches from the first on, if the steps behind it take all rows before any leaves.
+    pub(crate) fn before(mut self, rest: &Rest<'_>) -> Self {
+        let takes_all = rest.steps().iter().find_map(|step| match step.operator {
+            Operator::Aggregate { .. } | Operator::Sort { .. } => Some(true),
+            Operator::Limit(_) => Some(false),
+            _ => None,
+        });
+        if takes_all == Some(true) {
+            self.limit = BATCH_ROWS_MAX;
+        }
+        self
     }
 
     /// Whether enough rows have been collected to push them on.
