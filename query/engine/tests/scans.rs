@@ -26,7 +26,7 @@ const HISTORY: [&str; 8] = [
 /// From this step of the history on, the present has its pages.
 const WARM_FROM: usize = 6;
 
-const QUERIES: [&str; 12] = [
+const QUERIES: [&str; 13] = [
     "MATCH (n:N) WHERE n.x > 500 RETURN count(*)",
     "MATCH (n:N) WHERE 200 <= n.x < 400.5 AND n.s = 'v3' RETURN n.i, n.f",
     "MATCH (n:N) WHERE n.f >= 12 AND n.t < datetime({epochSeconds: 2000}) AND n.i % 2 = 0 RETURN sum(n.i)",
@@ -38,6 +38,7 @@ const QUERIES: [&str; 12] = [
     "MATCH (a)-[r:R]-() WHERE r.x = 900 RETURN a.i",
     "UNWIND [1, 2] AS k OPTIONAL MATCH ()-[r:R]->() WHERE r.x <= 3 RETURN k, count(r)",
     "MATCH (n:N) RETURN n.s AS s, count(*), max(n.t), sum(n.f) ORDER BY s",
+    "MATCH (n) RETURN n.s AS s, count(*)",
     "MATCH (n:N) RETURN COUNT { (n)-[:R]->() } AS degree, count(*) ORDER BY degree",
 ];
 

@@ -150,29 +150,59 @@ impl Groups {
         group
     }
 
-    /// The groups of codes of a dictionary. Each value is looked up once, also over many batches
-    /// with the same dictionary.
-    fn of_codes(&mut self, codes: &[u32], values: &Arc<[Value]>) -> Vec<u32> {
+    /// Has codes stand for the values of a dictionary. Each is looked up once, also over many batches with the same one.
+    fn take_dictionary(&mut self, values: &Arc<[Value]>) {
         if !Arc::ptr_eq(values, &self.dictionary) {
             self.dictionary = Arc::clone(values);
             self.by_code.clear();
             self.by_code.resize(values.len(), NO_GROUP);
         }
-        codes
-            .iter()
-            .map(|&code| {
-                if code == NULL_CODE {
-                    return self.of_key(&[Value::Null]);
+    }
+
+    /// The groups of codes of a dictionary.
+    fn of_codes(&mut self, codes: &[u32], values: &Arc<[Value]>) -> Vec<u32> {
+        self.take_dictionary(values);
+        let mut groups = Vec::with_capacity(codes.len());
+        // Most are known, and are looked up without a branch; the others afterwards, in their order.
+        for codes in codes.chunks(64) {
+            let (first, by_code) = (groups.len(), &self.by_code[..]);
+            let known = codes.iter().map(|code| by_code.get(*code as usize));
+            groups.extend(known.map(|group| group.copied().unwrap_or(NO_GROUP)));
+            if groups[first..].contains(&NO_GROUP) {
+                for (group, code) in groups[first..].iter_mut().zip(codes) {
+                    *group = self.of_code(*code, values);
                 }
-                let known = self.by_code[code as usize];
-                if known != NO_GROUP {
-                    return known;
-                }
-                let group = self.of_single(&values[code as usize]);
-                self.by_code[code as usize] = group;
-                group
-            })
-            .collect()
+            }
+        }
+        groups
+    }
+
+    /// The same where rows are only counted: the groups that have any, each with how many.
+    fn count_codes(&mut self, codes: &[u32], values: &Arc<[Value]>) -> Vec<(u32, u64)> {
+        self.take_dictionary(values);
+        // Null has the last place.
+        let place = |code: u32| values.len().min(code as usize);
+        let (mut counts, mut seen) = (vec![0_u32; values.len() + 1], Vec::new());
+        for &code in codes {
+            let count = &mut counts[place(code)];
+            if *count == 0 {
+                seen.push(code);
+            }
+            *count += 1;
+        }
+        let group = |code| (self.of_code(code, values), counts[place(code)].into());
+        seen.into_iter().map(group).collect()
+    }
+
+    fn of_code(&mut self, code: u32, values: &[Value]) -> u32 {
+        if code == NULL_CODE {
+            return self.of_key(&[Value::Null]);
+        }
+        let code = code as usize;
+        if self.by_code[code] == NO_GROUP {
+            self.by_code[code] = self.of_single(&values[code]);
+        }
+        self.by_code[code]
     }
 
     fn of_key(&mut self, key: &[Value]) -> u32 {
@@ -250,6 +280,8 @@ enum Numbers {
     /// All to the only one.
     One,
     Each(Vec<u32>),
+    /// Only how many belong to which, as no aggregate asks for more.
+    Counts(Vec<(u32, u64)>),
 }
 
 impl AggregateState {
@@ -303,9 +335,15 @@ impl AggregateState {
                     match &numbers {
                         Numbers::One => counts[0] += batch.rows as u64,
                         Numbers::Each(numbers) => {
+                            let counts = &mut counts[..];
                             numbers
                                 .iter()
                                 .for_each(|group| counts[*group as usize] += 1);
+                        }
+                        Numbers::Counts(of_groups) => {
+                            for (group, rows) in of_groups {
+                                counts[*group as usize] += rows;
+                            }
                         }
                     }
                 }
@@ -368,6 +406,17 @@ impl AggregateState {
             .map(|(_, key)| eval(key, batch, context))
             .collect::<Result<SmallVec<[_; 4]>, _>>()?;
         let groups = &mut self.groups;
+        let only_counts = || {
+            self.aggregates
+                .iter()
+                .all(|it| matches!(it, Aggregate::Rows(_)))
+        };
+        if let [vector] = &vectors[..]
+            && let Vector::Dictionary { codes, values } = &**vector
+            && only_counts()
+        {
+            return Ok(Numbers::Counts(groups.count_codes(codes, values)));
+        }
         let rows = 0..batch.rows;
         let numbers = match &vectors[..] {
             [vector] => match &**vector {
@@ -467,11 +516,7 @@ impl AggregateState {
 fn count_nodes(nodes: &mut IdSet, argument: &Vector, rows: usize) -> bool {
     match argument {
         Vector::Nodes { ids, .. } => {
-            for id in ids {
-                if id.0 != NULL_ID {
-                    nodes.insert(id.0);
-                }
-            }
+            nodes.insert_nodes(ids);
             true
         }
         argument => {
@@ -583,7 +628,7 @@ fn without_nulls<'v, T: Copy>(values: &'v [T], nulls: &Nulls) -> Cow<'v, [T]> {
 
 fn group_of(numbers: &Numbers, row: usize) -> usize {
     match numbers {
-        Numbers::One => 0,
+        Numbers::One | Numbers::Counts(_) => 0,
         Numbers::Each(numbers) => numbers[row] as usize,
     }
 }
