@@ -1,8 +1,8 @@
 //! Subquery expressions: EXISTS, COUNT, COLLECT and pattern comprehensions.
 //!
 //! The pipeline runs once for each row, with the row's values as constants. EXISTS stops it at its
-//! first row. What needs all rows of a pipeline that treats each row by itself has it run for all rows of the batch
-//! together, and where only the relationships of a node are counted, their numbers are read.
+//! first row. A pipeline that treats each row by itself runs for all rows of the batch together, unless stopping early
+//! saves much, and where only the relationships of a node are counted, their numbers are read.
 
 use std::ptr;
 
@@ -18,6 +18,7 @@ use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::expression::SubqueryResult;
 use crate::plan::operator::Walk;
+use crate::plan::slots::{SlotSet, may_raise};
 use crate::plan::{Operator, Pipeline, Slot, Step};
 
 /// The values of a subquery expression over a batch.
@@ -81,8 +82,8 @@ fn counted_walk<'p>(
     }
 }
 
-/// Whether a pipeline may as well run for all rows of a batch. EXISTS is done at the first row; and what a last walk
-/// finds need not even be enumerated to be counted for one row.
+/// Whether a pipeline may as well run for all rows of a batch. What a last walk finds need not even be enumerated to be
+/// counted for one row.
 fn runs_together(pipeline: &Pipeline, result: &SubqueryResult) -> bool {
     let ends_in_walk = || match pipeline.steps.last().map(|step| &step.operator) {
         Some(Operator::Expand { walk, .. }) => !walk.into && walk.distinct_from.is_empty(),
@@ -90,10 +91,28 @@ fn runs_together(pipeline: &Pipeline, result: &SubqueryResult) -> bool {
     };
     is_rowwise(pipeline)
         && match result {
-            SubqueryResult::Exists => false,
+            SubqueryResult::Exists => !ends_in_walk() && is_one_hop(pipeline),
             SubqueryResult::Count => !ends_in_walk(),
             SubqueryResult::Collect(_) => true,
         }
+}
+
+/// Whether a pipeline looks no farther than the neighbours of a node, and cannot fail. These come at once, so that stopping
+/// at the first saves little.
+fn is_one_hop(pipeline: &Pipeline) -> bool {
+    let (mut hops, mut elements) = (0, SlotSet::new());
+    for step in &pipeline.steps {
+        match &step.operator {
+            Operator::Argument => {}
+            Operator::Filter(test) if !may_raise(test, &elements) => {}
+            Operator::Expand { walk, relationship } => {
+                hops += usize::from(!walk.into);
+                elements.extend([walk.from, walk.to].iter().chain(relationship));
+            }
+            _ => return false,
+        }
+    }
+    hops <= 1
 }
 
 fn count_walks(
@@ -148,7 +167,8 @@ fn run_together(
             let lists = lists.into_iter().map(|items| Value::List(items.into()));
             Vector::Any(lists.collect())
         }
-        _ => Vector::ints(counts),
+        SubqueryResult::Exists => Vector::bools(counts.iter().map(|count| *count > 0).collect()),
+        SubqueryResult::Count => Vector::ints(counts),
     })
 }
 
