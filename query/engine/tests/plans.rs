@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use retrograph_engine::{Collected, Engine, EngineSettings, Parameters, RunOptions};
+use retrograph_engine::{Answers, Collected, Engine, EngineSettings, Parameters, RunOptions};
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 
@@ -76,4 +76,55 @@ fn a_few_are_walked_to_rather_than_scanned() {
     let text = "MATCH (a:Person {id: 3})-[k:KNOWS]->(:Person) WHERE k.since > 9 RETURN count(k)";
     let operators = runner.operators(text);
     assert!(operators.contains(&"Expand".to_owned()), "{operators:?}");
+}
+
+#[test]
+fn the_labels_of_ends_are_learnt_from_all_relationships_not_the_first() {
+    let runner = Runner::new();
+    for label in ["Post", "Comment"] {
+        runner.run(&format!(
+            "MATCH (p:Person) UNWIND range(1, 100) AS i CREATE (p)-[:WROTE]->(:{label})"
+        ));
+    }
+    let read = runner.graph.read_latest();
+    let catalog = read.catalog();
+    let wrote = catalog.relationship_type("WROTE").unwrap();
+    let shares = read.end_labels(wrote, false).unwrap().unwrap();
+    for label in ["Post", "Comment"] {
+        let share = shares[&catalog.label(label).unwrap()];
+        assert!((0.4..0.6).contains(&share), "{label}: {share}");
+    }
+}
+
+#[test]
+fn a_larger_step_comes_first_if_few_rows_pass_the_next_and_old_receipts_keep_their_order() {
+    let runner = Runner::new();
+    runner.run(
+        "MATCH (p:Person), (t:Thing) WHERE t.id % 40 = p.id % 40 AND t.id <= 400 \
+         CREATE (p)-[:OWNS]->(t)",
+    );
+    runner.run("MATCH (p:Person {id: 7}) CREATE (p)-[:RUNS]->(:Shop)");
+    runner.run("CREATE INDEX FOR (p:Person) ON (p.id)");
+    // Two walks of ten each before one of twenty, or that one first and then to the few who run something.
+    let text = "MATCH (other:Person)-[:OWNS]->(:Thing)<-[:OWNS]-(p)-[:KNOWS]-(friend)-[:RUNS]->()";
+    let text = format!("MATCH (p:Person {{id: 3}}) WITH p LIMIT 1 {text} RETURN collect(other.id)");
+    let plan = |answers: Option<Answers>| {
+        let options = RunOptions {
+            answers: answers.map(Arc::new),
+            ..RunOptions::default()
+        };
+        let (text, mut found) = (format!("PROFILE {text}"), Collected::default());
+        let (engine, none) = (&runner.engine, Parameters::new());
+        let run = engine.run(&runner.graph, &text, &none, &options, &mut found);
+        let run = run.unwrap();
+        let rows: u64 = run.profile.unwrap().iter().map(|step| step.rows).sum();
+        (rows, run.answers.unwrap(), run.plan.unwrap())
+    };
+    let (rows, answers, now) = plan(None);
+    // What a program of the first edition wrote: format 3, which ends before the edition.
+    let bytes = answers.encode();
+    let older = Answers::decode(&[&[3], &bytes[1..bytes.len() - 1]].concat()).unwrap();
+    let (rows_before, _, before) = plan(Some(older));
+    assert!(rows * 2 < rows_before, "{now}\n{before}");
+    assert_eq!(plan(Some((*answers).clone())).0, rows);
 }

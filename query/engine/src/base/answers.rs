@@ -4,7 +4,7 @@
 //! its plan, whoever is to repeat it needs to know what they were.
 //!
 //! ```text
-//! answers := format(1) nodes relationships shares indexes rows ends versions   each a count and then:
+//! answers := format(1) nodes relationships shares indexes rows ends versions edition(1)   each a count and then:
 //! nodes, relationships, versions := 1 + label or type, 0 for all; how many
 //! shares  := type label is start(1) known(1) share(8)
 //! indexes := label key; 1 + index, 0 for none; different values
@@ -12,7 +12,7 @@
 //! ends    := type is start(1); 1 + nodes, 0 if that is not known
 //! ```
 //!
-//! Format 1 has no ends. Format 2 has no versions, and is written where there are none.
+//! Format 1 has no ends, 2 no versions, 3 no edition. All three are of the first edition.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,19 @@ use retrograph_graph::encoding::varint::{Reader, put_u64};
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
 
 /// The number of this format.
-const FORMAT: u8 = 3;
+const FORMAT: u8 = 4;
+
+/// The rules by which a planner chooses. Each change of them is an edition, and the former ones stay, so that the plans
+/// of old receipts are made again.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Edition {
+    /// Patterns are looked for in a greedy order.
+    Greedy = 0,
+    /// Other orders are weighed, too. Trails end at the labels of their relationships, and what steps and labels keep has a
+    /// lower bound.
+    #[default]
+    Orders = 1,
+}
 
 /// An index with how many different values it had.
 type Index = (IndexId, u64);
@@ -40,13 +52,14 @@ pub struct Answers {
     pub(crate) rows: BTreeMap<Target, Vec<Rows>>,
     pub(crate) ends: BTreeMap<(TypeId, bool), Option<u64>>,
     pub(crate) versions: BTreeMap<Option<LabelId>, u64>,
+    pub(crate) edition: Edition,
 }
 
 impl Answers {
     /// Their bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = vec![FORMAT - u8::from(self.versions.is_empty())];
+        let mut out = vec![FORMAT];
         put_counts(
             self.nodes.iter().map(|(of, n)| (of.map(|of| of.0), *n)),
             &mut out,
@@ -92,10 +105,9 @@ impl Answers {
             out.push(u8::from(*is_start));
             put_u64(nodes.map_or(0, |nodes| nodes.saturating_add(1)), &mut out);
         }
-        if !self.versions.is_empty() {
-            let versions = self.versions.iter();
-            put_counts(versions.map(|(of, n)| (of.map(|of| of.0), *n)), &mut out);
-        }
+        let versions = self.versions.iter();
+        put_counts(versions.map(|(of, n)| (of.map(|of| of.0), *n)), &mut out);
+        out.push(self.edition as u8);
         out
     }
 
@@ -167,7 +179,24 @@ impl Answers {
                 answers.versions.insert(of.map(LabelId), count);
             }
         }
+        answers.edition = match found {
+            ..4 => Edition::Greedy,
+            _ => read_edition(reader)?,
+        };
         Ok(answers)
+    }
+}
+
+fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
+    let what = "edition of the planner";
+    match reader.u8(what)? {
+        0 => Ok(Edition::Greedy),
+        1 => Ok(Edition::Orders),
+        found => Err(DecodeError::Unknown {
+            what,
+            found,
+            offset: 0,
+        }),
     }
 }
 
@@ -209,28 +238,34 @@ mod tests {
             .into(),
             rows: [(Target::Type(TypeId(4)), vec![(IndexId(3), 9, vec![2, 5])])].into(),
             ends: [((TypeId(4), true), Some(6)), ((TypeId(4), false), None)].into(),
-            versions: BTreeMap::new(),
+            versions: [(Some(LabelId(0)), 90)].into(),
+            edition: Edition::Orders,
         };
         let bytes = answers.encode();
-        assert_eq!(bytes[..6], [2, 2, 0, 0xac, 2, 1]);
-        assert_eq!(bytes[bytes.len() - 7..], [2, 4, 0, 0, 4, 1, 7]);
+        assert_eq!(bytes[..6], [4, 2, 0, 0xac, 2, 1]);
+        assert_eq!(
+            bytes[bytes.len() - 11..],
+            [2, 4, 0, 0, 4, 1, 7, 1, 1, 90, 1]
+        );
         assert_eq!(Answers::decode(&bytes).expect("answers"), answers);
         for end in 0..bytes.len() {
             assert!(Answers::decode(&bytes[..end]).is_err());
         }
-        let with_versions = Answers {
-            versions: [(Some(LabelId(0)), 90)].into(),
-            ..answers.clone()
-        };
-        let longer = with_versions.encode();
-        assert_eq!(longer, [&[3], &bytes[1..], &[1, 1, 90]].concat());
-        assert_eq!(Answers::decode(&longer).expect("answers"), with_versions);
+        let of_a_later_planner = [&bytes[..bytes.len() - 1], &[2]].concat();
+        assert!(Answers::decode(&of_a_later_planner).is_err());
+
         // As they were before.
-        let older = [&[1], &bytes[1..bytes.len() - 7]].concat();
-        let ends = BTreeMap::new();
-        assert_eq!(
-            Answers::decode(&older).expect("answers"),
-            Answers { ends, ..answers }
-        );
+        let older = |format: u8, less: usize| {
+            Answers::decode(&[&[format], &bytes[1..bytes.len() - less]].concat()).expect("answers")
+        };
+        let mut answers = Answers {
+            edition: Edition::Greedy,
+            ..answers
+        };
+        assert_eq!(older(3, 1), answers);
+        answers.versions.clear();
+        assert_eq!(older(2, 4), answers);
+        answers.ends.clear();
+        assert_eq!(older(1, 11), answers);
     }
 }

@@ -7,7 +7,7 @@ use retrograph_graph::Target;
 use retrograph_graph::ids::{KeyId, LabelId, TypeId};
 
 use super::schema::{IndexInfo, NameKind, RowsInfo, Schema};
-use crate::base::answers::Answers;
+use crate::base::answers::{Answers, Edition};
 
 /// A schema that notes what it is asked, and gives the answers it was given before the graph's own.
 pub(crate) struct NotedSchema<'s> {
@@ -21,7 +21,10 @@ impl<'s> NotedSchema<'s> {
         Self {
             schema,
             given,
-            noted: RefCell::default(),
+            noted: RefCell::new(Answers {
+                edition: given.edition,
+                ..Answers::default()
+            }),
         }
     }
 
@@ -32,6 +35,10 @@ impl<'s> NotedSchema<'s> {
 }
 
 impl Schema for NotedSchema<'_> {
+    fn edition(&self) -> Edition {
+        self.given.edition
+    }
+
     fn label(&self, name: &str) -> Option<LabelId> {
         self.schema.label(name)
     }

@@ -17,6 +17,9 @@ pub const SCAN_COST_MIN: f64 = 100.0;
 pub const TEST_COST: f64 = 0.25;
 /// What it costs to read a property of elements that lie anywhere.
 pub const SCATTERED_COST: f64 = 2.0;
+/// Of the nodes that a walk reaches, the part that a label keeps at least. The ends of relationships go together: few of all
+/// that are located somewhere may be in a city, and yet all people.
+pub const LABEL_KEEPS_MIN: f64 = 0.1;
 /// Of rows that a predicate of unknown selectivity sees, the part that it keeps.
 const UNKNOWN_KEEPS: f64 = 0.5;
 /// The same for equality with a value.

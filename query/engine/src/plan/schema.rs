@@ -8,6 +8,8 @@ use std::sync::Arc;
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
 use retrograph_graph::{IndexSort, Target};
 
+use crate::base::answers::Edition;
+
 /// Which kind of name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum NameKind {
@@ -49,6 +51,10 @@ pub struct RowsInfo {
 
 /// Names, indexes and counts of a graph.
 pub trait Schema {
+    /// The rules to plan by: the latest, unless a plan is made again.
+    fn edition(&self) -> Edition {
+        Edition::default()
+    }
     /// The token of a label.
     fn label(&self, name: &str) -> Option<LabelId>;
     /// The token of a relationship type.

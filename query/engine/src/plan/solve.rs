@@ -1,9 +1,10 @@
 //! Decides in which order to look for the parts of a query graph.
 //!
-//! Greedy, with a look ahead: wherever a part of the pattern is not connected to what is bound, every
+//! A first order is greedy, with a look ahead: wherever a part of the pattern is not connected to what is bound, every
 //! way to begin is played through to the end of that part, and the one that touches the fewest rows
-//! wins; from a bound element, the walk that makes the fewest rows comes next. Every predicate is
-//! placed as soon as its variables are bound, except that one that may raise an error waits for those
+//! wins; from a bound element, the walk that makes the fewest rows comes next. Then [`orders`] looks for a cheaper one.
+//!
+//! Every predicate is placed as soon as its variables are bound, except that one that may raise an error waits for those
 //! that stand before it in WHERE and for those of the pattern that read the same variables.
 
 use retrograph_graph::ids::Direction;
@@ -17,7 +18,9 @@ use super::rows::{self, RowAccess, RowsOf};
 use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
 use super::whole_path;
+use crate::base::answers::Edition;
 
+mod orders;
 mod walks;
 
 /// How many relationships a demand on ids is taken to find.
@@ -47,9 +50,13 @@ pub struct Setting<'a> {
 
 /// Plans a query graph, given the slots that have values.
 pub fn solve(graph: &QueryGraph, bound: &SlotSet, setting: Setting<'_>) -> Solution {
-    let mut solver = Solver::new(graph, bound, setting);
-    solver.check_bound_nodes();
+    let mut start = Solver::new(graph, bound, setting);
+    start.check_bound_nodes();
+    let mut solver = start.clone();
     solver.run();
+    if setting.choose_order && setting.schema.edition() >= Edition::Orders {
+        solver = orders::cheaper(start, &solver).unwrap_or(solver);
+    }
     Solution {
         steps: solver.steps,
         rows: solver.rows,
@@ -111,6 +118,10 @@ impl<'a> Solver<'a> {
     }
 
     fn push(&mut self, operator: Operator) {
+        // Behind an estimate of no rows every step would be free, however wrong it is.
+        if self.setting.schema.edition() >= Edition::Orders {
+            self.rows = self.rows.max(1.0);
+        }
         let clause = self.setting.clause;
         self.steps.push(Step {
             operator,
@@ -158,7 +169,7 @@ impl<'a> Solver<'a> {
         for label in &labels {
             self.cost += self.rows * cost::TEST_COST;
             self.rows *= match via {
-                Some(part) => self.end_keeps(part, slot, label),
+                Some(part) => self.label_keeps(part, slot, label),
                 None => cost::label_keeps(self.setting.schema, label),
             };
         }
@@ -280,12 +291,15 @@ impl<'a> Solver<'a> {
 
     /// The cheapest way on from what is bound.
     fn best_walk(&self) -> Option<Move> {
-        let mut best: Option<(f64, Move)> = None;
-        let mut offer = |cost: f64, next: Move| {
-            if best.as_ref().is_none_or(|(least, _)| cost < *least) {
-                best = Some((cost, next));
-            }
-        };
+        let ways = self.ways_on().into_iter();
+        let best = ways.reduce(|best, way| if way.0 < best.0 { way } else { best });
+        best.map(|(_, next)| next)
+    }
+
+    /// All ways on from what is bound, each with what it costs.
+    fn ways_on(&self) -> Vec<(f64, Move)> {
+        let mut ways = Vec::new();
+        let mut offer = |cost: f64, next: Move| ways.push((cost, next));
         let mut can_walk = false;
         for (place, part) in self.graph.relationships.iter().enumerate() {
             if self.found[place] {
@@ -327,7 +341,7 @@ impl<'a> Solver<'a> {
             can_walk = true;
         }
         if !can_walk {
-            return best.map(|(_, next)| next);
+            return ways;
         }
         // A seek for the far end of a walk can be cheaper than walking there.
         for (place, node) in self.graph.nodes.iter().enumerate() {
@@ -341,7 +355,7 @@ impl<'a> Solver<'a> {
                 offer(cost, Move::Find(place, Box::new(access)));
             }
         }
-        best.map(|(_, next)| next)
+        ways
     }
 
     /// The open predicates that read some of these variables.
@@ -450,13 +464,17 @@ impl<'a> Solver<'a> {
                 trial.make(next);
                 trial.place_predicates();
             }
-            // The rows left over count too: later parts repeat for each.
-            let cost = trial.cost + trial.rows;
+            let cost = trial.total();
             if best.as_ref().is_none_or(|(least, _)| cost < *least) {
                 best = Some((cost, start));
             }
         }
         best.map(|(_, start)| start)
+    }
+
+    /// The cost so far. The rows left over count too: later parts repeat for each.
+    fn total(&self) -> f64 {
+        self.cost + self.rows
     }
 
     fn make(&mut self, next: Move) {

@@ -7,6 +7,7 @@
 
 mod depth;
 mod schema;
+mod snb;
 
 use std::fs;
 use std::path::Path;

@@ -3,6 +3,7 @@
 use retrograph_graph::ids::Direction;
 
 use super::Solver;
+use crate::base::answers::Edition;
 use crate::plan::cost;
 use crate::plan::expression::{LabelToken, Slot};
 use crate::plan::graph::{Length, PatternRelationship};
@@ -32,19 +33,31 @@ impl Solver<'_> {
         of_all * more.fold(1.0, f64::max)
     }
 
-    /// The part of the relationships of a part of the pattern that have a node with a label in this place.
-    pub(super) fn end_keeps(
+    /// The part of the nodes that are reached in this place which have a label.
+    pub(super) fn label_keeps(
         &self,
         part: &PatternRelationship,
         slot: Slot,
         label: &LabelToken,
     ) -> f64 {
-        match part.length {
-            Length::One => {
-                let is_start = starts_at(part, slot);
-                cost::end_keeps(self.setting.schema, &part.types, is_start, label)
-            }
-            _ => cost::label_keeps(self.setting.schema, label),
+        let keeps = self.end_keeps(part, slot, label);
+        match self.setting.schema.edition() >= Edition::Orders {
+            true => keeps.max(cost::LABEL_KEEPS_MIN),
+            false => keeps,
+        }
+    }
+
+    /// The part of the relationships of a part of the pattern that have a node with a label in this place.
+    fn end_keeps(&self, part: &PatternRelationship, slot: Slot, label: &LabelToken) -> f64 {
+        let schema = self.setting.schema;
+        let has_ends = match part.length {
+            Length::One => true,
+            Length::Variable { .. } => schema.edition() >= Edition::Orders,
+            _ => false,
+        };
+        match has_ends {
+            true => cost::end_keeps(schema, &part.types, starts_at(part, slot), label),
+            false => cost::label_keeps(schema, label),
         }
     }
 
@@ -53,7 +66,7 @@ impl Solver<'_> {
         let mut keeps = 1.0;
         for node in self.graph.nodes.iter().filter(|node| node.slot == to) {
             for label in &node.labels {
-                keeps *= self.end_keeps(part, to, label);
+                keeps *= self.label_keeps(part, to, label);
             }
         }
         let mut bound = self.bound.clone();
