@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use tokio::sync::Notify;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 /// A worker's stack: queries may be nested deeply.
 pub const STACK_BYTES: usize = 8 << 20;
@@ -63,10 +63,10 @@ impl Workers {
         }
     }
 
-    /// Ends when somebody waits for a permit, as far as permits are scarce by now.
+    /// Ends when somebody waits for a permit. While there are plenty, that is listened for only after a moment.
     pub async fn wanted(&self) {
         if self.busy.load(Ordering::Relaxed) < self.max - self.max / 4 {
-            return std::future::pending().await;
+            sleep(WAIT / 10).await;
         }
         self.wanted.notified().await;
     }
@@ -116,5 +116,19 @@ mod tests {
         assert!(workers.permit_until(Instant::now()).await.is_none());
         drop((second, third));
         assert!(!workers.are_busy());
+    }
+
+    #[tokio::test]
+    async fn so_do_those_who_were_idle_before_permits_were_scarce() {
+        let workers = Workers::new(4);
+        let (first, of_idle) = (workers.permit(), Arc::clone(&workers));
+        tokio::spawn(async move {
+            of_idle.wanted().await;
+            drop(first);
+        });
+        tokio::task::yield_now().await;
+        let _others = [(); 3].map(|()| workers.permit().expect("there are four"));
+        let until = Instant::now() + Duration::from_secs(60);
+        assert!(workers.permit_until(until).await.is_some());
     }
 }
