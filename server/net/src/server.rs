@@ -24,6 +24,7 @@ use crate::members;
 use crate::metrics::{Metrics, Open};
 use crate::overview;
 use crate::socket::{Socket, keep_alive};
+use crate::tcp::Tcp;
 use crate::tls::{Certificate, TlsError, TlsFiles};
 use crate::traces::{self, Traces};
 use crate::workers::{STACK_BYTES, Workers};
@@ -552,6 +553,7 @@ async fn encrypt(socket: TcpStream, encryption: Option<Encryption>) -> Option<So
     // Answers are short and waited for.
     let _ = socket.set_nodelay(true);
     keep_alive(&socket);
+    let socket = Tcp::new(socket);
     let Some(encryption) = encryption else {
         return Some(Socket::Plain(socket));
     };

@@ -12,6 +12,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
 use crate::client_certificate::Certified;
+use crate::tcp::Tcp;
 
 /// After how long without anything heard a client is asked whether it is still there, how often it is asked
 /// then, and how often in vain before the connection is given up.
@@ -37,11 +38,11 @@ pub(crate) fn keep_alive(socket: &TcpStream) {
 /// A connection that is open, TLS agreed on where there is any.
 pub(crate) enum Socket {
     /// In plain text.
-    Plain(TcpStream),
+    Plain(Tcp),
     /// Encrypted.
     Tls {
         /// The connection.
-        socket: Box<TlsStream<TcpStream>>,
+        socket: Box<TlsStream<Tcp>>,
         /// Whom the certificate of the client is of, if it has shown one.
         certified: Option<Certified>,
     },
@@ -54,7 +55,7 @@ impl Socket {
             Self::Plain(socket) => socket,
             Self::Tls { socket, .. } => socket.get_ref().0,
         };
-        socket.local_addr().ok()
+        socket.local_address()
     }
 }
 

@@ -8,7 +8,8 @@
 //! Each connection is a task, which reads and writes at any time, also while a query runs: so RESET and a
 //! broken connection interrupt it. The first request that needs the engine gives the connection a
 //! *worker*, a thread on which its queries run one at a time; it ends when the connection has been idle
-//! for a while. The engine pushes rows; the worker encodes them where they are found and stops between
+//! for a while. Between queries that follow one another closely, the worker [polls the task](crate::shared_task)
+//! itself, and no other thread is woken. The engine pushes rows; the worker encodes them where they are found and stops between
 //! two rows until the client pulls more, so a result is never held as a whole: what waits to be sent is
 //! bounded, and a client that does not read stops its own query only.
 //!

@@ -137,8 +137,7 @@ impl Service {
         let identity = identity.map_err(|failure| failure.message)?;
         let addresses = [self.address, self.address];
         let session = Session::new(self, introduction.connection, addresses, None, None);
-        let (reader, writer) = tokio::io::split(stream);
-        session.introduced(identity).run(reader, writer, stop).await;
+        session.introduced(identity).serve(stream, stop).await;
         Ok(())
     }
 
@@ -153,17 +152,11 @@ impl Service {
         let number = self.count.fetch_add(1, Ordering::Relaxed) + 1;
         let name = format!("bolt-{number}");
         let address = socket.local_address().unwrap_or(self.address);
-        match socket {
-            Socket::Plain(mut socket) => {
-                let session = Session::new(self, name, [address, peer], None, refusal);
-                let (reader, writer) = socket.split();
-                session.run(reader, writer, stop).await;
-            }
-            Socket::Tls { socket, certified } => {
-                let session = Session::new(self, name, [address, peer], certified, refusal);
-                let (reader, writer) = tokio::io::split(socket);
-                session.run(reader, writer, stop).await;
-            }
-        }
+        let certified = match &socket {
+            Socket::Plain(_) => None,
+            Socket::Tls { certified, .. } => certified.clone(),
+        };
+        let session = Session::new(self, name, [address, peer], certified, refusal);
+        session.serve(socket, stop).await;
     }
 }

@@ -28,6 +28,7 @@ use crate::connections::Refusal;
 use crate::failures;
 use crate::identity::{Access, Identity};
 use crate::metrics::End;
+use crate::shared_task::SharedTask;
 use crate::target::Caller;
 use crate::workers::{STACK_BYTES, WAIT, WorkerPermit};
 
@@ -59,6 +60,8 @@ struct Handle {
 /// See the module.
 pub struct Session {
     service: Arc<Service>,
+    /// The task that it runs as, which its worker polls too.
+    task: Arc<SharedTask>,
     connection: Connection,
     /// Its name, where the client came to, and where it is.
     name: Arc<str>,
@@ -128,6 +131,7 @@ impl Session {
         });
         Self {
             service,
+            task: SharedTask::new(),
             connection,
             name,
             address,
@@ -159,7 +163,16 @@ impl Session {
     }
 
     /// Serves the connection until it is over.
-    pub async fn run<R, W>(mut self, mut reader: R, mut writer: W, mut stop: watch::Receiver<bool>)
+    pub fn serve(
+        self,
+        socket: impl AsyncRead + AsyncWrite + Send + 'static,
+        stop: watch::Receiver<bool>,
+    ) -> impl Future<Output = ()> {
+        let (reader, writer) = tokio::io::split(socket);
+        Arc::clone(&self.task).run(self.run(reader, writer, stop))
+    }
+
+    async fn run<R, W>(mut self, mut reader: R, mut writer: W, mut stop: watch::Receiver<bool>)
     where
         R: AsyncRead + Unpin,
         W: AsyncWrite + Unpin,
@@ -565,6 +578,7 @@ impl Session {
             Arc::clone(&self.service.shared),
             client,
             Arc::clone(&self.service.counters),
+            Arc::clone(&self.task),
             commands,
             reply_sender,
         );

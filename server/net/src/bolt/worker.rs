@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError};
 use std::time::{Duration, Instant};
 
 use retrograph_bolt::message::request::{Extra, Mode, NotificationFilter, Route, Run};
@@ -24,6 +24,7 @@ use super::{extra, parameters, routing, summaries};
 use crate::identity::Identity;
 use crate::metrics::{End, Register, Requests};
 use crate::server::Shared;
+use crate::shared_task::SharedTask;
 use crate::target::{Caller, Found, Target, Targets};
 use crate::traces::{self, About};
 use crate::{bookmark, failures};
@@ -96,6 +97,8 @@ impl Reply {
 
 /// Commands, with one that was looked at before its turn.
 pub struct Inbox {
+    /// The session, which makes them.
+    task: Arc<SharedTask>,
     commands: Receiver<Command>,
     next: Option<Command>,
     /// How long it was waited for commands.
@@ -116,7 +119,12 @@ impl Inbox {
             return Waited::Command(command);
         }
         let started = Instant::now();
-        let received = match deadline {
+        let look = || match self.commands.try_recv() {
+            Err(TryRecvError::Empty) => None,
+            found => Some(found.map_err(|_| RecvTimeoutError::Disconnected)),
+        };
+        let soon = look().or_else(|| self.task.poll_until(deadline, look));
+        let received = soon.unwrap_or_else(|| match deadline {
             None => self
                 .commands
                 .recv()
@@ -124,7 +132,7 @@ impl Inbox {
             Some(at) => self
                 .commands
                 .recv_timeout(at.saturating_duration_since(Instant::now())),
-        };
+        });
         self.waited += started.elapsed();
         match received {
             Ok(command) => Waited::Command(command),
@@ -156,6 +164,8 @@ impl Inbox {
 
 /// Where replies go. Sending waits while the client does not read.
 pub struct Outbox {
+    /// The session, which takes them.
+    task: Arc<SharedTask>,
     replies: Sender<Reply>,
     /// How the last command that failed did so.
     failed: Cell<Option<End>>,
@@ -165,21 +175,27 @@ impl Outbox {
     /// Sends a reply unless that would take time; it is given back then.
     pub fn try_send(&self, reply: Reply) -> Result<Option<Reply>, QueryError> {
         self.note(reply.outcome.as_ref());
-        match self.replies.try_send(reply) {
+        let is_last = reply.outcome.is_some();
+        let send = || match self.replies.try_send(reply) {
             Ok(()) => Ok(None),
             Err(TrySendError::Full(reply)) => Ok(Some(reply)),
             Err(TrySendError::Closed(_)) => Err(QueryError::Cancelled),
+        };
+        // While more rows are to come, the runtime sends these and this thread finds the next.
+        match is_last {
+            true => self.task.poll_after(send),
+            false => send(),
         }
     }
 
     pub fn send(&self, records: Vec<u8>, outcome: Option<Outcome>) -> Result<(), QueryError> {
-        self.note(outcome.as_ref());
-        self.send_reply(Reply {
+        let waiting = self.try_send(Reply {
             opened: None,
             records,
             outcome,
             memory: None,
-        })
+        })?;
+        waiting.map_or(Ok(()), |reply| self.send_reply(reply))
     }
 
     /// Sends a reply that [`try_send`](Self::try_send) gave back.
@@ -291,6 +307,7 @@ impl Worker {
         shared: Arc<Shared>,
         client: Client,
         counters: Arc<Counters>,
+        task: Arc<SharedTask>,
         commands: Receiver<Command>,
         replies: Sender<Reply>,
     ) -> Self {
@@ -299,11 +316,13 @@ impl Worker {
             shared,
             client,
             inbox: Inbox {
+                task: Arc::clone(&task),
                 commands,
                 next: None,
                 waited: Duration::ZERO,
             },
             outbox: Outbox {
+                task,
                 replies,
                 failed: Cell::new(None),
             },
