@@ -13,6 +13,7 @@ COUNT ?= 100000
 MINUTES ?= 30
 PACKAGES ?= $(TARGET)/packages
 SEEDS ?= 1000
+SIZES ?= 100000,1000000,10000000
 TCK_DIR ?= ../shared/tck
 DATA_DIR ?= ../shared/data
 export TCK_DIR DATA_DIR
@@ -126,6 +127,11 @@ bench: setup ## Micro-benchmarks, then the macro benchmark beside its limits
 	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench-bolt
 	$(CARGO) build --release -p retrograph-cli
 	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench-cluster
+
+.PHONY: plots
+plots: setup ## Measure reads as the graph grows to SIZES, as memory shrinks and beside writes; draw docs/plots anew
+	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench-scale -- --sizes $(SIZES) >docs/plots/scale.jsonl
+	REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py docs/plots/scale.jsonl
 
 .PHONY: peers
 peers: build ## The present beside Neo4j, FalkorDB, Ladybug, DuckDB and SQLite, which it installs (takes a JDK and Maven)

@@ -18,6 +18,7 @@
 //! | [`write`] | the families that write |
 //! | [`bolt`] | what a server over Bolt costs, beside the same in the process |
 //! | [`shapes`] | histories of difficult shapes beside shallow ones |
+//! | [`scale`] | reads as the graph grows, as memory shrinks, and beside writes |
 //! | [`run`], [`report`], [`settings`] | the whole run, and what it prints |
 
 pub mod bolt;
@@ -32,6 +33,7 @@ pub mod mode;
 pub mod report;
 pub mod resources;
 pub mod run;
+pub mod scale;
 pub mod settings;
 pub mod shapes;
 pub mod social;

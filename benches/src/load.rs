@@ -20,7 +20,7 @@ use retrograph_graph::ids::{
 use retrograph_graph::kv::Family as StoreFamily;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, ElementState, Graph, Isolation, Sequence};
-use retrograph_server::{Database, OpenOptions};
+use retrograph_server::{Caches, Database, OpenOptions};
 
 use crate::churn::{Churn, Update};
 use crate::resources::directory_bytes;
@@ -93,8 +93,12 @@ fn asserted(time_us: i64) -> CommitInfo {
 ///
 /// # Errors
 /// If it cannot be opened.
-pub fn open(path: &Path) -> anyhow::Result<(Arc<Database>, Arc<Graph>)> {
-    let database = Database::open(path, OpenOptions::default())?;
+pub fn open(path: &Path, caches: Caches) -> anyhow::Result<(Arc<Database>, Arc<Graph>)> {
+    let options = OpenOptions {
+        caches,
+        ..OpenOptions::default()
+    };
+    let database = Database::open(path, options)?;
     let graph = database.graph(GRAPH)?;
     Ok((database, graph))
 }

@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use retrograph_engine::{AsOf, Control, Parameters, QueryError, RowSink, RunOptions, Views};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
+use retrograph_server::Caches;
 
 use crate::churn::Churn;
 use crate::draw::{Draw, draws};
@@ -172,7 +173,7 @@ pub fn run(settings: &Settings, progress: &mut dyn Write) -> anyhow::Result<Repo
     loaded.database.flush()?;
     drop(loaded);
     let begun = Instant::now();
-    let (database, graph) = load::open(&path)?;
+    let (database, graph) = load::open(&path, Caches::default())?;
     let opened = begun.elapsed();
     let mut answer = Answer::default();
     let (text, parameters) = (

@@ -32,7 +32,7 @@ const NODE: (&str, &str) = (
     "write node",
     "CREATE (:Person {id: $id, name: 'new', age: 30, city: 'City 00', creationDate: 0})",
 );
-const RELATIONSHIP: (&str, &str) = (
+pub(crate) const RELATIONSHIP: (&str, &str) = (
     "write relationship",
     "MATCH (p:Person {id: $id}), (q:Person {id: $other}) CREATE (p)-[:KNOWS {since: $since}]->(q)",
 );
@@ -145,7 +145,7 @@ pub fn measure(
     Ok(())
 }
 
-fn fields(draw: &Draw) -> [(&'static str, Value); 3] {
+pub(crate) fn fields(draw: &Draw) -> [(&'static str, Value); 3] {
     [
         ("id", Value::Int(draw.id)),
         ("other", Value::Int(draw.other)),
@@ -153,7 +153,7 @@ fn fields(draw: &Draw) -> [(&'static str, Value); 3] {
     ]
 }
 
-fn parameters<const COUNT: usize>(of: [(&str, Value); COUNT]) -> Parameters {
+pub(crate) fn parameters<const COUNT: usize>(of: [(&str, Value); COUNT]) -> Parameters {
     of.into_iter()
         .map(|(name, value)| (name.to_owned(), value))
         .collect()

@@ -2,7 +2,7 @@
 
 use retrograph_bench::family::Family;
 use retrograph_bench::spelling::QUESTIONS;
-use retrograph_bench::{Settings, run};
+use retrograph_bench::{Settings, run, scale};
 
 #[test]
 fn a_quick_run_answers_every_question_right() {
@@ -27,4 +27,23 @@ fn a_quick_run_answers_every_question_right() {
         report.json()["families"].as_array().map(Vec::len),
         Some(report.rows.len())
     );
+}
+
+#[test]
+fn reads_are_measured_at_each_size_with_less_memory_and_beside_writes() {
+    let settings = scale::Settings {
+        sizes: vec![2_000, 4_000],
+        pressed: 2_000,
+        rate: 1_000,
+        milliseconds: 5,
+    };
+    let mut lines = Vec::new();
+    let mut keep = |line| {
+        lines.push(line);
+        Ok(())
+    };
+    scale::run(&settings, &mut keep).expect("answers are those of the loops");
+    let count = |key: &str| lines.iter().filter(|line| line[key].is_number()).count();
+    let counts = ["limit", "memory_part", "at_rest"].map(count);
+    assert_eq!(counts, [12, 36, Family::ALL.len()]);
 }

@@ -1,0 +1,262 @@
+//! How reads hold up: as the graph grows, as its memory shrinks, and while others write.
+//!
+//! Each figure is a line of JSON, which `benches/plots/plot.py` draws. Times are microseconds.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, ensure};
+use clap::Parser;
+use retrograph_engine::{Parameters, RunOptions};
+use retrograph_graph::Graph;
+use retrograph_server::{Caches, Database};
+use serde_json::{Value as Json, json};
+
+use crate::churn::Churn;
+use crate::draw::{Draw, draws};
+use crate::family::Family;
+use crate::limit::{Answer, Loops, Present};
+use crate::measure::{Cap, Times};
+use crate::resources::{directory_bytes, machine};
+use crate::social::Social;
+use crate::{load, write};
+
+/// How many relationships a person has, on average.
+const DEGREE: usize = 20;
+
+/// How many threads write: each waits for the disk.
+const WRITERS: u32 = 16;
+
+/// Room for the read images of the largest graph.
+const AMPLE_BYTES: usize = 16 << 30;
+
+/// The reads that begin at one person, and those that read all.
+const LOCAL: [Family; 4] = [
+    Family::PointRead,
+    Family::Hop1,
+    Family::Hop2,
+    Family::Triangle,
+];
+const WHOLE: [Family; 2] = [Family::AverageAge, Family::EdgeScan];
+
+/// Measures reads as the graph grows, as its memory shrinks, and while others write.
+#[derive(Clone, Debug, Parser)]
+#[command(version)]
+pub struct Settings {
+    /// The sizes of the graph, in relationships.
+    #[arg(long, value_delimiter = ',', default_value = "100000,1000000,10000000")]
+    pub sizes: Vec<usize>,
+    /// That of them which is also given little memory, and written to.
+    #[arg(long, default_value_t = 1_000_000)]
+    pub pressed: usize,
+    /// Commits a second beside the reads.
+    #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u32).range(1..))]
+    pub rate: u32,
+    /// Milliseconds for each measurement.
+    #[arg(long, default_value_t = 700)]
+    pub milliseconds: u64,
+}
+
+/// Takes a figure.
+pub type Tell<'t> = dyn FnMut(Json) -> anyhow::Result<()> + 't;
+
+/// A graph that is open, and what it is asked.
+struct Asked<'a> {
+    database: Arc<Database>,
+    graph: Arc<Graph>,
+    draws: &'a [Draw],
+    cap: Cap,
+}
+
+fn micros(nanoseconds: u64) -> f64 {
+    nanoseconds as f64 / 1e3
+}
+
+/// Measures.
+///
+/// # Errors
+/// If the database fails, or answers otherwise than the loops.
+pub fn run(settings: &Settings, tell: &mut Tell<'_>) -> anyhow::Result<()> {
+    tell(json!({"machine": machine()}))?;
+    let cap = Cap {
+        calls: 1_000_000,
+        time: Duration::from_millis(settings.milliseconds),
+    };
+    for &size in &settings.sizes {
+        ensure!(
+            size >= 100 * DEGREE,
+            "a graph has {} relationships at least",
+            100 * DEGREE
+        );
+        let directory = tempfile::tempdir()?;
+        let path = directory.path().join("data");
+        let social = Social::generate(size / DEGREE, size, 42);
+        let draws = draws(&social, &Churn::generate(&social, 1, 1, 42), 42);
+        let (loaded, times) = load::load(&path, &social, &social.relationships)?;
+        loaded.compacted_bytes()?;
+        drop(loaded);
+        let ample = Caches {
+            image_bytes_max: AMPLE_BYTES,
+            ..Caches::default()
+        };
+        let asked = Asked::open(&path, ample, &draws, cap)?;
+        let begun = Instant::now();
+        asked.graph.warm()?;
+        let image_bytes = asked.graph.image_statistics().bytes;
+        tell(json!({
+            "relationships": size,
+            "loading_s": times.took.as_secs_f64(),
+            "images_s": begun.elapsed().as_secs_f64(),
+            "image_bytes": image_bytes,
+            "disk_bytes": directory_bytes(&path)?,
+        }))?;
+        asked.beside_loops(&social, tell)?;
+        drop(asked);
+        if size == settings.pressed {
+            with_less_memory(&path, image_bytes, (&draws, cap), tell)?;
+            Asked::open(&path, ample, &draws, cap)?.beside_writes(settings.rate, tell)?;
+        }
+    }
+    Ok(())
+}
+
+/// Asks a graph whose read images and blocks have a part of the memory that all images take. Files stay in the cache of the system.
+fn with_less_memory(
+    path: &Path,
+    image_bytes: usize,
+    (draws, cap): (&[Draw], Cap),
+    tell: &mut Tell<'_>,
+) -> anyhow::Result<()> {
+    for part in [1, 2, 4, 8, 16, 32] {
+        // In the shares that a server gives them.
+        let caches = Caches {
+            image_bytes_max: image_bytes / part * 4 / 5,
+            block_bytes_max: image_bytes / part / 5,
+            ..Caches::default()
+        };
+        let asked = Asked::open(path, caches, draws, cap)?;
+        for family in LOCAL.into_iter().chain(WHOLE) {
+            // The first round has the images built that there is room for.
+            asked.time(family)?;
+            let times = asked.time(family)?;
+            tell(json!({
+                "memory_part": part,
+                "family": family.name(),
+                "median": micros(times.median_ns),
+                "p99": micros(times.p99_ns),
+            }))?;
+        }
+    }
+    Ok(())
+}
+
+impl<'a> Asked<'a> {
+    fn open(path: &Path, caches: Caches, draws: &'a [Draw], cap: Cap) -> anyhow::Result<Self> {
+        let (database, graph) = load::open(path, caches)?;
+        Ok(Self {
+            database,
+            graph,
+            draws,
+            cap,
+        })
+    }
+
+    fn ask(&self, text: &str, parameters: &Parameters, answer: &mut Answer) -> anyhow::Result<()> {
+        let (engine, options) = (self.database.engine(), RunOptions::default());
+        let ran = engine.run(&self.graph, text, parameters, &options, answer);
+        ran.map(drop).with_context(|| text.to_owned())
+    }
+
+    fn time(&self, family: Family) -> anyhow::Result<Times> {
+        let calls: Vec<_> = self
+            .draws
+            .iter()
+            .map(|draw| family.parameters(draw))
+            .collect();
+        let mut answer = Answer::default();
+        let call =
+            |number: usize| self.ask(family.text(), &calls[number % calls.len()], &mut answer);
+        self.cap.time(call)
+    }
+
+    fn beside_loops(&self, social: &Social, tell: &mut Tell<'_>) -> anyhow::Result<()> {
+        let present = Present::new(social.people.len(), &social.relationships);
+        let mut loops = Loops::new(social);
+        let (mut found, mut expected) = (Answer::default(), Answer::default());
+        for family in LOCAL.into_iter().chain(WHOLE) {
+            for draw in &self.draws[..10] {
+                self.ask(family.text(), &family.parameters(draw), &mut found)?;
+                loops.answer(family, draw, &present, &mut expected);
+                ensure!(
+                    found.sorted() == expected.sorted(),
+                    "{} differs",
+                    family.name()
+                );
+            }
+            let times = self.time(family)?;
+            let limit = self.cap.time(|number| {
+                let draw = &self.draws[number % self.draws.len()];
+                loops.answer(family, draw, &present, std::hint::black_box(&mut expected));
+                Ok(())
+            })?;
+            tell(json!({
+                "relationships": social.relationships.len(),
+                "family": family.name(),
+                "median": micros(times.median_ns),
+                "limit": micros(limit.median_ns),
+            }))?;
+        }
+        Ok(())
+    }
+
+    /// Asks each question at rest, while relationships are added a commit each, and at rest again.
+    fn beside_writes(&self, rate: u32, tell: &mut Tell<'_>) -> anyhow::Result<()> {
+        self.graph.warm()?;
+        for family in Family::ALL {
+            let before = self.time(family)?;
+            let (is_over, begun) = (AtomicBool::new(false), Instant::now());
+            let first = self.graph.latest();
+            let busy = std::thread::scope(|scope| {
+                let is_over = &is_over;
+                let start = |writer| scope.spawn(move || self.write(writer, rate, is_over));
+                let writers: Vec<_> = (0..WRITERS).map(start).collect();
+                let busy = self.time(family);
+                is_over.store(true, Ordering::Relaxed);
+                for writer in writers {
+                    writer.join().ok().context("a writer has panicked")??;
+                }
+                busy
+            })?;
+            let commits = (self.graph.latest().0 - first.0) as f64 / begun.elapsed().as_secs_f64();
+            let at_rest = u64::midpoint(before.median_ns, self.time(family)?.median_ns);
+            tell(json!({
+                "commits_a_second": commits.round(),
+                "family": family.name(),
+                "median": micros(busy.median_ns),
+                "at_rest": micros(at_rest),
+            }))?;
+        }
+        Ok(())
+    }
+
+    /// Makes the commits of one writer when they are due.
+    fn write(&self, writer: u32, rate: u32, is_over: &AtomicBool) -> anyhow::Result<()> {
+        let (begun, pause) = (Instant::now(), Duration::from_secs(1) / rate);
+        let mut number = writer;
+        while !is_over.load(Ordering::Relaxed) {
+            std::thread::sleep((pause * number).saturating_sub(begun.elapsed()));
+            // Between people who are not asked about, so that answers stay as large.
+            let draw = |at: u32| self.draws[at as usize % self.draws.len()];
+            let between = Draw {
+                id: draw(number + 1).other,
+                ..draw(number)
+            };
+            let parameters = write::parameters(write::fields(&between));
+            self.ask(write::RELATIONSHIP.1, &parameters, &mut Answer::default())?;
+            number += WRITERS;
+        }
+        Ok(())
+    }
+}
