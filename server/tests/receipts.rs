@@ -59,11 +59,22 @@ fn ask(database: &Database, graph: &Arc<Graph>, seed: u64, count: u64) -> u64 {
             .engine()
             .run(graph, text, &parameters, &options, &mut sink);
     };
-    for statement in Generator::new(seed, 0).graph().into_iter().flatten() {
-        change(&statement);
-    }
     let mut answered = 0;
     for number in 1..=count {
+        // Random changes would have it grow until every question takes too long.
+        if number % 100 == 1 {
+            let (all, sink) = ("MATCH (n) DETACH DELETE n", &mut Collected::default());
+            let engine = database.engine();
+            let emptied = engine.run(graph, all, &parameters, &RunOptions::default(), sink);
+            emptied.unwrap();
+            for statement in Generator::new(seed, number - 1)
+                .graph()
+                .into_iter()
+                .flatten()
+            {
+                change(&statement);
+            }
+        }
         let mut generator = Generator::new(seed, number);
         if generator.chance(1, 10) {
             change(&generator.update());

@@ -84,6 +84,17 @@ fn ask_at_random(cluster: &Cluster, member: usize, numbers: Range<u64>) -> u64 {
     };
     let mut answered = 0;
     for number in numbers {
+        // Random changes would have it grow until every question takes too long.
+        if number % 100 == 1 {
+            cluster.query(member, "MATCH (n) DETACH DELETE n").success();
+            for statement in Generator::new(SEED, number - 1)
+                .graph()
+                .into_iter()
+                .flatten()
+            {
+                is_answered(&statement, Mode::Write, "change");
+            }
+        }
         let mut generator = Generator::new(SEED, number);
         if generator.chance(1, 10) {
             is_answered(&generator.update(), Mode::Write, "change");
@@ -98,9 +109,6 @@ fn random_answers_of_two_leaders_repeat_at_a_third_member() {
     let count = std::env::var("RECEIPTS").map_or(200, |count| count.parse().expect("a number"));
     let mut cluster = Cluster::of_three();
     let first = cluster.leader(0);
-    for statement in Generator::new(SEED, 0).graph().into_iter().flatten() {
-        cluster.query(first, &statement);
-    }
     let keep = ["receipts", "keep", "neo4j", "--for", "all", "--required"];
     cluster.run(first, &keep).success();
     let mut answered = ask_at_random(&cluster, first, 1..count / 2);
