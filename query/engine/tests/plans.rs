@@ -5,8 +5,8 @@
 use std::sync::Arc;
 
 use retrograph_engine::{Answers, Collected, Engine, EngineSettings, Parameters, RunOptions};
-use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
+use retrograph_graph::{Graph, Reads};
 
 struct Runner {
     engine: Engine,
@@ -127,4 +127,20 @@ fn a_larger_step_comes_first_if_few_rows_pass_the_next_and_old_receipts_keep_the
     let (rows_before, _, before) = plan(Some(older));
     assert!(rows * 2 < rows_before, "{now}\n{before}");
     assert_eq!(plan(Some((*answers).clone())).0, rows);
+}
+
+#[test]
+fn a_sample_passes_what_was_deleted_once() {
+    let runner = Runner::new();
+    runner.run("MATCH (p:Person) UNWIND range(1, 100) AS i CREATE (p)-[:MET {i: i}]->(p)");
+    runner.run("MATCH ()-[met:MET]->() DELETE met");
+    runner.run("MATCH (t:Thing {id: 1}) CREATE (t)-[:MET]->(t)");
+    runner.graph.clear_images();
+    let read = runner.graph.read_latest();
+    let met = read.catalog().relationship_type("MET").unwrap();
+    let before = Reads::of_thread().rows;
+    let shares = read.end_labels(met, true).unwrap().unwrap();
+    assert_eq!(shares.into_values().collect::<Vec<_>>(), [1.0]);
+    let rows = Reads::of_thread().rows - before;
+    assert!(rows < 32, "fewer than one for each place: {rows}");
 }

@@ -33,24 +33,29 @@ impl GraphRead {
             let from = |block| blocks.relationships_from(block, &[type_id]);
             successors(from(0), |block| from(block + 1)).collect()
         };
-        let mut ends = BTreeMap::new();
+        let (mut ends, mut last) = (Vec::new(), None);
         for place in 0..PLACES {
             let at = place * blocks.len() as u64 * (BLOCK_IDS / PLACES);
             let Some(block) = blocks.get((at / BLOCK_IDS) as usize) else {
                 break;
             };
+            // Where much was deleted, the search from one place ends beyond the next: no gap is passed twice.
+            let before = (block * BLOCK_IDS + at % BLOCK_IDS).checked_sub(1);
             let mut cursor = ScanCursor::default();
-            if let Some(before) = (block * BLOCK_IDS + at % BLOCK_IDS).checked_sub(1) {
+            if let Some(before) = before.max(last) {
                 cursor.after = Some(Key::from_slice(&before.to_be_bytes()));
             }
-            // Places in a gap lead to the same ones, which count once.
             read.visit_relationships(&[type_id], &mut cursor, SAMPLED, |found| {
                 let (id, _, start, end) = found;
-                ends.insert(id, if is_start { start } else { end });
+                last = Some(id.0);
+                ends.push(if is_start { start } else { end });
             })?;
+            if cursor.is_done() {
+                break;
+            }
         }
         let (mut seen, mut labelled) = (0_u32, BTreeMap::<_, u32>::new());
-        for end in ends.into_values() {
+        for end in ends {
             seen += 1;
             for label in read.node(end)?.iter().flat_map(NodeData::labels) {
                 *labelled.entry(label).or_default() += 1;
