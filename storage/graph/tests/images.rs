@@ -784,6 +784,30 @@ fn many_properties_without_pages_are_read_in_one_pass() {
 }
 
 #[test]
+fn the_id_of_null_has_nothing_also_when_its_pages_are_asked_for() {
+    let graph = eager(Arc::new(MemoryStore::new()), ImageMemory::default());
+    let transaction = graph.begin(Isolation::Snapshot);
+    let key = transaction.key_id("k").unwrap();
+    let properties = vec![(key, Value::Int(1))];
+    transaction.create_node(SEQ, &[], properties).unwrap();
+    transaction.commit(CommitInfo::default()).unwrap();
+    let (node, relationship) = (NodeId(u64::MAX), RelationshipId(u64::MAX));
+    let read = graph.read_latest();
+    // The first round asks for every kind of page of its block.
+    for _ in 0..2 {
+        for element in [node.into(), relationship.into()] {
+            assert_eq!(read.property(element, key).unwrap(), Value::Null);
+        }
+        assert_eq!(
+            read.degree(node, Some(Direction::Outgoing), &[]).unwrap(),
+            0
+        );
+        assert!(read.ends(relationship).unwrap().is_none());
+        graph.build_images().unwrap();
+    }
+}
+
+#[test]
 fn a_key_without_a_name_has_no_pages() {
     let graph = Graph::in_memory().unwrap();
     let transaction = graph.begin(Isolation::Snapshot);
