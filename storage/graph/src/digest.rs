@@ -62,7 +62,7 @@ impl Graph {
                 };
                 if is_over {
                     next = Some(element);
-                    return Ok(ControlFlow::Break(None));
+                    return Ok(ControlFlow::Break(()));
                 }
                 count += 1;
                 hasher.update(element_key(element));

@@ -11,10 +11,12 @@
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use crate::blocks::BLOCK_IDS;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
 use crate::kv::{Family, OrderedStore, RowCursor};
+use crate::read::place;
 use crate::rows::closed::{
     CLOSED_ELEMENT_KEY_BYTES, SetRange, closed_element_key, closed_kind_prefix, trailing_version,
     version_in,
@@ -26,8 +28,8 @@ use crate::rows::{
 
 type Result<T> = std::result::Result<T, GraphError>;
 
-/// How a scan of elements goes on: to the next, to a given one, or not at all.
-pub(crate) type Step = ControlFlow<Option<ElementId>>;
+/// Is handed elements with their records, and says whether it wants more.
+type VisitElement<'v> = dyn FnMut(ElementId, &RecordRef<'_>) -> Result<ControlFlow<()>> + 'v;
 
 /// The rows of a store as of one version.
 #[derive(Clone, Copy)]
@@ -189,19 +191,30 @@ impl<'a> Stored<'a> {
     }
 
     /// Visits the elements of the kind of `first` from it on, ascending by id.
-    pub fn scan_elements(
+    pub fn scan_elements(&self, first: ElementId, visit: &mut VisitElement<'_>) -> Result<()> {
+        let last = place(first).0.element(u64::MAX);
+        self.scan_between(first, last, visit)
+    }
+
+    /// The same up to the end of its block. The store is told where that is, so that it does not pass the deleted rows
+    /// of all blocks behind in search of one more element.
+    pub fn scan_block(&self, first: ElementId, visit: &mut VisitElement<'_>) -> Result<()> {
+        let (space, id) = place(first);
+        self.scan_between(first, space.element(id | (BLOCK_IDS - 1)), visit)
+    }
+
+    fn scan_between(
         &self,
         first: ElementId,
-        visit: &mut dyn FnMut(ElementId, &RecordRef<'_>) -> Result<Step>,
+        last: ElementId,
+        visit: &mut VisitElement<'_>,
     ) -> Result<()> {
-        let kind = element_key(first)[0];
         let lower = element_key(first);
-        let mut current = self
-            .store
-            .scan(Family::Element, &lower, &[kind + 1], false)?;
+        let upper = prefix_end(&element_key(last));
+        let mut current = self.store.scan(Family::Element, &lower, &upper, false)?;
         let mut closed: Option<Box<dyn RowCursor>> = if self.is_past() {
             let lower = closed_element_key(first, Version(0));
-            let upper = prefix_end(&closed_kind_prefix(first));
+            let upper = behind_versions_of(last);
             Some(self.store.scan(Family::Closed, &lower, &upper, false)?)
         } else {
             None
@@ -244,24 +257,13 @@ impl<'a> Stored<'a> {
                         }
                     }
                 }
-                cursor.seek(&prefix_end(
-                    &closed_element_key(element, Version(0))[..=ELEMENT_KEY_BYTES],
-                ));
+                cursor.seek(&behind_versions_of(element));
             }
             if now == Some(element) {
                 current.next();
             }
-            match seen {
-                Some(ControlFlow::Break(None)) => {
-                    return closed.map_or(Ok(()), |_| self.check_kept());
-                }
-                Some(ControlFlow::Break(Some(next))) => {
-                    current.seek(&element_key(next));
-                    if let Some(cursor) = &mut closed {
-                        cursor.seek(&closed_element_key(next, Version(0)));
-                    }
-                }
-                Some(ControlFlow::Continue(())) | None => {}
+            if seen == Some(ControlFlow::Break(())) {
+                return closed.map_or(Ok(()), |_| self.check_kept());
             }
         }
     }
@@ -575,6 +577,11 @@ impl ClosedRows<'_> {
         }
         Ok(self.cursor.status()?)
     }
+}
+
+/// The least key behind the closed versions of an element.
+fn behind_versions_of(element: ElementId) -> Key {
+    prefix_end(&closed_element_key(element, Version(0))[..=ELEMENT_KEY_BYTES])
 }
 
 fn parse(element: ElementId, bytes: &[u8]) -> Result<RecordRef<'_>> {

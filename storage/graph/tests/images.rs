@@ -288,12 +288,13 @@ fn eager(store: Arc<impl OrderedStore + 'static>, memory: ImageMemory) -> Arc<Gr
     Graph::loopback(store, options).unwrap()
 }
 
-/// A store that counts how often it is asked, and how many rows its cursors pass.
+/// A store that counts how often it is asked, how many rows its cursors pass, and how many elements lie within their bounds.
 #[derive(Default)]
 struct Counting {
     store: MemoryStore,
     asked: AtomicU64,
     passed: AtomicU64,
+    covered: AtomicU64,
 }
 
 struct CountingCursor<'s>(Box<dyn RowCursor + 's>, &'s AtomicU64);
@@ -344,6 +345,11 @@ impl OrderedStore for Counting {
         reverse: bool,
     ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
         self.asked.fetch_add(1, Ordering::Relaxed);
+        let mut within = self.store.scan(family, lower, upper, reverse)?;
+        while family == Family::Element && within.valid() {
+            self.covered.fetch_add(1, Ordering::Relaxed);
+            within.next();
+        }
         let cursor = self.store.scan(family, lower, upper, reverse)?;
         Ok(Box::new(CountingCursor(cursor, &self.passed)))
     }
@@ -781,6 +787,32 @@ fn many_properties_without_pages_are_read_in_one_pass() {
             }
         }
     }
+}
+
+#[test]
+fn no_scan_of_a_block_without_a_page_looks_beyond_it() {
+    const BLOCKS: u64 = 6;
+    let store = Arc::new(Counting::default());
+    let graph = eager(Arc::clone(&store), ImageMemory::new(0));
+    let transaction = graph.begin(Isolation::Snapshot);
+    for block in 0..BLOCKS {
+        let name = format!("L{block}");
+        let label = transaction.label_id(&name).unwrap();
+        let node = transaction.create_node(SEQ, &[label], Vec::new()).unwrap();
+        let type_id = transaction.type_id(&name).unwrap();
+        let made = transaction.create_relationship(SEQ, type_id, node, node, Vec::new());
+        made.unwrap();
+    }
+    transaction.commit(CommitInfo::default()).unwrap();
+    let (read, mut nodes, mut relationships) = (graph.read_latest(), Vec::new(), Vec::new());
+    let before = store.covered.load(Ordering::Relaxed);
+    read.scan_nodes(&mut ScanCursor::default(), 100, &mut nodes)
+        .unwrap();
+    read.scan_relationships(&[], &mut ScanCursor::default(), 100, &mut relationships)
+        .unwrap();
+    assert_eq!([nodes.len(), relationships.len()], [BLOCKS as usize; 2]);
+    // A store on disk passes the deleted rows within the bounds of a cursor, however soon that is dropped.
+    assert_eq!(store.covered.load(Ordering::Relaxed) - before, 2 * BLOCKS);
 }
 
 #[test]

@@ -379,4 +379,31 @@ mod tests {
         let name = file.file_name().unwrap().to_str().unwrap();
         assert!(detail.contains(name), "{detail} names {name}");
     }
+
+    #[test]
+    fn deleted_rows_that_a_cursor_passes_are_flushed_with_the_next_write() {
+        let directory = tempfile::tempdir().unwrap();
+        let store = RocksStore::open(directory.path(), &RocksOptions::default()).unwrap();
+        let write = |step: &dyn Fn(&mut WriteBatch, &[u8]), keys: std::ops::Range<u32>| {
+            let mut batch = WriteBatch::new();
+            keys.for_each(|key| step(&mut batch, &key.to_be_bytes()));
+            store.write(batch).unwrap();
+        };
+        let put = |batch: &mut WriteBatch, key: &[u8]| batch.put(Family::Element, key, b"row");
+        write(&put, 0..10_001);
+        write(&|batch, key| batch.delete(Family::Element, key), 0..10_000);
+        let files = || store.statistics().unwrap().file_bytes;
+        assert_eq!(files(), 0);
+        let first = store.scan(Family::Element, &[], &[0xff], false).unwrap();
+        assert_eq!(first.key(), 10_000_u32.to_be_bytes());
+        drop(first);
+        // One write notices it, the next has it done.
+        write(&put, 20_000..20_001);
+        write(&put, 20_001..20_002);
+        let is_flushed = (0..6_000).any(|_| {
+            std::thread::sleep(std::time::Duration::from_millis(10));
+            files() > 0
+        });
+        assert!(is_flushed);
+    }
 }

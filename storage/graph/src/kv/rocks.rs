@@ -35,6 +35,9 @@ const INFO_LOG_BYTES_MAX: usize = 1 << 20;
 /// Runs of this many deletions within a window mark a file of a current family for compaction.
 const DELETION_WINDOW: usize = 1024;
 const DELETION_TRIGGER: usize = 512;
+/// A cursor that passes so many deleted rows of a write buffer in one step has it flushed with the next write, so that
+/// they can be compacted away. The crate has no setter for it.
+const FLUSH_ON_DELETIONS: &str = "memtable_op_scan_flush_trigger=4096";
 
 /// Memory and threads shared by all stores of a process.
 #[derive(Clone)]
@@ -102,9 +105,12 @@ impl RocksStore {
         database.set_log_level(LogLevel::Warn);
         database.set_stats_dump_period_sec(0);
         let families = Family::ALL.into_iter().map(|family| {
-            ColumnFamilyDescriptor::new(family.name(), family_options(family, &options.resources))
+            let options = family_options(family, &options.resources)?;
+            Ok(ColumnFamilyDescriptor::new(family.name(), options))
         });
-        let db = DB::open_cf_descriptors(&database, path, families)
+        let db = families
+            .collect::<Result<Vec<_>, _>>()
+            .and_then(|families| DB::open_cf_descriptors(&database, path, families))
             .map_err(|error| store_error(path, error))?;
         let mut write_options = WriteOptions::default();
         write_options.disable_wal(true);
@@ -128,7 +134,7 @@ impl RocksStore {
     }
 }
 
-fn family_options(family: Family, resources: &RocksResources) -> Options {
+fn family_options(family: Family, resources: &RocksResources) -> Result<Options, rocksdb::Error> {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_size(if is_history(family) {
         HISTORY_BLOCK_BYTES
@@ -146,6 +152,10 @@ fn family_options(family: Family, resources: &RocksResources) -> Options {
         blocks.set_bloom_filter(10.0, false);
     }
     let mut options = family_base_options();
+    if matches!(family, Family::Element | Family::Adjacency | Family::Index) {
+        options = options.get_options_from_string(FLUSH_ON_DELETIONS)?;
+        options.add_compact_on_deletion_collector_factory(DELETION_WINDOW, DELETION_TRIGGER, 0.5);
+    }
     options.set_block_based_table_factory(&blocks);
     if is_history(family) {
         options.set_bottommost_compression_options(
@@ -156,10 +166,7 @@ fn family_options(family: Family, resources: &RocksResources) -> Options {
             true,
         );
     }
-    if matches!(family, Family::Element | Family::Adjacency | Family::Index) {
-        options.add_compact_on_deletion_collector_factory(DELETION_WINDOW, DELETION_TRIGGER, 0.5);
-    }
-    options
+    Ok(options)
 }
 
 /// Whether the rows of a family are written once and asked for seldom, so that their size counts for

@@ -186,7 +186,7 @@ impl GraphRead {
         let mut rest = run.iter().map(|id| (*id).into()).peekable();
         if run.len() >= PASS_IDS_MIN && self.is_worth_a_pass(run, key) {
             self.stored()
-                .scan_elements(run[0].into(), &mut |found, record| {
+                .scan_block(run[0].into(), &mut |found, record| {
                     while let Some(element) = rest.next_if(|element| *element <= found) {
                         self.note_point(|| fact::element(element));
                         let value = (element == found).then(|| record.property(key));
@@ -194,7 +194,7 @@ impl GraphRead {
                     }
                     Ok(match rest.peek() {
                         Some(_) => ControlFlow::Continue(()),
-                        None => ControlFlow::Break(None),
+                        None => ControlFlow::Break(()),
                     })
                 })?;
         }

@@ -3,10 +3,10 @@
 //! A scan fills a caller's buffer in batches and remembers where it stands as plain data in a
 //! [`ScanCursor`]. What the transaction wrote itself is merged in.
 
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 
 use super::valid::Caught;
-use super::{GraphRead, Result, ends_of, not_a_relationship, proceed};
+use super::{GraphRead, Result, ends_of, not_a_relationship, place, proceed};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::ElementState;
 use crate::footprint::fact;
@@ -237,17 +237,11 @@ impl GraphRead {
                     visit(NodeId(start + local))
                 });
             } else {
-                self.stored()
-                    .scan_elements(NodeId(next).into(), &mut |element, _| {
-                        let ElementId::Node(id) = element else {
-                            return Ok(ControlFlow::Break(None));
-                        };
-                        goes_on = id.0 >= end || visit(id);
-                        Ok(match goes_on && id.0 < end {
-                            true => ControlFlow::Continue(()),
-                            false => ControlFlow::Break(None),
-                        })
-                    })?;
+                let stored = self.stored();
+                stored.scan_block(NodeId(next).into(), &mut |element, _| {
+                    goes_on = visit(NodeId(place(element).1));
+                    Ok(proceed(goes_on))
+                })?;
             }
             if !goes_on {
                 return Ok(());
@@ -393,24 +387,15 @@ impl GraphRead {
                 });
             } else {
                 let element = RelationshipId(next).into();
-                self.stored()
-                    .scan_elements(element, &mut |element, record| {
-                        let ElementId::Relationship(id) = element else {
-                            return Ok(ControlFlow::Break(None));
-                        };
-                        if id.0 >= start + BLOCK_IDS {
-                            return Ok(ControlFlow::Break(None));
-                        }
-                        let Some((type_id, from, to)) = record.ends() else {
-                            return Err(not_a_relationship(id));
-                        };
-                        let is_wanted = types.is_empty() || types.contains(&type_id);
-                        goes_on = !is_wanted || visit((id, type_id, from, to));
-                        Ok(match goes_on {
-                            true => ControlFlow::Continue(()),
-                            false => ControlFlow::Break(None),
-                        })
-                    })?;
+                self.stored().scan_block(element, &mut |element, record| {
+                    let id = RelationshipId(place(element).1);
+                    let Some((type_id, from, to)) = record.ends() else {
+                        return Err(not_a_relationship(id));
+                    };
+                    let is_wanted = types.is_empty() || types.contains(&type_id);
+                    goes_on = !is_wanted || visit((id, type_id, from, to));
+                    Ok(proceed(goes_on))
+                })?;
             }
             if !goes_on {
                 return Ok(());

@@ -592,10 +592,7 @@ impl GraphRead {
     /// The elements of a block whose records have a timeline.
     fn timed_in(&self, space: Space, block: u64, out: &mut Vec<ElementId>) -> Result<()> {
         let first = space.element(block * BLOCK_IDS);
-        self.stored().scan_elements(first, &mut |element, record| {
-            if place(element).1 / BLOCK_IDS != block {
-                return Ok(ControlFlow::Break(None));
-            }
+        self.stored().scan_block(first, &mut |element, record| {
             if record.property_bytes(TIMELINE_KEY)?.is_some() {
                 out.push(element);
             }

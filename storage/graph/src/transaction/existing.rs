@@ -155,12 +155,12 @@ impl Transaction {
         let first = RelationshipId(0);
         stored.scan_elements(first.into(), &mut |element, record| {
             let Some((found, ..)) = record.ends() else {
-                return Ok(ControlFlow::Break(None));
+                return Ok(ControlFlow::Break(()));
             };
             ask(go_on, 0)?;
             let is_about = types.contains(&found);
             if is_about && visit(element, record, go_on)?.is_break() {
-                return Ok(ControlFlow::Break(None));
+                return Ok(ControlFlow::Break(()));
             }
             Ok(ControlFlow::Continue(()))
         })
