@@ -160,7 +160,7 @@ impl Replica {
             }
         }
         drop(now);
-        let leaf = machine.append_leaf(header_bytes, &mut batch);
+        let leaf = machine.append_leaves([header_bytes], &mut batch);
         let mut touched_bytes = Vec::new();
         touched.encode(&mut touched_bytes);
         let row = CommitRow {

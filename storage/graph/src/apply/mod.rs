@@ -192,18 +192,23 @@ impl Machine {
         (self.ledger.size(), self.ledger.root())
     }
 
-    /// Appends a leaf to the ledger, and its hashes to the batch.
-    fn append_leaf(&mut self, data: &[u8], batch: &mut WriteBatch) -> u64 {
-        let leaf = self.ledger.size();
-        let appended = self.ledger.append(leaf_hash(data));
-        tiles::put(&appended, batch);
-        self.applied.leaves = leaf + 1;
-        leaf
+    /// Appends leaves to the ledger, and their hashes to the batch. Returns the number of the first.
+    fn append_leaves<'l>(
+        &mut self,
+        leaves: impl IntoIterator<Item = &'l [u8]>,
+        batch: &mut WriteBatch,
+    ) -> u64 {
+        let first = self.ledger.size();
+        let leaves = leaves.into_iter();
+        let appended = leaves.flat_map(|data| self.ledger.append(leaf_hash(data)));
+        tiles::put(appended.collect(), batch);
+        self.applied.leaves = self.ledger.size();
+        first
     }
 
     /// Appends the leaf of an entry as a whole, and keeps the entry for those who audit.
     fn append_entry(&mut self, payload: &[u8], batch: &mut WriteBatch) {
-        let leaf = self.append_leaf(payload, batch);
+        let leaf = self.append_leaves([payload], batch);
         batch.put(
             Family::Entry,
             &leaf_key(leaf),
@@ -427,9 +432,13 @@ impl Replica {
                 machine.drop_parts(&mut batch);
                 let ids: Vec<_> = statements.iter().map(|stated| stated.id).collect();
                 let row = LeafRow::Statements(&ids).encode();
-                batch.put(Family::Entry, &leaf_key(machine.ledger.size()), &row);
-                for stated in statements {
-                    let mut value = integer_value(machine.append_leaf(stated.public, &mut batch));
+                let leaves = statements.iter().map(|stated| stated.public);
+                let first = machine.append_leaves(leaves, &mut batch);
+                batch.put(Family::Entry, &leaf_key(first), &row);
+                let mut value = Vec::new();
+                for (leaf, stated) in (first..).zip(statements) {
+                    value.clear();
+                    put_u64(leaf, &mut value);
                     put_bytes(stated.public, &mut value);
                     value.extend_from_slice(stated.private);
                     batch.put(Family::Entry, &statement_key(&stated.id), &value);

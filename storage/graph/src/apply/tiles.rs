@@ -1,4 +1,4 @@
-//! The ledger's tiles as rows: single hashes while a tile grows, one row once it is full.
+//! The ledger's tiles as rows: what each entry added while a tile grows, one row once it is full.
 
 use std::ops::Deref;
 
@@ -37,19 +37,47 @@ where
 }
 
 /// Appends to the batch what the ledger gained.
-pub(super) fn put(appended: &[Appended], batch: &mut WriteBatch) {
-    for new in appended {
-        match &new.filled {
+pub(super) fn put(mut appended: Vec<Appended>, batch: &mut WriteBatch) {
+    appended.sort_by_key(|new| (new.tile.level, new.tile.index));
+    for of_tile in appended.chunk_by(|one, other| one.tile == other.tile) {
+        let (first, last) = (&of_tile[0], &of_tile[of_tile.len() - 1]);
+        match &last.filled {
             Some(hashes) => {
-                let prefix = tile_slot_prefix(new.tile);
-                batch.delete_range(Family::Meta, &prefix, &prefix_end(&prefix));
-                batch.put(Family::Meta, &tile_key(new.tile), hashes);
+                if first.slot > 0 {
+                    let prefix = tile_slot_prefix(first.tile);
+                    batch.delete_range(Family::Meta, &prefix, &prefix_end(&prefix));
+                }
+                batch.put(Family::Meta, &tile_key(first.tile), hashes);
             }
-            None => batch.put(
-                Family::Meta,
-                &tile_slot_key(new.tile, new.slot as u8),
-                new.hash.as_bytes(),
-            ),
+            None => {
+                let hashes: Vec<_> = of_tile.iter().map(|new| new.hash.0).collect();
+                let key = tile_slot_key(first.tile, first.slot as u8);
+                batch.put(Family::Meta, &key, hashes.as_flattened());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use retrograph_ledger::{Ledger, leaf_hash};
+
+    use super::*;
+    use crate::kv::MemoryStore;
+
+    #[test]
+    fn a_ledger_opens_as_it_was_however_many_leaves_came_together() {
+        let (store, mut ledger) = (MemoryStore::new(), Ledger::new());
+        for count in [1, 1, 100, 154, 256, 3, 700, 1, 66_000, 2] {
+            let leaves = (0..count).flat_map(|_| {
+                let leaf = leaf_hash(&ledger.size().to_be_bytes());
+                ledger.append(leaf)
+            });
+            let mut batch = WriteBatch::new();
+            put(leaves.collect(), &mut batch);
+            store.write(batch).unwrap();
+            let opened = Ledger::open(Tiles(&store), ledger.size()).unwrap();
+            assert_eq!(opened.root(), ledger.root(), "{count}");
         }
     }
 }
