@@ -98,7 +98,7 @@ impl<'t> Concealed<'t> {
 fn may_be_secret(text: &str) -> bool {
     let has = |word: &[u8]| {
         let mut places = text.as_bytes().windows(word.len());
-        places.any(|place| place.eq_ignore_ascii_case(word))
+        places.any(|place| place[0] | 0x20 == word[0] && place.eq_ignore_ascii_case(word))
     };
     has(b"user") || has(b"password")
 }

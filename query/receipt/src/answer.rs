@@ -110,8 +110,17 @@ impl Answer {
     /// Ends the row, and returns its bytes.
     pub fn end_row(&mut self) -> &[u8] {
         self.writer.end_all();
+        self.add(sha256(self.writer.as_bytes()));
+        self.writer.as_bytes()
+    }
+
+    /// Takes a row that was written before: the list of its values.
+    pub fn push_row(&mut self, row: &[u8]) {
+        self.add(sha256(row));
+    }
+
+    fn add(&mut self, hash: Hash) {
         self.rows += 1;
-        let hash = sha256(self.writer.as_bytes());
         match self.order {
             RowOrder::None => self.held.push(hash),
             RowOrder::Total => {
@@ -123,7 +132,6 @@ impl Answer {
                 }
             }
         }
-        self.writer.as_bytes()
     }
 
     /// The memory held for the rows so far, in bytes.
@@ -163,7 +171,7 @@ impl Answer {
         if self.order == RowOrder::Total {
             return;
         }
-        self.held.sort_unstable();
+        sort(&mut self.held);
         let mut last = None;
         let mut equal_before = 0;
         for place in &mut self.held {
@@ -177,11 +185,17 @@ impl Answer {
             let salt = self.salts.row(self.order, &row, equal_before);
             *place = commitment_to_hash(&salt, &row);
         }
-        self.held.sort_unstable();
+        sort(&mut self.held);
         for &leaf in &self.held {
             self.tree.push_hash(leaf);
         }
     }
+}
+
+/// Puts hashes in the order of their bytes. The first eight nearly always decide, and are compared as one number.
+fn sort(hashes: &mut [Hash]) {
+    let start = |hash: &Hash| hash.0.first_chunk().copied().map(u64::from_be_bytes);
+    hashes.sort_unstable_by(|a, b| start(a).cmp(&start(b)).then_with(|| a.cmp(b)));
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 //! part, the opening, says who asked what. The receipt is the public part, signed, with the proof that the ledger
 //! holds it: it is made when somebody fetches it. A promise is the public part, signed at once, before the ledger has it.
 
+mod answered;
 mod disclosure;
 mod jobs;
 mod key_procedures;
@@ -20,30 +21,27 @@ mod rows;
 mod signing;
 mod values;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use retrograph_cypher::Concealed;
 use retrograph_engine::{
     Engine, OpenTransaction, Parameters, QueryError, Repeats, RowSink, RunOptions, RuntimeError,
     RuntimeKind, Summary,
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::clock::{Clock, MachineClock};
-use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::ids::Version;
 use retrograph_graph::{CommitError, Graph, GraphError};
 use retrograph_heads::{HeadError, SignHeadError};
 use retrograph_keys::{KeyError, KeyNameError, LockReason};
 use retrograph_receipt::cbor::Malformed;
-use retrograph_receipt::{
-    AnswerRoot, Opening, Place, Plan, ReceiptId, RowOrder, Secret, Statement, promise,
-};
+use retrograph_receipt::{Plan, ReceiptId, Secret, promise};
 
 use crate::database::Database;
+use answered::{Answered, Asked, Made, Numbers, ledger_name, start_of_id};
 use keys::{NAME, SigningKeys};
 use ledgers::Heads;
-use outbox::{Outbox, Unsent};
+use outbox::Outbox;
 use policy::Policies;
 use rows::HashedRows;
 
@@ -54,13 +52,11 @@ pub(crate) use procedures::register;
 pub use records::Recorder;
 pub use replay::{Difference, Replay, ReplayError, Verdict};
 
-/// The longest opening that is kept beside its statement. Whoever asks for a receipt gets any.
-const OPENING_BYTES_MAX: usize = 1 << 20;
-
 /// Within how many seconds a promise is to be kept: enough for another leader to be elected.
 const PROMISED_SECONDS: i64 = 10;
 
 /// What a database needs to state answers.
+#[derive(Default)]
 pub(crate) struct Receipts {
     outbox: Outbox,
     policies: Policies,
@@ -68,32 +64,7 @@ pub(crate) struct Receipts {
     heads: Heads,
     /// Held while a step of a job is stated.
     stepping: Mutex<()>,
-    /// A random number that tells this run from others.
-    run: u64,
-    given: Mutex<Given>,
-}
-
-/// What statements of this run were given already.
-#[derive(Default)]
-struct Given {
-    /// The last time: each has one of its own.
-    time: i64,
-    /// How many there were, by graph.
-    numbers: HashMap<[u8; 16], u64>,
-}
-
-impl Default for Receipts {
-    fn default() -> Self {
-        Self {
-            outbox: Outbox::default(),
-            policies: Policies::default(),
-            keys: SigningKeys::default(),
-            heads: Heads::default(),
-            stepping: Mutex::default(),
-            run: rand::random(),
-            given: Mutex::default(),
-        }
-    }
+    numbers: Numbers,
 }
 
 /// What is wanted beside the rows.
@@ -225,34 +196,6 @@ impl Scope<'_> {
     }
 }
 
-/// What a statement is about.
-struct Answered<'a> {
-    asked: Asked<'a>,
-    version: Version,
-    /// When that was, if it is known.
-    time: Option<SystemTime>,
-    valid_at: Option<SystemTime>,
-    plan: Plan,
-    /// What replay is to be given of the plan.
-    pins: Option<Arc<[u8]>>,
-    answer: AnswerRoot,
-    order: RowOrder,
-    is_complete: bool,
-}
-
-/// A statement, and the bytes of its opening.
-type Made = (Statement, Vec<u8>);
-
-/// Who asked what.
-struct Asked<'a> {
-    graph: &'a Arc<Graph>,
-    text: &'a str,
-    parameters: &'a Parameters,
-    principal: Arc<str>,
-    purpose: Option<Arc<str>>,
-    secret: Secret,
-}
-
 impl Database {
     /// Runs a statement. Gives a receipt of the answer if one is wanted, and states it also where the graph is to have
     /// it so.
@@ -311,15 +254,15 @@ impl Database {
             now: Some(now),
             ..options.clone()
         };
-        let asked = Asked {
-            graph,
-            text,
-            parameters,
+        let secret = Secret(rand::random());
+        let asked = |parameters| Asked {
+            graph: Arc::clone(graph),
+            text: text.to_owned(),
+            parameters: values::write_parameters(parameters),
             principal: Arc::clone(&commit.actor),
             purpose: commit.purpose.clone(),
-            secret: Secret(rand::random()),
+            secret: secret.clone(),
         };
-        let secret = asked.secret.clone();
         let mut rows = HashedRows::new(sink, &secret);
         let ran = scope.run(&self.engine, text, parameters, &options, &mut rows);
         let seen = rows.end();
@@ -329,13 +272,13 @@ impl Database {
                 // What has left is stated all the same, as far as it can be: the failure is what counts.
                 if let Some((version, valid_at)) = seen.view {
                     let _ = self.keep(Answered {
-                        asked,
+                        asked: asked(parameters),
                         version,
                         time: None,
                         valid_at,
                         plan: Plan::NotReplayable,
                         pins: None,
-                        answer: seen.answer,
+                        rows: seen.rows,
                         order: seen.order,
                         is_complete: false,
                     });
@@ -368,21 +311,15 @@ impl Database {
             Some(answers) if plan == Plan::Pinned => Some(values::write_pins(now, answers).into()),
             _ => None,
         };
-        let asked = match summary.is_secret {
-            true => Asked {
-                parameters: &Parameters::new(),
-                ..asked
-            },
-            false => asked,
-        };
+        let none = Parameters::new();
         let answered = Answered {
-            asked,
+            asked: asked(if summary.is_secret { &none } else { parameters }),
             version,
             time: summary.time,
             valid_at: summary.valid_at,
             plan,
             pins,
-            answer: seen.answer,
+            rows: seen.rows,
             order: seen.order,
             is_complete: seen.is_complete,
         };
@@ -400,8 +337,8 @@ impl Database {
     }
 
     /// States an answer and gives the receipt.
-    fn issue(&self, answered: Answered<'_>) -> Result<Receipt, ReceiptError> {
-        let graph = Arc::clone(answered.asked.graph);
+    fn issue(&self, answered: Answered) -> Result<Receipt, ReceiptError> {
+        let graph = Arc::clone(&answered.asked.graph);
         let (statement, opening) = self.state(answered)?;
         let receipt = self.receipt(&graph, statement.id)?;
         let receipt = receipt.ok_or(ReceiptError::NoVersion)?;
@@ -409,10 +346,14 @@ impl Database {
     }
 
     /// Has an answer stated, now or soon, and gives the promise of its receipt.
-    fn promise(&self, answered: Answered<'_>, is_now: bool) -> Result<Receipt, ReceiptError> {
+    fn promise(&self, answered: Answered, is_now: bool) -> Result<Receipt, ReceiptError> {
         let (statement, opening) = match is_now {
             true => self.state(answered)?,
-            false => self.keep(answered)?.ok_or(ReceiptError::Full)?,
+            false => {
+                let (unsent, made) = self.receipts.numbers.number(answered)?.into_both();
+                let is_taken = self.receipts.outbox.push(unsent)?;
+                is_taken.then_some(made).ok_or(ReceiptError::Full)?
+            }
         };
         let deadline = statement.answered_at.div_euclid(1_000_000) + 1 + PROMISED_SECONDS;
         Ok(Receipt {
@@ -423,95 +364,20 @@ impl Database {
     }
 
     /// States an answer now.
-    fn state(&self, answered: Answered<'_>) -> Result<Made, ReceiptError> {
-        let (unsent, made) = self.statement(answered)?;
+    fn state(&self, answered: Answered) -> Result<Made, ReceiptError> {
+        let (unsent, made) = self.receipts.numbers.number(answered)?.into_both();
         unsent.graph.state(vec![unsent.stated()])?;
         Ok(made)
     }
 
-    /// Has an answer stated soon; `None` if too many wait.
-    fn keep(&self, answered: Answered<'_>) -> Result<Option<Made>, ReceiptError> {
-        let (unsent, made) = self.statement(answered)?;
-        Ok(self.receipts.outbox.push(unsent)?.then_some(made))
+    /// Has an answer stated soon; false if too many wait.
+    fn keep(&self, answered: Answered) -> Result<bool, ReceiptError> {
+        let numbered = self.receipts.numbers.number(answered)?;
+        Ok(self.receipts.outbox.push_answer(numbered)?)
     }
 
     /// Waits until what is to be stated soon is, though not for ever.
     pub(crate) fn finish_stating(&self) {
         self.receipts.outbox.drain();
     }
-
-    /// The statement about an answer.
-    fn statement(&self, answered: Answered<'_>) -> Result<(Unsent, Made), ReceiptError> {
-        let asked = answered.asked;
-        let identity = asked.graph.identity().ok_or(ReceiptError::NoVersion)?;
-        let opening = Opening {
-            secret: asked.secret,
-            text: Concealed::of(asked.text).text().into(),
-            parameters: values::write_parameters(asked.parameters).into(),
-            principal: asked.principal,
-            rows: answered.answer.rows,
-            pins: answered.pins,
-            purpose: asked.purpose,
-        };
-        let (answered_at, number) = {
-            let mut given = self.receipts.given.lock();
-            given.time = MachineClock.now().0.max(given.time + 1);
-            let time = given.time;
-            let number = given.numbers.entry(identity.graph).or_default();
-            *number += 1;
-            (time, *number)
-        };
-        let id = new_id(answered_at);
-        let statement = Statement {
-            id,
-            ledger: ledger_name(&identity.graph).into(),
-            graph: identity.graph,
-            incarnation: identity.incarnation,
-            version: answered.version.0,
-            system_time: match answered.time {
-                Some(time) => time.0,
-                None => asked.graph.version_time(answered.version)?.0,
-            },
-            valid_time: answered.valid_at.map(|instant| instant.0),
-            policy_epoch: 0,
-            answered_at,
-            answer: answered.answer.root,
-            order: answered.order,
-            plan: answered.plan,
-            is_complete: answered.is_complete,
-            place: Some(Place {
-                run: self.receipts.run,
-                number,
-            }),
-            commitments: opening.commitments(),
-        };
-        let opening = opening.encode();
-        let is_kept = opening.len() <= OPENING_BYTES_MAX;
-        let unsent = Unsent {
-            graph: Arc::clone(asked.graph),
-            id: id.0,
-            public: statement.encode(),
-            private: if is_kept { opening.clone() } else { Vec::new() },
-        };
-        Ok((unsent, (statement, opening)))
-    }
-}
-
-/// The name of the ledger of a graph, which its tree heads begin with.
-fn ledger_name(graph: &[u8; 16]) -> String {
-    format!("{NAME}/{}", ReceiptId(*graph))
-}
-
-/// A new id: a UUID of version 7, which begins with the time, so that ids order as their statements do.
-fn new_id(time: i64) -> ReceiptId {
-    let mut id: [u8; 16] = rand::random();
-    id[..8].copy_from_slice(&start_of_id(time));
-    id[8] = 0x80 | id[8] & 0x3f;
-    ReceiptId(id)
-}
-
-/// The first bytes of ids made at a time: the milliseconds since 1970, the version, and the microseconds behind them.
-fn start_of_id(time: i64) -> [u8; 8] {
-    let time = u64::try_from(time).unwrap_or(0);
-    (((time / 1_000) << 16) | 0x7000 | (time % 1_000)).to_be_bytes()
 }

@@ -14,6 +14,7 @@ use retrograph_errors::chain;
 use retrograph_graph::entry::{Entry, Stated};
 use retrograph_graph::{Graph, STATED_BYTES_MAX, background};
 
+use super::answered::Numbered;
 use crate::database::Database;
 use crate::trouble::report;
 
@@ -31,6 +32,9 @@ const SERVER: &str = "of this server";
 
 /// The most bytes of statements that are kept.
 const KEPT_BYTES_MAX: usize = 64 << 20;
+
+/// The most bytes of an answer that waits as it is. The statement of a larger one may be far smaller.
+const ANSWER_BYTES_MAX: usize = 8 << 10;
 
 /// A statement for the ledger of a graph.
 pub(super) struct Unsent {
@@ -55,12 +59,34 @@ impl Unsent {
     }
 }
 
+/// What waits.
+enum Item {
+    Statement(Unsent),
+    Answer(Box<Numbered>),
+}
+
+impl Item {
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Statement(unsent) => unsent.bytes(),
+            Self::Answer(numbered) => numbered.bytes(),
+        }
+    }
+
+    fn into_unsent(self) -> Unsent {
+        match self {
+            Self::Statement(unsent) => unsent,
+            Self::Answer(numbered) => numbered.into_unsent(),
+        }
+    }
+}
+
 /// Hands a message to the member that leads a graph.
 type Forward = dyn Fn(&Arc<Graph>, Vec<u8>) -> Result<(), String> + Send + Sync;
 
 #[derive(Default)]
 struct Waiting {
-    statements: Vec<Unsent>,
+    statements: Vec<Item>,
     /// Of these, and of those that are being sent.
     bytes: usize,
     lost: u64,
@@ -84,6 +110,18 @@ pub(super) struct Outbox {
 impl Outbox {
     /// Takes a statement; false if there is no room for it.
     pub fn push(&self, statement: Unsent) -> std::io::Result<bool> {
+        self.push_item(Item::Statement(statement))
+    }
+
+    /// Takes an answer and makes its statement; false if there is no room for it.
+    pub fn push_answer(&self, answer: Numbered) -> std::io::Result<bool> {
+        match answer.bytes() <= ANSWER_BYTES_MAX {
+            true => self.push_item(Item::Answer(Box::new(answer))),
+            false => self.push(answer.into_unsent()),
+        }
+    }
+
+    fn push_item(&self, statement: Item) -> std::io::Result<bool> {
         {
             let mut thread = self.thread.lock();
             if thread.is_none() {
@@ -133,13 +171,13 @@ impl Shared {
     fn run(&self) {
         let mut has_failed = false;
         while let Some(taken) = self.next(if has_failed { PAUSE } else { GATHERED }) {
-            let bytes = |statements: &[Unsent]| statements.iter().map(Unsent::bytes).sum::<usize>();
+            let bytes = |statements: &[Item]| statements.iter().map(Item::bytes).sum::<usize>();
             let taken_bytes = bytes(&taken);
             let (mut left, mut failure) = (Vec::new(), None);
             for mut statements in by_graph(taken) {
                 if let Err(reason) = self.send(&mut statements) {
                     failure = Some(reason);
-                    left.append(&mut statements);
+                    left.extend(statements.into_iter().map(Item::Statement));
                 }
             }
             if let Some(reason) = failure.as_ref().filter(|_| !has_failed) {
@@ -151,7 +189,7 @@ impl Shared {
                 waiting.lost += left.len() as u64;
                 left.clear();
             }
-            waiting.bytes -= taken_bytes - bytes(&left);
+            waiting.bytes = waiting.bytes + bytes(&left) - taken_bytes;
             waiting.statements.splice(..0, left);
             if waiting.lost > 0 && (!has_failed || waiting.is_stopped) {
                 let what = format!("has {} answers without a receipt", waiting.lost);
@@ -163,7 +201,7 @@ impl Shared {
     }
 
     /// All that wait, after a pause in which others may join them; none once all are sent and no more come.
-    fn next(&self, pause: Duration) -> Option<Vec<Unsent>> {
+    fn next(&self, pause: Duration) -> Option<Vec<Item>> {
         let mut waiting = self.waiting.lock();
         self.changed.wait_while(&mut waiting, |waiting| {
             waiting.statements.is_empty() && !waiting.is_stopped
@@ -201,9 +239,9 @@ impl Shared {
 }
 
 /// The statements of each graph, in their order.
-fn by_graph(statements: Vec<Unsent>) -> impl Iterator<Item = Vec<Unsent>> {
+fn by_graph(items: Vec<Item>) -> impl Iterator<Item = Vec<Unsent>> {
     let mut graphs: HashMap<*const Graph, Vec<Unsent>> = HashMap::new();
-    for statement in statements {
+    for statement in items.into_iter().map(Item::into_unsent) {
         let of_graph = graphs.entry(Arc::as_ptr(&statement.graph)).or_default();
         of_graph.push(statement);
     }

@@ -7,6 +7,8 @@ use retrograph_engine::{Parameters, QueryError};
 use retrograph_graph::value::Value;
 use retrograph_receipt::{Answer, Opening, Plan, ReceiptId, RowOrder, Secret};
 
+use super::rows::Rows;
+use super::values::write_parameters;
 use super::{Answered, Asked, ReceiptError};
 use crate::database::Database;
 
@@ -54,9 +56,9 @@ impl Release {
         let parameters: Parameters = keys.zip(arguments.iter().cloned()).collect();
         let kept = database.keep(Answered {
             asked: Asked {
-                graph: context.read.graph(),
-                text: &format!("CALL {procedure}({})", names.join(", ")),
-                parameters: &parameters,
+                graph: Arc::clone(context.read.graph()),
+                text: format!("CALL {procedure}({})", names.join(", ")),
+                parameters: write_parameters(&parameters),
                 principal: self.actor,
                 purpose: Some(PURPOSE.into()),
                 secret: self.secret,
@@ -66,11 +68,11 @@ impl Release {
             valid_at: None,
             plan: Plan::NotReplayable,
             pins: None,
-            answer,
+            rows: Rows::Hashed(answer),
             order: RowOrder::Total,
             is_complete: true,
         });
-        let kept = kept.and_then(|kept| kept.ok_or(ReceiptError::Full));
-        kept.map(drop).map_err(|error| error.of_query(None))
+        let kept = kept.and_then(|kept| kept.then_some(()).ok_or(ReceiptError::Full));
+        kept.map_err(|error| error.of_query(None))
     }
 }

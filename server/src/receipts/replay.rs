@@ -234,7 +234,7 @@ impl Database {
             rows = rows.keeping(&mut keep);
         }
         self.run_again(graph, opening, moment, &mut rows)?;
-        let root = rows.end().answer.root;
+        let root = rows.end().rows.root(&opening.secret, statement.order).root;
         Ok(Answer {
             root,
             columns: columns.0,

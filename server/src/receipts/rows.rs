@@ -1,13 +1,17 @@
-//! Rows on their way to a client, hashed as it gets them.
+//! Rows on their way to a client, hashed as it gets them. A few are only held, so that the client need not wait for that.
 
 use std::sync::Arc;
 
 use retrograph_engine::{Control, Output, QueryError, RowSink, Ticket, Views};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
+use retrograph_receipt::cbor::Writer;
 use retrograph_receipt::{Answer, AnswerRoot, AnswerTree, RowOrder, Secret};
 
 use super::values::write_shown;
+
+/// The most bytes of rows that are held.
+const HELD_BYTES_MAX: usize = 1 << 10;
 
 /// Is handed the bytes of each row, and the row.
 type Keep<'s> = dyn FnMut(&[u8], &[Output]) + 's;
@@ -16,7 +20,9 @@ type Keep<'s> = dyn FnMut(&[u8], &[Output]) + 's;
 pub(super) struct HashedRows<'s> {
     inner: &'s mut dyn RowSink,
     secret: &'s Secret,
-    answer: Option<Answer>,
+    /// The first rows, until there is a tree.
+    held: Held,
+    answer: Option<Box<Answer>>,
     /// Whether the rows have an order; unless it is given, the query says it.
     order: Option<RowOrder>,
     /// Whether the client wanted no more before the last row.
@@ -27,8 +33,8 @@ pub(super) struct HashedRows<'s> {
 
 /// What has left.
 pub(super) struct Seen {
-    /// The root over the rows.
-    pub answer: AnswerRoot,
+    /// The rows.
+    pub rows: Rows,
     /// Whether their order is stated.
     pub order: RowOrder,
     /// Whether the client wanted all.
@@ -37,11 +43,68 @@ pub(super) struct Seen {
     pub view: Option<(Version, Option<SystemTime>)>,
 }
 
+/// The rows of an answer.
+pub(super) enum Rows {
+    /// The root over them.
+    Hashed(AnswerRoot),
+    /// Few, which are not hashed yet.
+    Held(Held),
+}
+
+impl Rows {
+    /// The root over them.
+    pub fn root(&self, secret: &Secret, order: RowOrder) -> AnswerRoot {
+        match self {
+            Self::Hashed(root) => *root,
+            Self::Held(held) => held.hash(secret, order).finish(),
+        }
+    }
+
+    /// The memory that they take.
+    pub fn bytes(&self) -> usize {
+        match self {
+            Self::Hashed(_) => 0,
+            Self::Held(held) => held.rows.held_bytes() + size_of_val(&held.ends[..]),
+        }
+    }
+}
+
+/// Rows as they are hashed, one behind the other.
+#[derive(Default)]
+pub(super) struct Held {
+    columns: Vec<Arc<str>>,
+    rows: Writer,
+    ends: Vec<usize>,
+}
+
+impl Held {
+    fn push(&mut self, row: &[Value], views: &Views) -> Result<(), QueryError> {
+        self.rows.begin_list();
+        for value in row {
+            write_shown(value, views, &mut self.rows)?;
+        }
+        self.rows.end();
+        self.ends.push(self.rows.as_bytes().len());
+        Ok(())
+    }
+
+    fn hash(&self, secret: &Secret, order: RowOrder) -> Answer {
+        let mut answer = Answer::new(secret, order, &self.columns);
+        let mut start = 0;
+        for &end in &self.ends {
+            answer.push_row(&self.rows.as_bytes()[start..end]);
+            start = end;
+        }
+        answer
+    }
+}
+
 impl<'s> HashedRows<'s> {
     pub fn new(inner: &'s mut dyn RowSink, secret: &'s Secret) -> Self {
         Self {
             inner,
             secret,
+            held: Held::default(),
             answer: None,
             order: None,
             is_cut: false,
@@ -71,15 +134,17 @@ impl<'s> HashedRows<'s> {
         self.answer?.into_tree()
     }
 
+    fn order(&self) -> RowOrder {
+        self.order.unwrap_or(RowOrder::None)
+    }
+
     pub fn end(self) -> Seen {
-        let none: [&str; 0] = [];
-        let order = self.order.unwrap_or(RowOrder::None);
-        let answer = self
-            .answer
-            .unwrap_or_else(|| Answer::new(self.secret, order, none));
         Seen {
-            order,
-            answer: answer.finish(),
+            order: self.order(),
+            rows: match self.answer {
+                Some(answer) => Rows::Hashed(answer.finish()),
+                None => Rows::Held(self.held),
+            },
             is_complete: !self.is_cut,
             view: self.view,
         }
@@ -97,11 +162,11 @@ impl RowSink for HashedRows<'_> {
     }
 
     fn columns(&mut self, columns: &[Arc<str>]) -> Result<(), QueryError> {
-        let answer = Answer::new(self.secret, self.order.unwrap_or(RowOrder::None), columns);
-        self.answer = Some(match self.keep {
-            Some(_) => answer.keeping_leaves(),
-            None => answer,
-        });
+        self.held.columns = columns.to_vec();
+        if self.keep.is_some() {
+            let answer = self.held.hash(self.secret, self.order());
+            self.answer = Some(Box::new(answer.keeping_leaves()));
+        }
         self.inner.columns(columns)
     }
 
@@ -115,6 +180,12 @@ impl RowSink for HashedRows<'_> {
             if let Some(keep) = &mut self.keep {
                 let outputs = row.iter().map(|value| Output::of(value, views));
                 keep(bytes, &outputs.collect::<Result<Vec<_>, _>>()?);
+            }
+        } else {
+            self.held.push(row, views)?;
+            if self.held.rows.as_bytes().len() > HELD_BYTES_MAX {
+                let held = std::mem::take(&mut self.held);
+                self.answer = Some(Box::new(held.hash(self.secret, self.order())));
             }
         }
         self.view.get_or_insert_with(|| {

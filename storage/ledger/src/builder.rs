@@ -75,7 +75,8 @@ impl Builder {
 
     /// The root of the tree as it is now; the tree may grow on.
     pub fn root(&self) -> Hash {
-        let mut levels = (0..LEVELS).filter(|level| self.size >> level & 1 == 1);
+        let used = (u64::BITS - self.size.leading_zeros()) as usize;
+        let mut levels = (0..used).filter(|level| self.size >> level & 1 == 1);
         let Some(lowest) = levels.next() else {
             return empty_root();
         };

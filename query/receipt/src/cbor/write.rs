@@ -55,6 +55,7 @@ impl Writer {
     pub fn with_capacity(bytes: usize) -> Self {
         Self {
             bytes: Vec::with_capacity(bytes),
+            entries: Vec::with_capacity(32),
             ..Self::default()
         }
     }
