@@ -24,6 +24,9 @@ const GATHERED: Duration = Duration::from_millis(10);
 /// How long to wait after a failure.
 const PAUSE: Duration = Duration::from_secs(1);
 
+/// So many failures in a row are reported. Fewer are usual while a member joins, or a leader is elected.
+const FAILURES_REPORTED: u32 = 5;
+
 /// How long a server that stops waits for them.
 const DRAIN_TIME: Duration = Duration::from_secs(3);
 
@@ -169,8 +172,8 @@ impl Drop for Outbox {
 
 impl Shared {
     fn run(&self) {
-        let mut has_failed = false;
-        while let Some(taken) = self.next(if has_failed { PAUSE } else { GATHERED }) {
+        let mut failures = 0_u32;
+        while let Some(taken) = self.next(if failures > 0 { PAUSE } else { GATHERED }) {
             let bytes = |statements: &[Item]| statements.iter().map(Item::bytes).sum::<usize>();
             let taken_bytes = bytes(&taken);
             let (mut left, mut failure) = (Vec::new(), None);
@@ -180,10 +183,10 @@ impl Shared {
                     left.extend(statements.into_iter().map(Item::Statement));
                 }
             }
-            if let Some(reason) = failure.as_ref().filter(|_| !has_failed) {
-                report(SERVER, "cannot state answers yet", reason);
+            failures = failure.as_ref().map_or(0, |_| failures.saturating_add(1));
+            if let Some(reason) = failure.filter(|_| failures == FAILURES_REPORTED) {
+                report(SERVER, "cannot state answers yet", &reason);
             }
-            has_failed = failure.is_some();
             let mut waiting = self.waiting.lock();
             if waiting.is_stopped {
                 waiting.lost += left.len() as u64;
@@ -191,7 +194,7 @@ impl Shared {
             }
             waiting.bytes = waiting.bytes + bytes(&left) - taken_bytes;
             waiting.statements.splice(..0, left);
-            if waiting.lost > 0 && (!has_failed || waiting.is_stopped) {
+            if waiting.lost > 0 && (failures == 0 || waiting.is_stopped) {
                 let what = format!("has {} answers without a receipt", waiting.lost);
                 report(SERVER, &what, "they could not be stated in time");
                 waiting.lost = 0;
