@@ -181,9 +181,15 @@ pub fn load(
     observer: &mut dyn Observer,
     cancelled: &AtomicBool,
 ) -> Result<LoadReport, LoadError> {
+    // Only the leader knows all steps of the job, and only while it leads: else a batch would be loaded twice.
+    let leadership = graph.leadership();
+    if leadership.is_none() && graph.write_failure().is_none() {
+        return Err(CommitError::NotLeading.into());
+    }
     let mut job = jobs::find(graph, &options.job, &source.fingerprint(), options.restart)?;
     let mut loader = Loader {
         graph,
+        leadership,
         options,
         source_name: options
             .source
@@ -222,12 +228,18 @@ pub fn load(
     }
     let second = loader.replay(source, &job)?;
     observer.begins(&loader.report);
-    loader.run(source, second, &job, observer, cancelled)?;
+    let ran = loader.run(source, second, &job, observer, cancelled);
+    // The next run is to find all that this one has committed.
+    let settled = loader.ahead.settle();
+    ran?;
+    settled?;
     Ok(loader.report)
 }
 
 struct Loader<'a> {
     graph: &'a Arc<Graph>,
+    /// Under which the steps of the job were read.
+    leadership: Option<u64>,
     options: &'a LoadOptions,
     source_name: Arc<str>,
     fingerprint: String,
@@ -499,8 +511,16 @@ impl Loader<'_> {
         Ok(())
     }
 
-    /// What the next commit says about itself.
-    fn info(&self, time: Option<SystemTime>, watermark: Watermark) -> CommitInfo {
+    /// What the next commit says about itself. There is none once another leadership has begun.
+    fn info(
+        &self,
+        time: Option<SystemTime>,
+        watermark: Watermark,
+    ) -> Result<CommitInfo, CommitError> {
+        let now = self.graph.leadership();
+        if now.is_some() && now != self.leadership {
+            return Err(CommitError::NotLeading);
+        }
         let first = |text: &str| match self.is_first {
             true => text.to_owned(),
             false => String::new(),
@@ -513,7 +533,7 @@ impl Loader<'_> {
             checksum: Some(self.digest.checksum()),
             ..watermark
         };
-        CommitInfo {
+        Ok(CommitInfo {
             actor: self.options.actor.clone(),
             source: Some(self.source_name.clone()),
             activity: Some("import".into()),
@@ -524,7 +544,7 @@ impl Loader<'_> {
             }),
             asserted_time: time,
             ..CommitInfo::default()
-        }
+        })
     }
 
     /// The state of the job after a part of the source.
@@ -551,7 +571,7 @@ impl Loader<'_> {
             relationships: batch.relationships,
             ..Watermark::default()
         };
-        let info = self.info(time, watermark);
+        let info = self.info(time, watermark)?;
         let committed = if self.options.history {
             let Some((transaction, commit)) = batch.writer.commit_pipelined(info)? else {
                 return Ok(());

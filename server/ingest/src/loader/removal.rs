@@ -129,7 +129,7 @@ impl Loader<'_> {
             state,
             ..Watermark::default()
         };
-        let committed = removal.transaction.commit(self.info(None, watermark))?;
+        let committed = removal.transaction.commit(self.info(None, watermark)?)?;
         self.committed(committed);
         Ok(self.begin_removal())
     }

@@ -96,7 +96,7 @@ impl Loader<'_> {
             ..Watermark::default()
         };
         let options = RunOptions {
-            commit: self.info(time, watermark),
+            commit: self.info(time, watermark)?,
             ..RunOptions::default()
         };
         let engine = self

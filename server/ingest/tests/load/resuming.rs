@@ -2,12 +2,18 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use retrograph_graph::commit::{CommitInfo, JobStep};
-use retrograph_graph::{Graph, Isolation, Sequence};
+use retrograph_graph::kv::MemoryStore;
+use retrograph_graph::replicate::Loopback;
+use retrograph_graph::{CommitError, Graph, GraphOptions, Isolation, Sequence};
 use retrograph_ingest::csv::CsvSource;
 use retrograph_ingest::jsonl::JsonLinesSource;
-use retrograph_ingest::{JobName, LoadError, LoadOptions, Source, checksum_of, origin_of};
+use retrograph_ingest::{
+    JobName, LoadError, LoadOptions, LoadReport, Observer, Progress, Reject, Source, checksum_of,
+    load, origin_of,
+};
 
 use crate::support::{Watch, csv, one, query, run, write};
 
@@ -327,4 +333,67 @@ fn a_relationship_to_rows_without_ids_says_what_the_header_lacks() {
         .load(&graph, &mut source, &options(10))
         .unwrap_err();
     assert!(error.to_string().contains("`id:ID`"), "{error}");
+}
+
+/// Does something after so many commits of a load; 0 is when it has read the steps of its job.
+struct After<F>(u64, F);
+
+impl<F: FnMut()> Observer for After<F> {
+    fn begins(&mut self, report: &LoadReport) {
+        self.progress(report, Progress::default());
+    }
+
+    fn progress(&mut self, report: &LoadReport, _: Progress) {
+        if report.commits == self.0 {
+            (self.1)();
+        }
+    }
+
+    fn reject(&mut self, reject: &Reject) -> std::io::Result<()> {
+        panic!("{reject:?}")
+    }
+}
+
+#[test]
+fn no_batch_is_loaded_twice_whenever_another_leader_has_gone_on_with_the_job() {
+    for (commits, leads_at_first) in [(0, false), (0, true), (1, true), (2, true)] {
+        let folder = tempfile::tempdir().unwrap();
+        let graph = Graph::open(Arc::new(MemoryStore::new()), GraphOptions::default());
+        let (graph, log) = (Arc::new(graph.unwrap()), Loopback::new());
+        log.attach(&graph).unwrap();
+        let source = || input(folder.path(), "csv", &["a", "b", "c", "d"], &[]);
+        let is_cancelled = |is: bool| AtomicBool::new(is);
+        let lead = || graph.lead(Arc::new(log.clone())).unwrap();
+        if !leads_at_first {
+            graph.resign();
+        }
+        let mut overtaken = After(commits, || {
+            lead();
+            let one_batch = &is_cancelled(true);
+            load(
+                &graph,
+                &mut *source(),
+                &options(1),
+                &mut After(0, || ()),
+                one_batch,
+            )
+            .unwrap();
+        });
+        let first = load(
+            &graph,
+            &mut *source(),
+            &options(1),
+            &mut overtaken,
+            &is_cancelled(false),
+        );
+        assert!(
+            matches!(first, Err(LoadError::Commit(CommitError::NotLeading))),
+            "{first:?}"
+        );
+        lead();
+        Watch::default()
+            .load(&graph, &mut *source(), &options(1))
+            .unwrap();
+        assert_eq!(one(&graph, "MATCH (p:P) RETURN count(*)"), "4");
+    }
 }
