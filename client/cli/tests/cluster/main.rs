@@ -89,7 +89,14 @@ impl Member {
                 break format!("http://{address}");
             }
         };
-        thread::spawn(move || said.read_to_end(&mut Vec::new()));
+        // It is shown if the test fails.
+        let name = self.address.clone();
+        let lines = said.lines().map_while(Result::ok);
+        #[allow(
+            clippy::print_stderr,
+            reason = "the test harness keeps only what the macro prints"
+        )]
+        thread::spawn(move || lines.for_each(|line| eprintln!("{name}: {line}")));
         self.running = Some(Running {
             child,
             grpc,
