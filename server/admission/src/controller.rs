@@ -319,7 +319,7 @@ impl Permit {
         self.admission.sleep(self.id, now, wait, None)
     }
 
-    /// The query is over and has used so much, the time aside. Returns what that came to.
+    /// The query is over and has used so much, its own time aside. Returns what that came to.
     pub fn finish(mut self, usage: Usage) -> Units {
         self.end(usage)
     }
@@ -331,7 +331,11 @@ impl Permit {
         let now = self.admission.now();
         let mut inside = self.admission.inside.lock();
         inside.threads.remove(&self.id);
-        let cost = |time| Usage { time, ..usage }.units();
+        let own = |time| Usage {
+            time,
+            ..Usage::default()
+        };
+        let cost = |time| (usage + own(time)).units();
         let units = inside.scheduler.finish(self.id, cost, now);
         self.admission.hand_out(&mut inside, now);
         units

@@ -12,11 +12,13 @@
 //! [`scheduler`] decides, without clock or thread: time comes in as a [`Moment`]. [`Admission`] is the
 //! controller around it at which threads wait. [`Pool`] counts memory: user, tenant, process.
 //!
-//! A query has a [`Ticket`] from its arrival to its end, and holds memory by [`Reservation`]s.
+//! A query has a [`Ticket`] from its arrival to its end, and holds memory by [`Reservation`]s. A long one may
+//! borrow [`Cores`] that are free.
 
 mod bucket;
 mod cancel;
 mod controller;
+mod cores;
 mod fair;
 mod limits;
 mod machine;
@@ -30,6 +32,7 @@ mod units;
 
 pub use cancel::{CancelToken, Watch};
 pub use controller::{Admission, Permit, Settings, Wait};
+pub use cores::{Cores, Loan};
 pub use limits::{BadLimit, Limits};
 pub use machine::machine_bytes;
 pub use memory::{OverBudget, Pool};

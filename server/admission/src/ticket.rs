@@ -90,6 +90,11 @@ impl Ticket {
         &self.requester
     }
 
+    /// How many queries run at its server.
+    pub(crate) fn running(&self) -> usize {
+        self.admission.load().0 as usize
+    }
+
     /// The memory of whom it runs for.
     pub fn pool(&self) -> &Arc<Pool> {
         self.pool
@@ -169,7 +174,7 @@ impl Ticket {
         };
     }
 
-    /// The query is over and has used so much, the time aside. What that came to, if it had begun.
+    /// The query is over and has used so much, its own time aside. What that came to, if it had begun.
     pub fn finish(&self, usage: Usage) -> Option<Charge> {
         let mut progress = self.progress.lock();
         let begun = progress.begun.take()?;

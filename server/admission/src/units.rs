@@ -1,7 +1,7 @@
 //! Request units: one measure for what queries cost.
 //!
 //! A query costs one unit, one more for every 100 rows it scans, for every 100 rows it returns, for every 10
-//! changes it makes, and for every millisecond in which it runs. Time in which it waits for its turn, for
+//! changes it makes, and for every millisecond in which it runs on a core. Time in which it waits for its turn, for
 //! its client or for the disk to acknowledge its commit is not counted.
 
 use std::ops::Add;
