@@ -51,6 +51,7 @@ impl GraphMachine {
     fn open(directory: &Path) -> Arc<Self> {
         let options = RocksOptions {
             resources: RocksResources::new(4 << 20, 16 << 20),
+            ..RocksOptions::default()
         };
         let current = fs::read_to_string(directory.join("current"));
         let store = directory.join(current.unwrap_or_else(|_| "store".to_owned()));

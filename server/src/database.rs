@@ -628,6 +628,7 @@ impl Opening<'_> {
         };
         let options = RocksOptions {
             resources: self.caches.rows.clone(),
+            ..RocksOptions::default()
         };
         let place = Place::new(self.directory.groups(), id, options);
         let store = place.open().map_err(|source| unusable(source.into()))?;

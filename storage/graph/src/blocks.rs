@@ -97,6 +97,11 @@ impl Blocks {
         self.owners[space].insert(grant.block, Owner::from_slice(&grant.owner));
     }
 
+    /// The first id behind all blocks that were given out.
+    pub const fn ids_end(&self, space: Space) -> u64 {
+        self.given[space as usize] * BLOCK_IDS
+    }
+
     /// The granted blocks of nodes and of relationships, ascending.
     pub fn granted(&self) -> [Vec<u64>; 2] {
         std::array::from_fn(|space| self.owners[space].keys().copied().collect())

@@ -87,6 +87,15 @@ pub enum Column {
     Any(Vec<Value>),
 }
 
+/// What the values of a property add up to, where all are integers or null.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct IntegerSum {
+    /// Their sum.
+    pub sum: i128,
+    /// How many are not null.
+    pub count: u64,
+}
+
 /// The code of a null in a [`Column::Dictionary`].
 pub const NULL_CODE: u32 = u32::MAX;
 

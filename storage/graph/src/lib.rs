@@ -68,10 +68,11 @@ pub mod value;
 pub mod vector;
 mod verify;
 
+pub use blocks::BLOCK_IDS;
 pub use build::{AwaitError, Build, BuildWaker, IndexBuild, StepBounds};
 pub use bulk::BulkLoader;
 pub use catalog::ReadCatalog;
-pub use column::{Bitmap, Column, NULL_CODE};
+pub use column::{Bitmap, Column, IntegerSum, NULL_CODE};
 pub use commit::{CommitHeader, CommitInfo, Committed, JobStep};
 pub use condition::Condition;
 pub use digest::{Stretch, StretchEnd};

@@ -9,9 +9,10 @@ use super::directory::{Absorb, Page};
 use super::ids::Life;
 use super::mask::{Mask, each_set, is_set};
 use super::stages::{StageAt, Stages, changes};
+use super::strings::SharedStrings;
 use super::values::{Entries, Values};
 use crate::blocks::BLOCK_IDS;
-use crate::column::{Bitmap, Column, NULL_CODE};
+use crate::column::{Bitmap, Column, IntegerSum, NULL_CODE};
 use crate::condition::Condition;
 use crate::ids::{ElementId, NodeId, RelationshipId};
 use crate::value::Value;
@@ -36,6 +37,12 @@ impl Page for ColumnPage {
 
     fn rows(&self) -> usize {
         self.stages.width()
+    }
+
+    fn share(&mut self, strings: &mut SharedStrings) {
+        for entries in self.stages.entries_mut() {
+            strings.adopt(&mut entries.values);
+        }
     }
 }
 
@@ -167,6 +174,43 @@ impl ColumnPage {
         mask
     }
 
+    /// The sum of the values of some elements; `None` if the page has others than integers.
+    pub fn sum(&self, mut elements: Mask, version: u64) -> Option<IntegerSum> {
+        let stage = self.stages.at(version)?;
+        let mut changed = Vec::new();
+        let mut take = |local: usize| {
+            if elements.contains(local) {
+                elements.set(local, false);
+                changed.push(local as u64);
+            }
+        };
+        stage.each_change(0..usize::MAX, |local, _| take(local));
+        for (local, _) in self.delta.all(version) {
+            take(local as usize);
+        }
+        elements.set_all(stage.width..BLOCK_IDS as usize, false);
+        elements.remove(stage.entries.nulls.as_deref().unwrap_or_default());
+        let mut total = IntegerSum {
+            count: elements.count() as u64,
+            sum: match &stage.entries.values {
+                Values::Int8(values) => elements.sum(values),
+                Values::Int16(values) => elements.sum(values),
+                Values::Int32(values) => elements.sum(values),
+                Values::Int64(values) => elements.sum(values),
+                _ => return None,
+            },
+        };
+        for local in changed {
+            match self.value(local, version) {
+                Value::Null => continue,
+                Value::Int(value) => total.sum += i128::from(value),
+                _ => return None,
+            }
+            total.count += 1;
+        }
+        Some(total)
+    }
+
     /// Appends the values of some elements of the block to a column, which will have about `rows`
     /// rows in the end. Elements that follow one another are given as a range.
     pub fn gather<L: Locals>(&self, locals: L, version: u64, rows: usize, out: &mut Column) {
@@ -187,44 +231,11 @@ impl ColumnPage {
         });
     }
 
-    /// The same for one element. Numbers go from array to array.
-    #[inline]
-    pub fn push(&self, local: u64, version: u64, rows: usize, out: &mut Column) {
-        let stage = self.stages.at(version);
-        let stage = stage.filter(|_| !self.delta.touches(local));
-        let Some((at, stage)) = stage.and_then(|stage| Some((stage.known(local)?, stage))) else {
-            return out.push(self.value(local, version));
-        };
-        match (&stage.entries.values, &mut *out) {
-            (Values::Int8(from), Column::Int { values, .. }) => values.push(from[at].into()),
-            (Values::Int16(from), Column::Int { values, .. }) => values.push(from[at].into()),
-            (Values::Int32(from), Column::Int { values, .. }) => values.push(from[at].into()),
-            (Values::Int64(from), Column::Int { values, .. }) => values.push(from[at]),
-            (Values::DateTime(from, own), Column::DateTime { values, shown, .. })
-                if own == shown =>
-            {
-                values.push(from[at]);
-            }
-            (from @ Values::Dictionary { .. }, out) => out.push(from.get(at)),
-            (from, out) => {
-                stage.shape(rows, out);
-                out.push(from.get(at));
-            }
-        }
-    }
-
-    /// Reads the place that an element is likely to have its value in, so that the processor fetches it.
-    #[inline]
-    pub fn touch(&self, local: u64) -> Option<u64> {
-        let at = local as usize;
-        Some(match &self.stages.latest().values {
-            Values::Int8(from) => *from.get(at)? as u64,
-            Values::Int16(from) => *from.get(at)? as u64,
-            Values::Int32(from) => *from.get(at)? as u64,
-            Values::Int64(from) | Values::DateTime(from, _) => *from.get(at)? as u64,
-            Values::Float(from) => from.get(at)?.to_bits(),
-            Values::Dictionary { codes, .. } => (*codes.get(at)?).into(),
-            Values::None | Values::Bool(_) => 0,
+    /// The array that has most values at a version; none if no element has anything yet.
+    pub(super) fn base(&self, version: u64) -> Option<Base<'_>> {
+        Some(Base {
+            stage: self.stages.at(version)?,
+            delta: Some(&*self.delta).filter(|delta| !delta.is_empty()),
         })
     }
 
@@ -233,6 +244,26 @@ impl ColumnPage {
         let values = (0..BLOCK_IDS).map(|local| self.value(local, version));
         let page = Self::new(values.collect(), Arc::default());
         (page, self.stages.calm(version))
+    }
+}
+
+/// The base of a page as far as it holds at a version.
+pub(super) struct Base<'p> {
+    stage: StageAt<'p, Entries>,
+    delta: Option<&'p Delta<Value>>,
+}
+
+impl<'p> Base<'p> {
+    pub const fn values(&self) -> &'p Values {
+        &self.stage.entries.values
+    }
+
+    /// Whether the value of an element is surely that at its number, and not null.
+    #[inline]
+    pub fn has(&self, local: usize) -> bool {
+        self.stage.is_as_begun(local)
+            && !self.stage.entries.is_null(local)
+            && !self.delta.is_some_and(|delta| delta.touches(local as u64))
     }
 }
 
@@ -294,6 +325,7 @@ impl StageAt<'_, Entries> {
                 Values::Dictionary {
                     codes: from,
                     values: distinct,
+                    ..
                 },
                 Column::Dictionary { codes, values },
             ) if Arc::ptr_eq(distinct, values) || {
@@ -649,10 +681,7 @@ mod tests {
                 let ids: Vec<_> = (0..520).rev().step_by(3).map(NodeId).collect();
                 page.gather(7..510, version, 1_000, &mut column);
                 page.gather(Scattered(&ids), version, 1_000, &mut column);
-                for local in 0..520 {
-                    page.push(local, version, 1_000, &mut column);
-                }
-                let locals = (7..510).chain(ids.iter().map(|id| id.0)).chain(0..520);
+                let locals = (7..510).chain(ids.iter().map(|id| id.0));
                 for (row, local) in locals.enumerate() {
                     let expected = page.value(local, version);
                     assert!(column.get(row).equivalent(&expected), "{version} {local}");

@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use smallvec::SmallVec;
 
 use super::delta::Delta;
+use super::strings::SharedStrings;
 use crate::ids::Version;
 
 /// A slot whose number is larger is never imaged: 2⁶⁴ ids have more blocks than an array can hold.
@@ -49,6 +50,9 @@ pub(crate) trait Page: Default + Send + Sync + 'static {
 
     /// Entries of the base.
     fn rows(&self) -> usize;
+
+    /// Takes what it has in common with the other pages of its directory, before anybody reads it.
+    fn share(&mut self, _strings: &mut SharedStrings) {}
 }
 
 /// A page of the present whose successor can be made from it, without a look at the rows.
@@ -184,6 +188,7 @@ pub(crate) struct Directory<P: Page> {
     /// Stands where there is no page: covers no version.
     absent: Arc<Dated<P>>,
     writing: Mutex<Writing<P>>,
+    strings: Mutex<SharedStrings>,
 }
 
 impl<P: Page> Default for Directory<P> {
@@ -195,6 +200,7 @@ impl<P: Page> Default for Directory<P> {
                 pending: HashMap::new(),
                 bytes: 0,
             }),
+            strings: Mutex::default(),
         }
     }
 }
@@ -268,7 +274,8 @@ impl<P: Page> Directory<P> {
 
     /// Puts a page of the present in place of the one before, which goes on to answer versions up
     /// to `recorded`. Returns whether it did: everything may have been cleared meanwhile.
-    pub fn install(&self, at: u64, from: Version, recorded: Version, page: P) -> bool {
+    pub fn install(&self, at: u64, from: Version, recorded: Version, mut page: P) -> bool {
+        page.share(&mut self.strings.lock());
         let mut writing = self.writing.lock();
         match writing.pending.remove(&at) {
             Some(pending) if Arc::ptr_eq(&pending, page.delta()) => {}
@@ -296,7 +303,8 @@ impl<P: Page> Directory<P> {
     }
 
     /// Adds a page of the past. Returns whether another one of an interval had to make way for it.
-    pub fn install_past(&self, at: u64, dated: Dated<P>) -> bool {
+    pub fn install_past(&self, at: u64, mut dated: Dated<P>) -> bool {
+        dated.page.share(&mut self.strings.lock());
         let mut writing = self.writing.lock();
         let Some(slot) = self.slot(at) else {
             return false;

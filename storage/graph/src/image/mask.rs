@@ -70,6 +70,37 @@ impl Mask {
         true
     }
 
+    /// The sum of the integers that stand at its numbers.
+    pub fn sum<T: Copy + Into<i64>>(&self, values: &[T]) -> i128 {
+        let mut sum = 0;
+        for (word, values) in self.0.iter().zip(values.chunks(64)) {
+            let wide = |value: &T| -> i64 { (*value).into() };
+            sum += match (*word, size_of::<T>()) {
+                // The narrower the sum, the more of them the processor adds at a time.
+                (u64::MAX, 1) => values.iter().map(|it| wide(it) as i16).sum::<i16>().into(),
+                (u64::MAX, 2) => values.iter().map(|it| wide(it) as i32).sum::<i32>().into(),
+                (u64::MAX, 4) => values.iter().map(wide).sum::<i64>().into(),
+                (u64::MAX, _) => values.iter().map(|it| i128::from(wide(it))).sum(),
+                (mut word, _) => {
+                    let mut part = 0;
+                    while word != 0 {
+                        part += i128::from(wide(&values[word.trailing_zeros() as usize]));
+                        word &= word - 1;
+                    }
+                    part
+                }
+            };
+        }
+        sum
+    }
+
+    /// Takes out the numbers whose bits are set in some words.
+    pub fn remove(&mut self, words: &[u64]) {
+        for (own, word) in self.0.iter_mut().zip(words) {
+            *own &= !word;
+        }
+    }
+
     /// Appends what `make` makes of the first `limit` numbers.
     #[inline]
     pub fn extend<T: Copy>(&self, limit: usize, make: impl Fn(usize) -> T, out: &mut Vec<T>) {

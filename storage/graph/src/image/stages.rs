@@ -183,11 +183,6 @@ impl<T> Stages<T> {
         self.earlier.iter().chain([&self.last])
     }
 
-    /// The entries of the last stage.
-    pub const fn latest(&self) -> &T {
-        &self.last.entries
-    }
-
     /// Bytes of memory, given those of the entries of a stage.
     pub fn bytes(&self, of_entries: impl Fn(&T) -> usize) -> usize {
         let of_changes = |changes: &Changes| size_of::<Changes>() + 6 * changes.locals.len();
@@ -195,6 +190,12 @@ impl<T> Stages<T> {
             of_entries(&stage.entries) + stage.changes.as_deref().map_or(0, of_changes)
         };
         size_of_val::<[Stage<T>]>(&self.earlier) + self.all().map(of_stage).sum::<usize>()
+    }
+
+    /// The entries of all stages.
+    pub fn entries_mut(&mut self) -> impl Iterator<Item = &mut T> {
+        let stages = self.earlier.iter_mut().chain([&mut self.last]);
+        stages.map(|stage| &mut stage.entries)
     }
 
     /// The entries of the last base.
@@ -244,6 +245,12 @@ impl<T> StageAt<'_, T> {
     /// Whether the base says all at every version of the stage.
     pub const fn is_constant(&self) -> bool {
         self.changes.is_none()
+    }
+
+    /// Whether an element has its entry in the base throughout the stage.
+    #[inline]
+    pub fn is_as_begun(&self, local: usize) -> bool {
+        local < self.width && !self.changes.is_some_and(|it| it.changed.contains(local))
     }
 
     /// The entry of an element, if it has one.

@@ -35,6 +35,8 @@ pub(super) enum Values {
     Dictionary {
         codes: Box<[u16]>,
         values: Arc<[Value]>,
+        /// Whether the values are those that [pages share](super::strings).
+        is_shared: bool,
     },
 }
 
@@ -56,8 +58,13 @@ impl Entries {
             Values::Int64(values) | Values::DateTime(values, _) => values.len() * 8,
             Values::Float(values) => values.len() * 8,
             Values::Bool(values) => values.len(),
-            Values::Dictionary { codes, values } => {
-                let heap: usize = values.iter().map(heap_bytes).sum();
+            Values::Dictionary {
+                codes,
+                values,
+                is_shared,
+            } => {
+                let own = values.iter().filter(|_| !is_shared);
+                let heap: usize = own.map(heap_bytes).sum();
                 codes.len() * 2 + size_of_val::<[Value]>(values) + heap
             }
         };
@@ -167,6 +174,7 @@ impl Values {
         Self::Dictionary {
             codes: codes.into(),
             values: distinct.into(),
+            is_shared: false,
         }
     }
 
@@ -194,13 +202,13 @@ impl Values {
             Self::Float(values) => Value::Float(values[entry]),
             Self::Bool(values) => Value::Bool(values[entry]),
             Self::DateTime(values, shown) => shown.value(values[entry]),
-            Self::Dictionary { codes, values } => values[usize::from(codes[entry])].clone(),
+            Self::Dictionary { codes, values, .. } => values[usize::from(codes[entry])].clone(),
         }
     }
 
     /// A bit for each value that is not null and meets a condition, which is asked once of each that is kept.
     fn meeting(&self, condition: &Condition, nulls: &[u64]) -> Vec<u64> {
-        if let Self::Dictionary { codes, values } = self {
+        if let Self::Dictionary { codes, values, .. } = self {
             let meets: Vec<bool> = values.iter().map(|value| condition.holds(value)).collect();
             return bits_but(nulls, codes, |code| meets[usize::from(*code)]);
         }

@@ -74,6 +74,8 @@ impl Default for RocksResources {
 pub struct RocksOptions {
     /// What it shares with other stores.
     pub resources: RocksResources,
+    /// Other options for all families, as RocksDB reads them from text; for measuring what ours are worth.
+    pub changes: String,
 }
 
 /// A store on disk.
@@ -105,7 +107,7 @@ impl RocksStore {
         database.set_log_level(LogLevel::Warn);
         database.set_stats_dump_period_sec(0);
         let families = Family::ALL.into_iter().map(|family| {
-            let options = family_options(family, &options.resources)?;
+            let options = family_options(family, options)?;
             Ok(ColumnFamilyDescriptor::new(family.name(), options))
         });
         let db = families
@@ -134,14 +136,14 @@ impl RocksStore {
     }
 }
 
-fn family_options(family: Family, resources: &RocksResources) -> Result<Options, rocksdb::Error> {
+fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb::Error> {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_block_size(if is_history(family) {
         HISTORY_BLOCK_BYTES
     } else {
         BLOCK_BYTES
     });
-    blocks.set_block_cache(&resources.cache);
+    blocks.set_block_cache(&of.resources.cache);
     blocks.set_format_version(6);
     blocks.set_cache_index_and_filter_blocks(true);
     blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
@@ -166,7 +168,10 @@ fn family_options(family: Family, resources: &RocksResources) -> Result<Options,
             true,
         );
     }
-    Ok(options)
+    match of.changes.is_empty() {
+        true => Ok(options),
+        false => options.get_options_from_string(&of.changes),
+    }
 }
 
 /// Whether the rows of a family are written once and asked for seldom, so that their size counts for

@@ -4,8 +4,7 @@
 //! neighbours do, are read one by one from pages that are looked up once. A long run without a page is one
 //! pass over its rows. What may have been written by the transaction itself is read one by one.
 
-use std::hint::black_box;
-use std::ops::{BitXor, ControlFlow, Range};
+use std::ops::{ControlFlow, Range};
 
 use super::{GraphRead, Result, place};
 use crate::blocks::{BLOCK_IDS, Space};
@@ -14,6 +13,7 @@ use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
 use crate::image::column::{ColumnPage, Scattered};
 use crate::image::directory::Found;
+use crate::image::scattered::{self, Place};
 
 /// Ids with fewer runs within one block are read run by run.
 const RUNS_MAX: usize = 8;
@@ -25,10 +25,7 @@ const PAGES_MAX: usize = 1_024;
 const PASS_IDS_MIN: usize = 256;
 
 /// So many rows of a pass count as one miss of their page.
-const ROWS_PER_MISS: usize = 128;
-
-/// So many pages are taken to be in the cache of the processor.
-const PAGES_CACHED: usize = 32;
+pub(super) const ROWS_PER_MISS: usize = 128;
 
 /// The ids as a range, if they follow one another without a gap.
 fn row_of<T: Copy>(ids: &[T], id_of: impl Fn(T) -> u64) -> Option<Range<u64>> {
@@ -140,37 +137,43 @@ impl GraphRead {
             return self.properties(space, ids, id_of, key, out);
         }
         // The number of the page of a block has its place by the block, and gives way to another one that has the same.
-        let places = ids.len().next_power_of_two().clamp(32, PAGES_MAX);
-        let (mut known, mut pages) = (vec![(u64::MAX, 0); places], Vec::new());
-        let number_of = |element: &T| {
+        let slots = ids.len().next_power_of_two().clamp(32, PAGES_MAX);
+        let (mut known, mut pages) = (vec![(u64::MAX, 0); slots], Vec::new());
+        let place_of = |element: &T| {
             let id = id_of(*element);
-            let (block, number) = &mut known[(id / BLOCK_IDS) as usize & (places - 1)];
+            let (block, number) = &mut known[(id / BLOCK_IDS) as usize & (slots - 1)];
             if *block != id / BLOCK_IDS {
                 (*block, *number) = (id / BLOCK_IDS, pages.len());
                 pages.push(self.column_page(space, id, key));
             }
-            *number
+            (*number as u32, (id % BLOCK_IDS) as u32)
         };
-        let numbers: Vec<usize> = ids.iter().map(number_of).collect();
+        let places: Vec<Place> = ids.iter().map(place_of).collect();
         let pages: Vec<_> = pages.iter().map(|it| Some(&it.as_ref()?.page)).collect();
-        let elements = || {
-            ids.iter()
-                .zip(&numbers)
-                .map(|(id, page)| (*id, pages[*page]))
-        };
-        if pages.len() > PAGES_CACHED {
-            // In so short a loop the processor waits for many at once, and has them at hand in the next.
-            let touch = |(id, page): (T, Option<&ColumnPage>)| page?.touch(id_of(id) % BLOCK_IDS);
-            black_box(elements().filter_map(touch).fold(0, BitXor::bitxor));
+        if self.own.is_some() {
+            for id in ids {
+                self.note_point(|| fact::element((*id).into()));
+            }
         }
-        *out = Column::default();
-        for (element, page) in elements() {
-            match page {
-                Some(page) => {
-                    self.note_point(|| fact::element(element.into()));
-                    page.push(id_of(element) % BLOCK_IDS, self.rows.0, ids.len(), out);
+        let value = |row: usize| {
+            let (page, local) = places[row];
+            match pages[page as usize] {
+                Some(page) => Ok(page.value(local.into(), self.rows.0)),
+                None => self.property(ids[row].into(), key),
+            }
+        };
+        match scattered::gather(&pages, &places, self.rows.0) {
+            Some((column, open)) => {
+                *out = column;
+                for row in open {
+                    out.set(row, value(row)?);
                 }
-                None => out.push(self.property(element.into(), key)?),
+            }
+            None => {
+                *out = Column::default();
+                for row in 0..ids.len() {
+                    out.push(value(row)?);
+                }
             }
         }
         Ok(())

@@ -51,6 +51,12 @@ impl GraphRead {
         })
     }
 
+    /// Whether it notes what is read through it, as that of a transaction does too.
+    #[must_use]
+    pub const fn is_noting(&self) -> bool {
+        self.own.is_some()
+    }
+
     /// What was read through a view that is [noting](Self::noting).
     #[must_use]
     pub fn noted(&self) -> Option<Noted> {

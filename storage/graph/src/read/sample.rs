@@ -6,7 +6,6 @@ use std::iter::successors;
 use super::{GraphRead, NodeData, Result, ScanCursor};
 use crate::blocks::BLOCK_IDS;
 use crate::ids::{LabelId, TypeId};
-use crate::rows::Key;
 
 /// How many relationships are looked at in each place.
 const SAMPLED: usize = 2;
@@ -33,21 +32,17 @@ impl GraphRead {
             let from = |block| blocks.relationships_from(block, &[type_id]);
             successors(from(0), |block| from(block + 1)).collect()
         };
-        let (mut ends, mut last) = (Vec::new(), None);
+        let (mut ends, mut next) = (Vec::new(), 0);
         for place in 0..PLACES {
             let at = place * blocks.len() as u64 * (BLOCK_IDS / PLACES);
             let Some(block) = blocks.get((at / BLOCK_IDS) as usize) else {
                 break;
             };
             // Where much was deleted, the search from one place ends beyond the next: no gap is passed twice.
-            let before = (block * BLOCK_IDS + at % BLOCK_IDS).checked_sub(1);
-            let mut cursor = ScanCursor::default();
-            if let Some(before) = before.max(last) {
-                cursor.after = Some(Key::from_slice(&before.to_be_bytes()));
-            }
+            let mut cursor = ScanCursor::from_id(next.max(block * BLOCK_IDS + at % BLOCK_IDS));
             read.visit_relationships(&[type_id], &mut cursor, SAMPLED, |found| {
                 let (id, _, start, end) = found;
-                last = Some(id.0);
+                next = id.0 + 1;
                 ends.push(if is_start { start } else { end });
             })?;
             if cursor.is_done() {

@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use super::columns::ROWS_PER_MISS;
 use super::valid::Caught;
 use super::{GraphRead, Result, ends_of, not_a_relationship, place, proceed};
 use crate::blocks::{BLOCK_IDS, Space};
@@ -28,6 +29,16 @@ pub struct ScanCursor {
 }
 
 impl ScanCursor {
+    /// A cursor of a scan by ids that leaves out those before one.
+    #[must_use]
+    pub fn from_id(first: u64) -> Self {
+        let before = first.checked_sub(1);
+        Self {
+            after: before.map(|before| Key::from_slice(&before.to_be_bytes())),
+            done: false,
+        }
+    }
+
     /// Whether the scan has come to its end.
     #[must_use]
     pub const fn is_done(&self) -> bool {
@@ -41,7 +52,9 @@ impl ScanCursor {
         after.map_or_else(Key::new, |after| prefix_end(after))
     }
 
-    pub(super) fn next_id(&self) -> u64 {
+    /// The id from which a scan by ids goes on.
+    #[must_use]
+    pub fn next_id(&self) -> u64 {
         let last = self
             .after
             .as_ref()
@@ -57,7 +70,29 @@ impl ScanCursor {
     }
 }
 
+/// Says for each row that a scan reads whether it counts as one more miss of its page: a pass over many takes as long as
+/// building that.
+fn misses_by_rows() -> impl FnMut() -> bool {
+    let mut rows = 0;
+    move || {
+        rows += 1;
+        rows % ROWS_PER_MISS == 0
+    }
+}
+
 impl GraphRead {
+    /// An id that is behind those of all nodes.
+    #[must_use]
+    pub fn node_ids_end(&self) -> u64 {
+        self.replica.blocks.read().ids_end(Space::Nodes)
+    }
+
+    /// An id that is behind those of all relationships.
+    #[must_use]
+    pub fn relationship_ids_end(&self) -> u64 {
+        self.replica.blocks.read().ids_end(Space::Relationships)
+    }
+
     /// Appends at most `limit` nodes in ascending order.
     pub fn scan_nodes(
         &self,
@@ -224,7 +259,7 @@ impl GraphRead {
     /// Visits the nodes from `first` on as stored, ascending, until `visit` returns false: block by
     /// block, from a page if there is one.
     fn each_node(&self, first: NodeId, mut visit: impl FnMut(NodeId) -> bool) -> Result<()> {
-        let mut next = first.0;
+        let (mut next, mut counts_as_miss) = (first.0, misses_by_rows());
         loop {
             let block = self.replica.blocks.read().nodes_from(next / BLOCK_IDS);
             let Some(block) = block else { return Ok(()) };
@@ -239,6 +274,9 @@ impl GraphRead {
             } else {
                 let stored = self.stored();
                 stored.scan_block(NodeId(next).into(), &mut |element, _| {
+                    if counts_as_miss() {
+                        self.replica.images.records(Space::Nodes, next, self.rows);
+                    }
                     goes_on = visit(NodeId(place(element).1));
                     Ok(proceed(goes_on))
                 })?;
@@ -371,7 +409,7 @@ impl GraphRead {
         types: &[TypeId],
         mut visit: impl FnMut(RelationshipRow) -> bool,
     ) -> Result<()> {
-        let mut next = first.0;
+        let (mut next, mut counts_as_miss) = (first.0, misses_by_rows());
         loop {
             let blocks = self.replica.blocks.read();
             let block = blocks.relationships_from(next / BLOCK_IDS, types);
@@ -388,6 +426,9 @@ impl GraphRead {
             } else {
                 let element = RelationshipId(next).into();
                 self.stored().scan_block(element, &mut |element, record| {
+                    if counts_as_miss() {
+                        self.replica.images.ends(block, self.rows);
+                    }
                     let id = RelationshipId(place(element).1);
                     let Some((type_id, from, to)) = record.ends() else {
                         return Err(not_a_relationship(id));

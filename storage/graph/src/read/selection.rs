@@ -7,8 +7,9 @@ use smallvec::SmallVec;
 
 use super::{GraphRead, ScanCursor};
 use crate::blocks::{BLOCK_IDS, Space};
+use crate::column::IntegerSum;
 use crate::condition::Condition;
-use crate::ids::{LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::image::directory::Found;
 use crate::image::ends::EndsPage;
 use crate::image::mask::Mask;
@@ -95,6 +96,18 @@ impl GraphRead {
     ) -> Option<Selection> {
         let all = self.next_relationships(types, cursor)?;
         self.select(Space::Relationships, all, conditions, cursor)
+    }
+
+    /// The sum of a property of what was selected; `None` unless a page has it as integers.
+    #[must_use]
+    pub fn sum_of(&self, selection: &Selection, key: KeyId) -> Option<IntegerSum> {
+        let space = match selection.ends {
+            Some(_) => Space::Relationships,
+            None => Space::Nodes,
+        };
+        let images = &self.replica.images;
+        let found = images.column(space, key, selection.block, self.rows)?;
+        found.page.sum(selection.mask.clone(), self.rows.0)
     }
 
     /// What a scan has not given yet of the next block of relationships.
