@@ -5,8 +5,8 @@ use super::expression::{Expression, Slot};
 use super::operator::{Operator, Pipeline, Step};
 use super::slots::{SlotSet, expression_reads, may_raise};
 
-/// Moves what a projection computes behind the ORDER BY with a LIMIT that follows it, as far as that does not need it and
-/// nothing can fail.
+/// Moves what a projection computes behind the ORDER BY with a LIMIT that follows it, as far as its first key does not need it
+/// and nothing can fail.
 pub fn pipeline(pipeline: &mut Pipeline) {
     let mut elements = SlotSet::new();
     let mut at = 0;
@@ -35,10 +35,21 @@ fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
             limit: Some(_),
             ..
         },
-    ) = (&mut projection.operator, &sort.operator)
+    ) = (&mut projection.operator, &mut sort.operator)
     else {
         return None;
     };
+    // A property that only breaks ties is read by the sort, for the rows that get so far.
+    for key in keys.iter_mut().skip(1) {
+        let mut computed = items.iter();
+        let found = computed
+            .find(|(slot, _)| matches!(key.expression, Expression::Slot(of) if of == *slot));
+        if let Some((_, property @ Expression::Property(..))) = found
+            && !may_raise(property, elements)
+        {
+            key.expression = property.clone();
+        }
+    }
     let wanted: SlotSet = keys
         .iter()
         .flat_map(|key| expression_reads(&key.expression))

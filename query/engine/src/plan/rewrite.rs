@@ -26,7 +26,7 @@ pub struct Rewrites {
     pub drop_unused: bool,
     /// Follow a variable-length pattern to its distinct ends where duplicates are dropped later.
     pub ends_only: bool,
-    /// Answer plain counts from what the store keeps.
+    /// Answer plain counts from what the store keeps, and count rows in place of what no row lacks.
     pub stored_counts: bool,
     /// Add up degrees where relationships are only counted, and group nothing that is one row a group.
     pub degrees: bool,
@@ -87,6 +87,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites) {
     if rewrites.late_columns {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| late::pipeline(pipeline));
     }
+    if rewrites.stored_counts {
+        each_pipeline(&mut plan.pipeline, &mut count_rows);
+    }
     let columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
     liveness::mark(&mut plan.pipeline, columns, rewrites.drop_unused);
     if rewrites.ends_only {
@@ -96,6 +99,31 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites) {
     let mut next = 0;
     number(&mut plan.pipeline, &mut next);
     plan.step_count = next;
+}
+
+/// Has rows counted where a scan has given each an element that is counted, which then need not be carried along.
+fn count_rows(pipeline: &mut Pipeline) {
+    let mut found = Vec::new();
+    for step in &mut pipeline.steps {
+        match &mut step.operator {
+            Operator::ScanNodes { node, .. } => found.push(*node),
+            Operator::ScanRelationships {
+                relationship,
+                start,
+                end,
+                ..
+            } => found.extend([*relationship, *start, *end]),
+            Operator::Aggregate { aggregates, .. } => {
+                for call in aggregates {
+                    if !call.distinct && counts_rows(call, &found) {
+                        (call.aggregator, call.arguments) = (Aggregator::CountRows, Vec::new());
+                    }
+                }
+                found.clear();
+            }
+            _ => {}
+        }
+    }
 }
 
 /// `MATCH (n:L) RETURN count(*)` and `MATCH ()-[r:T]->() RETURN count(r)`: nothing but a scan and a
