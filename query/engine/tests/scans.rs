@@ -1,11 +1,14 @@
 //! Scans of many elements answer from pages as they do from rows, at every version: with filters that they apply
-//! themselves, with degrees, and with the first rows of an order.
+//! themselves, with degrees, with the first rows of an order, and shared among threads.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use retrograph_engine::{AsOf, Collected, Engine, EngineSettings, Output, Parameters, RunOptions};
+use retrograph_engine::{
+    AsOf, Collected, Engine, EngineSettings, Output, Parameters, QueryError, RunOptions,
+};
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
@@ -13,20 +16,22 @@ use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
 /// Several blocks of nodes and of relationships, then changes of every kind. The last ones are few, and stay in deltas.
 const HISTORY: [&str; 8] = [
     "UNWIND range(0, 8999) AS i CREATE (:N {i: i, x: i * 7919 % 1000, f: i % 50 / 4.0, s: 'v' + i % 7,
+        small: CASE WHEN i % 100 > 0 THEN i % 256 - 128 END, large: 4000000000000 - i,
+        late: 'w' + i / 1000, mixed: CASE WHEN i < 5000 THEN 'u' + i % 3 ELSE 'u' + i END,
         t: datetime({epochSeconds: i * 31 % 5000})})-[:R {x: i * 31 % 1000}]->(:M {i: i})",
     "MATCH (n:N) WHERE n.i % 11 = 0 DETACH DELETE n",
     "MATCH (n:N)-[r:R]->() WHERE n.i % 13 = 0 SET n.x = n.x + 100000, r.x = null",
     "MATCH (n:N)-[:R]->(m) WHERE n.i % 9 = 0 CREATE (n)-[:R {x: 500.5}]->(m), (n)-[:S {x: 999}]->(m)",
     "MATCH (n:N) WHERE n.i > 8000 AND n.i % 5 = 0 SET n.x = 'text'",
     "MATCH (n:N) WHERE n.i % 17 = 0 REMOVE n:N",
-    "MATCH (n:N)-[r:R]->() WHERE n.i % 500 = 1 SET n.x = -5, n.s = 'v3' DELETE r",
+    "MATCH (n:N)-[r:R]->() WHERE n.i % 500 = 1 SET n.x = -5, n.s = 'v3', n.small = 1000 DELETE r",
     "MATCH (n:N)-[:R]->(m) WHERE n.i % 700 = 2 SET m:N, m.x = 777 CREATE (n)-[:R {x: 900}]->(n)",
 ];
 
 /// From this step of the history on, the present has its pages.
 const WARM_FROM: usize = 6;
 
-const QUERIES: [&str; 13] = [
+const QUERIES: [&str; 21] = [
     "MATCH (n:N) WHERE n.x > 500 RETURN count(*)",
     "MATCH (n:N) WHERE 200 <= n.x < 400.5 AND n.s = 'v3' RETURN n.i, n.f",
     "MATCH (n:N) WHERE n.f >= 12 AND n.t < datetime({epochSeconds: 2000}) AND n.i % 2 = 0 RETURN sum(n.i)",
@@ -39,6 +44,14 @@ const QUERIES: [&str; 13] = [
     "UNWIND [1, 2] AS k OPTIONAL MATCH ()-[r:R]->() WHERE r.x <= 3 RETURN k, count(r)",
     "MATCH (n:N) RETURN n.s AS s, count(*), max(n.t), sum(n.f) ORDER BY s",
     "MATCH (n) RETURN n.s AS s, count(*)",
+    "MATCH (n:N) WITH n ORDER BY n.i * 7919 % 9001 RETURN n.s, n.x, n.f, n.t, n.small, n.late, n.mixed",
+    "MATCH (n:N) RETURN n.late, n.mixed, count(*), avg(n.i)",
+    "MATCH (m:M)<--(n) RETURN n.x AS x, m.i % 5 AS rest, n.s AS s, n.i AS i ORDER BY rest DESC, s, i LIMIT 30",
+    "MATCH (n:N) RETURN sum(n.i), count(*), avg(n.i)",
+    "MATCH (n:N) WHERE n.i < 8000 RETURN avg(n.x), sum(n.small), sum(n.large), sum(n.none)",
+    "MATCH ()-[r:R]->() RETURN sum(r.x), count(*)",
+    "MATCH (n:N) WHERE n.x = 5 OR n.small > 100 OR n.x < n.i AND n.s <> 'v1' RETURN count(*)",
+    "MATCH (n:N) RETURN n.x > 500 OR n.small = 3 AS one, n.x > 500 AND n.f > 1 AS all, count(*)",
     "MATCH (n:N) RETURN COUNT { (n)-[:R]->() } AS degree, count(*) ORDER BY degree",
 ];
 
@@ -119,4 +132,95 @@ fn the_first_rows_of_an_order_are_those_of_the_whole() {
             assert_eq!(first, whole[..limit], "{order}, {limit}");
         }
     }
+}
+
+/// Beside those above: what depends on the order of rows, what fails, and what other threads cannot do.
+const IN_ORDER: [&str; 13] = [
+    "MATCH (n:N) RETURN collect(n.i), collect(DISTINCT n.s), count(DISTINCT n.x), stDev(n.f)",
+    "MATCH (n) RETURN n.i % 1013, n.s, collect(n.x), percentileDisc(DISTINCT n.i, 0.5), min(n.t)",
+    "MATCH (n:N)-[:R]->(m) RETURN count(DISTINCT m), count(DISTINCT CASE WHEN n.i > 7000 THEN 1 ELSE m END)",
+    "MATCH (n) RETURN count(DISTINCT CASE WHEN n.i < 10 THEN n.i ELSE n END)",
+    "MATCH (a)-[r]-(b) RETURN b, count(*), sum(r.x)",
+    "MATCH (n:N) OPTIONAL MATCH (n)-[:S]->(m) RETURN m.i % 3, count(n), max(COUNT { (n)--() })",
+    "MATCH (n:M) RETURN n.i ORDER BY n.i % 3 DESC LIMIT 40",
+    "MATCH (n) WHERE n.i > 8500 RETURN n.i, n.s ORDER BY n.s",
+    "MATCH ()-[r]->(m) RETURN r, m.i ORDER BY r.x SKIP 7000",
+    "MATCH (n:N) RETURN sum(n.x)",
+    "MATCH (n) RETURN sum(CASE WHEN n:M THEN n.i / (n.i - 8000) ELSE toInteger(n.i > 8900) * n.x END)",
+    "MATCH (n:N) CALL (n) { AS OF VERSION 1 MATCH (n)-->(m) RETURN m } RETURN collect(m.i)",
+    "UNWIND [1, 2] AS k CALL (k) { MATCH (n:N) RETURN sum(n.i * k) AS sum } RETURN sum",
+];
+
+fn sharing(cores: usize) -> Engine {
+    Engine::new(EngineSettings {
+        cores,
+        shared_after: Duration::ZERO,
+        past_answers_bytes_max: 0,
+        ..EngineSettings::default()
+    })
+}
+
+fn ask(
+    engine: &Engine,
+    graph: &Arc<Graph>,
+    text: &str,
+    options: &RunOptions,
+) -> Result<Vec<Vec<Output>>, QueryError> {
+    let mut found = Collected::default();
+    engine.run(graph, text, &Parameters::new(), options, &mut found)?;
+    Ok(found.rows)
+}
+
+#[test]
+fn shared_scans_give_the_rows_and_errors_of_one_thread_in_their_order() {
+    let (alone, shared) = (sharing(1), sharing(4));
+    let mut failures = 0;
+    for memory in [ImageMemory::default(), ImageMemory::new(0)] {
+        let graph = graph(memory);
+        for change in HISTORY {
+            run(&graph, change, None);
+        }
+        graph.warm().unwrap();
+        for text in QUERIES.into_iter().chain(IN_ORDER) {
+            // With little memory, helpers give up or fail.
+            for (version, memory_bytes_max) in
+                [(None, None), (Some(5), None), (None, Some(6 << 20))]
+            {
+                let options = RunOptions {
+                    as_of: version.map(|version| AsOf::Version(Version(version))),
+                    memory_bytes_max,
+                    ..RunOptions::default()
+                };
+                let answer =
+                    |engine| ask(engine, &graph, text, &options).map_err(|it| it.to_string());
+                let (expected, lent) = (answer(&alone), shared.cores_lent());
+                assert_eq!(answer(&shared), expected, "{text} at {version:?}");
+                let is_shared = shared.cores_lent() > lent;
+                assert!(
+                    is_shared || !IN_ORDER.contains(&text),
+                    "{text}: {:?}",
+                    expected.err()
+                );
+                failures += usize::from(expected.is_err());
+            }
+        }
+    }
+    assert_eq!((alone.cores_lent(), failures), (0, 12));
+}
+
+#[test]
+fn a_shared_scan_ends_when_its_time_is_over() {
+    let (graph, engine) = (graph(ImageMemory::default()), sharing(3));
+    run(&graph, HISTORY[0], None);
+    let endless = "MATCH (n) UNWIND range(0, CASE WHEN n:M THEN 1000000000000 ELSE 0 END) AS i RETURN sum(i % 7)";
+    let options = RunOptions {
+        timeout: Some(Duration::from_secs(3)),
+        ..RunOptions::default()
+    };
+    let ended = ask(&engine, &graph, endless, &options);
+    assert!(
+        matches!(ended, Err(QueryError::TimedOut { .. })),
+        "{ended:?}"
+    );
+    assert!(engine.cores_lent() > 0);
 }

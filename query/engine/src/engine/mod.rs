@@ -26,6 +26,7 @@ use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, RwLock};
+use retrograph_admission::Cores;
 use retrograph_admission::Reservation;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::Version;
@@ -71,6 +72,10 @@ pub struct EngineSettings {
     pub timeout: Option<Duration>,
     /// How often a statement that met a write conflict is run again.
     pub retries_max: u32,
+    /// How many cores queries have. A long scan is shared among those that are free.
+    pub cores: usize,
+    /// For how long a scan runs alone before that; twice as much work has to be left.
+    pub shared_after: Duration,
     /// The source of `datetime()` and its kin.
     pub clock: Arc<dyn Clock>,
     /// Which rewrites the planner makes. The rows are the same with any of them: leaving some out is
@@ -86,6 +91,8 @@ impl Default for EngineSettings {
             memory_bytes_max: 1 << 30,
             timeout: None,
             retries_max: 100,
+            cores: std::thread::available_parallelism().map_or(1, usize::from),
+            shared_after: Duration::from_millis(1),
             clock: Arc::new(MachineClock),
             rewrites: Rewrites::default(),
         }
@@ -135,6 +142,7 @@ pub struct Engine {
     settings: EngineSettings,
     cache: PlanCache,
     past_answers: PastAnswers,
+    cores: Cores,
     procedures: RwLock<Arc<Procedures>>,
     csv: RwLock<Option<Arc<dyn CsvSource>>>,
     host: Arc<Host>,
@@ -304,6 +312,7 @@ impl Engine {
         let procedures = Procedures::new(Arc::clone(&host));
         Self {
             past_answers: PastAnswers::new(settings.past_answers_bytes_max),
+            cores: Cores::new(settings.cores),
             settings,
             cache,
             procedures: RwLock::new(Arc::new(procedures)),
@@ -311,6 +320,12 @@ impl Engine {
             host,
             contended: Arc::default(),
         }
+    }
+
+    /// How often a free core was lent to a scan.
+    #[must_use]
+    pub fn cores_lent(&self) -> u64 {
+        self.cores.loans()
     }
 
     /// What the plan cache has done.

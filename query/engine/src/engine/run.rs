@@ -19,9 +19,10 @@ use super::{Engine, Inner, OpenTransaction, view_of};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
+use crate::base::repeats::Repeats;
 use crate::base::summary::{Consistency, Counters, StepProfile, Summary};
 use crate::exec::batch::Batch;
-use crate::exec::context::{Commits, Context, Limits, Times, read_only};
+use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
 use crate::exec::pipeline::{Flow, Sink, run_nested};
 use crate::exec::transactions::{check_commit, within_transaction};
 use crate::exec::vector::value_bytes;
@@ -328,12 +329,18 @@ impl Run<'_> {
         );
         context.caller = Some(self.caller);
         context.last = self.last;
+        context.drops_failing_rows = self.options.drops_failing_rows;
         if let Some((transaction, statement, reservation)) = writer {
             context.write_to(transaction, statement, reservation);
         }
         if prepared.mode == Some(StatementMode::Profile) {
             context.profile(count_steps(&plan.pipeline));
         }
+        let only_reads = prepared.repeats != Repeats::Never && !context.read().is_noting();
+        context.help = (only_reads && prepared.mode.is_none()).then_some(Help {
+            cores: &self.engine.cores,
+            after: self.engine.settings.shared_after,
+        });
         let options = self.options;
         context.commits = self.commits.map(|graph| Commits {
             graph,

@@ -23,6 +23,8 @@ pub(crate) struct Account {
     scanned: Cell<u64>,
     returned: Cell<u64>,
     written: Cell<u64>,
+    /// How long other threads worked for it.
+    helped: Cell<Duration>,
 }
 
 impl Account {
@@ -93,6 +95,11 @@ impl Account {
         self.written.set(self.written.get().saturating_add(changes));
     }
 
+    /// Counts the time of another thread.
+    pub(crate) fn helped(&self, time: Duration) {
+        self.helped.set(self.helped.get().saturating_add(time));
+    }
+
     /// The ticket, for those who know when to pause.
     pub(crate) const fn ticket(&self) -> Option<&Arc<Ticket>> {
         self.ticket.as_ref()
@@ -111,7 +118,7 @@ impl Account {
             scanned: self.scanned.get(),
             returned: self.returned.get(),
             written: self.written.get(),
-            time: Duration::ZERO,
+            time: self.helped.get(),
         }
     }
 

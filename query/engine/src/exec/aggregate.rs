@@ -5,23 +5,20 @@
 //! bits. Groups leave in the order in which they first appeared.
 
 use std::borrow::Cow;
-use std::slice;
-use std::sync::Arc;
 
-use hashbrown::HashMap;
-use retrograph_graph::NULL_CODE;
+use retrograph_graph::IntegerSum;
 use retrograph_graph::ids::NodeId;
-use retrograph_graph::value::order::exact_int;
 use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
+use super::groups::Groups;
 use super::id_set::IdSet;
 use super::key_table::KeyTable;
 use super::pipeline::{Flow, Rest, push_in_parts};
-use super::vector::{NULL_ID, Nulls, Vector, value_bytes};
+use super::vector::{Nulls, Vector, value_bytes};
 use crate::base::error::QueryError;
 use crate::functions::{Accumulator, Aggregator};
 use crate::plan::operator::AggregateCall;
@@ -34,40 +31,6 @@ pub(crate) struct AggregateState {
     /// The row with which the pipeline began: the slots that are neither keys nor aggregates.
     entry: Batch,
     charged: usize,
-}
-
-/// How many strings of a batch are found by address; more than these are hardly shared.
-const SHARED_TEXTS_MAX: usize = 256;
-
-/// Stands where the group of a value has not been looked up.
-const NO_GROUP: u32 = u32::MAX;
-
-/// Numbers groups.
-struct Groups {
-    /// The groups of a single key that is a node.
-    by_node: HashMap<u64, u32, foldhash::fast::RandomState>,
-    /// The groups of a single key that is an integer, or a float equal to one.
-    by_int: HashMap<i64, u32, foldhash::fast::RandomState>,
-    /// The groups of the strings of the batch at hand by address and length.
-    by_text: HashMap<(usize, usize), u32, foldhash::fast::RandomState>,
-    /// The groups of the values of the dictionary seen last, [`NO_GROUP`] where not known yet.
-    by_code: Vec<u32>,
-    /// That dictionary.
-    dictionary: Arc<[Value]>,
-    /// All others.
-    keys: KeyTable,
-    /// For each key of `keys` its group.
-    by_key: Vec<u32>,
-    /// The key of each group.
-    order: Vec<GroupKey>,
-    width: usize,
-}
-
-enum GroupKey {
-    /// A single key.
-    Single(Value),
-    /// The key with this number in the table.
-    Key(u32),
 }
 
 /// One aggregate of all groups.
@@ -87,132 +50,6 @@ enum Aggregate {
         groups: Vec<Accumulator>,
         seen: KeyTable,
     },
-}
-
-impl Groups {
-    fn new(width: usize) -> Self {
-        Self {
-            by_node: HashMap::default(),
-            by_int: HashMap::default(),
-            by_text: HashMap::default(),
-            by_code: Vec::new(),
-            dictionary: Arc::default(),
-            keys: KeyTable::new(width),
-            by_key: Vec::new(),
-            order: Vec::new(),
-            width,
-        }
-    }
-
-    fn of_node(&mut self, node: NodeRef) -> u32 {
-        let order = &mut self.order;
-        *self.by_node.entry(node.id.0).or_insert_with(|| {
-            order.push(GroupKey::Single(Value::Node(node)));
-            (order.len() - 1) as u32
-        })
-    }
-
-    /// `value` is the key as the query gave it, `int` the integer that it equals.
-    fn of_int(&mut self, int: i64, value: impl FnOnce() -> Value) -> u32 {
-        let order = &mut self.order;
-        *self.by_int.entry(int).or_insert_with(|| {
-            order.push(GroupKey::Single(value()));
-            (order.len() - 1) as u32
-        })
-    }
-
-    fn of_single(&mut self, value: &Value) -> u32 {
-        match value {
-            Value::Node(node) => self.of_node(*node),
-            Value::Int(int) => self.of_int(*int, || value.clone()),
-            Value::Float(float) => match exact_int(*float) {
-                Some(int) => self.of_int(int, || value.clone()),
-                None => self.of_key(slice::from_ref(value)),
-            },
-            _ => self.of_key(slice::from_ref(value)),
-        }
-    }
-
-    /// The group of a value of the batch at hand. Strings of a column often share their memory, for
-    /// pages keep each distinct one once; then the address finds the group without reading it.
-    fn of_item(&mut self, value: &Value) -> u32 {
-        let Value::String(text) = value else {
-            return self.of_single(value);
-        };
-        let place = (text.as_ptr().addr(), text.len());
-        if let Some(group) = self.by_text.get(&place) {
-            return *group;
-        }
-        let group = self.of_key(slice::from_ref(value));
-        if self.by_text.len() < SHARED_TEXTS_MAX {
-            self.by_text.insert(place, group);
-        }
-        group
-    }
-
-    /// Has codes stand for the values of a dictionary. Each is looked up once, also over many batches with the same one.
-    fn take_dictionary(&mut self, values: &Arc<[Value]>) {
-        if !Arc::ptr_eq(values, &self.dictionary) {
-            self.dictionary = Arc::clone(values);
-            self.by_code.clear();
-            self.by_code.resize(values.len(), NO_GROUP);
-        }
-    }
-
-    /// The groups of codes of a dictionary.
-    fn of_codes(&mut self, codes: &[u32], values: &Arc<[Value]>) -> Vec<u32> {
-        self.take_dictionary(values);
-        let mut groups = Vec::with_capacity(codes.len());
-        // Most are known, and are looked up without a branch; the others afterwards, in their order.
-        for codes in codes.chunks(64) {
-            let (first, by_code) = (groups.len(), &self.by_code[..]);
-            let known = codes.iter().map(|code| by_code.get(*code as usize));
-            groups.extend(known.map(|group| group.copied().unwrap_or(NO_GROUP)));
-            if groups[first..].contains(&NO_GROUP) {
-                for (group, code) in groups[first..].iter_mut().zip(codes) {
-                    *group = self.of_code(*code, values);
-                }
-            }
-        }
-        groups
-    }
-
-    /// The same where rows are only counted: the groups that have any, each with how many.
-    fn count_codes(&mut self, codes: &[u32], values: &Arc<[Value]>) -> Vec<(u32, u64)> {
-        self.take_dictionary(values);
-        // Null has the last place.
-        let place = |code: u32| values.len().min(code as usize);
-        let (mut counts, mut seen) = (vec![0_u32; values.len() + 1], Vec::new());
-        for &code in codes {
-            let count = &mut counts[place(code)];
-            if *count == 0 {
-                seen.push(code);
-            }
-            *count += 1;
-        }
-        let group = |code| (self.of_code(code, values), counts[place(code)].into());
-        seen.into_iter().map(group).collect()
-    }
-
-    fn of_code(&mut self, code: u32, values: &[Value]) -> u32 {
-        if code == NULL_CODE {
-            return self.of_key(&[Value::Null]);
-        }
-        let code = code as usize;
-        if self.by_code[code] == NO_GROUP {
-            self.by_code[code] = self.of_single(&values[code]);
-        }
-        self.by_code[code]
-    }
-
-    fn of_key(&mut self, key: &[Value]) -> u32 {
-        let (number, is_new) = self.keys.number(key);
-        if is_new {
-            self.by_key.push(self.order.len() as u32);
-            self.order.push(GroupKey::Key(number));
-        }
-        self.by_key[number as usize]
-    }
 }
 
 impl Aggregate {
@@ -263,6 +100,71 @@ impl Aggregate {
         }
     }
 
+    /// Adds so many rows to each of some groups, if it is `count(*)`.
+    fn count(&mut self, rows: impl IntoIterator<Item = (u32, u64)>) {
+        if let Self::Rows(counts) = self {
+            let counts = &mut counts[..];
+            for (group, rows) in rows {
+                counts[group as usize] += rows;
+            }
+        }
+    }
+
+    /// Turns the nodes that were counted into keys, so that other values can join them.
+    fn make_keys(&mut self) -> Result<(), QueryError> {
+        let Self::Nodes(nodes) = self else {
+            return Ok(());
+        };
+        let (mut count, mut seen) = (Accumulator::new(Aggregator::Count), KeyTable::new(2));
+        for id in nodes.ids() {
+            let node = Value::Node(NodeRef {
+                id: NodeId(id),
+                view: 0,
+            });
+            count.push(&node, None)?;
+            seen.number(&[Value::Int(0), node]);
+        }
+        *self = Self::Distinct {
+            aggregator: Aggregator::Count,
+            groups: vec![count],
+            seen,
+        };
+        Ok(())
+    }
+
+    /// Takes what another has seen, whose groups have these numbers here.
+    fn merge(&mut self, mut other: Self, numbers: &[u32]) -> Result<(), QueryError> {
+        if let (Self::Nodes(nodes), Self::Nodes(more)) = (&mut *self, &other) {
+            more.ids().for_each(|id| _ = nodes.insert(id));
+            return Ok(());
+        }
+        self.make_keys()?;
+        other.make_keys()?;
+        match (self, other) {
+            (Self::Plain { groups, .. }, Self::Plain { groups: more, .. }) => {
+                for (group, more) in numbers.iter().zip(more) {
+                    groups[*group as usize].merge(more);
+                }
+            }
+            (Self::Distinct { groups, seen, .. }, Self::Distinct { seen: more, .. }) => {
+                for key in more.keys() {
+                    let mut key: SmallVec<[Value; 3]> = key.into();
+                    let Value::Int(group) = &mut key[0] else {
+                        continue;
+                    };
+                    *group = numbers[*group as usize].into();
+                    let group = *group as usize;
+                    if seen.number(&key).1 {
+                        groups[group].push(&key[1], key.get(2))?;
+                    }
+                }
+            }
+            (own, Self::Rows(more)) => own.count(numbers.iter().copied().zip(more)),
+            _ => debug_assert!(false, "aggregates of different calls"),
+        }
+        Ok(())
+    }
+
     fn finish(&mut self, group: usize) -> Result<Value, QueryError> {
         match self {
             Self::Rows(counts) => Ok(Value::Int(i64::try_from(counts[group]).unwrap_or(i64::MAX))),
@@ -275,14 +177,8 @@ impl Aggregate {
     }
 }
 
-/// Which group each row of a batch belongs to.
-enum Numbers {
-    /// All to the only one.
-    One,
-    Each(Vec<u32>),
-    /// Only how many belong to which, as no aggregate asks for more.
-    Counts(Vec<(u32, u64)>),
-}
+/// The group of each row of a batch; none where there is only one.
+type Numbers = Option<Vec<u32>>;
 
 impl AggregateState {
     /// An empty state.
@@ -307,9 +203,7 @@ impl AggregateState {
     }
 
     fn clear(&mut self) {
-        if self.groups.width > 0 {
-            self.groups = Groups::new(self.groups.width);
-        }
+        self.groups.clear();
         self.aggregates.iter_mut().for_each(Aggregate::clear);
     }
 
@@ -321,32 +215,30 @@ impl AggregateState {
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
-        let numbers = self.number_rows(keys, batch, context)?;
-        let groups = if keys.is_empty() {
-            1
-        } else {
-            self.groups.order.len()
-        };
-        let mut bytes = self.groups.keys.bytes() + self.groups.order.len() * 48 + groups * 16;
+        let vectors = keys
+            .iter()
+            .map(|(_, key)| eval(key, batch, context))
+            .collect::<Result<SmallVec<[_; 4]>, _>>()?;
+        let counts_rows = |aggregate: &Aggregate| matches!(aggregate, Aggregate::Rows(_));
+        if let [vector] = &vectors[..]
+            && let Vector::Dictionary { codes, values } = &**vector
+            && self.aggregates.iter().all(counts_rows)
+        {
+            let counted = self.groups.count_codes(codes, values);
+            for aggregate in &mut self.aggregates {
+                aggregate.grow(self.groups.count());
+                aggregate.count(counted.iter().copied());
+            }
+            return context.charge_at_least("Aggregate", self.bytes());
+        }
+        let numbers = (!keys.is_empty()).then(|| self.groups.of_rows(&vectors, batch.rows));
         for (aggregate, call) in self.aggregates.iter_mut().zip(calls) {
-            if matches!(aggregate, Aggregate::Rows(_)) {
-                aggregate.grow(groups);
-                if let Aggregate::Rows(counts) = aggregate {
-                    match &numbers {
-                        Numbers::One => counts[0] += batch.rows as u64,
-                        Numbers::Each(numbers) => {
-                            let counts = &mut counts[..];
-                            numbers
-                                .iter()
-                                .for_each(|group| counts[*group as usize] += 1);
-                        }
-                        Numbers::Counts(of_groups) => {
-                            for (group, rows) in of_groups {
-                                counts[*group as usize] += rows;
-                            }
-                        }
-                    }
-                }
+            aggregate.grow(self.groups.count());
+            match &numbers {
+                None => aggregate.count([(0, batch.rows as u64)]),
+                Some(numbers) => aggregate.count(numbers.iter().map(|group| (*group, 1))),
+            }
+            if counts_rows(aggregate) {
                 continue;
             }
             let arguments = call
@@ -361,104 +253,54 @@ impl AggregateState {
             if let Aggregate::Nodes(nodes) = aggregate
                 && !count_nodes(nodes, argument, batch.rows)
             {
-                // Something that is no node: what was counted so far becomes keys.
-                let old = std::mem::take(nodes);
-                *aggregate = Aggregate::distinct(Aggregator::Count, 1);
-                aggregate.grow(1);
-                if let Aggregate::Distinct { groups, seen, .. } = aggregate {
-                    for id in old.ids() {
-                        let node = NodeRef {
-                            id: NodeId(id),
-                            view: 0,
-                        };
-                        seen.number(&[Value::Int(0), Value::Node(node)]);
-                        groups[0].push(&Value::Node(node), None)?;
-                    }
-                }
+                aggregate.make_keys()?;
             }
-            aggregate.grow(groups);
             let grown = take(aggregate, argument, second, &numbers, batch.rows)?;
-            bytes += match aggregate {
-                Aggregate::Nodes(nodes) => nodes.bytes(),
-                Aggregate::Distinct { seen, groups, .. } => seen.bytes() + groups.len() * 64,
-                Aggregate::Plain { groups, .. } => groups.len() * 64,
-                Aggregate::Rows(_) => 0,
-            };
             if grown > 0 {
                 context.charge("Aggregate", grown)?;
                 self.charged += grown;
             }
         }
-        context.charge_at_least("Aggregate", bytes)
+        context.charge_at_least("Aggregate", self.bytes())
     }
 
-    fn number_rows(
-        &mut self,
-        keys: &[(Slot, Expression)],
-        batch: &Batch,
-        context: &mut Context<'_>,
-    ) -> Result<Numbers, QueryError> {
-        if keys.is_empty() {
-            return Ok(Numbers::One);
-        }
-        let vectors = keys
-            .iter()
-            .map(|(_, key)| eval(key, batch, context))
-            .collect::<Result<SmallVec<[_; 4]>, _>>()?;
-        let groups = &mut self.groups;
-        let only_counts = || {
-            self.aggregates
-                .iter()
-                .all(|it| matches!(it, Aggregate::Rows(_)))
-        };
-        if let [vector] = &vectors[..]
-            && let Vector::Dictionary { codes, values } = &**vector
-            && only_counts()
-        {
-            return Ok(Numbers::Counts(groups.count_codes(codes, values)));
-        }
-        let rows = 0..batch.rows;
-        let numbers = match &vectors[..] {
-            [vector] => match &**vector {
-                Vector::Nodes { ids, view } => rows
-                    .map(|row| match ids[row].0 {
-                        NULL_ID => groups.of_key(&[Value::Null]),
-                        _ => groups.of_node(NodeRef {
-                            id: ids[row],
-                            view: *view,
-                        }),
-                    })
-                    .collect(),
-                Vector::Int {
-                    values,
-                    nulls: None,
-                } => rows
-                    .map(|row| groups.of_int(values[row], || Value::Int(values[row])))
-                    .collect(),
-                Vector::NodeRange { first, view } => rows
-                    .map(|row| {
-                        let id = NodeId(first.0 + row as u64);
-                        groups.of_node(NodeRef { id, view: *view })
-                    })
-                    .collect(),
-                Vector::Dictionary { codes, values } => groups.of_codes(codes, values),
-                Vector::Any(values) => {
-                    groups.by_text.clear();
-                    values.iter().map(|value| groups.of_item(value)).collect()
-                }
-                vector => rows.map(|row| groups.of_single(&vector.get(row))).collect(),
-            },
-            vectors => {
-                let mut key: SmallVec<[Value; 4]> = SmallVec::new();
-                rows.map(|row| {
-                    key.clear();
-                    key.extend(vectors.iter().map(|vector| vector.get(row)));
-                    groups.of_key(&key)
-                })
-                .collect()
+    /// Takes so many rows of an aggregation without keys, with the sum of each argument that is added up.
+    pub(crate) fn push_sums(&mut self, rows: usize, sums: impl IntoIterator<Item = IntegerSum>) {
+        let mut sums = sums.into_iter();
+        for aggregate in &mut self.aggregates {
+            aggregate.grow(1);
+            aggregate.count([(0, rows as u64)]);
+            if let Aggregate::Plain { groups, .. } = aggregate {
+                groups[0].push_sum(sums.next().unwrap_or_default());
             }
-        };
-        Ok(Numbers::Each(numbers))
+        }
+    }
+
+    /// Takes what another state of the same step has, as if its rows came now.
+    pub(crate) fn merge(
+        &mut self,
+        other: Self,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        context.charge("Aggregate", other.charged)?;
+        self.charged += other.charged;
+        let numbers = self.groups.of_groups(&other.groups);
+        for (aggregate, other) in self.aggregates.iter_mut().zip(other.aggregates) {
+            aggregate.grow(self.groups.count());
+            aggregate.merge(other, &numbers)?;
+        }
+        context.charge_at_least("Aggregate", self.bytes())
+    }
+
+    /// The bytes of the groups, without the values that aggregates keep.
+    fn bytes(&self) -> usize {
+        let aggregates = self.aggregates.iter().map(|aggregate| match aggregate {
+            Aggregate::Nodes(nodes) => nodes.bytes(),
+            Aggregate::Distinct { seen, groups, .. } => seen.bytes() + groups.len() * 64,
+            Aggregate::Plain { groups, .. } => groups.len() * 64,
+            Aggregate::Rows(_) => 0,
+        });
+        self.groups.bytes() + self.groups.count() * 16 + aggregates.sum::<usize>()
     }
 
     /// Pushes on a row for each group.
@@ -470,11 +312,7 @@ impl AggregateState {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
-        let count = if keys.is_empty() {
-            1
-        } else {
-            self.groups.order.len()
-        };
+        let count = self.groups.count();
         if count == 0 {
             return Ok(Flow::More);
         }
@@ -494,10 +332,7 @@ impl AggregateState {
             _ => Vector::from_values(values),
         };
         for (place, (slot, _)) in keys.iter().enumerate() {
-            let values = self.groups.order.iter().map(|key| match key {
-                GroupKey::Single(value) => value.clone(),
-                GroupKey::Key(number) => self.groups.keys.value(*number, place).clone(),
-            });
+            let values = (0..count).map(|group| self.groups.key(group, place).clone());
             batch.set(*slot, vector(values.collect()));
         }
         for (aggregate, call) in self.aggregates.iter_mut().zip(calls) {
@@ -543,7 +378,7 @@ fn take(
         Aggregate::Rows(_) | Aggregate::Nodes(_) => Ok(0),
         Aggregate::Plain { aggregator, groups } => {
             let keeps = keeps_values(*aggregator);
-            if let (Numbers::One, None) = (numbers, second) {
+            if let (None, None) = (numbers, second) {
                 match argument {
                     Vector::Int { values, nulls } => {
                         let known = without_nulls(values, nulls);
@@ -570,6 +405,24 @@ fn take(
                     }
                     _ => {}
                 }
+            }
+            if let (Aggregator::Count, Some(numbers)) = (*aggregator, numbers) {
+                for (row, group) in numbers.iter().enumerate() {
+                    groups[*group as usize].push_rows((!argument.is_null(row)).into());
+                }
+                return Ok(0);
+            }
+            if let (Aggregator::Sum | Aggregator::Avg, Some(numbers)) = (*aggregator, numbers)
+                && let Vector::Int {
+                    values,
+                    nulls: None,
+                } = argument
+            {
+                for (group, value) in numbers.iter().zip(values) {
+                    let (sum, count) = ((*value).into(), 1);
+                    groups[*group as usize].push_sum(IntegerSum { sum, count });
+                }
+                return Ok(0);
             }
             let mut bytes = 0;
             for row in 0..rows {
@@ -627,10 +480,7 @@ fn without_nulls<'v, T: Copy>(values: &'v [T], nulls: &Nulls) -> Cow<'v, [T]> {
 }
 
 fn group_of(numbers: &Numbers, row: usize) -> usize {
-    match numbers {
-        Numbers::One | Numbers::Counts(_) => 0,
-        Numbers::Each(numbers) => numbers[row] as usize,
-    }
+    numbers.as_ref().map_or(0, |numbers| numbers[row] as usize)
 }
 
 /// Whether an aggregate remembers every value.

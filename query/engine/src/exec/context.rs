@@ -4,10 +4,10 @@
 //! the query (number 0) is set to what the step's clause may see: in a transaction, the own writes of
 //! earlier clauses, or of its own clause too for steps that update. Element values say by number in
 //! which view they are read.
-//!
-//! A subquery that writes runs once for each row, and each run is a *turn*: it sees all that earlier
-//! turns wrote, by later clauses too. The rows that leave the turns wait at a barrier, behind which a
-//! turn of its own begins that sees them all ([`Context::catch_up`]).
+
+mod helpers;
+mod memory;
+mod turns;
 
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
@@ -37,6 +37,8 @@ use crate::base::summary::{Counters, StepProfile};
 use crate::functions::CallContext;
 use crate::plan::Step;
 use crate::plan::expression::{KeyToken, LabelToken, TypeToken};
+
+pub(crate) use helpers::Help;
 
 /// How long and how large an execution may become.
 #[derive(Debug, Default)]
@@ -88,14 +90,6 @@ impl Writer<'_> {
     }
 }
 
-/// The turns of one subquery, for the rows that reach it together.
-pub(crate) struct Turns {
-    /// The turn around it.
-    outer: u32,
-    /// The first of its own.
-    first: Option<Sequence>,
-}
-
 /// The elements that the statement has deleted.
 #[derive(Default)]
 pub(crate) struct Deleted {
@@ -143,6 +137,12 @@ pub(crate) struct Context<'a> {
     pub(crate) planner: Planner,
     /// How subqueries in transactions of their own commit; `None` within a transaction.
     pub(crate) commits: Option<Commits<'a>>,
+    /// The cores that its scans may ask for; none unless it only reads, and repeats.
+    pub(crate) help: Option<Help<'a>>,
+    /// Whether a row is dropped for which a filter fails.
+    pub(crate) drops_failing_rows: bool,
+    /// Whether it works for the context of another thread.
+    is_helper: bool,
     limits: &'a Limits,
     memory_bytes: usize,
     /// What the execution's own changes take.
@@ -150,7 +150,7 @@ pub(crate) struct Context<'a> {
     ticks: u32,
     statement_time_us: i64,
     transaction_time_us: i64,
-    clock: &'a dyn Fn() -> i64,
+    clock: &'a (dyn Fn() -> i64 + Sync),
     /// Who runs the statement, if that is known.
     pub(crate) caller: Option<&'a Caller>,
     profiler: Option<Box<Profiler>>,
@@ -184,7 +184,7 @@ pub(crate) struct Times<'a> {
     /// The start of the transaction.
     pub(crate) transaction_us: i64,
     /// The clock.
-    pub(crate) clock: &'a dyn Fn() -> i64,
+    pub(crate) clock: &'a (dyn Fn() -> i64 + Sync),
 }
 
 /// What [`Context::leave`] restores.
@@ -264,6 +264,9 @@ impl<'a> Context<'a> {
             csv: None,
             planner,
             commits: None,
+            help: None,
+            drops_failing_rows: false,
+            is_helper: false,
             limits,
             memory_bytes: 0,
             changes_bytes: 0,
@@ -326,6 +329,9 @@ impl<'a> Context<'a> {
             csv: self.csv.clone(),
             planner: self.planner,
             commits: None,
+            help: None,
+            drops_failing_rows: false,
+            is_helper: false,
             caller: self.caller,
             limits: self.limits,
             memory_bytes: self.memory_bytes,
@@ -495,54 +501,6 @@ impl<'a> Context<'a> {
         result
     }
 
-    /// Begins to run a subquery that writes, once for each row.
-    pub(crate) fn begin_turns(&self) -> Turns {
-        Turns {
-            outer: self.turn(),
-            first: None,
-        }
-    }
-
-    /// Begins the next run of a subquery. The runs before are over: what they saw on the way nobody
-    /// asks for any more.
-    pub(crate) fn next_turn(&mut self, turns: &mut Turns) {
-        let Some(writer) = &mut self.writer else {
-            return;
-        };
-        writer.next_turn();
-        let begin = writer.sequence(0);
-        match turns.first {
-            None => turns.first = Some(begin),
-            Some(first) => writer.transaction.settle(first, begin),
-        }
-    }
-
-    /// Returns to the turn around a subquery.
-    pub(crate) fn end_turns(&mut self, turns: &Turns) {
-        self.set_turn(turns.outer);
-    }
-
-    /// The running turn.
-    pub(crate) fn turn(&self) -> u32 {
-        self.writer.as_ref().map_or(0, |writer| writer.turn)
-    }
-
-    /// Returns to a turn.
-    pub(crate) fn set_turn(&mut self, turn: u32) {
-        if let Some(writer) = &mut self.writer {
-            writer.turn = turn;
-        }
-    }
-
-    /// Begins a turn that sees the writes of all before it, unless this one does.
-    pub(crate) fn catch_up(&mut self) {
-        if let Some(writer) = &mut self.writer
-            && writer.turns > writer.turn
-        {
-            writer.next_turn();
-        }
-    }
-
     /// The number of the view of a moment, which the query may already have.
     pub(crate) fn view_at(&mut self, moment: Moment) -> Result<ViewNumber, QueryError> {
         if let Some(number) = self.past.get(&moment) {
@@ -576,6 +534,9 @@ impl<'a> Context<'a> {
 
     /// Adds a view; gives its number.
     pub(crate) fn add_view(&mut self, view: GraphRead) -> Result<ViewNumber, QueryError> {
+        if self.is_helper {
+            return Err(QueryError::Cancelled);
+        }
         let number = self.views.reads.len();
         // They last as long as the query.
         self.charge("Views", 2 * size_of::<GraphRead>())?;
@@ -607,93 +568,6 @@ impl<'a> Context<'a> {
     pub(crate) fn note_work(&mut self) {
         let ticks = std::mem::take(&mut self.ticks);
         self.limits.account.scanned(u64::from(ticks));
-    }
-
-    /// Takes memory for an operator.
-    pub(crate) fn charge(
-        &mut self,
-        operator: &'static str,
-        bytes: usize,
-    ) -> Result<(), QueryError> {
-        if let Some(profiler) = &mut self.profiler {
-            profiler.hold(|held| held.saturating_add(bytes));
-        }
-        self.memory_bytes = self.memory_bytes.saturating_add(bytes);
-        self.check_memory(operator, self.memory_bytes)?;
-        self.limits.account.operators(operator, self.memory_bytes)
-    }
-
-    /// Fails if operators that hold so much are, with the execution's changes, above its limit.
-    fn check_memory(&self, operator: &'static str, bytes: usize) -> Result<(), QueryError> {
-        let limit_bytes = self.limits.memory_bytes_max;
-        if bytes.saturating_add(self.changes_bytes) > limit_bytes {
-            return Err(QueryError::OutOfMemory {
-                operator,
-                limit_bytes,
-            });
-        }
-        Ok(())
-    }
-
-    /// Takes memory for what an operator has changed by now.
-    pub(crate) fn charge_changes(&mut self, operator: &'static str) -> Result<(), QueryError> {
-        let Some(writer) = &mut self.writer else {
-            return Ok(());
-        };
-        let bytes = writer.transaction.memory_bytes();
-        let [before, last] = &mut writer.memory;
-        if bytes <= *last {
-            return Ok(());
-        }
-        if let Some(profiler) = &mut self.profiler {
-            profiler.hold(|held| held.saturating_add(bytes - *last));
-        }
-        *last = bytes;
-        self.changes_bytes = bytes.saturating_sub(*before);
-        if bytes > Reservation::FREE_BYTES {
-            let elsewhere = self.limits.account.taken();
-            let reservation = writer.reservation;
-            reservation.cover_beside(operator, bytes, elsewhere)?;
-        }
-        self.limits.account.changes(self.changes_bytes);
-        self.check_memory(operator, self.memory_bytes)
-    }
-
-    /// Fails if an operator's own memory alone is above the limit; for memory that grows and shrinks
-    /// within one call.
-    pub(crate) fn charge_at_least(
-        &self,
-        operator: &'static str,
-        bytes: usize,
-    ) -> Result<(), QueryError> {
-        if let Some(profiler) = &self.profiler {
-            profiler.need(bytes);
-        }
-        let bytes = self.memory_bytes.saturating_add(bytes);
-        self.check_memory(operator, bytes)?;
-        self.limits.account.cover(operator, bytes)
-    }
-
-    /// How many more bytes the query may take.
-    pub(crate) fn memory_left(&self) -> usize {
-        self.limits
-            .memory_bytes_max
-            .saturating_sub(self.memory_bytes)
-            .saturating_sub(self.changes_bytes)
-    }
-
-    /// Gives memory back.
-    pub(crate) fn release(&mut self, bytes: usize) {
-        if let Some(profiler) = &mut self.profiler {
-            profiler.hold(|held| held.saturating_sub(bytes));
-        }
-        self.memory_bytes = self.memory_bytes.saturating_sub(bytes);
-        self.limits.account.released(self.memory_bytes);
-    }
-
-    /// Memory for the changes of a transaction of its own.
-    pub(crate) fn reservation(&self) -> Reservation {
-        self.limits.account.reservation()
     }
 
     /// Waits for something that needs no slot: a commit, or others' commits.

@@ -26,8 +26,16 @@ fn in_parts(
     batch: &Batch,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    if batch.rows < 2 || !matches!(error, QueryError::Runtime(_)) {
+    if !matches!(error, QueryError::Runtime(_)) {
         return Err(error);
+    }
+    if batch.rows < 2 {
+        let is_dropped = context.drops_failing_rows && matches!(step.operator, Operator::Filter(_));
+        return if is_dropped {
+            Ok(Flow::More)
+        } else {
+            Err(error)
+        };
     }
     let rows = super::batch::all_rows(batch.rows);
     let (first, second) = rows.split_at(batch.rows / 2);

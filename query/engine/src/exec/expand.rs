@@ -10,7 +10,7 @@ use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
-use super::batch::{Batch, all_rows};
+use super::batch::Batch;
 use super::context::Context;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
@@ -482,13 +482,14 @@ pub(crate) fn degree(
     let mut degrees = degrees(walk, &batch, context)?;
     if degrees.contains(&0) {
         // Which rows stay cannot be foreseen, so nothing branches on it.
-        let (mut rows, mut kept) = (all_rows(batch.rows), 0);
-        for row in 0..batch.rows {
-            (rows[kept], degrees[kept]) = (row as u32, degrees[row]);
-            kept += usize::from(degrees[row] > 0);
+        let (mut rows, mut kept) = (vec![0; batch.rows], 0);
+        for (row, degree) in (0..).zip(&degrees) {
+            rows[kept] = row;
+            kept += usize::from(*degree > 0);
         }
-        degrees.truncate(kept);
-        batch = batch.gather(&rows[..kept], live);
+        rows.truncate(kept);
+        degrees = rows.iter().map(|row| degrees[*row as usize]).collect();
+        batch = batch.gather(&rows, live);
     }
     batch.retain(live);
     batch.set(slot, Vector::ints(degrees));

@@ -17,6 +17,7 @@ use smallvec::SmallVec;
 use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::liveness::expression_slots;
+use super::scan::known;
 use super::vector::Vector;
 use super::{elements, kernels, lists, subquery};
 use crate::base::error::{QueryError, RuntimeError};
@@ -366,27 +367,65 @@ fn junction(
         }
         return Ok(Vector::Constant(result.map_or(Value::Null, Value::Bool)));
     }
-    let mut result = vec![Some(!decisive); batch.rows];
-    let mut open = all_rows(batch.rows);
+    let (mut decided, mut unknown) = (vec![false; batch.rows], vec![false; batch.rows]);
     for part in parts {
-        let values = eval_on(part, batch, &open, context)?;
-        let mut still_open = Vec::with_capacity(open.len());
-        for (at, &row) in open.iter().enumerate() {
-            match kernels::ternary(&values, at)? {
-                Some(truth) if truth == decisive => result[row as usize] = Some(decisive),
-                Some(_) => still_open.push(row),
-                None => {
-                    result[row as usize] = None;
-                    still_open.push(row);
+        let open = decided.iter().filter(|is_decided| !**is_decided).count();
+        let whole = match open {
+            0 => break,
+            _ if open == batch.rows => Some(eval(part, batch, context)?),
+            // Picking out the open rows would take longer. An error may be of one that is not.
+            _ if open > batch.rows / 2 && is_cheap(part) && context.writer.is_none() => {
+                let whole = known(eval(part, batch, context))?;
+                whole.filter(|whole| matches!(**whole, Vector::Bool { .. }))
+            }
+            _ => None,
+        };
+        if let Some(Vector::Bool { values, nulls }) = whole.as_deref() {
+            let rows = decided.iter_mut().zip(values);
+            match nulls {
+                None => rows.for_each(|(decided, value)| *decided |= *value == decisive),
+                Some(nulls) => {
+                    for (((decided, value), unknown), is_null) in rows.zip(&mut unknown).zip(nulls)
+                    {
+                        *decided |= (*value == decisive) & !is_null;
+                        *unknown |= is_null;
+                    }
                 }
             }
+            continue;
         }
-        open = still_open;
-        if open.is_empty() {
-            break;
+        let mut open = all_rows(batch.rows);
+        open.retain(|row| !decided[*row as usize]);
+        let values = match whole {
+            Some(whole) => whole,
+            None => Cow::Owned(eval_on(part, batch, &open, context)?),
+        };
+        for (at, row) in open.into_iter().enumerate() {
+            match kernels::ternary(&values, at)? {
+                Some(truth) => decided[row as usize] = truth == decisive,
+                None => unknown[row as usize] = true,
+            }
         }
     }
-    Ok(Vector::ternary(result.into_iter()))
+    for (unknown, is_decided) in unknown.iter_mut().zip(&decided) {
+        *unknown &= !is_decided;
+    }
+    let has_nulls = unknown.iter().fold(false, |any, unknown| any | unknown);
+    let values = decided.iter().zip(&unknown);
+    let values = values.map(|(is_decided, unknown)| (*is_decided == decisive) & !unknown);
+    Ok(Vector::Bool {
+        values: values.collect(),
+        nulls: has_nulls.then_some(unknown),
+    })
+}
+
+/// Whether an expression only compares properties and given values.
+fn is_cheap(expression: &Expression) -> bool {
+    let is_operand = |operand: &Expression| match operand {
+        Expression::Property(of, _) => matches!(**of, Expression::Slot(_)),
+        other => matches!(other, Expression::Literal(_) | Expression::Parameter(_)),
+    };
+    matches!(expression, Expression::Compare(_, left, right) if is_operand(left) && is_operand(right))
 }
 
 fn list(

@@ -62,6 +62,11 @@ impl KeyTable {
         &self.keys[number as usize * self.width + place]
     }
 
+    /// All keys, by their numbers.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &[Value]> {
+        self.keys.chunks(self.width.max(1))
+    }
+
     /// The number of keys.
     pub(crate) fn len(&self) -> u32 {
         self.count

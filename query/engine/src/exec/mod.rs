@@ -6,7 +6,8 @@
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
 //! | `scan`, `scan_relationships`, `pushdown`, `kept`, `seek_rows`, `expand`, `bound`, `trail`, `shortest`, `by_length`, `path` | reading the graph |
-//! | `aggregate`, `distinct`, `sort`, `held` | operators that hold rows back |
+//! | `aggregate`, `groups`, `distinct`, `sort`, `held` | operators that hold rows back |
+//! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
 //! | `nested`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
 //! | `csv` | LOAD CSV |
@@ -32,6 +33,7 @@ mod elements;
 mod expand;
 mod expression;
 mod fork;
+mod groups;
 mod held;
 mod id_set;
 mod inner;
@@ -41,6 +43,7 @@ mod key_table;
 mod lists;
 mod liveness;
 mod moment;
+mod morsels;
 mod nested;
 mod path;
 pub(crate) mod pipeline;

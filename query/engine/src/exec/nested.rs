@@ -329,7 +329,9 @@ pub(crate) fn call_procedure(
             let made = std::mem::take(&mut functions.made);
             Ok::<_, QueryError>((made, functions.later.take()))
         })?;
-        context.views.reads.extend(made);
+        for view in made {
+            context.add_view(view)?;
+        }
         if call.is_void {
             continue;
         }

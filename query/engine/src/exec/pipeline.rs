@@ -88,6 +88,11 @@ pub(crate) struct Rest<'r> {
 }
 
 impl<'r> Rest<'r> {
+    /// Some steps with their states, and what takes the rows that leave the last.
+    pub(crate) fn new(steps: &'r [Step], states: &'r mut [State], out: &'r mut Sink<'r>) -> Self {
+        Self { steps, states, out }
+    }
+
     /// The steps behind the running one.
     pub(crate) fn steps(&self) -> &'r [Step] {
         self.steps
@@ -103,9 +108,14 @@ impl<'r> Rest<'r> {
         push(self.steps, self.states, context, batch, self.out)
     }
 
-    /// The slots that are needed behind so many of the steps, of which there is one at least.
-    pub(crate) fn live_behind(&self, steps: usize) -> &[Slot] {
-        &self.states[steps - 1].live
+    /// The states of these steps.
+    pub(crate) const fn states(&mut self) -> &mut [State] {
+        self.states
+    }
+
+    /// The slots that are needed behind so many of the steps, unless that is none.
+    pub(crate) fn live_behind(&self, steps: usize) -> Option<&[Slot]> {
+        Some(&self.states[steps.checked_sub(1)?].live)
     }
 
     /// Pushes on a batch for which the work of the first steps is done. `entered` says for each of these how many rows it
@@ -199,7 +209,8 @@ pub(crate) fn states_of(pipeline: &Pipeline, end: &[Slot]) -> Vec<State> {
         .collect()
 }
 
-fn kind_of(operator: &Operator, live: &[Slot], draws_all: bool) -> Kind {
+/// A fresh state for a step.
+pub(crate) fn kind_of(operator: &Operator, live: &[Slot], draws_all: bool) -> Kind {
     match operator {
         Operator::Aggregate { keys, aggregates } => {
             Kind::Aggregate(Box::new(AggregateState::new(keys, aggregates)))

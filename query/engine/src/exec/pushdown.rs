@@ -1,4 +1,4 @@
-//! Filters that a scan applies by itself: comparisons of a property of what it finds with one value.
+//! What a scan does by itself: comparisons of a property of what it finds with one value, and sums of properties.
 //!
 //! The store makes them on the arrays of a whole block, and what is left goes on behind the filters. A scan begins as usual
 //! and turns to this once its batches are full, so that a LIMIT wastes little. Where the store cannot, it goes on as usual.
@@ -6,17 +6,21 @@
 
 use std::cmp::Ordering;
 
-use retrograph_graph::ids::{LabelId, TypeId};
-use retrograph_graph::{Condition, ScanCursor};
+use retrograph_graph::ids::{KeyId, LabelId, TypeId};
+use retrograph_graph::{Condition, Selection};
+use smallvec::SmallVec;
 
+use super::batch::Batch;
 use super::context::Context;
 use super::expression::{eval_single, used};
 use super::kept::is_steady;
-use super::pipeline::{Flow, Rest};
+use super::morsels::Part;
+use super::pipeline::{Flow, Kind, Rest};
 use super::row_expander::{RowExpander, node_vector, relationship_vector};
 use super::scan::known;
 use super::scan_relationships::RelationshipScan;
 use crate::base::error::QueryError;
+use crate::functions::Aggregator;
 use crate::plan::expression::Comparison;
 use crate::plan::{Expression, Operator, Slot};
 
@@ -26,6 +30,8 @@ pub(super) struct Pushdown {
     slot: Slot,
     /// One for each of the first steps behind it; known once they are needed.
     conditions: Option<Vec<Condition>>,
+    /// The properties that the step behind these adds up, if it does nothing else but count rows.
+    summed: Vec<KeyId>,
 }
 
 impl Pushdown {
@@ -33,6 +39,7 @@ impl Pushdown {
         Self {
             slot,
             conditions: None,
+            summed: Vec::new(),
         }
     }
 
@@ -41,7 +48,7 @@ impl Pushdown {
         &mut self,
         label: LabelId,
         (expander, row): (&RowExpander<'_>, u32),
-        cursor: &mut ScanCursor,
+        part: &mut Part<'_>,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Option<Flow>, QueryError> {
@@ -49,17 +56,24 @@ impl Pushdown {
         let Some(conditions) = self.conditions(expander, context, rest)? else {
             return Ok(None);
         };
-        let Some(found) = context.read().select_label(label, conditions, cursor) else {
+        let Some(found) = context
+            .read()
+            .select_label(label, conditions, &mut part.cursor)
+        else {
             return Ok(None);
         };
-        let live = rest.live_behind(conditions.len());
+        if part.claim().is_some() || self.add_up(&found, context, rest)? {
+            return Ok(Some(Flow::More));
+        }
+        let live = rest
+            .live_behind(found.tested().len())
+            .unwrap_or(expander.live());
         let mut batch = expander.repeated(row as usize, found.count(), live);
         if live.contains(&slot) {
             let mut ids = Vec::new();
             found.nodes(&mut ids);
             batch.set(slot, node_vector(ids, context.view));
         }
-        context.tick(found.tested()[0])?;
         rest.push_past(found.tested(), context, batch).map(Some)
     }
 
@@ -68,7 +82,7 @@ impl Pushdown {
         &mut self,
         (scan, types): (&RelationshipScan, &[TypeId]),
         (expander, row): (&RowExpander<'_>, u32),
-        cursor: &mut ScanCursor,
+        part: &mut Part<'_>,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Option<Flow>, QueryError> {
@@ -76,10 +90,15 @@ impl Pushdown {
             return Ok(None);
         };
         let read = context.read();
-        let Some(found) = read.select_relationships(types, conditions, cursor) else {
+        let Some(found) = read.select_relationships(types, conditions, &mut part.cursor) else {
             return Ok(None);
         };
-        let live = rest.live_behind(conditions.len());
+        if part.claim().is_some() || self.add_up(&found, context, rest)? {
+            return Ok(Some(Flow::More));
+        }
+        let live = rest
+            .live_behind(found.tested().len())
+            .unwrap_or(expander.live());
         let mut batch = expander.repeated(row as usize, found.count(), live);
         let needs_ends = live.contains(&scan.start) || live.contains(&scan.end);
         let (mut ids, mut starts, mut ends) = (Vec::new(), Vec::new(), Vec::new());
@@ -96,11 +115,39 @@ impl Pushdown {
                 batch.set(slot, vector);
             }
         }
-        context.tick(found.tested()[0])?;
         rest.push_past(found.tested(), context, batch).map(Some)
     }
 
-    /// The conditions, if there are any and it is their turn.
+    /// Counts the work on a block, and gives the aggregation its sums, if that is all it wants and the pages have integers.
+    /// Returns whether it did.
+    fn add_up(
+        &mut self,
+        found: &Selection,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<bool, QueryError> {
+        let (rows, filters) = (found.count(), found.tested().len());
+        context.tick(found.tested().first().copied().unwrap_or(rows))?;
+        if self.summed.is_empty() || rows == 0 {
+            return Ok(false);
+        }
+        let sums = self
+            .summed
+            .iter()
+            .map(|key| context.read().sum_of(found, *key));
+        let sums: Option<SmallVec<[_; 4]>> = sums.collect();
+        let (Some(sums), Kind::Aggregate(state)) = (sums, &mut rest.states()[filters].kind) else {
+            // The other blocks are likely to be the same.
+            self.summed.clear();
+            return Ok(false);
+        };
+        state.push_sums(rows, sums);
+        let entered: SmallVec<[_; 4]> = found.tested().iter().copied().chain([rows]).collect();
+        rest.push_past(&entered, context, Batch::default())?;
+        Ok(true)
+    }
+
+    /// The conditions, if there is something to do by blocks and it is time for that.
     fn conditions(
         &mut self,
         expander: &RowExpander<'_>,
@@ -118,9 +165,37 @@ impl Pushdown {
                     None => break,
                 }
             }
+            let next = rest.steps().get(conditions.len());
+            let summed = next.and_then(|step| self.summed(&step.operator, context));
+            self.summed = summed.unwrap_or_default();
             self.conditions = Some(conditions);
         }
-        Ok(self.conditions.as_deref().filter(|all| !all.is_empty()))
+        let conditions = self.conditions.as_deref();
+        Ok(conditions.filter(|all| !all.is_empty() || !self.summed.is_empty()))
+    }
+
+    fn summed(&self, operator: &Operator, context: &Context<'_>) -> Option<Vec<KeyId>> {
+        let Operator::Aggregate { keys, aggregates } = operator else {
+            return None;
+        };
+        let calls = aggregates.iter();
+        let calls = calls.filter(|call| call.aggregator != Aggregator::CountRows);
+        let summed = calls.map(|call| match (call.aggregator, &call.arguments[..]) {
+            (Aggregator::Sum | Aggregator::Avg, [of]) if !call.distinct => self.key(of, context),
+            _ => None,
+        });
+        keys.is_empty().then(|| summed.collect())?
+    }
+
+    /// The property that an expression reads of what the scan finds, if it is nothing else.
+    fn key(&self, expression: &Expression, context: &Context<'_>) -> Option<KeyId> {
+        match expression {
+            Expression::Property(of, key) => match **of {
+                Expression::Slot(slot) if slot == self.slot => context.key_in(context.view, key),
+                _ => None,
+            },
+            _ => None,
+        }
     }
 
     fn condition(
@@ -131,14 +206,7 @@ impl Pushdown {
         let Operator::Filter(Expression::Compare(comparison, left, right)) = operator else {
             return Ok(None);
         };
-        let key_of = |expression: &Expression| match expression {
-            Expression::Property(of, key) => match **of {
-                Expression::Slot(slot) if slot == self.slot => context.key_in(context.view, key),
-                _ => None,
-            },
-            _ => None,
-        };
-        let (key, comparison, value) = match (key_of(left), key_of(right)) {
+        let (key, comparison, value) = match (self.key(left, context), self.key(right, context)) {
             (Some(key), _) => (key, *comparison, right),
             (_, Some(key)) => (key, comparison.mirrored(), left),
             _ => return Ok(None),

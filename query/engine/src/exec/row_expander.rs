@@ -104,6 +104,11 @@ impl<'b> RowExpander<'b> {
         self
     }
 
+    /// The slots that are needed of its rows.
+    pub(crate) const fn live(&self) -> &'b [Slot] {
+        self.live
+    }
+
     /// Whether enough rows have been collected to push them on.
     #[inline]
     pub(crate) fn is_full(&self) -> bool {

@@ -17,6 +17,7 @@ use super::batch::{BATCH_ROWS_FIRST, Batch};
 use super::context::Context;
 use super::expression::eval;
 use super::kept::{KeptScan, filters_on};
+use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
@@ -135,7 +136,7 @@ pub(super) fn draw_page(
     Ok(true)
 }
 
-/// Draws the nodes of a label: ranges of them where they lie without gaps, else pages.
+/// Draws the nodes of a label.
 pub(super) fn draw_label(
     expander: &mut RowExpander<'_>,
     row: u32,
@@ -144,40 +145,53 @@ pub(super) fn draw_label(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let mut cursor = ScanCursor::default();
+    let whole = &mut Part::whole();
+    draw_part((expander, row), node, Some(label), whole, context, rest)
+}
+
+/// Draws a part of the nodes of a label, or of all: ranges of them where they lie without gaps, else pages.
+fn draw_part(
+    (expander, row): (&mut RowExpander<'_>, u32),
+    node: Slot,
+    label: Option<LabelId>,
+    part: &mut Part<'_>,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
     let mut pushdown = Pushdown::on(node);
-    while !cursor.is_done() {
-        match pushdown.nodes(label, (expander, row), &mut cursor, context, rest)? {
-            Some(Flow::More) => continue,
-            Some(Flow::Stop) => return Ok(Flow::Stop),
-            None => {}
-        }
-        if expander.origins.is_empty()
-            && let Some(run) = context
-                .read()
-                .scan_label_run(label, &mut cursor, expander.wanted())
-        {
-            context.tick(usize::try_from(run.end - run.start).unwrap_or(usize::MAX))?;
-            if expander.push_range(row as usize, node, run, context, rest)? == Flow::Stop {
-                return Ok(Flow::Stop);
+    let mut flow = Flow::More;
+    while flow == Flow::More && part.goes_on() {
+        if let Some(label) = label {
+            if let Some(pushed) = pushdown.nodes(label, (expander, row), part, context, rest)? {
+                flow = pushed;
+                continue;
             }
-            continue;
+            let (read, wanted) = (context.read(), expander.wanted());
+            if expander.origins.is_empty()
+                && let Some(run) = read.scan_label_run(label, &mut part.cursor, wanted)
+            {
+                if part.claim().is_none() {
+                    context.tick(usize::try_from(run.end - run.start).unwrap_or(usize::MAX))?;
+                    flow = expander.push_range(row as usize, node, run, context, rest)?;
+                }
+                continue;
+            }
         }
-        draw_page(
-            expander,
-            row,
-            &mut cursor,
-            context,
-            |read, cursor, limit, ids| {
-                read.scan_label(label, cursor, limit, ids)?;
-                Ok(true)
-            },
-        )?;
-        if expander.flush_full(context, rest)? == Flow::Stop {
-            return Ok(Flow::Stop);
+        let page = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
+            match label {
+                Some(label) => read.scan_label(label, cursor, limit, ids)?,
+                None => read.scan_nodes(cursor, limit, ids)?,
+            }
+            Ok(true)
+        };
+        draw_page(expander, row, &mut part.cursor, context, page)?;
+        if let (Some(end), [Added::Nodes(_, ids)]) = (part.claim(), &mut expander.added[..]) {
+            ids.truncate(ids.partition_point(|id| id.0 < end));
+            expander.origins.truncate(ids.len());
         }
+        flow = expander.flush_full(context, rest)?;
     }
-    Ok(Flow::More)
+    Ok(flow)
 }
 
 /// What a seek computes; none if a value was wrong.
@@ -253,19 +267,25 @@ pub(crate) fn nodes(
             None => return Ok(Flow::More),
         },
     };
+    if batch.rows == 1 {
+        let top = GraphRead::node_ids_end;
+        return morsels::scan(top, context, rest, &|part, context, rest| {
+            let mut expander = node_expander(node, batch, live, context).before(rest);
+            match draw_part((&mut expander, 0), node, label, part, context, rest)? {
+                Flow::More => expander.flush(context, rest),
+                Flow::Stop => Ok(Flow::Stop),
+            }
+        });
+    }
     let mut expander = node_expander(node, batch, live, context);
-    let filters = match batch.rows {
-        1 => Vec::new(),
-        _ => filters_on(node, rest.steps()),
-    };
+    let filters = filters_on(node, rest.steps());
     // The nodes of a label come quickly enough unless few of them are kept.
-    let mut kept = (batch.rows > 1 && (label.is_none() || !filters.is_empty()))
-        .then(|| KeptScan::new(node, label, filters));
+    let plain = label.filter(|_| filters.is_empty());
+    let mut kept = KeptScan::new(node, label, filters);
     for (_, row) in (0..batch.rows).zip(0u32..) {
-        let flow = match (&mut kept, label) {
-            (Some(kept), _) => kept.draw(&mut expander, row, context, rest)?,
-            (None, Some(label)) => draw_label(&mut expander, row, node, label, context, rest)?,
-            (None, None) => draw_every_node(&mut expander, row, context, rest)?,
+        let flow = match plain {
+            Some(label) => draw_label(&mut expander, row, node, label, context, rest)?,
+            None => kept.draw(&mut expander, row, context, rest)?,
         };
         if flow == Flow::Stop {
             return Ok(Flow::Stop);

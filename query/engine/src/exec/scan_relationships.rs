@@ -1,11 +1,12 @@
 //! Sources of relationships: all of some types, and those with given ids.
 
-use retrograph_graph::ScanCursor;
 use retrograph_graph::ids::{NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::Value;
+use retrograph_graph::{GraphRead, ScanCursor};
 
 use super::batch::Batch;
 use super::context::Context;
+use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
@@ -34,59 +35,105 @@ pub(crate) fn relationships(
     let Some(types): Option<Vec<TypeId>> = context.types(types) else {
         return Ok(Flow::More);
     };
-    let is_live = |slot: Slot| live.contains(&slot);
-    let mut added = Vec::with_capacity(3);
-    if is_live(scan.relationship) {
-        added.push(Added::Relationships(scan.relationship, Vec::new()));
+    let rows = Rows {
+        scan,
+        types: &types,
+        batch,
+        live,
+    };
+    if batch.rows > 1 {
+        return rows.draw(&mut Part::whole(), context, rest);
     }
-    for end in [scan.start, scan.end] {
-        if is_live(end) {
-            added.push(Added::Nodes(end, Vec::new()));
+    let top = GraphRead::relationship_ids_end;
+    morsels::scan(top, context, rest, &|part, context, rest| {
+        rows.draw(part, context, rest)
+    })
+}
+
+/// A scan for the rows of a batch.
+struct Rows<'r> {
+    scan: &'r RelationshipScan,
+    types: &'r [TypeId],
+    batch: &'r Batch,
+    live: &'r [Slot],
+}
+
+impl Rows<'_> {
+    /// Draws a part of the relationships for the first row, and all for each other one.
+    fn draw(
+        &self,
+        part: &mut Part<'_>,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        let (scan, types) = (self.scan, self.types);
+        let is_live = |slot: Slot| self.live.contains(&slot);
+        let mut added = Vec::with_capacity(3);
+        if is_live(scan.relationship) {
+            added.push(Added::Relationships(scan.relationship, Vec::new()));
         }
-    }
-    let needs_ends = !scan.is_directed || is_live(scan.start) || is_live(scan.end);
-    let mut expander = RowExpander::new(batch, live, context.view, added);
-    let (mut ids, mut starts, mut ends) = (Vec::new(), Vec::new(), Vec::new());
-    let mut pushdown = Pushdown::on(scan.relationship);
-    for (_, row) in (0..batch.rows).zip(0u32..) {
-        let mut cursor = ScanCursor::default();
-        while !cursor.is_done() {
-            if scan.is_directed {
-                let (of, to) = ((scan, &types[..]), (&expander, row));
-                match pushdown.relationships(of, to, &mut cursor, context, rest)? {
-                    Some(Flow::More) => continue,
-                    Some(Flow::Stop) => return Ok(Flow::Stop),
-                    None => {}
-                }
-            }
-            ids.clear();
-            starts.clear();
-            ends.clear();
-            let both = needs_ends.then_some([&mut starts, &mut ends]);
-            let (read, limit) = (context.read(), expander.wanted());
-            read.scan_relationship_columns(&types, &mut cursor, limit, &mut ids, both)?;
-            if !scan.is_directed {
-                add_other_way(&mut ids, &mut starts, &mut ends);
-            }
-            context.tick(ids.len())?;
-            let rows = expander.origins.len() + ids.len();
-            expander.origins.resize(rows, row);
-            for added in &mut expander.added {
-                match added {
-                    Added::Relationships(_, found) => found.extend_from_slice(&ids),
-                    Added::Nodes(slot, found) => found.extend_from_slice(match *slot {
-                        slot if slot == scan.start => &starts,
-                        _ => &ends,
-                    }),
-                    Added::Values(..) => {}
-                }
-            }
-            if expander.flush_full(context, rest)? == Flow::Stop {
-                return Ok(Flow::Stop);
+        for end in [scan.start, scan.end] {
+            if is_live(end) {
+                added.push(Added::Nodes(end, Vec::new()));
             }
         }
+        let needs_ends = !scan.is_directed || is_live(scan.start) || is_live(scan.end);
+        let mut expander =
+            RowExpander::new(self.batch, self.live, context.view, added).before(rest);
+        let (mut ids, mut starts, mut ends) = (Vec::new(), Vec::new(), Vec::new());
+        let mut pushdown = Pushdown::on(scan.relationship);
+        for (_, row) in (0..self.batch.rows).zip(0u32..) {
+            if row > 0 {
+                *part = Part::whole();
+            }
+            while part.goes_on() {
+                if scan.is_directed {
+                    match pushdown.relationships(
+                        (scan, types),
+                        (&expander, row),
+                        part,
+                        context,
+                        rest,
+                    )? {
+                        Some(Flow::More) => continue,
+                        Some(Flow::Stop) => return Ok(Flow::Stop),
+                        None => {}
+                    }
+                }
+                ids.clear();
+                starts.clear();
+                ends.clear();
+                let both = needs_ends.then_some([&mut starts, &mut ends]);
+                let (read, limit) = (context.read(), expander.wanted());
+                read.scan_relationship_columns(types, &mut part.cursor, limit, &mut ids, both)?;
+                if let Some(end) = part.claim() {
+                    ids.truncate(ids.partition_point(|id| id.0 < end));
+                    starts.truncate(ids.len());
+                    ends.truncate(ids.len());
+                }
+                if !scan.is_directed {
+                    add_other_way(&mut ids, &mut starts, &mut ends);
+                }
+                context.tick(ids.len())?;
+                let rows = expander.origins.len() + ids.len();
+                expander.origins.resize(rows, row);
+                for added in &mut expander.added {
+                    match added {
+                        Added::Relationships(_, found) => found.extend_from_slice(&ids),
+                        Added::Nodes(slot, found) => found.extend_from_slice(match *slot {
+                            slot if slot == scan.start => &starts,
+                            _ => &ends,
+                        }),
+                        Added::Values(..) => {}
+                    }
+                }
+                if expander.flush_full(context, rest)? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
+            }
+        }
+        expander.flush(context, rest)
     }
-    expander.flush(context, rest)
 }
 
 /// Has each relationship stand twice, once each way, but for those from a node to itself.

@@ -2,17 +2,17 @@
 //!
 //! Rows are kept in columns next to the columns of their keys; sorting permutes row numbers. With a
 //! limit, whatever cannot be among the first rows any more is dropped now and then; from then on, rows whose first key
-//! is a number or a datetime behind that of the last row kept are not taken in.
+//! is a number or a datetime behind that of the last row kept are not taken in, nor their other properties read.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use retrograph_graph::value::Value;
-use smallvec::SmallVec;
+use smallvec::{SmallVec, smallvec};
 
 use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
-use super::expression::eval;
+use super::expression::{eval, eval_on};
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest, row_count};
 use super::vector::Vector;
@@ -57,18 +57,32 @@ impl SortState {
                 self.limit = Some(usize::try_from(limit).unwrap_or(usize::MAX));
             }
         }
-        let values = keys.iter().map(|key| eval(&key.expression, batch, context));
-        let mut values = values.collect::<Result<SmallVec<[_; 4]>, _>>()?;
-        let mut batch = Cow::Borrowed(batch);
-        if let Selected::Some(rows) = self.within_limit(keys, &values, batch.rows)? {
-            if rows.is_empty() {
-                return Ok(());
+        let Some((first, others)) = keys.split_first() else {
+            return Ok(());
+        };
+        let mut values: SmallVec<[_; 4]> = smallvec![eval(&first.expression, batch, context)?];
+        let batch = match self.within_limit(first, &values[0], batch.rows)? {
+            Selected::All => {
+                for key in others {
+                    values.push(eval(&key.expression, batch, context)?);
+                }
+                Cow::Borrowed(batch)
             }
-            batch = Cow::Owned(batch.gather(&rows, live));
-            for values in &mut values {
-                *values = Cow::Owned(values.gather(&rows));
+            Selected::Some(rows) => {
+                values[0] = Cow::Owned(values[0].gather(&rows));
+                for SortKey { expression, .. } in others {
+                    values.push(Cow::Owned(match cannot_fail(expression, batch, context) {
+                        true if rows.is_empty() => continue,
+                        true => eval_on(expression, batch, &rows, context)?,
+                        false => eval(expression, batch, context)?.gather(&rows),
+                    }));
+                }
+                if rows.is_empty() {
+                    return Ok(());
+                }
+                Cow::Owned(batch.gather(&rows, live))
             }
-        }
+        };
         let mut bytes = batch.rows * 4;
         for (column, values) in self.keys.iter_mut().zip(&values) {
             bytes += values.bytes(batch.rows);
@@ -88,18 +102,38 @@ impl SortState {
         Ok(())
     }
 
-    /// The rows of a batch that may come to be within the limit, by the values of their keys.
+    /// Takes what another state of the same step has, as if its rows came now.
+    pub(crate) fn merge(
+        &mut self,
+        other: Self,
+        live: &[Slot],
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        context.charge("Sort", other.charged)?;
+        if self.keys.is_empty() {
+            *self = other;
+        } else if other.rows.rows > 0 {
+            self.charged += other.charged;
+            for (column, values) in self.keys.iter_mut().zip(&other.keys) {
+                column.append(self.rows.rows, values, other.rows.rows);
+            }
+            self.rows.append(&other.rows, live);
+        }
+        Ok(())
+    }
+
+    /// The rows of a batch that may come to be within the limit, by the values of their first key.
     fn within_limit(
         &self,
-        keys: &[SortKey],
-        values: &[Cow<'_, Vector>],
+        key: &SortKey,
+        first: &Vector,
         rows: usize,
     ) -> Result<Selected, QueryError> {
-        let (Some(last), [key, ..], [first, ..]) = (&self.last_kept, keys, values) else {
+        let Some(last) = &self.last_kept else {
             return Ok(Selected::All);
         };
         // These compare as they are ordered.
-        match (&**first, last) {
+        match (first, last) {
             (Vector::Int { nulls: None, .. }, Value::Int(_))
             | (Vector::DateTime { nulls: None, .. }, Value::DateTime(_)) => {}
             _ => return Ok(Selected::All),
@@ -190,6 +224,21 @@ impl SortState {
         context.release(charged);
         Ok(Flow::More)
     }
+}
+
+/// Whether an expression reads a property of elements, of which none can have been deleted.
+fn cannot_fail(expression: &Expression, batch: &Batch, context: &Context<'_>) -> bool {
+    let Expression::Property(of, _) = expression else {
+        return false;
+    };
+    let Expression::Slot(slot) = **of else {
+        return false;
+    };
+    let are_elements = matches!(
+        batch.column(slot),
+        Vector::Nodes { .. } | Vector::NodeRange { .. } | Vector::Relationships { .. }
+    );
+    are_elements && context.writer.is_none()
 }
 
 /// A key column as it is compared.

@@ -7,6 +7,7 @@
 
 use std::cmp::Ordering;
 
+use retrograph_graph::IntegerSum;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::Duration;
 
@@ -190,11 +191,10 @@ impl Accumulator {
     pub fn push_ints(&mut self, numbers: &[i64]) -> Result<(), QueryError> {
         match &mut self.state {
             State::Count { rows, .. } => *rows += numbers.len() as u64,
-            State::Sum(sum) | State::Avg(sum) => {
-                sum.count += numbers.len() as u64;
-                sum.numbers |= !numbers.is_empty();
-                sum.integers += sum_of_integers(numbers);
-            }
+            State::Sum(_) | State::Avg(_) => self.push_sum(IntegerSum {
+                sum: sum_of_integers(numbers),
+                count: numbers.len() as u64,
+            }),
             State::Extreme { wanted, .. } => {
                 let best = match wanted {
                     Ordering::Less => numbers.iter().min(),
@@ -212,6 +212,15 @@ impl Accumulator {
             }
         }
         Ok(())
+    }
+
+    /// Takes integers that were added up before; for `sum` and `avg`.
+    pub fn push_sum(&mut self, integers: IntegerSum) {
+        if let State::Sum(sum) | State::Avg(sum) = &mut self.state {
+            sum.count += integers.count;
+            sum.numbers |= integers.count > 0;
+            sum.integers += integers.sum;
+        }
     }
 
     /// Takes floats; the same as pushing each. For aggregates of one argument.

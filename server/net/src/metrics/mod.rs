@@ -216,6 +216,12 @@ fn write_engine(out: &mut Exposition, database: &Database) {
         "What the plans take that are kept.",
         plans.bytes as f64,
     );
+    out.single(
+        "retrograph_cores_lent_total",
+        Kind::Counter,
+        "How often a free core was lent to a long scan.",
+        database.engine().cores_lent() as f64,
+    );
     let past = database.engine().past_answer_statistics();
     out.single(
         "retrograph_past_answer_hits_total",

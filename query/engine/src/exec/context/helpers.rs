@@ -1,0 +1,69 @@
+//! Contexts for other threads, which do a part of the work of an execution that only reads.
+
+use std::time::Duration;
+
+use retrograph_admission::{Cores, Loan};
+
+use super::{Context, Limits, Times};
+use crate::exec::account::Account;
+
+/// The cores that an execution may ask for.
+#[derive(Clone, Copy)]
+pub(crate) struct Help<'a> {
+    pub(crate) cores: &'a Cores,
+    /// For how long a scan runs alone before it asks, and between two requests.
+    pub(crate) after: Duration,
+}
+
+impl<'a> Context<'a> {
+    /// The cores that are free for it now.
+    pub(crate) fn borrow_cores(&self) -> impl Iterator<Item = Loan<'a>> + use<'a> {
+        let (help, ticket) = (self.help, self.limits.account.ticket().cloned());
+        std::iter::from_fn(move || help?.cores.lend(ticket.as_ref()))
+    }
+
+    /// What makes accounts of the same caller, in any thread.
+    pub(crate) fn accounts(&self) -> impl Fn() -> Account + Sync + use<> {
+        let ticket = self.limits.account.ticket().cloned();
+        move || ticket.clone().map_or_else(Account::default, Account::new)
+    }
+
+    /// What runs something in any thread, under limits of its own and in a context that reads as this one does. That makes
+    /// no views, as their numbers would mean nothing here.
+    pub(crate) fn copies(
+        &self,
+    ) -> impl Fn(&Limits, &mut dyn FnMut(&mut Context<'_>) -> bool) -> bool + Sync + use<'a> {
+        let Self {
+            view,
+            last,
+            parameters,
+            width,
+            planner,
+            caller,
+            drops_failing_rows,
+            ..
+        } = *self;
+        let views = self.views.clone();
+        let times = Times {
+            statement_us: self.statement_time_us,
+            transaction_us: self.transaction_time_us,
+            clock: self.clock,
+        };
+        move |limits, run| {
+            let read = views.reads[0].clone();
+            let mut context = Context::new(read, parameters, limits, &times, width, planner);
+            context.views = views.clone();
+            (context.view, context.last, context.caller) = (view, last, caller);
+            (context.drops_failing_rows, context.is_helper) = (drops_failing_rows, true);
+            let ran = run(&mut context);
+            context.note_work();
+            ran
+        }
+    }
+
+    /// Counts the rows that another thread scanned for it, and the time that took.
+    pub(crate) fn count_help(&self, scanned: u64, time: Duration) {
+        self.limits.account.scanned(scanned);
+        self.limits.account.helped(time);
+    }
+}

@@ -1,0 +1,335 @@
+//! The groups of an aggregation: numbers for keys, in the order in which these first appear.
+
+use std::borrow::Cow;
+use std::slice;
+use std::sync::Arc;
+
+use hashbrown::HashMap;
+use retrograph_graph::NULL_CODE;
+use retrograph_graph::ids::NodeId;
+use retrograph_graph::value::order::exact_int;
+use retrograph_graph::value::{NodeRef, Value};
+use smallvec::SmallVec;
+
+use super::key_table::KeyTable;
+use super::vector::{NULL_ID, Vector};
+
+/// How many strings of a batch are found by address; more than these are hardly shared.
+const SHARED_TEXTS_MAX: usize = 256;
+
+/// From so many groups of nodes on, they are found by their ids, unless there are more than so many ids for each.
+const HASHED_NODES_MIN: usize = 256;
+const IDS_PER_GROUP_MAX: u64 = 32;
+
+/// Stands where the group of a value has not been looked up.
+const NO_GROUP: u32 = u32::MAX;
+
+/// Numbers groups.
+pub(super) struct Groups {
+    /// The groups of a single key that is a node: by its id where many of the ids up to some have one, else by its hash.
+    by_id: Vec<u32>,
+    by_node: HashMap<u64, u32, foldhash::fast::RandomState>,
+    /// The groups of a single key that is an integer, or a float equal to one.
+    by_int: HashMap<i64, u32, foldhash::fast::RandomState>,
+    /// The groups of a single key that is a string, and the bytes of these.
+    by_string: HashMap<Arc<str>, u32, foldhash::fast::RandomState>,
+    string_bytes: usize,
+    /// The groups of the strings of the batch at hand by address and length.
+    by_text: HashMap<(usize, usize), u32, foldhash::fast::RandomState>,
+    /// The groups of the values of the dictionary seen last, [`NO_GROUP`] where not known yet.
+    by_code: Vec<u32>,
+    /// That dictionary.
+    dictionary: Arc<[Value]>,
+    /// All others.
+    keys: KeyTable,
+    /// For each key of `keys` its group.
+    by_key: Vec<u32>,
+    /// The key of each group.
+    order: Vec<GroupKey>,
+    width: usize,
+}
+
+enum GroupKey {
+    /// A single key.
+    Single(Value),
+    /// The key with this number in the table.
+    Key(u32),
+}
+
+impl Groups {
+    /// None yet, for keys of so many values.
+    pub(super) fn new(width: usize) -> Self {
+        Self {
+            by_id: Vec::new(),
+            by_node: HashMap::default(),
+            by_int: HashMap::default(),
+            by_string: HashMap::default(),
+            string_bytes: 0,
+            by_text: HashMap::default(),
+            by_code: Vec::new(),
+            dictionary: Arc::default(),
+            keys: KeyTable::new(width),
+            by_key: Vec::new(),
+            order: Vec::new(),
+            width,
+        }
+    }
+
+    /// How many there are; one where there are no keys.
+    pub(super) fn count(&self) -> usize {
+        match self.width {
+            0 => 1,
+            _ => self.order.len(),
+        }
+    }
+
+    /// The bytes that they occupy.
+    pub(super) fn bytes(&self) -> usize {
+        self.keys.bytes() + self.string_bytes + self.by_id.len() * 4 + self.order.len() * 48
+    }
+
+    /// Forgets them.
+    pub(super) fn clear(&mut self) {
+        if self.width > 0 {
+            *self = Self::new(self.width);
+        }
+    }
+
+    /// The value at a place of the key of a group.
+    pub(super) fn key(&self, group: usize, place: usize) -> &Value {
+        match &self.order[group] {
+            GroupKey::Single(value) => value,
+            GroupKey::Key(number) => self.keys.value(*number, place),
+        }
+    }
+
+    /// The group of each row, by the values of its key.
+    pub(super) fn of_rows(&mut self, vectors: &[Cow<'_, Vector>], rows: usize) -> Vec<u32> {
+        let rows = 0..rows;
+        match vectors {
+            [vector] => match &**vector {
+                Vector::Nodes { ids, view } => rows
+                    .map(|row| match ids[row].0 {
+                        NULL_ID => self.of_key(&[Value::Null]),
+                        _ => self.of_node(NodeRef {
+                            id: ids[row],
+                            view: *view,
+                        }),
+                    })
+                    .collect(),
+                Vector::Int {
+                    values,
+                    nulls: None,
+                } => rows
+                    .map(|row| self.of_int(values[row], || Value::Int(values[row])))
+                    .collect(),
+                Vector::NodeRange { first, view } => rows
+                    .map(|row| {
+                        let id = NodeId(first.0 + row as u64);
+                        self.of_node(NodeRef { id, view: *view })
+                    })
+                    .collect(),
+                Vector::Dictionary { codes, values } => self.of_codes(codes, values),
+                Vector::Any(values) => {
+                    self.by_text.clear();
+                    values.iter().map(|value| self.of_item(value)).collect()
+                }
+                vector => rows.map(|row| self.of_single(&vector.get(row))).collect(),
+            },
+            vectors => {
+                let mut key: SmallVec<[Value; 4]> = SmallVec::new();
+                rows.map(|row| {
+                    key.clear();
+                    key.extend(vectors.iter().map(|vector| vector.get(row)));
+                    self.of_key(&key)
+                })
+                .collect()
+            }
+        }
+    }
+
+    /// The group here of each of some others, which come later.
+    pub(super) fn of_groups(&mut self, others: &Self) -> Vec<u32> {
+        let group = |group| match self.width {
+            0 => 0,
+            1 => self.of_single(others.key(group, 0)),
+            width => {
+                let key = (0..width).map(|place| others.key(group, place).clone());
+                self.of_key(&key.collect::<SmallVec<[Value; 4]>>())
+            }
+        };
+        (0..others.count()).map(group).collect()
+    }
+
+    #[inline]
+    fn of_node(&mut self, node: NodeRef) -> u32 {
+        match self.by_id.get(node.id.0 as usize) {
+            Some(&group) if group != NO_GROUP => group,
+            _ => self.of_other_node(node),
+        }
+    }
+
+    /// The group of a node that has none by its id.
+    fn of_other_node(&mut self, node: NodeRef) -> u32 {
+        let new = self.order.len() as u32;
+        let group = match self.by_id.get_mut(node.id.0 as usize) {
+            Some(group) => {
+                *group = new;
+                new
+            }
+            None => *self.by_node.entry(node.id.0).or_insert(new),
+        };
+        if group == new {
+            self.order.push(GroupKey::Single(Value::Node(node)));
+            if self.by_node.len() >= HASHED_NODES_MIN && self.order.len().is_power_of_two() {
+                self.list_nodes();
+            }
+        }
+        group
+    }
+
+    /// Has the groups of all nodes found by their ids, if these are dense enough.
+    fn list_nodes(&mut self) {
+        let last = self.by_node.keys().max().copied().unwrap_or_default();
+        if last < self.order.len() as u64 * IDS_PER_GROUP_MAX {
+            self.by_id.resize(last as usize + 1, NO_GROUP);
+            for (id, group) in self.by_node.drain() {
+                self.by_id[id as usize] = group;
+            }
+        }
+    }
+
+    /// `value` is the key as the query gave it, `int` the integer that it equals.
+    fn of_int(&mut self, int: i64, value: impl FnOnce() -> Value) -> u32 {
+        let order = &mut self.order;
+        *self.by_int.entry(int).or_insert_with(|| {
+            order.push(GroupKey::Single(value()));
+            (order.len() - 1) as u32
+        })
+    }
+
+    fn of_string(&mut self, text: &Arc<str>) -> u32 {
+        if let Some(group) = self.by_string.get(text) {
+            return *group;
+        }
+        let group = self.order.len() as u32;
+        self.order
+            .push(GroupKey::Single(Value::String(Arc::clone(text))));
+        self.by_string.insert(Arc::clone(text), group);
+        self.string_bytes += text.len() + size_of::<Value>();
+        group
+    }
+
+    fn of_single(&mut self, value: &Value) -> u32 {
+        match value {
+            Value::String(text) => self.of_string(text),
+            Value::Node(node) => self.of_node(*node),
+            Value::Int(int) => self.of_int(*int, || value.clone()),
+            Value::Float(float) => match exact_int(*float) {
+                Some(int) => self.of_int(int, || value.clone()),
+                None => self.of_key(slice::from_ref(value)),
+            },
+            _ => self.of_key(slice::from_ref(value)),
+        }
+    }
+
+    /// The group of a value of the batch at hand. Strings of a column often share their memory, for
+    /// pages keep each distinct one once; then the address finds the group without reading it.
+    fn of_item(&mut self, value: &Value) -> u32 {
+        let Value::String(text) = value else {
+            return self.of_single(value);
+        };
+        let place = (text.as_ptr().addr(), text.len());
+        if let Some(group) = self.by_text.get(&place) {
+            return *group;
+        }
+        let group = self.of_string(text);
+        if self.by_text.len() < SHARED_TEXTS_MAX {
+            self.by_text.insert(place, group);
+        }
+        group
+    }
+
+    /// Has codes stand for the values of a dictionary. Each is looked up once, also over many batches with the same one.
+    fn take_dictionary(&mut self, values: &Arc<[Value]>) {
+        if !Arc::ptr_eq(values, &self.dictionary) {
+            self.dictionary = Arc::clone(values);
+            self.by_code.clear();
+            self.by_code.resize(values.len(), NO_GROUP);
+        }
+    }
+
+    /// The groups of codes of a dictionary.
+    fn of_codes(&mut self, codes: &[u32], values: &Arc<[Value]>) -> Vec<u32> {
+        self.take_dictionary(values);
+        let mut groups = Vec::with_capacity(codes.len());
+        // Most are known, and are looked up without a branch; the others afterwards, in their order.
+        for codes in codes.chunks(64) {
+            let (first, by_code) = (groups.len(), &self.by_code[..]);
+            let known = codes.iter().map(|code| by_code.get(*code as usize));
+            groups.extend(known.map(|group| group.copied().unwrap_or(NO_GROUP)));
+            if groups[first..].contains(&NO_GROUP) {
+                for (group, code) in groups[first..].iter_mut().zip(codes) {
+                    *group = self.of_code(*code, values);
+                }
+            }
+        }
+        groups
+    }
+
+    /// The same where rows are only counted: the groups that have any, each with how many.
+    pub(super) fn count_codes(&mut self, codes: &[u32], values: &Arc<[Value]>) -> Vec<(u32, u64)> {
+        self.take_dictionary(values);
+        // Null has the last place.
+        let mut counts = vec![0_u32; values.len() + 1];
+        let (of_values, of_null) = counts.split_at_mut(values.len());
+        for &code in codes {
+            match of_values.get_mut(code as usize) {
+                Some(count) => *count += 1,
+                None => of_null[0] += 1,
+            }
+        }
+        let mut counted = Vec::with_capacity(counts.len());
+        for ((value, group), count) in values.iter().zip(&mut self.by_code).zip(&mut counts) {
+            if let (NO_GROUP, 1.., Value::String(text)) = (*group, *count, value) {
+                *group = self.by_string.get(text).copied().unwrap_or(NO_GROUP);
+            }
+            if *group != NO_GROUP {
+                counted.push((*group, std::mem::take(count).into()));
+            }
+        }
+        // The others may be new, so they are looked up in the order of their rows.
+        let mut left = counts.iter().filter(|count| **count > 0).count();
+        let mut codes = codes.iter();
+        while left > 0
+            && let Some(&code) = codes.next()
+        {
+            let count = std::mem::take(&mut counts[values.len().min(code as usize)]);
+            if count > 0 {
+                counted.push((self.of_code(code, values), count.into()));
+                left -= 1;
+            }
+        }
+        counted
+    }
+
+    fn of_code(&mut self, code: u32, values: &[Value]) -> u32 {
+        if code == NULL_CODE {
+            return self.of_key(&[Value::Null]);
+        }
+        let code = code as usize;
+        if self.by_code[code] == NO_GROUP {
+            self.by_code[code] = self.of_single(&values[code]);
+        }
+        self.by_code[code]
+    }
+
+    fn of_key(&mut self, key: &[Value]) -> u32 {
+        let (number, is_new) = self.keys.number(key);
+        if is_new {
+            self.by_key.push(self.order.len() as u32);
+            self.order.push(GroupKey::Key(number));
+        }
+        self.by_key[number as usize]
+    }
+}

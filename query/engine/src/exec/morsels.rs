@@ -1,0 +1,344 @@
+//! Scans that several threads share.
+//!
+//! A scan for one row that has run for a while, and whose rows end in an aggregation or a sort, asks for free cores. What is left
+//! of its ids is then cut into *morsels*. Whoever has nothing to do takes the second half of the longest, and runs the steps
+//! on it with states of its own. In the end these are merged in the order of the ids, so the result is that of one thread,
+//! with groups, lists and ties in the same order. A morsel that failed, or that nobody took, is scanned then as if there had
+//! been no helpers: so errors are the same, too.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use retrograph_admission::{CancelToken, Loan};
+use retrograph_graph::{BLOCK_IDS, GraphRead, ScanCursor};
+
+use super::context::{Context, Limits};
+use super::pipeline::{Flow, Kind, Rest, State, kind_of};
+use crate::base::error::QueryError;
+use crate::plan::{Operator, Slot, Step};
+
+/// The stack of a helper: as much as the threads of a server have.
+const STACK_BYTES: usize = 8 << 20;
+
+/// A thread that holds so much takes no more rows: merging many groups takes about as long as making them.
+const HELD_BYTES_MAX: usize = 32 << 20;
+
+/// How often a query that waits for its helpers looks whether it is cancelled.
+const LOOK_PERIOD: Duration = Duration::from_millis(10);
+
+/// Scans a part to its end, and pushes on all that it finds.
+pub(super) type Draw<'d> =
+    dyn Fn(&mut Part<'_>, &mut Context<'_>, &mut Rest<'_>) -> Result<Flow, QueryError> + Sync + 'd;
+
+/// What one thread scans: the ids from its cursor on, for as long as it says so.
+pub(super) struct Part<'p> {
+    pub(super) cursor: ScanCursor,
+    /// The first id that is not its own.
+    end: u64,
+    role: Role<'p>,
+}
+
+enum Role<'p> {
+    /// Its end is settled.
+    Alone,
+    /// It stops once it has run for so long since its first batch, if it has not ended.
+    Timed(Duration, Option<Instant>),
+    /// It is the morsel with a number, whose end others may take. It leaves the rest to them when `is_done` says so.
+    Morsel {
+        morsels: &'p Morsels,
+        number: usize,
+        is_done: &'p dyn Fn() -> bool,
+    },
+}
+
+impl<'p> Part<'p> {
+    /// All of a scan.
+    pub(super) fn whole() -> Self {
+        Self::of(0..u64::MAX, Role::Alone)
+    }
+
+    fn of(ids: Range<u64>, role: Role<'p>) -> Self {
+        Self {
+            cursor: ScanCursor::from_id(ids.start),
+            end: ids.end,
+            role,
+        }
+    }
+
+    /// Whether more is to be drawn.
+    pub(super) fn goes_on(&mut self) -> bool {
+        if self.cursor.is_done() || self.cursor.next_id() >= self.end {
+            return false;
+        }
+        match &mut self.role {
+            Role::Timed(time, since) if self.cursor.next_id() > 0 => match since {
+                Some(since) => since.elapsed() < *time,
+                None => since.replace(Instant::now()).is_none(),
+            },
+            _ => true,
+        }
+    }
+
+    /// Makes what was just drawn its own, or else gives the id from which on it is not. That begins a block.
+    pub(super) fn claim(&mut self) -> Option<u64> {
+        let reached = self.cursor.next_id();
+        if let Role::Morsel {
+            morsels,
+            number,
+            is_done,
+        } = self.role
+        {
+            let next = if self.cursor.is_done() {
+                u64::MAX
+            } else {
+                reached
+            };
+            self.end = morsels.claim(number, next, is_done());
+        }
+        (reached > self.end).then_some(self.end)
+    }
+}
+
+/// The ids of a shared scan.
+struct Morsels {
+    all: Mutex<Vec<Morsel>>,
+    /// Behind this there are no elements.
+    top: u64,
+}
+
+struct Morsel {
+    ids: Range<u64>,
+    /// The first of them that is not drawn yet.
+    next: u64,
+    is_taken: bool,
+}
+
+impl Morsel {
+    const fn of(ids: Range<u64>) -> Self {
+        Self {
+            next: ids.start,
+            ids,
+            is_taken: false,
+        }
+    }
+
+    /// Gives up its ids from the first block on that begins at or behind one, unless there are none before `top`.
+    fn split(&mut self, from: u64, top: u64) -> Option<Self> {
+        let from = from.checked_next_multiple_of(BLOCK_IDS)?;
+        (from < self.ids.end.min(top))
+            .then(|| Self::of(from..std::mem::replace(&mut self.ids.end, from)))
+    }
+}
+
+impl Morsels {
+    /// The number and the ids of one that nobody had, or else of the second half of what is left of the longest.
+    fn take(&self) -> Option<(usize, Range<u64>)> {
+        let all = &mut *self.all.lock();
+        if all.iter().all(|morsel| morsel.is_taken) {
+            let left = |morsel: &Morsel| morsel.ids.end.min(self.top).saturating_sub(morsel.next);
+            let longest = all.iter_mut().max_by_key(|morsel| left(morsel))?;
+            let half = longest.split(longest.next + left(longest).div_ceil(2), self.top)?;
+            all.push(half);
+        }
+        let number = all.iter().position(|morsel| !morsel.is_taken)?;
+        all[number].is_taken = true;
+        Some((number, all[number].ids.clone()))
+    }
+
+    /// Notes how far a morsel is drawn, and gives its end: that of the block, if it `is_done`.
+    fn claim(&self, number: usize, next: u64, is_done: bool) -> u64 {
+        let all = &mut *self.all.lock();
+        let morsel = &mut all[number];
+        morsel.next = next.min(morsel.ids.end);
+        let rest = is_done.then(|| morsel.split(morsel.next, self.top));
+        all.extend(rest.flatten());
+        all[number].ids.end
+    }
+}
+
+/// What came of a morsel.
+struct Done {
+    number: usize,
+    /// The state of the last step; none if it failed.
+    state: Option<Kind>,
+    /// They hold its memory.
+    limits: Limits,
+}
+
+/// Runs a scan for one row; `top` gives an id behind all that it may find.
+pub(super) fn scan(
+    top: fn(&GraphRead) -> u64,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+    draw: &Draw<'_>,
+) -> Result<Flow, QueryError> {
+    let (Some(help), Some(steps)) = (context.help, shared_steps(rest)) else {
+        return draw(&mut Part::whole(), context, rest);
+    };
+    let mut next = 0;
+    loop {
+        let mut part = Part::of(next..u64::MAX, Role::Timed(help.after, None));
+        let flow = draw(&mut part, context, rest)?;
+        if flow == Flow::Stop || part.cursor.is_done() {
+            return Ok(flow);
+        }
+        let before = std::mem::replace(&mut next, part.cursor.next_id());
+        let top = top(context.read());
+        let (passed, left) = (next - before, top.saturating_sub(next));
+        // Starting threads takes a part of the time that it has run alone. Twice that is to be left.
+        if left < 2 * passed && !help.after.is_zero() {
+            continue;
+        }
+        let blocks = left / BLOCK_IDS;
+        let loans: Vec<_> = context.borrow_cores().take(blocks as usize).collect();
+        if !loans.is_empty() {
+            let all = Mutex::new(vec![Morsel::of(next..u64::MAX)]);
+            share(Morsels { all, top }, loans, steps, context, rest, draw)?;
+            return Ok(Flow::More);
+        }
+    }
+}
+
+/// How many of the steps behind a scan can run on morsels: those that treat each row by itself, and one that holds all back.
+fn shared_steps(rest: &mut Rest<'_>) -> Option<usize> {
+    for (at, (step, state)) in rest.steps().iter().zip(rest.states()).enumerate() {
+        match (&state.kind, &step.operator) {
+            (Kind::Aggregate(_) | Kind::Sort(_), _) => return Some(at + 1),
+            (_, Operator::CallProcedure { .. } | Operator::LoadCsv(_)) => return None,
+            (Kind::Plain | Kind::Nested { .. }, _) => {}
+            _ => return None,
+        }
+    }
+    None
+}
+
+/// Has morsels scanned by a thread for each loan and one in place of this, and leaves all in the state of the last of so many
+/// steps.
+fn share(
+    morsels: Morsels,
+    loans: Vec<Loan<'_>>,
+    steps: usize,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+    draw: &Draw<'_>,
+) -> Result<(), QueryError> {
+    let steps = &rest.steps()[..steps];
+    let live: Vec<_> = rest
+        .states()
+        .iter()
+        .map(|state| state.live.clone())
+        .collect();
+    let (accounts, copies) = (context.accounts(), context.copies());
+    let held_max = HELD_BYTES_MAX.min(context.memory_left() / (4 * (loans.len() + 1)));
+    let (stop, has_failed) = (CancelToken::new(), AtomicBool::new(false));
+    let work = |loan: Option<Loan<'_>>| {
+        let (mut done, mut held) = (Vec::new(), 0);
+        let is_done = |held| {
+            let is_wanted = loan.as_ref().is_some_and(Loan::is_wanted);
+            held > held_max || is_wanted || has_failed.load(Ordering::Relaxed)
+        };
+        while !is_done(held)
+            && let Some((number, ids)) = morsels.take()
+        {
+            let limits = Limits {
+                cancel: Some(stop.clone()),
+                memory_bytes_max: 2 * held_max,
+                account: accounts(),
+                ..Limits::default()
+            };
+            let role = Role::Morsel {
+                morsels: &morsels,
+                number,
+                is_done: &|| is_done(held + limits.account.taken()),
+            };
+            let mut part = Part::of(ids, role);
+            let mut states = fresh_states(steps, &live);
+            let has_ended = copies(&limits, &mut |context| {
+                let out = &mut |_: &mut Context<'_>, _| Ok(Flow::More);
+                draw(&mut part, context, &mut Rest::new(steps, &mut states, out)).is_ok()
+            });
+            has_failed.fetch_or(!has_ended, Ordering::Relaxed);
+            held += limits.account.taken();
+            done.push(Done {
+                number,
+                state: states.pop().filter(|_| has_ended).map(|state| state.kind),
+                limits,
+            });
+        }
+        done
+    };
+    let done = in_threads(loans, &work, &stop, context)?;
+    merge(morsels, done, steps.len(), context, rest, draw)
+}
+
+fn fresh_states(steps: &[Step], live: &[Vec<Slot>]) -> Vec<State> {
+    let states = steps.iter().zip(live).map(|(step, live)| State {
+        kind: kind_of(&step.operator, live, false),
+        live: live.clone(),
+    });
+    states.collect()
+}
+
+/// What the threads have done. They are told to `stop` if the query is cancelled or runs too long meanwhile.
+fn in_threads<'c>(
+    loans: Vec<Loan<'c>>,
+    work: &(dyn Fn(Option<Loan<'c>>) -> Vec<Done> + Sync),
+    stop: &CancelToken,
+    context: &Context<'_>,
+) -> Result<Vec<Done>, QueryError> {
+    thread::scope(|scope| {
+        let (tell, told) = mpsc::channel();
+        for loan in loans.into_iter().map(Some).chain([None]) {
+            let tell = tell.clone();
+            let helper = thread::Builder::new().name("retrograph-scan".to_owned());
+            // What no thread can be started for is scanned at the end.
+            let _ = helper.stack_size(STACK_BYTES).spawn_scoped(scope, move || {
+                let lent = loan.as_ref().map(|_| Instant::now());
+                let done = work(loan);
+                let _ = tell.send((done, lent.map(|since| since.elapsed())));
+            });
+        }
+        drop(tell);
+        let mut all = Vec::new();
+        loop {
+            context.check_limits().inspect_err(|_| stop.cancel())?;
+            match told.recv_timeout(LOOK_PERIOD) {
+                Ok((done, lent)) => {
+                    let scanned = done.iter().map(|done| done.limits.account.usage().scanned);
+                    context.count_help(scanned.sum(), lent.unwrap_or_default());
+                    all.extend(done);
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => return Ok(all),
+            }
+        }
+    })
+}
+
+/// Gives the last of so many steps what came of each morsel, in order.
+fn merge(
+    morsels: Morsels,
+    mut done: Vec<Done>,
+    steps: usize,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+    draw: &Draw<'_>,
+) -> Result<(), QueryError> {
+    let mut all: Vec<_> = morsels.all.into_inner().into_iter().enumerate().collect();
+    all.sort_unstable_by_key(|(_, morsel)| morsel.ids.start);
+    for (number, morsel) in all {
+        let found = done.iter().position(|done| done.number == number);
+        let state = found.and_then(|at| done.swap_remove(at).state);
+        let State { live, kind } = &mut rest.states()[steps - 1];
+        match (kind, state) {
+            (Kind::Aggregate(own), Some(Kind::Aggregate(more))) => own.merge(*more, context)?,
+            (Kind::Sort(own), Some(Kind::Sort(more))) => own.merge(*more, live, context)?,
+            _ => _ = draw(&mut Part::of(morsel.ids, Role::Alone), context, rest)?,
+        }
+    }
+    Ok(())
+}
