@@ -211,6 +211,41 @@ fn what_left_before_the_end_is_stated_as_such() {
 }
 
 #[test]
+fn an_answer_repeats_though_the_plan_of_today_tests_rows_for_which_a_condition_fails() {
+    const ASKED: [&str; 3] = [
+        "MATCH (a:A)-[:R]->(:B) WHERE abs(a.x) > 0 RETURN a.x",
+        "MATCH (a:A)-[:R]->(:B) WHERE a.x RETURN count(*)",
+        "RETURN COUNT { (a:A)-[:R]->(:B) WHERE abs(a.x) > 0 } AS found",
+    ];
+    let directory = tempfile::tempdir().unwrap();
+    let run = |database: &Database, text: &str, wants_receipt| {
+        let (parameters, options) = (Parameters::new(), RunOptions::default());
+        let (graph, sink) = (database.graph("g").unwrap(), &mut Collected::default());
+        let scope = Scope::Alone(&graph);
+        database.run(scope, text, &parameters, &options, wants_receipt, sink)
+    };
+    let database = open(directory.path());
+    database.create_graph("g").unwrap();
+    let few =
+        "CREATE (:A)-[:R]->(:B) WITH 1 AS one UNWIND range(1, 200) AS i CREATE (:A {x: 'text'})";
+    run(&database, few, false).unwrap();
+    for text in ASKED {
+        run(&database, text, true).unwrap();
+    }
+    let many = "UNWIND range(1, 5000) AS i CREATE (:B)-[:R]->(:B)";
+    run(&database, many, false).unwrap();
+    drop(database);
+    let database = open(directory.path());
+    let graph = database.graph("g").unwrap();
+    assert!(run(&database, &format!("AS OF VERSION 1 {}", ASKED[0]), false).is_err());
+    let verdicts = stated(&graph).into_iter().map(|(statement, opening)| {
+        let replayed = database.replay(&graph, &statement, &opening, None);
+        replayed.unwrap().verdict
+    });
+    assert_eq!(verdicts.collect::<Vec<_>>(), [Verdict::Identical; 3]);
+}
+
+#[test]
 fn a_version_that_is_gone_is_told() {
     let directory = tempfile::tempdir().unwrap();
     let database = open(directory.path());

@@ -172,7 +172,7 @@ impl Database {
         let hashed = HashedRows::new(&mut columns, &opening.secret).in_order(statement.order);
         let mut hashed = hashed.keeping(&mut keep);
         let moment = (then, statement.valid_time.map(SystemTime));
-        self.run_again(graph, opening, moment, &mut hashed)?;
+        self.run_again(graph, (statement, opening), moment, &mut hashed)?;
         let tree = hashed.into_tree().ok_or(ReplayError::Opening)?;
         if tree.root().root != statement.answer {
             return Err(ReplayError::OtherAnswer);
@@ -188,7 +188,7 @@ impl Database {
     fn run_again(
         &self,
         graph: &Arc<Graph>,
-        opening: &Opening,
+        (statement, opening): (&Statement, &Opening),
         (version, valid_at): (Version, Option<SystemTime>),
         rows: &mut HashedRows<'_>,
     ) -> Result<(), ReplayError> {
@@ -204,6 +204,7 @@ impl Database {
             now,
             answers: answers.map(Arc::new),
             is_anew: true,
+            drops_failing_rows: version.0 == statement.version,
             is_read_only: true,
             commit: CommitInfo {
                 actor: Arc::clone(&opening.principal),
@@ -233,7 +234,7 @@ impl Database {
         if keeps_rows {
             rows = rows.keeping(&mut keep);
         }
-        self.run_again(graph, opening, moment, &mut rows)?;
+        self.run_again(graph, (statement, opening), moment, &mut rows)?;
         let root = rows.end().rows.root(&opening.secret, statement.order).root;
         Ok(Answer {
             root,
