@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context as _;
+use retrograph_graph::Graph;
+use retrograph_graph::kv::Family;
 
 /// The resident memory of this process in bytes; `None` where there is no `/proc`.
 #[must_use]
@@ -53,4 +55,18 @@ pub fn machine() -> String {
         "{processor}, {threads} threads, {}, load {load} at the start",
         std::env::consts::OS
     )
+}
+
+/// The bytes of the files of a graph once all is flushed and compacted.
+///
+/// # Errors
+/// If the store fails, or has no files.
+pub fn compacted_bytes(graph: &Graph) -> anyhow::Result<u64> {
+    graph.flush()?;
+    let store = graph.store();
+    for family in Family::ALL {
+        store.compact(family)?;
+    }
+    let statistics = store.statistics().context("the store has no files")?;
+    Ok(statistics.file_bytes)
 }

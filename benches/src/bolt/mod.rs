@@ -4,6 +4,7 @@
 //! Client and server share the machine, as the limit does: on two cores, the client's part counts.
 
 pub mod point;
+mod receipts;
 
 use std::fmt;
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -14,13 +15,13 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use clap::Parser;
 use retrograph_engine::{Collected, Parameters, RunOptions};
+use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
-use retrograph_graph::{CommitInfo, Graph};
 
 use retrograph_net::{Access, Options, Server, bolt};
-use retrograph_server::{Database, OpenOptions, ReceiptPolicy};
+use retrograph_server::{Database, OpenOptions};
 
-use point::Answered;
+use point::{Answered, Load};
 use retrograph_bolt::message::request::Run;
 
 /// Measures a server over Bolt, started for it on a database of its own.
@@ -42,11 +43,14 @@ pub struct Settings {
     /// Rows of the stream.
     #[arg(long, default_value_t = 5_000_000)]
     pub rows: i64,
+    /// Measures only what receipts cost.
+    #[arg(long)]
+    pub receipts: bool,
 }
 
 /// What was measured.
 pub struct Report {
-    lines: Vec<(&'static str, String)>,
+    lines: Vec<(String, String)>,
 }
 
 impl fmt::Display for Report {
@@ -59,7 +63,11 @@ impl fmt::Display for Report {
 }
 
 impl Report {
-    fn answered(&mut self, name: &'static str, of: &Answered) {
+    fn line(&mut self, name: &str, value: String) {
+        self.lines.push((name.to_owned(), value));
+    }
+
+    fn answered(&mut self, name: &str, of: &Answered) {
         let at = |quantile| micros(of.times_ns.value_at_quantile(quantile));
         let text = format!(
             "{:>9.0}/s   p50 {:>7.1} us   p99 {:>7.1} us   p99.9 {:>8.1} us",
@@ -68,7 +76,7 @@ impl Report {
             at(0.99),
             at(0.999)
         );
-        self.lines.push((name, text));
+        self.line(name, text);
     }
 }
 
@@ -100,12 +108,24 @@ pub fn run(settings: &Settings) -> anyhow::Result<Report> {
         .context("the server does not listen")?;
     let stop = server.stop();
     let serving = thread::spawn(move || server.run());
-    let measured = measure(settings, &database, &graph, address);
+    let load = Load {
+        address,
+        query: point::QUERY,
+        connections: settings.connections,
+        people: settings.people,
+    };
+    let mut report = Report { lines: Vec::new() };
+    let served = match settings.receipts {
+        true => Ok(()),
+        false => measure(settings, &database, &graph, load, &mut report),
+    };
+    let measured =
+        served.and_then(|()| receipts::measure(settings, &database, &graph, load, &mut report));
     stop.stop();
     serving
         .join()
         .map_err(|_| anyhow::anyhow!("the server panicked"))?;
-    measured
+    measured.map(|()| report)
 }
 
 fn fill(database: &Database, graph: &Arc<Graph>, people: i64) -> anyhow::Result<()> {
@@ -120,99 +140,67 @@ fn fill(database: &Database, graph: &Arc<Graph>, people: i64) -> anyhow::Result<
         &mut Collected::default(),
     )?;
     let mut parameters = Parameters::default();
-    for first in (0..people).step_by(10_000) {
-        parameters.insert("first".into(), Value::Int(first));
-        parameters.insert("last".into(), Value::Int((first + 10_000).min(people) - 1));
-        engine.run(
-            graph,
-            "UNWIND range($first, $last) AS id CREATE (:Person {id: id, name: 'person ' + id})",
-            &parameters,
-            &options,
-            &mut Collected::default(),
-        )?;
+    parameters.insert("people".into(), Value::Int(people));
+    for query in [
+        "UNWIND range($first, $last) AS id CREATE (:Person {id: id, name: 'person ' + id})",
+        "UNWIND range($first, $last) AS id MATCH (p:Person {id: id}) UNWIND [3, 5, 7, 11] AS step
+         MATCH (other:Person {id: (id * step + 1) % $people}) CREATE (p)-[:KNOWS]->(other)",
+    ] {
+        for first in (0..people).step_by(10_000) {
+            parameters.insert("first".into(), Value::Int(first));
+            parameters.insert("last".into(), Value::Int((first + 10_000).min(people) - 1));
+            engine.run(
+                graph,
+                query,
+                &parameters,
+                &options,
+                &mut Collected::default(),
+            )?;
+        }
     }
-    Ok(())
+    Ok(graph.warm()?)
 }
 
 fn measure(
     settings: &Settings,
     database: &Database,
     graph: &Arc<Graph>,
-    address: SocketAddr,
-) -> anyhow::Result<Report> {
+    load: Load,
+    report: &mut Report,
+) -> anyhow::Result<()> {
     let time = Duration::from_secs_f64(settings.seconds.max(0.0));
-    let people = settings.people;
-    let mut report = Report { lines: Vec::new() };
-    // Warm: plans, images, workers.
-    point::closed(address, settings.connections, people, time / 5)?;
-    let within = within(database, graph, people, time)?;
+    // Warm: plans, workers.
+    point::closed(load, time / 5)?;
+    let within = within(database, graph, load.people, time)?;
     let echoed = point::echoed(time)?;
-    let alone = point::closed(address, 1, people, time)?;
+    let one = Load {
+        connections: 1,
+        ..load
+    };
+    let alone = point::closed(one, time)?;
     report.answered("point query in the process", &within);
     report.answered("128 bytes to and fro over a socket", &echoed);
     report.answered("point query over Bolt, 1 connection", &alone);
     let median = |of: &Answered| micros(of.times_ns.value_at_quantile(0.5));
     let beyond = median(&alone) - median(&within);
-    report.lines.push((
+    let echoes = beyond / median(&echoed);
+    report.line(
         "  its p50 beyond that in the process",
-        format!(
-            "{beyond:.1} us, {:.2} of the socket's",
-            beyond / median(&echoed)
-        ),
-    ));
-    let full = point::closed(address, settings.connections, people, time)?;
+        format!("{beyond:.1} us, {echoes:.2} of the socket's"),
+    );
+    let full = point::closed(load, time)?;
     report.answered("point queries over Bolt, as fast as they go", &full);
-    let open = point::open(address, settings.connections, people, settings.rate, time)?;
+    let open = point::open(load, settings.rate, time)?;
     report.answered("point queries over Bolt, open load, from when due", &open);
-    let (rate, bytes) = stream(settings.rows, address)?;
-    let limit = pumped(bytes)?;
-    // What receipts cost: the same with each answer stated, then again without, as machines warm up and tire.
-    state_answers(database, 1.0)?;
-    let stated = point::closed(address, settings.connections, people, time)?;
-    let stated_open = point::open(address, settings.connections, people, settings.rate, time)?;
-    let (stated_rate, _) = stream(settings.rows, address)?;
-    state_answers(database, 0.0)?;
-    let again = point::closed(address, settings.connections, people, time)?;
-    let again_open = point::open(address, settings.connections, people, settings.rate, time)?;
-    report
-        .lines
-        .push(("rows streamed to one connection", format!("{rate:>9.0}/s")));
+    let (rate, bytes) = stream(settings.rows, "row", load.address)?;
+    report.line("rows streamed to one connection", format!("{rate:>9.0}/s"));
     #[allow(clippy::cast_precision_loss)]
-    let limit = settings.rows as f64 / limit.as_secs_f64();
-    report.lines.push((
+    let limit = settings.rows as f64 / pumped(bytes)?.as_secs_f64();
+    report.line(
         "  a socket that carries as many bytes",
         format!("{limit:>9.0}/s, ratio {:.3}", rate / limit),
-    ));
-    report.answered("point queries with receipts, as fast as they go", &stated);
-    let ratio = stated.rate / f64::midpoint(full.rate, again.rate);
-    report.lines.push((
-        "  part of the rate without, before and behind",
-        format!("{ratio:.3}"),
-    ));
-    report.answered("point queries with receipts, open load", &stated_open);
-    let p99 = |of: &Answered| micros(of.times_ns.value_at_quantile(0.99));
-    let ratio = p99(&stated_open) / f64::midpoint(p99(&open), p99(&again_open));
-    report.lines.push((
-        "  times the p99 without, before and behind",
-        format!("{ratio:.3}"),
-    ));
-    report.lines.push((
-        "rows streamed with a receipt",
-        format!(
-            "{stated_rate:>9.0}/s, {:.3} of those without",
-            stated_rate / rate
-        ),
-    ));
-    Ok(report)
-}
-
-/// Has this share of the answers stated in the ledger.
-fn state_answers(database: &Database, share: f64) -> anyhow::Result<()> {
-    let policy = ReceiptPolicy {
-        share,
-        is_required: false,
-    };
-    Ok(database.set_receipt_policy_by("people", policy, CommitInfo::default())?)
+    );
+    Ok(())
 }
 
 /// The point query without a server.
@@ -247,10 +235,10 @@ fn within(
     Ok(Answered { rate, times_ns })
 }
 
-/// How many rows a second come, and how many bytes come in all.
-fn stream(rows: i64, address: SocketAddr) -> anyhow::Result<(f64, u64)> {
+/// How many rows a second come, each a number and a text, and how many bytes come in all.
+fn stream(rows: i64, text: &str, address: SocketAddr) -> anyhow::Result<(f64, u64)> {
     let mut client = point::connect(address)?;
-    let query = format!("UNWIND range(1, {rows}) AS i RETURN i, 'row' AS text");
+    let query = format!("UNWIND range(1, {rows}) AS i RETURN i, '{text}' AS text");
     let begun = Instant::now();
     client.ask(Run {
         query,

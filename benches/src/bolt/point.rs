@@ -22,6 +22,19 @@ use retrograph_bolt::{Value, Version};
 /// The query: one row, found by a unique property.
 pub const QUERY: &str = "MATCH (p:Person {id: $id}) RETURN p.name AS name";
 
+/// Who asks what.
+#[derive(Clone, Copy)]
+pub struct Load {
+    /// The server.
+    pub address: SocketAddr,
+    /// A query with one row, about the person with an `$id`.
+    pub query: &'static str,
+    /// How many connections ask.
+    pub connections: usize,
+    /// How many people there are.
+    pub people: i64,
+}
+
 /// The times of queries that were all answered.
 pub struct Answered {
     /// How many queries a second.
@@ -55,9 +68,9 @@ pub fn connect(address: SocketAddr) -> anyhow::Result<Client<TcpStream>> {
 }
 
 /// One query and its answer, which is to be one row.
-fn one(client: &mut Client<TcpStream>, id: i64) -> anyhow::Result<()> {
+fn one(client: &mut Client<TcpStream>, query: &str, id: i64) -> anyhow::Result<()> {
     client.ask(Run {
-        query: QUERY.to_owned(),
+        query: query.to_owned(),
         parameters: map([("id", Value::Int(id))]),
         ..Run::default()
     })?;
@@ -109,34 +122,28 @@ fn together(
 ///
 /// # Errors
 /// If a query fails, or is not answered by one row.
-pub fn closed(
-    address: SocketAddr,
-    connections: usize,
-    people: i64,
-    time: Duration,
-) -> anyhow::Result<Answered> {
-    together(address, connections, |number, client, begun, times_ns| {
-        let mut dice = ChaCha8Rng::seed_from_u64(number as u64);
-        while begun.elapsed() < time {
-            let before = Instant::now();
-            one(client, dice.random_range(0..people))?;
-            times_ns.saturating_record(nanoseconds(before.elapsed()));
-        }
-        Ok(())
-    })
+pub fn closed(load: Load, time: Duration) -> anyhow::Result<Answered> {
+    together(
+        load.address,
+        load.connections,
+        |number, client, begun, times_ns| {
+            let mut dice = ChaCha8Rng::seed_from_u64(number as u64);
+            while begun.elapsed() < time {
+                let before = Instant::now();
+                one(client, load.query, dice.random_range(0..load.people))?;
+                times_ns.saturating_record(nanoseconds(before.elapsed()));
+            }
+            Ok(())
+        },
+    )
 }
 
 /// Queries at `rate` a second over all connections, spread evenly over them and over time.
 ///
 /// # Errors
 /// If a query fails, or is not answered by one row.
-pub fn open(
-    address: SocketAddr,
-    connections: usize,
-    people: i64,
-    rate: f64,
-    time: Duration,
-) -> anyhow::Result<Answered> {
+pub fn open(load: Load, rate: f64, time: Duration) -> anyhow::Result<Answered> {
+    let (address, connections) = (load.address, load.connections);
     #[allow(clippy::cast_precision_loss)]
     let (between, apart) = {
         let between = connections as f64 / rate;
@@ -152,7 +159,7 @@ pub fn open(
                 break;
             }
             thread::sleep(due.saturating_duration_since(Instant::now()));
-            one(client, dice.random_range(0..people))?;
+            one(client, load.query, dice.random_range(0..load.people))?;
             times_ns.saturating_record(nanoseconds(due.elapsed()));
         }
         Ok(())
