@@ -133,13 +133,17 @@ plots: setup ## Measure reads as the graph grows to SIZES, as memory shrinks and
 	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench-scale -- --sizes $(SIZES) >docs/plots/scale.jsonl
 	REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py docs/plots/scale.jsonl
 
+.PHONY: peers-programs
+peers-programs: setup
+	$(CARGO) build --release -p retrograph-cli -p retrograph-bench
+
 .PHONY: peers
-peers: build ## The present beside Neo4j, FalkorDB, Ladybug, DuckDB and SQLite, which it installs (takes a JDK and Maven)
+peers: peers-programs ## The present beside Neo4j, FalkorDB, Ladybug, DuckDB and SQLite, which it installs (takes a JDK and Maven)
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/present.py \
 		--binary $(TARGET)/release/retrograph --packages $(TARGET)/peers
 
 .PHONY: peers-snb
-peers-snb: build ## The queries of LDBC SNB Interactive beside Neo4j, which it installs (takes a JDK and Maven)
+peers-snb: peers-programs ## The queries of LDBC SNB Interactive beside Neo4j, which it installs (takes a JDK and Maven)
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py \
 		--binary $(TARGET)/release/retrograph --packages $(TARGET)/peers
 

@@ -1,7 +1,8 @@
-"""Asks Retrograph and other databases the same questions about the same present, and prints two tables in Markdown.
+"""Asks Retrograph and other databases the same questions about the same present, and prints tables in Markdown.
 
-Each loads a graph of people and is asked in a process of its own, through its own best interface. Answers are compared with those
-of a plain search through the graph; where one is not right, the tables say `differs` in place of a time.
+Each loads a graph of people and is asked in a process of its own, through its own best interface. Servers are compared with the
+server of Retrograph, the others with Retrograph embedded in a program. Answers are compared with those of a plain search through
+the graph; where one is not right, the tables say `differs` in place of a time.
 
     REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/present.py --binary PROGRAM
 """
@@ -18,8 +19,8 @@ from past import figure
 from social import BATCH, READS, WRITES, Graph, Values
 
 HERE = Path(__file__).parent
-OWN = "Retrograph"
-PEERS = ("Neo4j", "FalkorDB", "Ladybug", "DuckDB", "SQLite")
+# The two forms of Retrograph, each with its peers.
+PEERS = {"Retrograph": ("Neo4j", "FalkorDB"), "embedded": ("Ladybug", "DuckDB", "SQLite")}
 
 
 def reads(graph: Graph, calls: int) -> dict[str, list[Values]]:
@@ -80,8 +81,10 @@ def table(title: str, share: float, results: dict[str, Any], asked: dict[str, li
     row(title, *results)
     row(*["---"] * (len(results) + 1))
     ratios: dict[str, list[float]] = {database: [] for database in results}
+    best = []
     for name, questions in asked.items():
-        own = quantile(results[OWN]["times"][name], share)
+        own, *others = (quantile(found["times"][name], share) for found in results.values() if name not in found["wrong"])
+        best += [min(others) / own] if others else []
         cells = []
         for database, found in results.items():
             if name in found["wrong"]:
@@ -92,6 +95,7 @@ def table(title: str, share: float, results: dict[str, Any], asked: dict[str, li
                 cells.append(cell(quantile(times, share), own, "*" if len(times) < len(questions) else ""))
         row(name, *cells)
     row("geometric mean of the ratios", *(figure(geometric_mean(of)) for of in ratios.values()))
+    row("the same of the best peer in each row", figure(geometric_mean(best)) if best else "", *[""] * (len(results) - 1))
 
 
 def report(results: dict[str, Any], asked: dict[str, list[Values]]) -> None:
@@ -99,7 +103,8 @@ def report(results: dict[str, Any], asked: dict[str, list[Values]]) -> None:
     print()
     table("p99, µs", 0.99, results, asked)
     for name, key, unit in (("loading, s", "load", 1), ("memory at most, MB", "memory", 1e6), ("disk, MB", "disk", 1e6)):
-        row(name, *(cell(found[key] / unit, results[OWN][key] / unit) for found in results.values()))
+        figures = [found[key] / unit for found in results.values()]
+        row(name, *(cell(value, figures[0]) for value in figures))
     print("\nIn brackets: times Retrograph's figure. *: fewer calls than asked for, as time ran out.")
     for database, found in results.items():
         for name, difference in found["wrong"].items():
@@ -110,11 +115,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
     parser.add_argument("--binary", required=True, type=Path, help="the program retrograph")
     parser.add_argument("--packages", default=Path("target/peers"), type=Path, help="where Neo4j is installed, and the data is meanwhile")
-    parser.add_argument("--beside", default=PEERS, nargs="+", choices=PEERS, help="whom to ask beside Retrograph")
+    everybody = [peer for peers in PEERS.values() for peer in peers]
+    parser.add_argument("--beside", default=everybody, nargs="+", choices=everybody, help="whom to ask beside Retrograph")
     parser.add_argument("--people", default=100_000, type=int)
     parser.add_argument("--relationships", default=2_000_000, type=int)
     parser.add_argument("--seed", default=42, type=int)
-    parser.add_argument("--calls", default=500, type=int, help="how often each question is asked at most")
+    parser.add_argument("--calls", default=2000, type=int, help="how often each question is asked at most")
     parser.add_argument("--compared", default=50, type=int, help="how many answers to each question are compared at most")
     parser.add_argument("--seconds", default=2.0, type=float, help="how long each question is asked at most")
     options = parser.parse_args()
@@ -122,30 +128,32 @@ def main() -> None:
     if options.relationships + (1 + BATCH // 20) * options.calls > options.people**2 // 8:
         parser.error("so few people cannot have so many relationships, with those that are written")
     packages = options.packages.resolve()
-    needed = {OWN: [str(options.binary.resolve())], "Neo4j": [str(packages / "neo4j")]}
 
     graph = Graph(options.people, options.relationships, options.seed)
     asked = reads(graph, options.calls)
     right = {name: [graph.answer(name, values) for values in questions[: options.compared]] for name, questions in asked.items()}
     packages.mkdir(parents=True, exist_ok=True)
-    results = {}
     # The folder of temporary files may be in memory, where a commit is not on disk.
     with tempfile.TemporaryDirectory(dir=packages) as name:
         folder = Path(name)
         graph.write(folder)
         plan = {"seconds": options.seconds, "compared": options.compared, "reads": asked, "writes": writes(graph, options.calls)}
         (folder / "plan.json").write_text(json.dumps(plan))
-        for database in (OWN, *options.beside):
-            print(f"{database} …", file=sys.stderr, flush=True)
-            found = run(database, [name, *needed.get(database, [])])
-            if "failed" in found:
-                print(f"{database} was not run: {found['failed']}\n")
-            else:
-                found["wrong"] = differences(found, right, [options.people, options.relationships])
-                results[database] = found
-            if OWN not in results or results[OWN]["wrong"]:
-                sys.exit(f"{OWN} must be right: {found}")
-    report(results, {**asked, **plan["writes"]})
+        for own, peers in PEERS.items():
+            beside, results = [peer for peer in peers if peer in options.beside], {}
+            for database in [own, *beside] if beside else []:
+                print(f"{database} …", file=sys.stderr, flush=True)
+                found = run(database, [name, str(options.binary.resolve()), str(packages / "neo4j")])
+                if "failed" in found:
+                    print(f"{database} was not run: {found['failed']}\n")
+                else:
+                    found["wrong"] = differences(found, right, [options.people, options.relationships])
+                    results[database] = found
+                if own not in results or results[own]["wrong"]:
+                    sys.exit(f"Retrograph must be right: {found.get('failed') or found['wrong']}")
+            if results:
+                report(results, {**asked, **plan["writes"]})
+                print()
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """How a database is asked about the present: all reads once to compare answers and to warm up, then again with the time, and writes."""
 import json
+import subprocess
 from collections.abc import Callable
 from pathlib import Path
 from time import perf_counter
@@ -28,6 +29,19 @@ def ask(folder: Path, call: Call) -> dict[str, Any]:
             call(name, question)
             times[name].append((perf_counter() - begin) * 1e6)
     return {"answers": answers, "times": times, "left": [call(name, {})[0][0] for name in ("people", "relationships")]}
+
+
+def ask_from_rust(folder: Path, program: str, queries: dict[str, str], *whom: object) -> dict[str, Any]:
+    """The same by the client that lies beside the program retrograph, with the memory that it took."""
+    (folder / "queries.json").write_text(json.dumps(queries))
+    found: dict[str, Any] = json.loads(subprocess.check_output([client(program), folder, *map(str, whom)]))
+    found["answers"] = {name: [plain(rows) for rows in answers] for name, answers in found["answers"].items()}
+    return found
+
+
+def client(program: str | Path) -> Path:
+    """The client in Rust that was built with the program retrograph."""
+    return Path(program).with_name("retrograph-bench-ask")
 
 
 def plain(rows: Any) -> list[list[Any]]:

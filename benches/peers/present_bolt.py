@@ -1,11 +1,10 @@
-"""What Retrograph and Neo4j have in common: the same files are loaded, and the same driver asks."""
-from collections.abc import Iterator
-from contextlib import contextmanager
+"""What Retrograph and Neo4j have in common: the same files are loaded, and the same client asks."""
 from pathlib import Path
 
 import present_cypher
-from neo4j import GraphDatabase, Session
+from neo4j import GraphDatabase
 
+CONSTRAINT = "CREATE CONSTRAINT person FOR (a:Person) REQUIRE a.id IS UNIQUE"
 QUERIES = {
     **present_cypher.QUERIES,
     # Both know how many relationships a person has, and read that for this form.
@@ -23,11 +22,8 @@ def files(folder: Path) -> list[str]:
     ]
 
 
-@contextmanager
-def session(port: int, database: str) -> Iterator[Session]:
-    """A session with a server that finds people by their id."""
+def index(port: int, database: str) -> None:
+    """Has a server find people by their id."""
     with GraphDatabase.driver(f"bolt://127.0.0.1:{port}") as driver:
-        driver.execute_query("CREATE CONSTRAINT person FOR (a:Person) REQUIRE a.id IS UNIQUE", database_=database)
+        driver.execute_query(CONSTRAINT, database_=database)
         driver.execute_query("CALL db.awaitIndexes()", database_=database)
-        with driver.session(database=database) as asked:
-            yield asked

@@ -1,18 +1,16 @@
-"""Loads the present into a server of FalkorDB and asks it: present_falkordb.py FOLDER."""
+"""Loads the present into a server of FalkorDB and asks it: present_falkordb.py FOLDER PROGRAM."""
 import json
 import subprocess
 import sys
 from pathlib import Path
 from time import perf_counter, sleep
-from typing import Any
 
 import falkordb_bin
 from asking import peak_memory, size
 from falkordb import FalkorDB
-from present_asking import ask
+from present_asking import ask_from_rust
 from present_cypher import PERSON, QUERIES
 from serving import free_port, running
-from social import Values
 
 # It counts paths once whose nodes in between are not used, and finds the shortest path between nodes that are bound already.
 TRIANGLES = f"MATCH {PERSON}-[:KNOWS]->(b)-[:KNOWS]->(c)-[:KNOWS]->(a) WITH b, c RETURN count(c)"
@@ -41,11 +39,7 @@ def main() -> None:
             sleep(0.05)
         seconds, disk = perf_counter() - begin, size(data)
         queries = {**QUERIES, "triangles": TRIANGLES, "shortest path": SHORTEST, "largest out-degrees": DEGREES}
-
-        def call(name: str, values: Values) -> Any:
-            return graph.query(queries[name], values).result_set
-
-        result = ask(folder, call)
+        result = ask_from_rust(folder, sys.argv[2], queries, "falkordb", port, "present")
         memory = peak_memory(process)
     print(json.dumps({**result, "load": seconds, "memory": memory, "disk": disk}))
 

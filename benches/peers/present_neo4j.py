@@ -1,4 +1,4 @@
-"""Loads the present into a server of Neo4j and asks it: present_neo4j.py FOLDER PACKAGES."""
+"""Loads the present into a server of Neo4j and asks it: present_neo4j.py FOLDER PROGRAM PACKAGES."""
 import json
 import os
 import shutil
@@ -6,13 +6,11 @@ import subprocess
 import sys
 from pathlib import Path
 from time import perf_counter
-from typing import Any
 
 from asking import peak_memory, size
-from present_asking import ask
-from present_bolt import QUERIES, files, session
+from present_asking import ask_from_rust
+from present_bolt import QUERIES, files, index
 from serving import free_port, running
-from social import Values
 
 PROJECT = Path(__file__).parents[2] / "scripts" / "neo4j" / "pom.xml"
 SETTINGS = """
@@ -38,7 +36,7 @@ def install(packages: Path) -> str:
 
 def main() -> None:
     folder = Path(sys.argv[1])
-    java = ["java", "-Xmx2g", "-cp", install(Path(sys.argv[2]))]
+    java = ["java", "-Xmx2g", "-cp", install(Path(sys.argv[3]))]
     home = folder / "neo4j"
     (home / "conf").mkdir(parents=True)
     port = free_port()
@@ -48,13 +46,10 @@ def main() -> None:
     load = ["org.neo4j.cli.AdminTool", "database", "import", "full", f"--report-file={home}/import.report", "neo4j"]
     subprocess.run([*java, *load, *files(folder)], check=True, stdout=sys.stderr)
     server = ["org.neo4j.server.CommunityEntryPoint", f"--home-dir={home}", f"--config-dir={home}/conf"]
-    with running([*java, *server], port) as process, session(port, "neo4j") as asked:
+    with running([*java, *server], port) as process:
+        index(port, "neo4j")
         seconds, disk = perf_counter() - begin, size(home / "data" / "databases" / "neo4j")
-
-        def call(name: str, values: Values) -> Any:
-            return asked.run(QUERIES[name], values).values()
-
-        result = ask(folder, call)
+        result = ask_from_rust(folder, sys.argv[2], QUERIES, "bolt", port, "neo4j")
         memory = peak_memory(process)
     print(json.dumps({**result, "load": seconds, "memory": memory, "disk": disk}))
 

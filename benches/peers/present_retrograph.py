@@ -4,13 +4,11 @@ import subprocess
 import sys
 from pathlib import Path
 from time import perf_counter
-from typing import Any
 
 from asking import peak_memory, size
-from present_asking import ask
-from present_bolt import QUERIES, files, session
+from present_asking import ask_from_rust
+from present_bolt import QUERIES, files, index
 from serving import free_port, running
-from social import Values
 
 
 def main() -> None:
@@ -21,13 +19,10 @@ def main() -> None:
     begin = perf_counter()
     subprocess.run([program, "import", "csv", *place, *files(folder)], check=True, stdout=sys.stderr)
     server = [program, "serve", *place, "--listen", f"127.0.0.1:{port}", "--grpc-local=false", "--no-auth"]
-    with running(server, port) as process, session(port, "present") as asked:
+    with running(server, port) as process:
+        index(port, "present")
         seconds, disk = perf_counter() - begin, size(data)
-
-        def call(name: str, values: Values) -> Any:
-            return asked.run(QUERIES[name], values).values()
-
-        result = ask(folder, call)
+        result = ask_from_rust(folder, program, QUERIES, "bolt", port, "present")
         memory = peak_memory(process)
     print(json.dumps({**result, "load": seconds, "memory": memory, "disk": disk}))
 

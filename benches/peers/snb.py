@@ -6,6 +6,7 @@ parameters through the same driver, one after the other, and all their answers a
     REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py --binary PROGRAM
 """
 import argparse
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -15,6 +16,7 @@ import snb_data
 import snb_ldbc
 from past import figure
 from present import quantile, row
+from present_asking import client
 from snb_asking import Found, Plan, ask
 from snb_parameters import Parameters
 from snb_servers import neo4j, retrograph
@@ -23,6 +25,7 @@ Results = dict[str, dict[str, Found]]
 
 LEGEND = (
     "Rows: in an answer, on average; an insert has one, which tells how much it made. "
+    "Bound: one read of memory for each row that scans, seeks and expands found; Retrograph's operators take so many times as long. "
     "Ratio: how many times Retrograph's median the other one is. *: fewer calls than asked for, as time ran out."
 )
 
@@ -49,16 +52,17 @@ def ratio(own: Found, other: Found) -> str:
     return "" if own.failure or other.failure else figure(quantile(other.times, 0.5) / quantile(own.times, 0.5))
 
 
-def report(results: Results) -> None:
-    """The table, and below it what went wrong."""
+def report(results: Results, memory_read: float) -> None:
+    """The table, and below it what went wrong. A read at a random place in memory takes so many nanoseconds."""
     own, *others = results.values()
     measured = [f"{database}, {what}" for database in results for what in ("median, ms", "p99, ms")]
-    titles = ["query", "rows", *measured, *["ratio", "answers"] * len(others)]
+    titles = ["query", "rows", "× bound", *measured, *["ratio", "answers"] * len(others)]
     row(*titles)
     row(*["---"] * len(titles))
     remarks = []
     for name, found in own.items():
         cells = [figure(sum(map(len, found.answers)) / max(len(found.answers), 1))]
+        cells += [figure(found.nanoseconds / found.touched / memory_read) if found.touched else ""]
         cells += [cell for of in results.values() for cell in times(of[name])]
         remarks += [f"{database}, {name}: {of[name].failure}" for database, of in results.items() if of[name].failure]
         for other in others:
@@ -67,7 +71,7 @@ def report(results: Results) -> None:
             cells += [ratio(found, other[name]), "differ" if differs else f"{compared} same" if compared else "none"]
             remarks += [f"{name} differs, {differs}"] if differs else []
         row(name, *cells)
-    print(f"\n{LEGEND}", *remarks, sep="\n")
+    print(f"\n{LEGEND} A read of memory takes {memory_read:.1f} ns.", *remarks, sep="\n")
 
 
 def main() -> None:
@@ -107,8 +111,8 @@ def main() -> None:
         for database, server in servers.items():
             print(f"{database} …", file=sys.stderr, flush=True)
             with server(files, Path(name) / database) as asked:
-                results[database] = ask(asked, plan)
-    report(results)
+                results[database] = ask(asked, plan, database == "Retrograph")
+    report(results, float(subprocess.check_output([client(options.binary), ".", "memory"])))
 
 
 if __name__ == "__main__":

@@ -31,6 +31,9 @@ class Found:
     times: list[float] = field(default_factory=list)
     failure: str = ""
     cut_short: bool = False
+    # By PROFILE, over the compared questions: the rows that were found in the graph, and the nanoseconds of all operators.
+    touched: int = 0
+    nanoseconds: int = 0
 
 
 def queries() -> dict[str, str]:
@@ -64,6 +67,18 @@ def measure(asked: Session, text: str, questions: Iterable[Values]) -> Found:
     return found
 
 
+def profile(asked: Session, text: str, questions: Iterable[Values], found: Found) -> None:
+    """Adds up what Retrograph's operators did for some questions."""
+    for values in questions:
+        needed = {name: values[name] for name in re.findall(r"\$(\w+)", text)}
+        operators: list[Any] = [asked.run(f"PROFILE {text}", needed).consume().profile]
+        for operator in operators:
+            operators += operator.get("children", [])
+            found.nanoseconds += operator["args"].get("Time", 0)
+            if operator["operatorType"].startswith(("Scan", "Seek", "Expand", "Degree")):
+                found.touched += operator["rows"]
+
+
 @dataclass
 class Plan:
     """What a server is asked: the first reads to compare their answers, all of them while there is time."""
@@ -74,17 +89,20 @@ class Plan:
     seconds: float
 
 
-def ask(asked: Session, plan: Plan) -> dict[str, Found]:
+def ask(asked: Session, plan: Plan, profiled: bool) -> dict[str, Found]:
     """What comes of each query, and at last how much there is."""
-    found = {}
+    reads = {name: text for name, text in queries().items() if not name.startswith("INS")}
+    # All are asked before any is timed, as a server that has just loaded is still filling its caches.
+    found = {name: measure(asked, text, plan.reads[: plan.compared]) for name, text in reads.items()}
+    for name, text in reads.items():
+        if not found[name].failure:
+            timed = measure(asked, text, within_time(plan.reads, plan.seconds))
+            found[name].times, found[name].failure = timed.times, timed.failure
+            found[name].cut_short = len(timed.times) < len(plan.reads)
     for name, text in queries().items():
-        if name.startswith("INS"):
+        if name not in reads:
             found[name] = measure(asked, text, [values[name] for values in plan.inserts])
-        else:
-            found[name] = measure(asked, text, plan.reads[: plan.compared])
-            if not found[name].failure:
-                timed = measure(asked, text, within_time(plan.reads, plan.seconds))
-                found[name].times, found[name].failure = timed.times, timed.failure
-                found[name].cut_short = len(timed.times) < len(plan.reads)
+        elif profiled and name.startswith("IC") and not found[name].failure:
+            profile(asked, text, plan.reads[: plan.compared], found[name])
     found["census"] = measure(asked, CENSUS, [{}])
     return found

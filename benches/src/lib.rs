@@ -19,6 +19,8 @@
 //! | [`bolt`] | what a server over Bolt costs, beside the same in the process |
 //! | [`shapes`] | histories of difficult shapes beside shallow ones |
 //! | [`scale`] | reads as the graph grows, as memory shrinks, and beside writes |
+//! | [`store`] | what the settings of RocksDB are worth |
+//! | [`peers`] | the client of the comparison with other databases |
 //! | [`run`], [`report`], [`settings`] | the whole run, and what it prints |
 
 pub mod bolt;
@@ -30,6 +32,7 @@ pub mod limit;
 pub mod load;
 pub mod measure;
 pub mod mode;
+pub mod peers;
 pub mod report;
 pub mod resources;
 pub mod run;
@@ -38,6 +41,7 @@ pub mod settings;
 pub mod shapes;
 pub mod social;
 pub mod spelling;
+pub mod store;
 pub mod write;
 
 pub use report::Report;

@@ -1,0 +1,24 @@
+"""Loads the present into Retrograph and asks it within a process: present_embedded.py FOLDER PROGRAM."""
+import json
+import subprocess
+import sys
+from pathlib import Path
+from time import perf_counter
+
+from asking import size
+from present_asking import ask_from_rust
+from present_bolt import CONSTRAINT, QUERIES, files
+
+
+def main() -> None:
+    folder, program = Path(sys.argv[1]), sys.argv[2]
+    data = folder / "embedded"
+    begin = perf_counter()
+    subprocess.run([program, "import", "csv", "--data", data, "--graph", "present", *files(folder)], check=True, stdout=sys.stderr)
+    subprocess.run([program, "query", "--data", data, "present", CONSTRAINT], check=True, stdout=sys.stderr)
+    seconds, disk = perf_counter() - begin, size(data)
+    print(json.dumps({**ask_from_rust(folder, program, QUERIES, "within", data, "present"), "load": seconds, "disk": disk}))
+
+
+if __name__ == "__main__":
+    main()

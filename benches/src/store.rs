@@ -1,0 +1,215 @@
+//! What each of our settings of RocksDB is worth: the same work on a store in which one of them is otherwise.
+//!
+//! There are no read images, and the cache of blocks holds a part of the graph, so that reads go to the files.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, ensure};
+use clap::Parser;
+use retrograph_engine::{Collected, Engine, EngineSettings, RunOptions};
+use retrograph_graph::kv::{Family, RocksOptions, RocksResources, RocksStore};
+use retrograph_graph::value::Value;
+use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
+
+use crate::measure::Cap;
+use crate::resources::compacted_bytes;
+use crate::write::parameters;
+
+/// How a store differs from ours, in words and as RocksDB reads it.
+pub const STORES: [(&str, &str); 10] = [
+    ("as it is", ""),
+    (
+        "blocks of 4 KiB",
+        "block_based_table_factory={block_size=4K}",
+    ),
+    (
+        "blocks of 64 KiB",
+        "block_based_table_factory={block_size=64K}",
+    ),
+    (
+        "no Bloom filters",
+        "block_based_table_factory={filter_policy=nullptr}",
+    ),
+    (
+        "indexes of files outside the cache",
+        "block_based_table_factory={cache_index_and_filter_blocks=false}",
+    ),
+    (
+        "no compression",
+        "compression=kNoCompression;bottommost_compression=kNoCompression",
+    ),
+    (
+        "LZ4 in the last level too",
+        "bottommost_compression=kLZ4Compression;bottommost_compression_opts={enabled=false}",
+    ),
+    (
+        "history at zstd's level 3",
+        "bottommost_compression_opts={enabled=false}",
+    ),
+    ("write buffers of 4 MiB", "write_buffer_size=4M"),
+    (
+        "no flush for deleted rows",
+        "memtable_op_scan_flush_trigger=0",
+    ),
+];
+
+/// What is measured: changes a second, kilobytes, and then microseconds.
+pub const FIGURES: [&str; 8] = [
+    "changes/s",
+    "disk, kB",
+    "absent row",
+    "point read",
+    "1-hop",
+    "past read",
+    "scan",
+    "after deletions",
+];
+
+/// How many people one commit is about.
+const COMMIT: i64 = 100;
+
+/// How often each store is read.
+const TURNS: usize = 4;
+
+/// Each is asked for all people, in commits.
+const CHANGES: [&str; 3] = [
+    "UNWIND range($id, $id + 99) AS id CREATE (:Person {id: id, name: 'person ' + id, age: id * 7 % 75})",
+    "UNWIND range($id, $id + 99) AS id MATCH (p:Person {id: id}) UNWIND range(1, 10) AS step
+     MATCH (q:Person {id: (id * 7919 + step * step * 104729) % $people}) CREATE (p)-[:KNOWS {since: id * step % 9973}]->(q)",
+    "UNWIND range($id, $id + 99) AS id MATCH (:Person {id: id})<-[k]-() WHERE k.since % 2 = 0 SET k.since = k.since + 1",
+];
+
+/// Measures stores with other settings of RocksDB.
+#[derive(Clone, Debug, Parser)]
+#[command(version)]
+pub struct Settings {
+    /// Hundreds of people, each of whom knows ten.
+    #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(i64).range(1..))]
+    pub hundreds: i64,
+    /// Milliseconds for each read in a turn.
+    #[arg(long, default_value_t = 100)]
+    pub milliseconds: u64,
+}
+
+/// The [`FIGURES`] of each of the [`STORES`]. They are read in turns and the best turn counts, as the machine's speed drifts.
+///
+/// # Errors
+/// If RocksDB does not take a change, or a store fails.
+#[allow(clippy::cast_precision_loss)]
+pub fn measure(settings: &Settings) -> anyhow::Result<Vec<Vec<f64>>> {
+    let people = settings.hundreds * COMMIT;
+    let stores = STORES
+        .iter()
+        .map(|(_, changes)| Store::open(people, changes));
+    let stores = stores.collect::<anyhow::Result<Vec<_>>>()?;
+    let mut times = vec![Duration::ZERO; stores.len()];
+    let (mut changes, mut past) = (0, String::new());
+    for text in CHANGES {
+        let version = stores[0].graph.latest().0;
+        past = format!(
+            "AS OF VERSION {version} MATCH (:Person {{id: $id}})-[k]->() RETURN sum(k.since)"
+        );
+        for first in (0..people).step_by(COMMIT as usize) {
+            for (store, time) in stores.iter().zip(&mut times) {
+                let begun = Instant::now();
+                changes += store.ask(text, first)?;
+                *time += begun.elapsed();
+            }
+        }
+    }
+    let mut figures = Vec::new();
+    for (store, time) in stores.iter().zip(times) {
+        let rate = changes as f64 / stores.len() as f64 / time.as_secs_f64();
+        figures.push(vec![rate, compacted_bytes(&store.graph)? as f64 / 1e3]);
+    }
+    let cap = Cap {
+        calls: 1_000_000,
+        time: Duration::from_millis(settings.milliseconds),
+    };
+    let mut in_turns = |call: &dyn Fn(&Store, i64) -> anyhow::Result<u64>| {
+        let mut best = vec![u64::MAX; stores.len()];
+        for turn in 0..TURNS * stores.len() {
+            let at = turn % stores.len();
+            let id = |number| (number + turn) as i64 * 7_919 % people;
+            let times = cap.time(|number| call(&stores[at], id(number)).map(drop))?;
+            best[at] = best[at].min(times.median_ns);
+        }
+        for (figures, best) in figures.iter_mut().zip(best) {
+            figures.push(best as f64 / 1e3);
+        }
+        anyhow::Ok(())
+    };
+    in_turns(&|store, id| {
+        let key = [&id.to_be_bytes()[..], b"none"].concat();
+        let found = store.graph.store().get(Family::Adjacency, &key)?;
+        ensure!(found.is_none(), "there is such a row");
+        Ok(0)
+    })?;
+    for text in [
+        "MATCH (p:Person {id: $id}) RETURN p.name",
+        "MATCH (:Person {id: $id})-->(q) RETURN sum(q.age)",
+        &past,
+        "MATCH ()-[k]->() RETURN sum(k.since)",
+    ] {
+        in_turns(&|store, id| store.ask(text, id))?;
+    }
+    // Much work has come and gone. A little more comes, and is looked for.
+    for store in &stores {
+        store.ask("UNWIND range(1, $people) AS id CREATE (:Task {id: id})", 0)?;
+        store.ask("MATCH (t:Task) DELETE t", 0)?;
+    }
+    in_turns(&|store, id| {
+        store.ask("CREATE (:Task {id: $id})", id)?;
+        store.ask("MATCH (t:Task) RETURN t.id LIMIT 1", id)
+    })?;
+    Ok(figures)
+}
+
+struct Store {
+    graph: Arc<Graph>,
+    engine: Engine,
+    people: i64,
+    _directory: tempfile::TempDir,
+}
+
+impl Store {
+    fn open(people: i64, changes: &str) -> anyhow::Result<Self> {
+        let directory = tempfile::tempdir()?;
+        let options = RocksOptions {
+            resources: RocksResources::new(people as usize * 400, 192 << 20),
+            changes: changes.to_owned(),
+        };
+        let rows = Arc::new(RocksStore::open(directory.path(), &options)?);
+        let images = ImageOptions {
+            memory: ImageMemory::new(0),
+            ..ImageOptions::default()
+        };
+        let options = GraphOptions {
+            images,
+            ..GraphOptions::default()
+        };
+        let settings = EngineSettings {
+            cores: 1,
+            past_answers_bytes_max: 0,
+            ..EngineSettings::default()
+        };
+        let store = Self {
+            graph: Graph::loopback(rows, options)?,
+            engine: Engine::new(settings),
+            people,
+            _directory: directory,
+        };
+        store.ask("CREATE CONSTRAINT FOR (p:Person) REQUIRE p.id IS UNIQUE", 0)?;
+        Ok(store)
+    }
+
+    /// Runs a query, and gives how many elements and properties it made.
+    fn ask(&self, text: &str, id: i64) -> anyhow::Result<u64> {
+        let given = parameters([("id", Value::Int(id)), ("people", Value::Int(self.people))]);
+        let (options, sink) = (RunOptions::default(), &mut Collected::default());
+        let ran = self.engine.run(&self.graph, text, &given, &options, sink);
+        let made = ran.with_context(|| text.to_owned())?.counters;
+        Ok(made.nodes_created + made.relationships_created + made.properties_set)
+    }
+}
