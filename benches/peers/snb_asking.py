@@ -43,10 +43,14 @@ def queries() -> dict[str, str]:
     return {name: texts[name] for kind, count in kinds.items() for name in (f"{kind}{n + 1}" for n in range(count))}
 
 
+def needed(text: str, values: Values) -> Values:
+    """The parameters that a query names."""
+    return {name: values[name] for name in re.findall(r"\$(\w+)", text)}
+
+
 def call(asked: Session, text: str, values: Values) -> Any:
     """The rows of an answer; for an insert, how many nodes, relationships and properties were made."""
-    needed = {name: values[name] for name in re.findall(r"\$(\w+)", text)}
-    result = asked.run(Query(text, timeout=LIMIT_SECONDS), needed)
+    result = asked.run(Query(text, timeout=LIMIT_SECONDS), needed(text, values))
     rows = result.values()
     made = result.consume().counters
     return [[made.nodes_created, made.relationships_created, made.properties_set]] if made.contains_updates else rows
@@ -70,8 +74,7 @@ def measure(asked: Session, text: str, questions: Iterable[Values]) -> Found:
 def profile(asked: Session, text: str, questions: Iterable[Values], found: Found) -> None:
     """Adds up what Retrograph's operators did for some questions."""
     for values in questions:
-        needed = {name: values[name] for name in re.findall(r"\$(\w+)", text)}
-        operators: list[Any] = [asked.run(f"PROFILE {text}", needed).consume().profile]
+        operators: list[Any] = [asked.run(f"PROFILE {text}", needed(text, values)).consume().profile]
         for operator in operators:
             operators += operator.get("children", [])
             found.nanoseconds += operator["args"].get("Time", 0)

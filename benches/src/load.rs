@@ -17,13 +17,12 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::ids::{
     ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId,
 };
-use retrograph_graph::kv::Family as StoreFamily;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, ElementState, Graph, Isolation, Sequence};
 use retrograph_server::{Caches, Database, OpenOptions};
 
 use crate::churn::{Churn, Update};
-use crate::resources::directory_bytes;
+use crate::resources::{compacted_bytes, directory_bytes};
 use crate::social::{Knows, LOADED_MS, Person, Social};
 
 /// The name of the graph in its database.
@@ -290,10 +289,8 @@ impl Loaded {
     /// If the store fails.
     pub fn compacted_bytes(&self) -> anyhow::Result<u64> {
         self.database.flush()?;
+        compacted_bytes(&self.graph)?;
         let store = self.graph.store();
-        for family in StoreFamily::ALL {
-            store.compact(family)?;
-        }
         directory_bytes(store.directory().context("the store has no directory")?)
     }
 }

@@ -15,6 +15,7 @@ use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use serde_json::{Map, Value as Json, json};
 
+use crate::resources::peak_bytes;
 use ways::{Bolt, Falkor, Way, Within};
 
 /// Asks a database by a plan, and prints answers and times as JSON.
@@ -115,13 +116,6 @@ fn within_time(questions: &Json, time: Duration) -> impl Iterator<Item = &Json> 
     let in_time = (0..).zip(questions);
     let in_time = in_time.take_while(move |(number, _)| *number < 3 || begun.elapsed() < time);
     in_time.map(|(_, question)| question)
-}
-
-/// The most that this process has had in memory.
-fn peak_bytes() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let kibibytes = status.split_once("VmHWM:")?.1.split_whitespace().next()?;
-    Some(kibibytes.parse::<u64>().ok()? << 10)
 }
 
 fn memory_read() -> f64 {

@@ -3,8 +3,8 @@
 //! Filters that follow and read nothing but the node would keep the same nodes for every row, so only these are kept.
 //! The filters run again on them, which costs little.
 
+use retrograph_graph::ScanCursor;
 use retrograph_graph::ids::{LabelId, NodeId};
-use retrograph_graph::{GraphRead, ScanCursor};
 
 use super::batch::{BATCH_ROWS_MAX, Batch};
 use super::context::Context;
@@ -12,7 +12,7 @@ use super::expression::{eval, used};
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector};
-use super::scan::draw_page;
+use super::scan::draw_page_of;
 use crate::base::error::QueryError;
 use crate::plan::visit::children;
 use crate::plan::{Expression, Operator, Slot, Step};
@@ -86,15 +86,7 @@ impl<'p> KeptScan<'p> {
         let mut cursor = ScanCursor::default();
         while !cursor.is_done() {
             let drawn = expander.origins.len();
-            let label = self.label;
-            let page = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
-                match label {
-                    Some(label) => read.scan_label(label, cursor, limit, ids)?,
-                    None => read.scan_nodes(cursor, limit, ids)?,
-                }
-                Ok(true)
-            };
-            draw_page(expander, row, &mut cursor, context, page)?;
+            draw_page_of(self.label, expander, row, &mut cursor, context)?;
             if let Some(Added::Nodes(_, ids)) = expander.added.first() {
                 self.keep(&ids[drawn..], context)?;
             }

@@ -116,7 +116,7 @@ fn draw_every_node(
 }
 
 /// Draws one page; false if `page` says that it is the end.
-pub(super) fn draw_page(
+fn draw_page(
     expander: &mut RowExpander<'_>,
     row: u32,
     cursor: &mut ScanCursor,
@@ -134,6 +134,30 @@ pub(super) fn draw_page(
     expander.origins.resize(ids.len(), row);
     context.tick(drawn)?;
     Ok(true)
+}
+
+/// Draws one page of the nodes of a label, or of all.
+pub(super) fn draw_page_of(
+    label: Option<LabelId>,
+    expander: &mut RowExpander<'_>,
+    row: u32,
+    cursor: &mut ScanCursor,
+    context: &mut Context<'_>,
+) -> Result<(), QueryError> {
+    draw_page(
+        expander,
+        row,
+        cursor,
+        context,
+        |read, cursor, limit, ids| {
+            match label {
+                Some(label) => read.scan_label(label, cursor, limit, ids)?,
+                None => read.scan_nodes(cursor, limit, ids)?,
+            }
+            Ok(true)
+        },
+    )?;
+    Ok(())
 }
 
 /// Draws the nodes of a label.
@@ -177,14 +201,7 @@ fn draw_part(
                 continue;
             }
         }
-        let page = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
-            match label {
-                Some(label) => read.scan_label(label, cursor, limit, ids)?,
-                None => read.scan_nodes(cursor, limit, ids)?,
-            }
-            Ok(true)
-        };
-        draw_page(expander, row, &mut part.cursor, context, page)?;
+        draw_page_of(label, expander, row, &mut part.cursor, context)?;
         if let (Some(end), [Added::Nodes(_, ids)]) = (part.claim(), &mut expander.added[..]) {
             ids.truncate(ids.partition_point(|id| id.0 < end));
             expander.origins.truncate(ids.len());
