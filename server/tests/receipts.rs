@@ -246,6 +246,28 @@ fn an_answer_repeats_though_the_plan_of_today_tests_rows_for_which_a_condition_f
 }
 
 #[test]
+fn rows_that_were_held_have_the_root_of_rows_hashed_at_once() {
+    let directory = tempfile::tempdir().unwrap();
+    let database = open(directory.path());
+    let graph = database.create_graph("g").unwrap();
+    for count in [0, 1, 100, 3_000] {
+        for order in ["", "ORDER BY rest"] {
+            let text = format!("UNWIND range(1, {count}) AS i RETURN i % 7 AS rest {order}");
+            let (parameters, options) = (Parameters::new(), RunOptions::default());
+            let (scope, sink) = (Scope::Alone(&graph), &mut Collected::default());
+            let ran = database.run(scope, &text, &parameters, &options, true, sink);
+            ran.unwrap();
+        }
+    }
+    // A replay that compares keeps its rows, and so hashes each as it comes.
+    let verdicts = stated(&graph).into_iter().map(|(statement, opening)| {
+        let replayed = database.replay(&graph, &statement, &opening, Some(Version::MAX));
+        replayed.unwrap().verdict
+    });
+    assert_eq!(verdicts.collect::<Vec<_>>(), [Verdict::Identical; 8]);
+}
+
+#[test]
 fn a_version_that_is_gone_is_told() {
     let directory = tempfile::tempdir().unwrap();
     let database = open(directory.path());
