@@ -154,7 +154,7 @@ pub(crate) struct Allocator {
 #[derive(Default)]
 struct Allocation {
     next_block: u64,
-    open: HashMap<Owner, Ids>,
+    open: HashMap<Owner, Ids, foldhash::fast::RandomState>,
 }
 
 #[derive(Clone, Copy)]

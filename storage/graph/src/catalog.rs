@@ -12,6 +12,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use foldhash::fast::RandomState;
 use smallvec::SmallVec;
 
 use crate::encoding::DecodeError;
@@ -30,7 +31,7 @@ use crate::transaction::OwnWrites;
 /// The names of one kind.
 #[derive(Clone, Default)]
 struct Tokens {
-    by_name: HashMap<Arc<str>, u32>,
+    by_name: HashMap<Arc<str>, u32, RandomState>,
     by_id: BTreeMap<u32, (Arc<str>, Version)>,
 }
 
@@ -40,7 +41,7 @@ pub(crate) struct Catalog {
     tokens: [Tokens; 3],
     rules: BTreeMap<IndexId, Arc<RuleDefinition>>,
     /// Those that commits check and whose rows they keep now, by target.
-    rules_by_target: HashMap<Target, Vec<Arc<RuleDefinition>>>,
+    rules_by_target: HashMap<Target, Vec<Arc<RuleDefinition>>, RandomState>,
     /// Counts changes.
     pub epoch: u64,
 }

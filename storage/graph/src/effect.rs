@@ -277,14 +277,7 @@ pub fn encode_effect(effect: &Effect, out: &mut Vec<u8>) -> Result<(), EncodeErr
             element,
             previous,
             state,
-        } => {
-            put_element_head(*element, *previous, state.is_some(), out);
-            if let Some(state) = state {
-                let mut record = Vec::with_capacity(64);
-                encode_record(Version(0), state, &mut record)?;
-                put_bytes(&record, out);
-            }
-        }
+        } => encode_element(*element, *previous, state.as_ref(), out)?,
         Effect::Deletion {
             element,
             previous,
@@ -299,6 +292,25 @@ pub fn encode_effect(effect: &Effect, out: &mut Vec<u8>) -> Result<(), EncodeErr
             put_u64(previous.0, out);
             provenance.encode(out);
         }
+    }
+    Ok(())
+}
+
+/// Appends the bytes of an [`Effect::Element`].
+pub(crate) fn encode_element(
+    element: ElementId,
+    previous: Option<Version>,
+    state: Option<&ElementState>,
+    out: &mut Vec<u8>,
+) -> Result<(), EncodeError> {
+    put_element_head(element, previous, state.is_some(), out);
+    if let Some(state) = state {
+        let start = out.len();
+        encode_record(Version(0), state, out)?;
+        // The length goes before the record.
+        let length = out.len() - start;
+        put_u64(length as u64, out);
+        out[start..].rotate_left(length);
     }
     Ok(())
 }
@@ -441,21 +453,25 @@ impl EffectHasher {
         }
     }
 
-    /// Adds an effect of a commit, given its bytes.
+    /// Adds effects of a commit, given their bytes.
     pub fn push_bytes(&mut self, bytes: &[u8]) -> Result<(), DecodeError> {
-        match decode_effect(&mut Reader::new(bytes))? {
-            EffectRef::Element {
-                element,
-                previous,
-                record,
-            } => self.push_element(element, previous, record),
-            _ => {
-                self.leaf.clear();
-                self.leaf.extend_from_slice(bytes);
-                self.leaves.push(bytes);
-                Ok(())
+        let mut reader = Reader::new(bytes);
+        while reader.remaining() > 0 {
+            let start = reader.offset();
+            match decode_effect(&mut reader)? {
+                EffectRef::Element {
+                    element,
+                    previous,
+                    record,
+                } => self.push_element(element, previous, record)?,
+                _ => {
+                    self.leaf.clear();
+                    self.leaf.extend_from_slice(&bytes[start..reader.offset()]);
+                    self.leaves.push(&self.leaf);
+                }
             }
         }
+        Ok(())
     }
 
     /// Adds the effect on an element.

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::key_list::{KeyList, order, partition};
 use crate::rows::meta::TokenKind;
 use crate::rows::{Key, element_key, label_prefix, prefix_end, read_element_key};
 
@@ -140,38 +141,43 @@ fn describe(key: &[u8]) -> String {
 /// What one execution read.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Footprint {
-    /// From the first key up to, not including, the second.
-    ranges: Vec<(Key, Key)>,
+    /// Two keys for each range: from the first up to, not including, the second.
+    bounds: KeyList,
 }
 
 impl Footprint {
-    pub fn point(&mut self, key: Key) {
-        let mut end = key.clone();
-        end.push(0);
-        self.range(key, end);
+    pub fn point(&mut self, key: &[u8]) {
+        self.note(key, key, &[0]);
     }
 
-    pub fn range(&mut self, lower: Key, upper: Key) {
-        if self
-            .ranges
-            .last()
-            .is_some_and(|(l, u)| *l == lower && *u == upper)
-        {
+    pub fn range(&mut self, lower: &[u8], upper: &[u8]) {
+        self.note(lower, upper, &[]);
+    }
+
+    /// Notes a range whose upper bound has two pieces.
+    fn note(&mut self, lower: &[u8], upper: &[u8], rest: &[u8]) {
+        let last = self.len().checked_sub(1).map(|last| self.get(last));
+        if last.is_some_and(|last| last.0 == lower && last.1.strip_suffix(rest) == Some(upper)) {
             return;
         }
-        self.ranges.push((lower, upper));
-        if self.ranges.len() >= 2 * RANGES_MAX {
+        self.bounds.push(lower);
+        self.bounds.push_joined(upper, rest);
+        if self.len() >= 2 * RANGES_MAX {
             self.coalesce();
         }
     }
 
+    const fn len(&self) -> usize {
+        self.bounds.len() / 2
+    }
+
+    fn get(&self, at: usize) -> (&[u8], &[u8]) {
+        (self.bounds.get(2 * at), self.bounds.get(2 * at + 1))
+    }
+
     /// Bytes of memory.
-    pub fn size(&self) -> usize {
-        let sizes = self.ranges.iter();
-        sizes
-            .map(|(lower, upper)| lower.len() + upper.len())
-            .sum::<usize>()
-            + self.ranges.len() * size_of::<(Key, Key)>()
+    pub const fn size(&self) -> usize {
+        self.bounds.size()
     }
 
     /// Sorts the ranges, joins those that overlap, and if there are still too many joins
@@ -182,50 +188,52 @@ impl Footprint {
 
     /// The same, down to so many ranges.
     pub fn coalesce_to(&mut self, ranges_max: usize) {
-        self.ranges.sort_unstable();
-        self.ranges.dedup_by(|next, before| {
+        let order = order(self.len(), |at| self.get(at).0);
+        let mut ranges: Vec<_> = order.map(|at| self.get(at)).collect();
+        ranges.dedup_by(|next, before| {
             let joins = next.0 <= before.1;
-            if joins && next.1 > before.1 {
-                before.1 = std::mem::take(&mut next.1);
+            if joins {
+                before.1 = before.1.max(next.1);
             }
             joins
         });
-        while self.ranges.len() > ranges_max {
-            let before = self.ranges.len();
+        while ranges.len() > ranges_max {
+            let before = ranges.len();
             let mut is_second = false;
-            self.ranges.dedup_by(|next, before| {
+            ranges.dedup_by(|next, before| {
                 is_second = !is_second && next.0.first() == before.0.first();
                 if is_second {
-                    before.1 = std::mem::take(&mut next.1);
+                    before.1 = next.1;
                 }
                 is_second
             });
-            if self.ranges.len() == before {
+            if ranges.len() == before {
                 break;
             }
         }
+        let mut bounds = self.bounds.empty_alike();
+        bounds.extend(ranges.into_iter().flat_map(<[_; 2]>::from));
+        bounds.shrink();
+        self.bounds = bounds;
     }
 }
 
 /// The keys that one commit wrote, sorted.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WriteKeys {
-    bytes: Vec<u8>,
-    ends: Vec<u32>,
+    keys: KeyList,
     /// Whether it is not known by keys what was written.
     is_everything: bool,
 }
 
 impl WriteKeys {
-    pub fn new(mut keys: Vec<Key>) -> Self {
-        keys.sort_unstable();
-        keys.dedup();
-        let mut sorted = Self::default();
-        for key in keys {
-            sorted.bytes.extend_from_slice(&key);
-            sorted.ends.push(sorted.bytes.len() as u32);
+    pub fn new(keys: &KeyList) -> Self {
+        let mut sorted = keys.empty_alike();
+        sorted.extend(order(keys.len(), |at| keys.get(at)).map(|at| keys.get(at)));
+        Self {
+            keys: sorted,
+            is_everything: false,
         }
-        sorted
     }
 
     /// Those of a commit that conflicts with whatever was read.
@@ -236,64 +244,40 @@ impl WriteKeys {
         }
     }
 
-    fn get(&self, i: usize) -> &[u8] {
-        let start = i
-            .checked_sub(1)
-            .map_or(0, |before| self.ends[before] as usize);
-        &self.bytes[start..self.ends[i] as usize]
-    }
-
-    pub fn len(&self) -> usize {
-        self.ends.len()
-    }
-
     /// Bytes of memory.
-    pub fn size(&self) -> usize {
-        self.bytes.len() + 4 * self.ends.len()
-    }
-
-    fn partition(&self, before: impl Fn(&[u8]) -> bool) -> usize {
-        let (mut low, mut high) = (0, self.len());
-        while low < high {
-            let middle = usize::midpoint(low, high);
-            if before(self.get(middle)) {
-                low = middle + 1;
-            } else {
-                high = middle;
-            }
-        }
-        low
+    pub const fn size(&self) -> usize {
+        self.keys.size()
     }
 
     /// A key that lies in a footprint, which must be coalesced, in words.
     pub fn conflict(&self, footprint: &Footprint) -> Option<String> {
         if self.is_everything {
-            return (!footprint.ranges.is_empty()).then(|| "a bulk load".to_owned());
+            return (footprint.len() > 0).then(|| "a bulk load".to_owned());
         }
-        self.first_in(footprint).map(|at| describe(self.get(at)))
+        self.first_in(footprint).map(describe)
     }
 
     /// Whether a key lies in a footprint, which must be coalesced.
     pub fn touches(&self, footprint: &Footprint) -> bool {
         match self.is_everything {
-            true => !footprint.ranges.is_empty(),
+            true => footprint.len() > 0,
             false => self.first_in(footprint).is_some(),
         }
     }
 
-    fn first_in(&self, footprint: &Footprint) -> Option<usize> {
-        let ranges = &footprint.ranges;
-        if ranges.len() <= self.len() {
-            ranges.iter().find_map(|(lower, upper)| {
-                let at = self.partition(|key| key < lower.as_slice());
-                (at < self.len() && self.get(at) < upper.as_slice()).then_some(at)
+    fn first_in(&self, footprint: &Footprint) -> Option<&[u8]> {
+        let (keys, ranges) = (&self.keys, footprint.len());
+        if ranges <= keys.len() {
+            (0..ranges).find_map(|range| {
+                let (lower, upper) = footprint.get(range);
+                let at = partition(keys.len(), |at| keys.get(at) < lower);
+                let key = (at < keys.len()).then(|| keys.get(at));
+                key.filter(|key| *key < upper)
             })
         } else {
-            (0..self.len()).find(|i| {
-                let key = self.get(*i);
-                let at = ranges.partition_point(|(lower, _)| lower.as_slice() <= key);
-                at.checked_sub(1)
-                    .is_some_and(|at| key < ranges[at].1.as_slice())
+            (0..keys.len()).map(|at| keys.get(at)).find(|key| {
+                let behind = partition(ranges, |at| footprint.get(at).0 <= *key);
+                behind > 0 && *key < footprint.get(behind - 1).1
             })
         }
     }
@@ -311,13 +295,15 @@ mod tests {
     use super::*;
 
     fn keys(ids: &[u64]) -> WriteKeys {
-        WriteKeys::new(ids.iter().map(|id| fact::node(NodeId(*id))).collect())
+        let mut keys = KeyList::default();
+        keys.extend(ids.iter().map(|id| fact::node(NodeId(*id))));
+        WriteKeys::new(&keys)
     }
 
     fn footprint(ranges: &[(u64, u64)]) -> Footprint {
         let mut footprint = Footprint::default();
         for (lower, upper) in ranges {
-            footprint.range(fact::node(NodeId(*lower)), fact::node(NodeId(*upper)));
+            footprint.range(&fact::node(NodeId(*lower)), &fact::node(NodeId(*upper)));
         }
         footprint.coalesce();
         footprint
@@ -343,10 +329,10 @@ mod tests {
     fn a_large_footprint_is_coarsened_and_loses_nothing() {
         let mut footprint = Footprint::default();
         for id in 0..200_000_u64 {
-            footprint.point(fact::node(NodeId(id * 3)));
+            footprint.point(&fact::node(NodeId(id * 3)));
         }
         footprint.coalesce();
-        assert!(footprint.ranges.len() <= RANGES_MAX);
+        assert!(footprint.len() <= RANGES_MAX);
         for id in [0, 3, 299_997, 599_997] {
             assert!(keys(&[id]).conflict(&footprint).is_some(), "{id}");
         }
@@ -356,7 +342,7 @@ mod tests {
     #[test]
     fn ranges_join_where_they_overlap() {
         let joined = footprint(&[(5, 9), (1, 3), (2, 6), (20, 21)]);
-        assert_eq!(joined.ranges.len(), 2);
+        assert_eq!(joined.len(), 2);
         assert!(keys(&[8]).conflict(&joined).is_some());
         assert!(keys(&[9]).conflict(&joined).is_none());
     }

@@ -39,6 +39,7 @@ pub mod graph;
 pub mod ids;
 mod image;
 pub mod instants;
+mod key_list;
 pub mod kv;
 mod leader;
 mod leaves;

@@ -10,6 +10,8 @@ use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use smallvec::SmallVec;
+
 use crate::encoding::record::ElementState;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::provenance::Provenance;
@@ -34,7 +36,7 @@ pub(crate) struct Written {
     /// Its state in the view, and since when.
     pub base: Option<(Version, Arc<ElementState>)>,
     /// The states the transaction gave it, in the order of writing.
-    states: Vec<OwnState>,
+    states: SmallVec<[OwnState; 1]>,
     /// Its state after the last commit ahead of the transaction's end that changed it.
     committed: Option<Option<(Version, Arc<ElementState>)>>,
 }
@@ -217,7 +219,7 @@ impl Overlay {
         if let Entry::Vacant(place) = self.elements.entry(element) {
             let written = Written {
                 base,
-                states: Vec::new(),
+                states: SmallVec::new(),
                 committed: None,
             };
             self.memory += written.memory();

@@ -1,6 +1,6 @@
 //! Applying the effects of one commit.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::segments::{Closings, EndingRow};
@@ -43,7 +43,7 @@ struct Changed {
 pub(crate) struct Outcome {
     pub touched: Touched,
     /// What it changes in numbers.
-    pub counts: HashMap<Statistic, i64>,
+    pub counts: BTreeMap<Statistic, i64>,
     /// The catalog with its changes, if it has any.
     pub catalog: Option<Catalog>,
 }
@@ -57,7 +57,7 @@ pub(super) struct Application<'a> {
     pub(super) catalog: Arc<Catalog>,
     /// The catalog with the commit's changes, if it has any.
     pub(super) changed_catalog: Option<Catalog>,
-    counts: HashMap<Statistic, i64>,
+    counts: BTreeMap<Statistic, i64>,
     closings: Closings,
     pub(super) touched: Touched,
     effects: u64,
@@ -87,7 +87,7 @@ impl Replica {
             batch,
             catalog: self.catalog.load_full(),
             changed_catalog: None,
-            counts: HashMap::new(),
+            counts: BTreeMap::new(),
             closings: Closings::default(),
             touched: Touched::default(),
             effects: 0,

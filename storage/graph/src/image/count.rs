@@ -21,7 +21,7 @@ struct Count {
 /// The counts known.
 #[derive(Default)]
 pub(super) struct Counts {
-    known: RwLock<HashMap<Statistic, Count>>,
+    known: RwLock<HashMap<Statistic, Count, foldhash::fast::RandomState>>,
 }
 
 impl Counts {

@@ -10,6 +10,7 @@ use crate::commit::CommitHeader;
 use crate::encoding::varint::Reader;
 use crate::footprint::{Footprint, WriteKeys, fact};
 use crate::ids::{ElementId, Version};
+use crate::key_list::KeyList;
 use crate::kv::Family;
 use crate::rows::entry::{CommitRow, Touched, commit_key};
 use crate::transaction::{OwnWrites, write_keys};
@@ -96,7 +97,7 @@ impl GraphRead {
         let Some(touched) = self.touched_between(first, last, changes_max)? else {
             return Ok(false);
         };
-        let mut keys = Vec::new();
+        let mut keys = KeyList::default();
         for element in touched {
             let [before, after] = [first, last].map(|version| {
                 let stored = self.replica.stored(version);
@@ -111,7 +112,7 @@ impl GraphRead {
             );
         }
         // Rows that were swept meanwhile would have hidden differences.
-        Ok(first >= self.horizon() && !WriteKeys::new(keys).touches(&noted.footprint))
+        Ok(first >= self.horizon() && !WriteKeys::new(&keys).touches(&noted.footprint))
     }
 
     /// The elements that commits behind one version and up to another changed; `None` if they changed too many, or

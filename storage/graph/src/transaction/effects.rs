@@ -1,19 +1,20 @@
 //! From own writes to a commit: effects in their order, the keys they write, and the proposal.
 
 use std::cell::LazyCell;
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Result, SchemaChange, Transaction};
+use super::{Result, SchemaChange, Transaction, too_large};
 use crate::catalog::Catalog;
 use crate::commit::{CommitInfo, Committed};
-use crate::effect::{Effect, EffectHasher, encode_effect};
+use crate::effect::{Effect, EffectHasher, encode_effect, encode_element};
 use crate::encoding::record::ElementState;
 use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::{CommitError, GraphError};
 use crate::footprint::{WriteKeys, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, LabelId};
+use crate::key_list::KeyList;
 use crate::leader::Leader;
 use crate::overlay::both_ways;
 use crate::replicate::Pending;
@@ -22,7 +23,7 @@ use crate::rows::{Key, label_key};
 use crate::rule::Target;
 use crate::rule::fulltext::text_fact;
 use crate::sequencer::{Body, Proposal};
-use crate::timeline::TIMELINE_KEY;
+use crate::timeline::{TIMELINE_KEY, shown};
 
 /// The [level](crate::entry::LEVEL) from which on deletions say where they come from.
 const DELETION_LEVEL: u32 = 3;
@@ -127,20 +128,7 @@ impl Transaction {
         }
         let leader = self.state.leader.clone().ok_or(CommitError::NotLeading)?;
         let mut hasher = EffectHasher::new(&leader.identity.salt_key);
-        let mut bytes = Vec::with_capacity(64 * effects.len());
-        for effect in &effects {
-            let start = bytes.len();
-            encode_effect(effect, &mut bytes).map_err(GraphError::from)?;
-            hasher
-                .push_bytes(&bytes[start..])
-                .map_err(GraphError::from)?;
-            if bytes.len() > TRANSACTION_BYTES_MAX {
-                return Err(CommitError::Graph(GraphError::TransactionTooLarge {
-                    limit: TRANSACTION_BYTES_MAX,
-                }));
-            }
-        }
-        drop(effects);
+        hasher.push_bytes(&effects).map_err(GraphError::from)?;
         let mut footprint = std::mem::take(&mut *self.state.footprint.lock());
         footprint.coalesce();
         Ok(Some(Proposal {
@@ -150,7 +138,7 @@ impl Transaction {
             info,
             footprint: Arc::new(footprint),
             keys: Arc::new(keys),
-            body: Body::Effects(bytes),
+            body: Body::Effects(effects),
             effect_count: hasher.count(),
             effects_root: hasher.root(),
         }))
@@ -163,9 +151,9 @@ impl Transaction {
             || can_apply.is_none_or(|can_apply| can_apply(DELETION_LEVEL))
     }
 
-    /// The effects in their order, and the keys they write. Adds to the footprint what every
+    /// The bytes of the effects in their order, and the keys they write. Adds to the footprint what every
     /// commit is certified against.
-    fn effects(&self) -> Result<(Vec<Effect>, WriteKeys)> {
+    fn effects(&self) -> Result<(Vec<u8>, WriteKeys)> {
         let replica = &self.state.replica;
         let catalog = replica.catalog.load_full();
         let overlay = self.state.overlay.read();
@@ -175,21 +163,22 @@ impl Transaction {
             .filter(|(_, written)| written.is_changed())
             .collect();
         changed.sort_unstable_by_key(|(element, _)| *element);
-        let mut keys = Vec::with_capacity(changed.len() * 4);
-        let mut used: HashSet<(TokenKind, u32)> = HashSet::new();
-        let mut effects = Vec::with_capacity(changed.len() + 4);
+        let mut keys = KeyList::default();
+        let mut used: BTreeSet<(TokenKind, u32)> = BTreeSet::new();
+        let mut effects = Vec::with_capacity(64 * changed.len());
         let keeps_deletions = LazyCell::new(|| self.keeps_provenance_of_deletions());
         for (element, written) in changed {
             let before = written.before().map(|(_, state)| &**state);
             let after = written.latest().map(|state| &**state);
             if before.is_some() {
-                footprint.point(fact::element(element));
+                footprint.point(&fact::element(element));
             }
             write_keys(&catalog, element, before, after, &mut keys);
             if let Some(after) = after {
                 used.extend(after.labels().iter().map(|id| (TokenKind::Label, id.0)));
-                let keys = after.at_any_time();
-                let keys = keys.iter().flat_map(|state| state.properties());
+                let timed = after.has_timeline().then(|| after.at_any_time());
+                let states = timed.as_deref().unwrap_or(std::slice::from_ref(after));
+                let keys = states.iter().flat_map(|state| shown(state.properties()));
                 used.extend(keys.map(|(id, _)| (TokenKind::Key, id.0)));
                 if let ElementState::Relationship { type_id, .. } = after {
                     used.insert((TokenKind::Type, type_id.0));
@@ -198,12 +187,21 @@ impl Transaction {
             let provenance = written.provenance_of_deletion();
             let provenance = provenance.filter(|_| *keeps_deletions).cloned();
             let previous = written.before().map(|(from, _)| *from);
-            effects.push(Effect::on(element, previous, after.cloned(), provenance));
+            match after {
+                Some(_) => encode_element(element, previous, after, &mut effects)?,
+                None => encode_effect(
+                    &Effect::on(element, previous, None, provenance),
+                    &mut effects,
+                )?,
+            }
+            if effects.len() > TRANSACTION_BYTES_MAX {
+                return Err(too_large());
+            }
         }
         let schema = self.state.schema.lock();
         let mut first = Vec::new();
         for change in schema.iter() {
-            keys.push(fact::schema());
+            keys.push(&fact::schema());
             match change {
                 SchemaChange::Create(rule) => {
                     used.extend(rule.targets.iter().map(|target| match target {
@@ -219,13 +217,11 @@ impl Transaction {
         // Drops come before what may take their place.
         first.sort_by_key(|effect| !matches!(effect, Effect::DropIndex { .. }));
         if !(first.is_empty() && effects.is_empty()) {
-            footprint.point(fact::schema());
+            footprint.point(&fact::schema());
         }
         // A number counts by being used, wherever the transaction has it from.
-        let mut used: Vec<_> = used.into_iter().collect();
         used.retain(|(kind, id)| catalog.token_name(*kind, *id).is_none());
-        used.sort_unstable();
-        let mut ordered = Vec::with_capacity(used.len() + first.len() + effects.len());
+        let mut ordered = Vec::new();
         for (kind, id) in used {
             let own = self.state.tokens.read();
             let own = own
@@ -245,12 +241,17 @@ impl Transaction {
                     kind: kind.name(),
                     id,
                 })?;
-            keys.push(fact::token(kind, &name));
-            ordered.push(Effect::Token { kind, id, name });
+            keys.push(&fact::token(kind, &name));
+            encode_effect(&Effect::Token { kind, id, name }, &mut ordered)?;
         }
-        ordered.extend(first);
-        ordered.extend(effects);
-        Ok((ordered, WriteKeys::new(keys)))
+        for effect in &first {
+            encode_effect(effect, &mut ordered)?;
+        }
+        effects.splice(..0, ordered);
+        match effects.len() > TRANSACTION_BYTES_MAX {
+            true => Err(too_large()),
+            false => Ok((effects, WriteKeys::new(&keys))),
+        }
     }
 }
 
@@ -260,9 +261,9 @@ pub(crate) fn write_keys(
     element: ElementId,
     before: Option<&ElementState>,
     after: Option<&ElementState>,
-    keys: &mut Vec<Key>,
+    keys: &mut KeyList,
 ) {
-    keys.push(fact::element(element));
+    keys.push(&fact::element(element));
     let timeline = |state: Option<&ElementState>| {
         state.and_then(|state| state.property(TIMELINE_KEY).cloned())
     };
@@ -290,7 +291,7 @@ pub(crate) fn write_keys(
         let states = || before.into_iter().chain(after);
         for rule in states().flat_map(|state| catalog.rules_of(state)) {
             if rule.kind.is_fulltext() && rule.texts_differ(before, after) {
-                keys.push(fact::index(&text_fact(rule.id, element)));
+                keys.push(&fact::index(&text_fact(rule.id, element)));
             }
         }
     }
@@ -298,7 +299,7 @@ pub(crate) fn write_keys(
     match element {
         ElementId::Node(id) => {
             if !is_same_existence || is_at_other_times {
-                keys.push(fact::node(id));
+                keys.push(&fact::node(id));
             }
             let labels_of = |state: Option<&ElementState>| -> Vec<LabelId> {
                 state.map_or_else(Vec::new, |state| state.labels().to_vec())
@@ -309,7 +310,7 @@ pub(crate) fn write_keys(
                 .filter(|label| !new.contains(label))
                 .chain(new.iter().filter(|label| !old.contains(label)));
             for label in differing {
-                keys.push(fact::index(&label_key(*label, id)));
+                keys.push(&fact::index(&label_key(*label, id)));
             }
         }
         ElementId::Relationship(id) => {
@@ -323,9 +324,9 @@ pub(crate) fn write_keys(
                 ..
             }) = after.or(before)
             {
-                keys.push(fact::relationship(*type_id, id));
+                keys.push(&fact::relationship(*type_id, id));
                 for row in both_ways(id, *type_id, *start, *end) {
-                    keys.push(fact::adjacency(&row.bytes()));
+                    keys.push(&fact::adjacency(&row.bytes()));
                 }
             }
         }

@@ -141,7 +141,7 @@ impl Transaction {
             return Ok(());
         };
         // Of two transactions that speak of one that is gone, one has to see the other.
-        self.state.footprint.lock().point(fact::element(element));
+        self.state.footprint.lock().point(&fact::element(element));
         let mut overlay = self.state.overlay.write();
         if let ElementId::Node(node) = element {
             overlay.note_node(node);

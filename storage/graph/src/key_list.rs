@@ -1,0 +1,107 @@
+//! Many keys in one piece of memory, and the order of keys.
+
+/// Keys in the order in which they came.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct KeyList {
+    bytes: Vec<u8>,
+    ends: Vec<usize>,
+}
+
+impl KeyList {
+    /// An empty list with room for what this one has.
+    pub fn empty_alike(&self) -> Self {
+        Self {
+            bytes: Vec::with_capacity(self.bytes.len()),
+            ends: Vec::with_capacity(self.ends.len()),
+        }
+    }
+
+    pub fn push(&mut self, key: &[u8]) {
+        self.push_joined(key, &[]);
+    }
+
+    /// Appends the key that two pieces make.
+    pub fn push_joined(&mut self, start: &[u8], end: &[u8]) {
+        self.bytes.extend_from_slice(start);
+        self.bytes.extend_from_slice(end);
+        self.ends.push(self.bytes.len());
+    }
+
+    pub fn get(&self, at: usize) -> &[u8] {
+        let start = at.checked_sub(1).map_or(0, |before| self.ends[before]);
+        &self.bytes[start..self.ends[at]]
+    }
+
+    pub const fn len(&self) -> usize {
+        self.ends.len()
+    }
+
+    /// Bytes of memory.
+    pub const fn size(&self) -> usize {
+        self.bytes.len() + size_of::<usize>() * self.ends.len()
+    }
+
+    /// Gives back the room that it does not take.
+    pub fn shrink(&mut self) {
+        self.bytes.shrink_to_fit();
+        self.ends.shrink_to_fit();
+    }
+}
+
+impl<K: AsRef<[u8]>> Extend<K> for KeyList {
+    fn extend<I: IntoIterator<Item = K>>(&mut self, keys: I) {
+        keys.into_iter().for_each(|key| self.push(key.as_ref()));
+    }
+}
+
+/// The numbers of so many keys in the order of these; equal ones keep theirs.
+///
+/// The first 16 bytes are compared as a number, which mostly decides and needs no look at the key.
+pub(crate) fn order<'k>(
+    count: usize,
+    key: impl Fn(usize) -> &'k [u8],
+) -> impl Iterator<Item = usize> {
+    let head = |key: &[u8]| {
+        let (mut head, length) = ([0; 16], key.len().min(16));
+        head[..length].copy_from_slice(&key[..length]);
+        u128::from_be_bytes(head)
+    };
+    let mut heads: Vec<_> = (0..count).map(|at| (head(key(at)), at)).collect();
+    heads.sort_unstable_by_key(|(head, _)| *head);
+    for alike in heads.chunk_by_mut(|one, next| one.0 == next.0) {
+        alike.sort_unstable_by_key(|(_, at)| (key(*at), *at));
+    }
+    heads.into_iter().map(|(_, at)| at)
+}
+
+/// The first of so many numbers that is not before something.
+pub(crate) fn partition(count: usize, is_before: impl Fn(usize) -> bool) -> usize {
+    let (mut low, mut high) = (0, count);
+    while low < high {
+        let middle = usize::midpoint(low, high);
+        match is_before(middle) {
+            true => low = middle + 1,
+            false => high = middle,
+        }
+    }
+    low
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_order_is_that_of_a_stable_sort() {
+        let mut keys = KeyList::default();
+        for number in 0..600_usize {
+            // Zeros at the end look like what fills a short key.
+            let zeros = vec![0; number * 7 % 20];
+            keys.push_joined(&zeros, &[(number % 3) as u8][..number / 3 % 2]);
+        }
+        let mut expected: Vec<usize> = (0..keys.len()).collect();
+        expected.sort_by_key(|at| keys.get(*at));
+        let found: Vec<usize> = order(keys.len(), |at| keys.get(at)).collect();
+        assert_eq!(found, expected);
+    }
+}
