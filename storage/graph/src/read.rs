@@ -159,9 +159,15 @@ impl GraphRead {
         self.replica.stored(self.rows)
     }
 
-    /// Own writes, if there are any.
+    /// Own writes, if the view may see any.
     pub(crate) fn written(&self) -> Option<&OwnWrites> {
-        self.own.as_ref().filter(|own| own.exist())
+        let mut spaces = Space::ALL.into_iter();
+        spaces.find_map(|space| self.written_in(space))
+    }
+
+    /// The same for elements of one space.
+    fn written_in(&self, space: Space) -> Option<&OwnWrites> {
+        self.own.as_ref().filter(|own| own.exist(space))
     }
 
     /// Whether it is the view of a transaction, which may have to know what it has read.

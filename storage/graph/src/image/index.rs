@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::hash::BuildHasher;
+use std::ops::Range;
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
@@ -22,15 +23,26 @@ pub(crate) struct IndexChange {
     pub is_there: bool,
 }
 
+/// Where the key of a value lies, and its nodes: the processor fetches both at once.
+struct Entry {
+    key: Range<u32>,
+    nodes: Range<u32>,
+}
+
+fn narrow(start: usize, length: usize) -> Option<Range<u32>> {
+    Some(start.try_into().ok()?..(start + length).try_into().ok()?)
+}
+
+const fn wide(range: &Range<u32>) -> Range<usize> {
+    range.start as usize..range.end as usize
+}
+
 /// The nodes of an index by value.
 #[derive(Default)]
 pub(crate) struct IndexPage {
-    table: HashTable<u32>,
-    /// The key bytes of all values, one after another, and where each ends.
+    values: HashTable<Entry>,
+    /// The key bytes of all values, one after another.
     keys: Box<[u8]>,
-    ends: Box<[u32]>,
-    /// Where the nodes of each value start; one more than there are values.
-    starts: Box<[u32]>,
     /// Ascending within a value.
     nodes: Ids,
     lives: Option<Box<[Life]>>,
@@ -51,9 +63,8 @@ impl Page for IndexPage {
     }
 
     fn bytes(&self) -> usize {
-        self.table.allocation_size()
+        self.values.allocation_size()
             + self.keys.len()
-            + (self.ends.len() + self.starts.len()) * 4
             + self.nodes.bytes()
             + self
                 .lives
@@ -72,7 +83,10 @@ impl Absorb for IndexPage {
         let new: BTreeSet<&[u8]> = changed
             .filter(|key| self.range(key, hash(key)).is_empty())
             .collect();
-        let known = (0..self.ends.len() as u32).map(|number| self.key(number));
+        let mut known: Vec<_> = self.values.iter().map(|entry| wide(&entry.key)).collect();
+        // In their order, which the rows then need not be brought into.
+        known.sort_unstable_by_key(|key| key.start);
+        let known = known.into_iter().map(|key| &self.keys[key]);
         let mut rows = IndexRows::default();
         for key in known.chain(new) {
             self.find(key, version, |node| {
@@ -106,55 +120,35 @@ impl IndexRows {
         self.rows.dedup_by(|next, before| {
             next.0 == before.0 && next.1 == before.1 && next.2.from == before.2.from
         });
-        let (mut keys, mut ends, mut starts) = (Vec::new(), Vec::new(), Vec::new());
-        let mut last: Option<&Key> = None;
-        for (at, (key, _, _)) in self.rows.iter().enumerate() {
-            if last != Some(key) {
-                keys.extend_from_slice(key);
-                ends.push(u32::try_from(keys.len()).ok()?);
-                starts.push(u32::try_from(at).ok()?);
-                last = Some(key);
-            }
+        let of_values = || self.rows.chunk_by(|one, next| one.0 == next.0);
+        let mut values = HashTable::with_capacity(of_values().count());
+        let (mut keys, mut nodes) = (Vec::new(), Vec::with_capacity(self.rows.len()));
+        for rows in of_values() {
+            let key = &rows[0].0;
+            let entry = Entry {
+                key: narrow(keys.len(), key.len())?,
+                nodes: narrow(nodes.len(), rows.len())?,
+            };
+            keys.extend_from_slice(key);
+            nodes.extend(rows.iter().map(|(_, node, _)| *node));
+            values.insert_unique(hash(key), entry, |entry| hash(&keys[wide(&entry.key)]));
         }
-        starts.push(u32::try_from(self.rows.len()).ok()?);
-        let nodes: Vec<u64> = self.rows.iter().map(|(_, node, _)| *node).collect();
-        let lives = is_interval.then(|| self.rows.iter().map(|(_, _, life)| *life).collect());
-        let mut page = IndexPage {
+        Some(IndexPage {
+            values,
             keys: keys.into(),
-            ends: ends.into(),
-            starts: starts.into(),
             nodes: Ids::new(&nodes),
-            lives,
+            lives: is_interval.then(|| self.rows.iter().map(|(_, _, life)| *life).collect()),
             delta,
-            ..IndexPage::default()
-        };
-        let mut table = HashTable::with_capacity(page.ends.len());
-        for number in 0..page.ends.len() as u32 {
-            let of = |number: &u32| hash(page.key(*number));
-            table.insert_unique(of(&number), number, of);
-        }
-        page.table = table;
-        Some(page)
+        })
     }
 }
 
 impl IndexPage {
-    fn key(&self, number: u32) -> &[u8] {
-        let number = number as usize;
-        let start = number
-            .checked_sub(1)
-            .map_or(0, |before| self.ends[before] as usize);
-        &self.keys[start..self.ends[number] as usize]
-    }
-
-    fn range(&self, key: &[u8], hash: u64) -> std::ops::Range<usize> {
-        match self.table.find(hash, |number| self.key(*number) == key) {
-            Some(number) => {
-                let at = *number as usize;
-                self.starts[at] as usize..self.starts[at + 1] as usize
-            }
-            None => 0..0,
-        }
+    fn range(&self, key: &[u8], hash: u64) -> Range<usize> {
+        let found = self
+            .values
+            .find(hash, |entry| self.keys[wide(&entry.key)] == *key);
+        found.map_or(0..0, |entry| wide(&entry.nodes))
     }
 
     /// Visits the nodes of a value, ascending, until `visit` returns false.

@@ -167,6 +167,15 @@ impl Replica {
         }
         self.stored(version).element(element, read)
     }
+
+    /// Whether an element has a record at a version. That of a page is not looked at.
+    pub(crate) fn has_record(&self, element: ElementId, version: Version) -> Result<bool> {
+        let (space, id) = place(element);
+        Ok(match self.images.records(space, id, version) {
+            Some(found) => found.page.get(id % BLOCK_IDS, version.0).is_some(),
+            None => self.stored(version).element(element, |_| Ok(()))?.is_some(),
+        })
+    }
 }
 
 impl GraphRead {
@@ -232,7 +241,7 @@ impl GraphRead {
             Seen::Own(state) => Ok(state.is_some()),
             Seen::AsStored => {
                 self.note_point(|| fact::node(id));
-                Ok(self.record(id.into(), |_| Ok(()))?.is_some())
+                self.replica.has_record(id.into(), self.rows)
             }
         }
     }
@@ -243,7 +252,7 @@ impl GraphRead {
             Seen::Own(state) => Ok(state.is_some()),
             Seen::AsStored => {
                 self.note_point(|| fact::element(id.into()));
-                Ok(self.record(id.into(), |_| Ok(()))?.is_some())
+                self.replica.has_record(id.into(), self.rows)
             }
         }
     }

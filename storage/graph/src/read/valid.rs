@@ -306,7 +306,7 @@ impl GraphRead {
 
     /// Whether every stored row of elements of a space counts, and there are no others.
     pub(crate) fn is_plain(&self, space: Space) -> bool {
-        self.written().is_none()
+        self.written_in(space).is_none()
             && self
                 .moment
                 .as_ref()
@@ -315,7 +315,7 @@ impl GraphRead {
 
     /// The same of one block of elements: that of `id`.
     pub(super) fn is_plain_at(&self, space: Space, id: u64) -> bool {
-        self.written().is_none()
+        self.written_in(space).is_none()
             && self
                 .moment
                 .as_ref()

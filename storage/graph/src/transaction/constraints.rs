@@ -6,7 +6,6 @@
 //! the ranges that were looked at are noted.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use super::{Result, Transaction};
 use crate::error::GraphError;
@@ -29,7 +28,7 @@ impl Transaction {
     }
 
     fn check(&self, is_end: bool) -> Result<()> {
-        if !self.state.has_writes.load(Ordering::Relaxed) {
+        if !self.state.has_writes() {
             return Ok(());
         }
         let mut unfinished = Vec::new();

@@ -5,7 +5,7 @@
 //! to hold under either isolation. At the end its writes become effects, which the sequencer
 //! certifies.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::{Mutex, RwLock};
@@ -20,7 +20,7 @@ use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, 
 use crate::leader::Leader;
 use crate::overlay::{Overlay, OwnToken, Seen, size_of_state};
 use crate::provenance::{PROVENANCE_KEY, Provenance, set_provenance};
-use crate::read::GraphRead;
+use crate::read::{GraphRead, place};
 use crate::replica::Replica;
 use crate::rows::Key;
 use crate::rows::meta::TokenKind;
@@ -96,7 +96,8 @@ pub(crate) struct TransactionState {
     leader: Option<Arc<Leader>>,
     isolation: Isolation,
     overlay: RwLock<Overlay>,
-    has_writes: AtomicBool,
+    /// The least sequence of a write to a node, and to a relationship; the greatest there is if there was none.
+    first_writes: [AtomicU64; 2],
     footprint: Mutex<Footprint>,
     tokens: RwLock<Vec<OwnToken>>,
     schema: Mutex<Vec<SchemaChange>>,
@@ -123,7 +124,7 @@ impl TransactionState {
             leader,
             isolation,
             overlay: RwLock::default(),
-            has_writes: AtomicBool::new(false),
+            first_writes: [u64::MAX; 2].map(AtomicU64::new),
             footprint: Mutex::default(),
             tokens: RwLock::default(),
             schema: Mutex::default(),
@@ -131,6 +132,17 @@ impl TransactionState {
             began: OnceLock::new(),
             states_times: AtomicBool::new(false),
         })
+    }
+
+    /// Whether an element of a space may have been written with a sequence below one.
+    fn has_written(&self, space: Space, below: u64) -> bool {
+        self.first_writes[space as usize].load(Ordering::Relaxed) < below
+    }
+
+    /// Whether an element has been written.
+    fn has_writes(&self) -> bool {
+        let mut spaces = Space::ALL.into_iter();
+        spaces.any(|space| self.has_written(space, u64::MAX))
     }
 
     /// The instant that is the present to the transaction: the later of its start and of the time of its view.
@@ -185,13 +197,13 @@ impl OwnWrites {
         }
     }
 
-    /// Whether reads have to look for own writes at all.
-    pub fn exist(&self) -> bool {
-        self.state.has_writes.load(Ordering::Relaxed)
+    /// Whether this read has to look for own writes to elements of a space at all.
+    pub fn exist(&self, space: Space) -> bool {
+        self.state.has_written(space, self.below)
     }
 
     pub fn see(&self, element: ElementId) -> Seen {
-        if self.exist() {
+        if self.exist(place(element).0) {
             self.state.overlay.read().see(element, self.below)
         } else {
             Seen::AsStored
@@ -211,7 +223,7 @@ impl OwnWrites {
     /// Notes that a fact was read.
     pub fn note_point(&self, key: impl FnOnce() -> Key) {
         if self.state.isolation == Isolation::Serializable {
-            self.state.footprint.lock().point(key());
+            self.state.footprint.lock().point(&key());
         }
     }
 
@@ -219,7 +231,7 @@ impl OwnWrites {
     pub fn note_range(&self, range: impl FnOnce() -> (Key, Key)) {
         if self.state.isolation == Isolation::Serializable {
             let (lower, upper) = range();
-            self.state.footprint.lock().range(lower, upper);
+            self.state.footprint.lock().range(&lower, &upper);
         }
     }
 
@@ -293,7 +305,7 @@ impl Transaction {
     /// Whether anything has been written.
     #[must_use]
     pub fn has_writes(&self) -> bool {
-        self.state.has_writes.load(Ordering::Relaxed) || !self.state.schema.lock().is_empty()
+        self.state.has_writes() || !self.state.schema.lock().is_empty()
     }
 
     /// About how much memory its writes take.
@@ -360,7 +372,7 @@ impl Transaction {
 
     /// Notes what must not have changed whatever the isolation.
     fn require(&self, range: (Key, Key)) {
-        self.state.footprint.lock().range(range.0, range.1);
+        self.state.footprint.lock().range(&range.0, &range.1);
     }
 
     fn check_room(&self) -> Result<()> {
@@ -451,7 +463,7 @@ impl Transaction {
             }
         }
         // Of two transactions that bring it back, one has to see the other.
-        self.state.footprint.lock().point(fact::element(element));
+        self.state.footprint.lock().point(&fact::element(element));
         let mut overlay = self.state.overlay.write();
         if let ElementId::Node(node) = element {
             overlay.note_node(node);
@@ -468,14 +480,14 @@ impl Transaction {
                 .written(node.into())
                 .is_some_and(|written| written.before().is_some());
             if is_shared {
-                self.state.footprint.lock().point(key);
+                self.state.footprint.lock().point(&key);
             }
             return Ok(state.is_some());
         }
         drop(overlay);
-        self.state.footprint.lock().point(key);
+        self.state.footprint.lock().point(&key);
         let TransactionState { replica, view, .. } = &*self.state;
-        Ok(replica.record(node.into(), *view, |_| Ok(()))?.is_some())
+        replica.has_record(node.into(), *view)
     }
 
     fn put(
@@ -509,7 +521,8 @@ impl Transaction {
             }
         }
         overlay.put(element, writing, state);
-        self.state.has_writes.store(true, Ordering::Relaxed);
+        let first = &self.state.first_writes[place(element).0 as usize];
+        first.fetch_min(writing.sequence.0, Ordering::Relaxed);
         Ok(())
     }
 
@@ -563,8 +576,8 @@ impl Transaction {
         if overlay.written(element).is_some() {
             return Ok(());
         }
-        let stored = self.state.replica.stored(self.state.view);
-        let base = stored.element(element, |record| {
+        let TransactionState { replica, view, .. } = &*self.state;
+        let base = replica.record(element, *view, |record| {
             Ok((record.from(), Arc::new(record.state()?)))
         })?;
         if base.is_some() {
@@ -694,7 +707,9 @@ impl Transaction {
         let mut overlay = self.state.overlay.write();
         overlay.rollback_to(mark.journal);
         if overlay.is_empty() {
-            self.state.has_writes.store(false, Ordering::Relaxed);
+            for first in &self.state.first_writes {
+                first.store(u64::MAX, Ordering::Relaxed);
+            }
         }
         self.state.schema.lock().truncate(mark.schema);
     }

@@ -6,16 +6,16 @@
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use super::existing::GoOn;
-use super::{Result, SchemaChange, Transaction};
+use super::{Result, SchemaChange, Transaction, TransactionState};
 use crate::build::Build;
 use crate::catalog::ReadCatalog;
 use crate::encoding::record::ElementState;
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{ElementId, IndexId, KeyId};
+use crate::ids::{ElementId, IndexId, KeyId, Version};
+use crate::replica::Replica;
 use crate::rows::{Key, VALUE_KEY_BYTES_MAX, prefix_end};
 use crate::rule::{FULLTEXT_KEYS_MAX, RuleDefinition, RuleKind, Target};
 use crate::value::Value;
@@ -148,6 +148,41 @@ pub(crate) fn check_length(
     })
 }
 
+impl Replica {
+    /// An element that counts and has a row of a rule with this start at a version: all of the row but its element.
+    pub(crate) fn having(
+        &self,
+        rule: &RuleDefinition,
+        start: &[u8],
+        version: Version,
+        counts: impl Fn(ElementId) -> bool,
+    ) -> Result<Option<ElementId>> {
+        let set = rule.set();
+        let values = &start[set.prefix.len()..];
+        let mut having = None;
+        let mut look = |element| {
+            having = Some(element).filter(|element| counts(*element));
+            having.is_none()
+        };
+        // For one who only writes no page is built.
+        match self.images.built_index(rule, version) {
+            Some(found) => found.page.find(values, version.0, |node| look(node.into())),
+            None => {
+                let end = prefix_end(start);
+                let end = Some(&end[set.prefix.len()..]);
+                self.stored(version)
+                    .scan_set(&set, values, end, &mut |rest| {
+                        Ok(match look(rule.element_of(rest)?) {
+                            true => ControlFlow::Continue(()),
+                            false => ControlFlow::Break(()),
+                        })
+                    })?;
+            }
+        }
+        Ok(having)
+    }
+}
+
 impl Transaction {
     /// Checks the rules about an element as the transaction leaves it.
     pub(super) fn check_rules(
@@ -201,7 +236,6 @@ impl Transaction {
         row: &Key,
         state: &ElementState,
     ) -> Result<()> {
-        let set = rule.set();
         let start = &row[..row.len() - 8];
         let end = prefix_end(start);
         self.require((fact::index(start), fact::index(&end)));
@@ -209,24 +243,10 @@ impl Transaction {
             return self.check_row_at_times(rule, element, row, state);
         }
         let overlay = self.state.overlay.read();
-        let mut existing = None;
         // An element of the view that the transaction has written is judged by what it is now.
-        let stored = self.state.replica.stored(self.state.view);
-        stored.scan_set(
-            &set,
-            &start[set.prefix.len()..],
-            Some(&end[set.prefix.len()..]),
-            &mut |rest| {
-                let other = rule.element_of(rest)?;
-                if other != element && !overlay.has_state(other) {
-                    existing = Some(other);
-                }
-                Ok(match existing {
-                    Some(_) => ControlFlow::Break(()),
-                    None => ControlFlow::Continue(()),
-                })
-            },
-        )?;
+        let is_other = |other| other != element && !overlay.has_state(other);
+        let TransactionState { replica, view, .. } = &*self.state;
+        let mut existing = replica.having(rule, start, *view, is_other)?;
         for candidate in overlay.values.range(Key::from_slice(start)..end) {
             let other = rule.element_of(candidate)?;
             let state = overlay.written(other).and_then(|written| written.latest());
@@ -321,7 +341,7 @@ impl Transaction {
         kind: RuleKind,
         go_on: GoOn<'_>,
     ) -> Result<IndexId> {
-        if self.state.has_writes.load(Ordering::Relaxed) {
+        if self.state.has_writes() {
             return Err(GraphError::SchemaAndData);
         }
         if !kind.is_constraint() && keys.len() > FULLTEXT_KEYS_MAX {
@@ -337,8 +357,8 @@ impl Transaction {
             targets,
             keys,
             kind,
-            created: crate::ids::Version::MAX,
-            covers_from: crate::ids::Version::MAX,
+            created: Version::MAX,
+            covers_from: Version::MAX,
             // What must hold is checked by the commit; an index alone comes about behind it.
             build: (!kind.is_constraint()).then_some(Build::START),
             dropped: None,
@@ -394,7 +414,7 @@ impl Transaction {
     }
 
     fn drop_rule(&self, name: &str, is_constraint: bool) -> Result<()> {
-        if self.state.has_writes.load(Ordering::Relaxed) {
+        if self.state.has_writes() {
             return Err(GraphError::SchemaAndData);
         }
         let mut schema = self.state.schema.lock();
