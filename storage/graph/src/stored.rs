@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::blocks::BLOCK_IDS;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::ids::{ElementId, Version};
+use crate::ids::{ElementId, NodeId, Version};
 use crate::kv::{Family, OrderedStore, RowCursor};
 use crate::read::place;
 use crate::rows::closed::{
@@ -40,6 +40,35 @@ pub(crate) struct Stored<'a> {
     /// The oldest version that can be read.
     pub horizon: &'a AtomicU64,
     pub version: Version,
+}
+
+/// The current records of nodes that are asked for in ascending order. Stepping to the next one takes a tenth of the time of
+/// looking it up.
+pub(crate) struct Ascending<'s>(Box<dyn RowCursor + 's>);
+
+impl<'s> Ascending<'s> {
+    pub fn new(store: &'s dyn OrderedStore) -> Result<Self> {
+        let first = element_key(NodeId(0).into());
+        let end = prefix_end(&first[..1]);
+        Ok(Self(store.scan(Family::Element, &first, &end, false)?))
+    }
+
+    /// The record that a node had when this was made.
+    pub fn record(&mut self, node: NodeId) -> Result<Option<RecordRef<'_>>> {
+        let (rows, key) = (self.0.as_mut(), element_key(node.into()));
+        let is_before = |rows: &dyn RowCursor| rows.valid() && rows.key() < &key[..];
+        if is_before(rows) {
+            rows.next();
+        }
+        if is_before(rows) {
+            rows.seek(&key);
+        }
+        if rows.valid() && rows.key() == key {
+            return Ok(Some(RecordRef::parse(rows.value())?));
+        }
+        rows.status()?;
+        Ok(None)
+    }
 }
 
 /// Where the segment that answers a version starts, and whether it answers alone.

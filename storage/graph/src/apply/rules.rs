@@ -16,8 +16,8 @@ use crate::rows::meta::{Statistic, rule_row_key};
 use crate::rows::{
     Key, element_key, from_value, label_prefix, prefix_end, read_element_key, read_trailing_node,
 };
-use crate::rule::rows::Rows;
 use crate::rule::{RuleDefinition, Target};
+use crate::stored::Ascending;
 
 /// The rules about an element as recorded.
 fn about<'c>(
@@ -193,14 +193,13 @@ fn rows_of_nodes(
 ) -> Result<(), Stop> {
     let prefix = label_prefix(label);
     let mut cursor = store.scan(Family::Index, &prefix, &prefix_end(&prefix), false)?;
+    let mut records = Ascending::new(store)?;
     while cursor.valid() {
-        let node = read_trailing_node(cursor.key())?.into();
-        let mut found = Ok(Rows::new());
-        store.get_with(Family::Element, &element_key(node), &mut |bytes| {
-            found = RecordRef::parse(bytes).and_then(|record| rule.rows_of_record(node, &record));
-        })?;
-        for row in found? {
-            put(&row)?;
+        let node = read_trailing_node(cursor.key())?;
+        if let Some(record) = records.record(node)? {
+            for row in rule.rows_of_record(node.into(), &record)? {
+                put(&row)?;
+            }
         }
         cursor.next();
     }

@@ -21,6 +21,7 @@ use crate::kv::Family;
 use crate::rows::closed::SetRange;
 use crate::rows::{Key, label_prefix, read_trailing_node};
 use crate::rule::{RuleDefinition, Target};
+use crate::stored::Ascending;
 
 /// Asked whether a check may go on, for each element once, with the bytes that it takes from now on.
 pub type GoOn<'a> = &'a mut dyn FnMut(usize) -> bool;
@@ -142,9 +143,14 @@ impl Transaction {
                 }
             };
             let set = SetRange::new(Family::Index, label_prefix(label));
+            let mut current = Ascending::new(stored.store)?;
             stored.scan_set(&set, &[], None, &mut |rest| {
                 ask(go_on, 0)?;
-                let node = read_trailing_node(rest)?.into();
+                let node = read_trailing_node(rest)?;
+                let (record, node) = (current.record(node)?, node.into());
+                if let Some(record) = record.filter(|record| record.from() <= stored.version) {
+                    return visit(node, &record, go_on);
+                }
                 let found = stored.element(node, |record| visit(node, record, go_on))?;
                 Ok(found.unwrap_or(ControlFlow::Continue(())))
             })?;
