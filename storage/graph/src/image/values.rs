@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::mask::{bits, bits_but, is_set};
+use super::sketch::Sketch;
 use crate::condition::Condition;
 use crate::instants::{ShownIn, nanoseconds};
 use crate::value::Value;
@@ -15,6 +16,8 @@ pub(super) struct Entries {
     pub values: Values,
     /// Which are null, one bit each; nothing if none is.
     pub nulls: Option<Box<[u64]>>,
+    /// Of wide numbers, once they have been compared.
+    sketch: OnceLock<Sketch>,
 }
 
 /// The values of a stage; what stands where an entry is null says nothing.
@@ -46,6 +49,7 @@ impl Entries {
         Self {
             values: Values::new(values),
             nulls: has_nulls.then(|| bits(values, Value::is_null).into()),
+            sketch: OnceLock::new(),
         }
     }
 
@@ -68,7 +72,9 @@ impl Entries {
                 codes.len() * 2 + size_of_val::<[Value]>(values) + heap
             }
         };
-        values + self.nulls.as_ref().map_or(0, |nulls| nulls.len() * 8)
+        values
+            + self.sketch.get().map_or(0, Sketch::bytes)
+            + self.nulls.as_ref().map_or(0, |nulls| nulls.len() * 8)
     }
 
     #[inline]
@@ -80,7 +86,7 @@ impl Entries {
     /// A bit for each entry: whether it meets a condition.
     pub fn meeting(&self, condition: &Condition) -> Vec<u64> {
         let nulls = self.nulls.as_deref().unwrap_or_default();
-        let numbers = self.values.numbers_meeting(condition, nulls);
+        let numbers = self.values.numbers_meeting(condition, nulls, &self.sketch);
         numbers.unwrap_or_else(|| self.values.meeting(condition, nulls))
     }
 }
@@ -217,7 +223,18 @@ impl Values {
     }
 
     /// The same by comparing the array itself, where it has numbers and so has the condition.
-    fn numbers_meeting(&self, condition: &Condition, nulls: &[u64]) -> Option<Vec<u64>> {
+    fn numbers_meeting(
+        &self,
+        condition: &Condition,
+        nulls: &[u64],
+        sketch: &OnceLock<Sketch>,
+    ) -> Option<Vec<u64>> {
+        let wide = |values: &[i64], wanted: RangeInclusive<i128>| {
+            let all = i64::MIN..=i64::MAX;
+            let sketch = sketch.get_or_init(|| Sketch::new(nulls, values));
+            let found = bounds(&wanted, &all).and_then(|it| sketch.within(nulls, values, it));
+            found.unwrap_or_else(|| within(nulls, values, wanted, all))
+        };
         let integers = || {
             let pivot = match condition.value {
                 Value::Int(number) => number,
@@ -230,11 +247,10 @@ impl Values {
             (Self::Int8(values), _) => within(nulls, values, integers()?, i8::MIN..=i8::MAX),
             (Self::Int16(values), _) => within(nulls, values, integers()?, i16::MIN..=i16::MAX),
             (Self::Int32(values), _) => within(nulls, values, integers()?, i32::MIN..=i32::MAX),
-            (Self::Int64(values), _) => within(nulls, values, integers()?, i64::MIN..=i64::MAX),
+            (Self::Int64(values), _) => wide(values, integers()?),
             (Self::DateTime(values, shown), Value::DateTime(time)) => {
                 let pivot = nanoseconds(time)?;
-                let wanted = condition.around(pivot, &shown.value(pivot));
-                within(nulls, values, wanted, i64::MIN..=i64::MAX)
+                wide(values, condition.around(pivot, &shown.value(pivot)))
             }
             (Self::Float(values), other) => {
                 let pivot = match *other {
@@ -270,14 +286,19 @@ fn within<T>(
 where
     T: Copy + Ord + Into<i128> + TryFrom<i128>,
 {
+    bounds(&wanted, &all).map_or_else(Vec::new, |[least, most]| {
+        bits_but(nulls, values, |value| (least <= *value) & (*value <= most))
+    })
+}
+
+/// The bounds of a range in a type, which has `all`; none if the range lies outside.
+fn bounds<T>(wanted: &RangeInclusive<i128>, all: &RangeInclusive<T>) -> Option<[T; 2]>
+where
+    T: Copy + Into<i128> + TryFrom<i128>,
+{
     let least = T::try_from((*wanted.start()).max((*all.start()).into()));
     let most = T::try_from((*wanted.end()).min((*all.end()).into()));
-    match (least, most) {
-        (Ok(least), Ok(most)) => {
-            bits_but(nulls, values, |value| (least <= *value) & (*value <= most))
-        }
-        _ => Vec::new(),
-    }
+    Some([least.ok()?, most.ok()?])
 }
 
 #[cfg(test)]
