@@ -1,13 +1,16 @@
 //! The neighbours of many nodes at once.
 //!
-//! Looking up a page costs more than copying a list from it, so a batch looks a page up once for
-//! each run of nodes of its block. Where there is a page, no row is read and nothing is allocated
-//! but for the vectors of the answer, which keep their memory from batch to batch.
+//! Looking up a page costs more than copying a list from it, and so does waiting for its memory. So a batch looks a
+//! page up once, and has the lists of several nodes fetched together. Where there is a page, no row is read.
 
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
+use crate::image::at_hand::AtHand;
 use crate::read::GraphRead;
+
+/// For the lists of so many nodes the processor waits at once.
+const FETCHED_TOGETHER: usize = 16;
 
 /// What [`GraphRead::expand_batch`] finds: one entry for each relationship.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -71,10 +74,9 @@ impl GraphRead {
             let block = run[0].0 / BLOCK_IDS;
             if page_block != Some(block) {
                 page_block = Some(block);
-                page = match self.is_plain(Space::Relationships) {
-                    true => self.images().degrees(run[0], run.len(), self.rows),
-                    false => None,
-                };
+                let direction = direction.filter(|_| self.is_plain(Space::Relationships));
+                page = direction
+                    .and_then(|of| self.images().degrees(run[0], of, run.len(), self.rows));
             }
             let (Some(found), Some(direction)) = (&page, direction) else {
                 for node in run {
@@ -91,7 +93,7 @@ impl GraphRead {
             out.resize(known + run.len(), 0);
             let counts = &mut out[known..];
             let versions = found.from.0..=self.rows.0;
-            found.page.count(local, direction, types, versions, counts);
+            found.page.count(local, types, versions, counts);
         }
         Ok(())
     }
@@ -108,43 +110,41 @@ impl GraphRead {
         limit: usize,
         out: &mut Expansion,
     ) -> Result<usize, GraphError> {
-        let images = self.images();
-        let mut page = None;
-        let mut page_block = None;
-        for (row, &node) in nodes.iter().enumerate() {
-            let block = node.0 / BLOCK_IDS;
-            if page_block != Some(block) {
-                page_block = Some(block);
-                page = match self.is_plain(Space::Relationships) {
-                    true => images.adjacency(node, self.rows),
-                    false => None,
-                };
+        let plain = direction.filter(|_| self.is_plain(Space::Relationships));
+        let (mut at_hand, mut done) = (AtHand::new(nodes.len()), 0);
+        for nodes in nodes.chunks(FETCHED_TOGETHER) {
+            let mut numbers = [0; FETCHED_TOGETHER];
+            for (number, node) in numbers.iter_mut().zip(nodes) {
+                let find = || self.images().adjacency(*node, plain?, self.rows);
+                *number = at_hand.number(node.0 / BLOCK_IDS, find);
             }
-            match (&page, direction) {
-                (Some(found), Some(direction)) => {
-                    self.note_adjacency(node, direction, types, None);
-                    let relationships = with_relationships.then_some(&mut out.relationships);
-                    let local = node.0 % BLOCK_IDS;
-                    let version = self.rows.0;
-                    found.page.append(
-                        local,
-                        direction,
-                        types,
-                        version,
-                        &mut out.neighbours,
-                        relationships,
-                    );
+            let pages = nodes.iter().zip(numbers);
+            let pages = pages.map(|(node, number)| (*node, at_hand.page(number)));
+            for (node, page) in pages.clone() {
+                if let Some(page) = page {
+                    page.fetch(node.0 % BLOCK_IDS, types, with_relationships);
                 }
-                _ => self.expand(node, direction, types, |neighbour, id, _| {
-                    out.neighbours.push(neighbour);
-                    if with_relationships {
-                        out.relationships.push(id);
-                    }
-                })?,
             }
-            out.rows.resize(out.neighbours.len(), row as u32);
-            if out.neighbours.len() >= limit {
-                return Ok(row + 1);
+            for (node, page) in pages {
+                match page.zip(plain) {
+                    Some((page, direction)) => {
+                        self.note_adjacency(node, direction, types, None);
+                        let ids = with_relationships.then_some(&mut out.relationships);
+                        let (local, version) = (node.0 % BLOCK_IDS, self.rows.0);
+                        page.append(local, types, version, &mut out.neighbours, ids);
+                    }
+                    None => self.expand(node, direction, types, |neighbour, id, _| {
+                        out.neighbours.push(neighbour);
+                        if with_relationships {
+                            out.relationships.push(id);
+                        }
+                    })?,
+                }
+                out.rows.resize(out.neighbours.len(), done as u32);
+                done += 1;
+                if out.neighbours.len() >= limit {
+                    return Ok(done);
+                }
             }
         }
         Ok(nodes.len())

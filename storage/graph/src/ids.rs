@@ -93,6 +93,9 @@ pub enum Direction {
 }
 
 impl Direction {
+    /// Both, in their order.
+    pub const ALL: [Self; 2] = [Self::Outgoing, Self::Incoming];
+
     /// The same relationship seen from its other end.
     #[must_use]
     pub const fn reverse(self) -> Self {

@@ -552,6 +552,75 @@ fn a_version_that_is_read_often_gets_pages_of_its_own() {
 }
 
 #[test]
+fn a_direction_that_nobody_follows_gets_no_page() {
+    let store = Arc::new(Counting::default());
+    let graph = eager(Arc::clone(&store), ImageMemory::default());
+    let transaction = graph.begin(Isolation::Snapshot);
+    let knows = transaction.type_id("KNOWS").unwrap();
+    let node = transaction.create_node(SEQ, &[], vec![]).unwrap();
+    transaction
+        .create_relationship(SEQ, knows, node, node, vec![])
+        .unwrap();
+    transaction.commit(CommitInfo::default()).unwrap();
+    let reads_rows = |direction| {
+        let before = store.asked.load(Ordering::Relaxed);
+        assert_eq!(
+            graph
+                .read_latest()
+                .degree(node, Some(direction), &[])
+                .unwrap(),
+            1
+        );
+        store.asked.load(Ordering::Relaxed) > before
+    };
+    assert!(reads_rows(Direction::Outgoing));
+    graph.build_images().unwrap();
+    assert_eq!(Direction::ALL.map(reads_rows), [false, true]);
+}
+
+#[test]
+fn a_unique_value_is_judged_by_the_page_of_its_index_as_by_its_rows() {
+    for is_warm in [false, true] {
+        let store = Arc::new(Counting::default());
+        let graph = eager(Arc::clone(&store), ImageMemory::default());
+        let transaction = graph.begin(Isolation::Snapshot);
+        let (label, key) = (
+            transaction.label_id("L").unwrap(),
+            transaction.key_id("k").unwrap(),
+        );
+        transaction
+            .create_unique_constraint("one", label, key)
+            .unwrap();
+        transaction.commit(CommitInfo::default()).unwrap();
+        let make = |value: Value, changed: Option<NodeId>| {
+            let transaction = graph.begin(Isolation::Snapshot);
+            if let Some(node) = changed {
+                transaction
+                    .set_property(SEQ, node.into(), key, Value::Int(9))
+                    .unwrap();
+            }
+            let node = transaction
+                .create_node(SEQ, &[label], vec![(key, value)])
+                .unwrap();
+            let before = store.asked.load(Ordering::Relaxed);
+            transaction.check_statement().ok()?;
+            let asked = store.asked.load(Ordering::Relaxed) - before;
+            transaction.commit(CommitInfo::default()).unwrap();
+            Some((node, asked))
+        };
+        let (first, _) = make(Value::Int(1), None).unwrap();
+        if is_warm {
+            graph.warm().unwrap();
+        }
+        assert_eq!(make(Value::Int(2), None).unwrap().1 == 0, is_warm);
+        assert_eq!(make(Value::Float(1.0), None), None);
+        assert_eq!(make(Value::Int(2), None), None);
+        assert!(make(Value::Int(1), Some(first)).is_some());
+        assert_eq!(make(Value::Int(9), None), None);
+    }
+}
+
+#[test]
 fn a_bulk_batch_is_seen_through_warm_pages() {
     let directory = tempfile::tempdir().unwrap();
     let options = retrograph_graph::kv::RocksOptions::default();

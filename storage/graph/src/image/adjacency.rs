@@ -1,10 +1,11 @@
-//! Adjacency pages: the relationships of a block of nodes, by type and direction, in arrays.
+//! Adjacency pages: the relationships of a block of nodes in one direction, by type, in arrays.
 //!
-//! One page holds every type and both directions, because one pass over the rows of the block
-//! gives them all. For each there are the starts of the lists of all nodes, and the lists
-//! themselves one after another, sorted by neighbour and relationship.
+//! One page holds every type, because one pass over the rows of the block gives them all. The directions lie apart, so
+//! that one which nobody follows takes no memory that is short. For each type there are the starts of the lists of all
+//! nodes, and the lists themselves one after another, sorted by neighbour and relationship.
 
 use std::collections::BTreeMap;
+use std::hint::black_box;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
@@ -15,7 +16,8 @@ use super::directory::{Absorb, Page};
 use super::ids::{Ids, Life, calm};
 use super::stages::{Change, Stages};
 use crate::blocks::BLOCK_IDS;
-use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
+use crate::ids::{NodeId, RelationshipId, TypeId};
+use crate::key_list::partition;
 
 /// Going through so many changes of a page takes about as long as counting a list that has some.
 const CHANGES_PER_LIST: usize = 32;
@@ -24,7 +26,6 @@ const CHANGES_PER_LIST: usize = 32;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AdjacencyChange {
     pub type_id: TypeId,
-    pub direction: Direction,
     pub neighbour: NodeId,
     pub relationship: RelationshipId,
     pub is_there: bool,
@@ -33,15 +34,14 @@ pub(crate) struct AdjacencyChange {
 /// The relationships of the nodes of a block.
 #[derive(Default)]
 pub(crate) struct AdjacencyPage {
-    /// Ascending by type and direction.
+    /// Ascending by type.
     lists: Vec<Lists>,
     delta: Arc<Delta<AdjacencyChange>>,
 }
 
-/// The relationships of one type and direction.
+/// The relationships of one type.
 struct Lists {
     type_id: TypeId,
-    direction: Direction,
     /// Where the list of each node starts; one more than there are nodes.
     starts: Box<[u32]>,
     neighbours: Ids,
@@ -166,19 +166,10 @@ impl Lists {
 
     /// The part of a list that leads to one neighbour.
     fn narrow(&self, range: Range<usize>, other: NodeId) -> Range<usize> {
-        let bound = |is_before: &dyn Fn(u64) -> bool| {
-            let (mut low, mut high) = (range.start, range.end);
-            while low < high {
-                let middle = usize::midpoint(low, high);
-                if is_before(self.neighbours.get(middle)) {
-                    low = middle + 1;
-                } else {
-                    high = middle;
-                }
-            }
-            low
-        };
-        bound(&|id| id < other.0)..bound(&|id| id <= other.0)
+        let neighbour = |at: usize| self.neighbours.get(range.start + at);
+        let start = partition(range.len(), |at| neighbour(at) < other.0);
+        let end = partition(range.len(), |at| neighbour(at) <= other.0);
+        range.start + start..range.start + end
     }
 
     #[inline]
@@ -230,33 +221,26 @@ impl Lists {
 }
 
 impl AdjacencyPage {
-    fn of<'a>(
-        &'a self,
-        direction: Direction,
-        types: &'a [TypeId],
-    ) -> impl Iterator<Item = &'a Lists> {
-        let wanted = move |lists: &&Lists| {
-            lists.direction == direction && (types.is_empty() || types.contains(&lists.type_id))
-        };
+    fn of<'a>(&'a self, types: &'a [TypeId]) -> impl Iterator<Item = &'a Lists> {
+        let wanted = move |lists: &&Lists| types.is_empty() || types.contains(&lists.type_id);
         self.lists.iter().filter(wanted)
     }
 
-    /// Visits the relationships of a node in one direction, in order of type, neighbour and
+    /// Visits the relationships of a node, in order of type, neighbour and
     /// relationship; those to `other` only, if given.
     #[inline]
     pub fn visit(
         &self,
         local: u64,
-        direction: Direction,
         types: &[TypeId],
         other: Option<NodeId>,
         version: u64,
         mut f: impl FnMut(TypeId, NodeId, RelationshipId),
     ) {
         if self.delta.touches(local) {
-            return self.visit_changed(local, direction, types, other, version, &mut f);
+            return self.visit_changed(local, types, other, version, &mut f);
         }
-        for lists in self.of(direction, types) {
+        for lists in self.of(types) {
             let mut range = lists.range(local as usize);
             if let Some(other) = other {
                 range = lists.narrow(range, other);
@@ -270,7 +254,6 @@ impl AdjacencyPage {
     fn visit_changed(
         &self,
         local: u64,
-        direction: Direction,
         types: &[TypeId],
         other: Option<NodeId>,
         version: u64,
@@ -281,8 +264,7 @@ impl AdjacencyPage {
             .delta
             .changes(local, version)
             .filter(|change| {
-                change.direction == direction
-                    && (types.is_empty() || types.contains(&change.type_id))
+                (types.is_empty() || types.contains(&change.type_id))
                     && other.is_none_or(|other| other == change.neighbour)
             })
             .map(|change| {
@@ -295,7 +277,7 @@ impl AdjacencyPage {
         changed.sort_by_key(|(row, _)| *row);
         changed.dedup_by_key(|(row, _)| *row);
         let mut changed = changed.into_iter().peekable();
-        for lists in self.of(direction, types) {
+        for lists in self.of(types) {
             let mut range = lists.range(local as usize);
             if let Some(other) = other {
                 range = lists.narrow(range, other);
@@ -322,13 +304,26 @@ impl AdjacencyPage {
         }
     }
 
-    /// Appends the neighbours of a node in one direction, and the relationships if there is a place
+    /// Reads the start of the lists of a node, to no end but that the processor has them afterwards. Nothing branches on
+    /// what is read, so in a loop over many nodes it waits for the memory of all at once.
+    #[inline]
+    pub fn fetch(&self, local: u64, types: &[TypeId], with_relationships: bool) {
+        for lists in self.of(types) {
+            // No type has lists without an entry.
+            let first = (lists.starts[local as usize] as usize).min(lists.neighbours.len() - 1);
+            black_box(lists.neighbours.get(first));
+            if with_relationships {
+                black_box(lists.relationships.get(first));
+            }
+        }
+    }
+
+    /// Appends the neighbours of a node, and the relationships if there is a place
     /// for them. Returns how many.
     #[inline]
     pub fn append(
         &self,
         local: u64,
-        direction: Direction,
         types: &[TypeId],
         version: u64,
         neighbours: &mut Vec<NodeId>,
@@ -342,10 +337,10 @@ impl AdjacencyPage {
                     relationships.push(id);
                 }
             };
-            self.visit_changed(local, direction, types, None, version, &mut push);
+            self.visit_changed(local, types, None, version, &mut push);
             return neighbours.len() - before;
         }
-        for lists in self.of(direction, types) {
+        for lists in self.of(types) {
             let range = lists.range(local as usize);
             match (&lists.past, &mut relationships) {
                 (None, Some(relationships)) => {
@@ -371,21 +366,18 @@ impl AdjacencyPage {
     pub fn count(
         &self,
         first: u64,
-        direction: Direction,
         types: &[TypeId],
         versions: RangeInclusive<u64>,
         counts: &mut [u64],
     ) {
         let (from, version) = versions.into_inner();
         counts.fill(0);
-        for lists in self.of(direction, types) {
+        for lists in self.of(types) {
             lists.add_degrees(first as usize, version, counts);
         }
         let recount = |local: u64, count: &mut u64| {
             *count = 0;
-            self.visit(local, direction, types, None, version, |_, _, _| {
-                *count += 1
-            });
+            self.visit(local, types, None, version, |_, _, _| *count += 1);
         };
         if counts.len() * CHANGES_PER_LIST < self.delta.len() as usize {
             for (local, count) in (first..).zip(counts) {
@@ -401,8 +393,7 @@ impl AdjacencyPage {
             let count = local
                 .checked_sub(first)
                 .and_then(|at| counts.get_mut(at as usize));
-            let is_wanted = change.direction == direction
-                && (types.is_empty() || types.contains(&change.type_id));
+            let is_wanted = types.is_empty() || types.contains(&change.type_id);
             match count.filter(|_| is_wanted) {
                 None => {}
                 Some(_) if changed <= from => unsure.push(local),
@@ -422,19 +413,10 @@ impl AdjacencyPage {
     pub fn at(&self, version: u64) -> (Self, Range<u64>) {
         let mut rows = AdjacencyRows::new(None);
         let life = Life::ALWAYS;
-        for direction in [Direction::Outgoing, Direction::Incoming] {
-            for local in 0..BLOCK_IDS {
-                self.visit(
-                    local,
-                    direction,
-                    &[],
-                    None,
-                    version,
-                    |type_id, neighbour, id| {
-                        rows.push(local as usize, direction, type_id, neighbour, id, life);
-                    },
-                );
-            }
+        for local in 0..BLOCK_IDS {
+            self.visit(local, &[], None, version, |type_id, neighbour, id| {
+                rows.push(local as usize, type_id, neighbour, id, life);
+            });
         }
         let pasts = self.lists.iter().filter_map(|lists| lists.past.as_deref());
         let edges = pasts.flat_map(|past| {
@@ -447,7 +429,7 @@ impl AdjacencyPage {
 
 /// The rows of a page to be.
 pub(super) struct AdjacencyRows {
-    lists: BTreeMap<(TypeId, Direction), Rows>,
+    lists: BTreeMap<TypeId, Rows>,
     /// The versions of a page of an interval.
     stretch: Option<Range<u64>>,
 }
@@ -472,13 +454,12 @@ impl AdjacencyRows {
     pub fn push(
         &mut self,
         local: usize,
-        direction: Direction,
         type_id: TypeId,
         neighbour: NodeId,
         relationship: RelationshipId,
         life: Life,
     ) {
-        let rows = self.lists.entry((type_id, direction)).or_default();
+        let rows = self.lists.entry(type_id).or_default();
         rows.locals.push(local as u16);
         rows.neighbours.push(neighbour.0);
         rows.relationships.push(relationship.0);
@@ -489,23 +470,19 @@ impl AdjacencyRows {
 
     pub fn finish(self, delta: Arc<Delta<AdjacencyChange>>) -> AdjacencyPage {
         let stretch = self.stretch;
-        let lists = self
-            .lists
-            .into_iter()
-            .map(|((type_id, direction), mut rows)| {
-                let past = stretch.as_ref().map(|stretch| {
-                    rows.sort();
-                    Box::new(Past::new(&rows.locals, &rows.lives, stretch))
-                });
-                Lists {
-                    type_id,
-                    direction,
-                    starts: starts(&rows.locals),
-                    neighbours: Ids::new(&rows.neighbours),
-                    relationships: Ids::new(&rows.relationships),
-                    past,
-                }
+        let lists = self.lists.into_iter().map(|(type_id, mut rows)| {
+            let past = stretch.as_ref().map(|stretch| {
+                rows.sort();
+                Box::new(Past::new(&rows.locals, &rows.lives, stretch))
             });
+            Lists {
+                type_id,
+                starts: starts(&rows.locals),
+                neighbours: Ids::new(&rows.neighbours),
+                relationships: Ids::new(&rows.relationships),
+                past,
+            }
+        });
         AdjacencyPage {
             lists: lists.collect(),
             delta,

@@ -18,7 +18,7 @@ use super::vector::VectorPage;
 use super::{Shared, ValuesOf, VectorsOf, What, When};
 use crate::blocks::Space;
 use crate::error::GraphError;
-use crate::ids::{IndexId, KeyId, LabelId, Version};
+use crate::ids::{Direction, IndexId, KeyId, LabelId, Version};
 use crate::kv::Family;
 use crate::rows::closed::SetRange;
 use crate::rows::label_prefix;
@@ -30,6 +30,8 @@ type Result<T> = std::result::Result<T, GraphError>;
 const NEIGHBOURS_SLICE: u32 = 256;
 /// Where pages of intervals make way for each other, building one is followed by so many times as long without.
 const REST: u32 = 4;
+/// A page that took the place of one in use is followed by so many times as long in which misses build nothing.
+const PAUSE: u32 = 16;
 
 /// For how long a page waits for a commit to be in the deltas before it is built from rows, and how often it looks.
 const RECORDING_PATIENCE: Duration = Duration::from_millis(500);
@@ -44,7 +46,7 @@ impl Shared {
                 .map(|column| column.bytes())
                 .collect::<Vec<_>>()
         });
-        self.adjacency.bytes()
+        self.adjacency.iter().map(Directory::bytes).sum::<usize>()
             + self.records.iter().map(Directory::bytes).sum::<usize>()
             + self.ends.bytes()
             + columns.sum::<usize>()
@@ -54,7 +56,7 @@ impl Shared {
     }
 
     pub fn clear(&self) {
-        self.adjacency.clear();
+        self.adjacency.iter().for_each(Directory::clear);
         self.records.iter().for_each(Directory::clear);
         self.ends.clear();
         for space in &self.columns {
@@ -67,9 +69,11 @@ impl Shared {
     }
 
     pub(super) fn build(&self, (what, when, version): (What, When, Version)) -> Result<()> {
-        let none = |()| None;
+        let (none, began) = (|()| None, Instant::now());
         let result = match what {
-            What::Adjacency(block) => self.build_adjacency(block, when, version).map(none),
+            What::Adjacency(direction, block) => self
+                .build_adjacency(direction, block, when, version)
+                .map(none),
             What::Records(space, block) => {
                 self.build_records(space, block, when, version).map(none)
             }
@@ -91,7 +95,11 @@ impl Shared {
             self.request(what, When::Present, self.recorded());
         }
         self.built.fetch_add(1, Ordering::Relaxed);
-        self.options.memory.built();
+        if self.options.memory.built() && self.options.background {
+            // More is in use than there is room for. A scan that goes round would find none of its pages if each one that
+            // it misses took the place of the next.
+            self.requests.lock().pause(began.elapsed() * PAUSE);
+        }
         Ok(())
     }
 
@@ -104,7 +112,9 @@ impl Shared {
         }
         let least = self.options.delta_rows as usize;
         match what {
-            What::Adjacency(at) => long(&self.adjacency, *at, least),
+            What::Adjacency(direction, at) => {
+                long(&self.adjacency[*direction as usize], *at, least)
+            }
             What::Records(space, at) => long(&self.records[*space as usize], *at, least),
             What::Ends(at) => long(&self.ends, *at, least),
             What::Column(space, key, at) => self
@@ -187,6 +197,30 @@ impl Shared {
         }
     }
 
+    /// Builds pages of the present of several directories from one pass over rows.
+    fn present_together<K: Copy, P: Page>(
+        &self,
+        wanted: &[(K, &Directory<P>)],
+        at: u64,
+        scan: impl FnOnce(&[(K, Arc<Delta<P::Change>>)]) -> Result<(Version, Vec<Option<P>>)>,
+    ) -> Result<()> {
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let deltas = wanted.iter().map(|(key, of)| (*key, of.begin(at)));
+        let abandon = |_: &GraphError| wanted.iter().for_each(|(_, of)| of.abandon(at));
+        let (from, pages) = scan(&deltas.collect::<Vec<_>>()).inspect_err(abandon)?;
+        for ((_, directory), page) in wanted.iter().zip(pages) {
+            match page {
+                Some(page) => {
+                    directory.install(at, from, self.recorded(), page);
+                }
+                None => directory.abandon(at),
+            }
+        }
+        Ok(())
+    }
+
     /// Builds a page of an interval.
     fn interval<P: Page>(
         &self,
@@ -239,27 +273,44 @@ impl Shared {
         directory.install_past(at, moment);
     }
 
-    fn build_adjacency(&self, block: u64, when: When, version: Version) -> Result<()> {
+    fn build_adjacency(
+        &self,
+        direction: Direction,
+        block: u64,
+        when: When,
+        version: Version,
+    ) -> Result<()> {
         if !self.scanner().is_used(Space::Nodes, block)? {
             return Ok(());
         }
-        let directory = &self.adjacency;
+        let directory = &self.adjacency[direction as usize];
         match when {
-            When::Present => self.present(directory, block, |delta| {
-                self.scanner().adjacency(block, delta)
-            }),
+            When::Present => self.present_adjacency(block, &[direction]),
             When::Interval => self.interval(
-                What::Adjacency(block),
+                What::Adjacency(direction, block),
                 directory,
                 block,
                 version,
-                |version, recorded| self.scanner().adjacency_interval(block, version, recorded),
+                |version, recorded| {
+                    self.scanner()
+                        .adjacency_interval(direction, block, version, recorded)
+                },
             ),
             When::Moment(version) => {
                 self.moment(directory, block, version, AdjacencyPage::at);
                 Ok(())
             }
         }
+    }
+
+    /// Builds the pages of the present for some directions of a block: from those there are, else from one pass over its rows.
+    pub(super) fn present_adjacency(&self, block: u64, directions: &[Direction]) -> Result<()> {
+        let of = |direction: &Direction| (*direction, &self.adjacency[*direction as usize]);
+        let mut missing: Vec<_> = directions.iter().map(of).collect();
+        missing.retain(|(_, directory)| !self.succeed(directory, block, AdjacencyPage::absorb));
+        self.present_together(&missing, block, |deltas| {
+            self.scanner().adjacency(block, deltas)
+        })
     }
 
     fn build_records(&self, space: Space, block: u64, when: When, version: Version) -> Result<()> {
@@ -350,33 +401,17 @@ impl Shared {
 
     /// Builds several columns of a block from one pass over its records.
     pub(super) fn present_columns(&self, space: Space, block: u64, keys: &[KeyId]) -> Result<()> {
-        let directories = keys
+        let directories: Vec<_> = keys
             .iter()
-            .map(|key| self.make_column_directory(space, *key));
-        let directories: Vec<_> = directories.collect();
-        let deltas = keys.iter().zip(&directories);
-        let deltas: Vec<_> = deltas
-            .map(|(key, directory)| (*key, directory.begin(block)))
+            .map(|key| self.make_column_directory(space, *key))
             .collect();
-        match self.scanner().columns(space, block, &deltas) {
-            Ok((from, pages)) => {
-                for (directory, page) in directories.iter().zip(pages) {
-                    match page {
-                        Some(page) => {
-                            directory.install(block, from, self.recorded(), page);
-                        }
-                        None => directory.abandon(block),
-                    }
-                }
-                Ok(())
-            }
-            Err(error) => {
-                directories
-                    .iter()
-                    .for_each(|directory| directory.abandon(block));
-                Err(error)
-            }
-        }
+        let wanted = keys
+            .iter()
+            .copied()
+            .zip(directories.iter().map(Arc::as_ref));
+        self.present_together(&wanted.collect::<Vec<_>>(), block, |deltas| {
+            self.scanner().columns(space, block, deltas)
+        })
     }
 
     fn build_label(&self, label: LabelId, when: When, version: Version) -> Result<()> {
@@ -480,8 +515,9 @@ impl Shared {
 
     /// Says of everything that has pages when it was used last, and the bytes of its pages.
     pub(super) fn usage(&self, visit: &mut dyn FnMut(u64, usize, What)) {
-        self.adjacency
-            .usage(|at, tick, bytes| visit(tick, bytes, What::Adjacency(at)));
+        for (direction, directory) in Direction::ALL.into_iter().zip(&self.adjacency) {
+            directory.usage(|at, tick, bytes| visit(tick, bytes, What::Adjacency(direction, at)));
+        }
         for space in Space::ALL {
             let records = &self.records[space as usize];
             records.usage(|at, tick, bytes| visit(tick, bytes, What::Records(space, at)));
@@ -510,7 +546,7 @@ impl Shared {
     pub(super) fn evict(&self, what: What) {
         self.evicted.fetch_add(1, Ordering::Relaxed);
         match what {
-            What::Adjacency(at) => self.adjacency.evict(at),
+            What::Adjacency(direction, at) => self.adjacency[direction as usize].evict(at),
             What::Records(space, at) => self.records[space as usize].evict(at),
             What::Ends(at) => self.ends.evict(at),
             What::Column(space, key, at) => {

@@ -176,11 +176,11 @@ impl Shared {
             (end, Direction::Incoming, start),
         ] {
             let block = node.0 / BLOCK_IDS;
-            let what = || What::Adjacency(block);
-            self.append(&self.adjacency, block, version, what, || {
+            let what = || What::Adjacency(direction, block);
+            let directory = &self.adjacency[direction as usize];
+            self.append(directory, block, version, what, || {
                 let change = AdjacencyChange {
                     type_id,
-                    direction,
                     neighbour,
                     relationship: id,
                     is_there,
@@ -206,16 +206,9 @@ impl Shared {
             let Some(directory) = self.column_directory(space, key) else {
                 continue;
             };
-            let bytes = |record: &Option<RecordRef<'_>>| {
-                record.and_then(|record| {
-                    record
-                        .property_bytes(key)
-                        .ok()
-                        .flatten()
-                        .map(<[u8]>::to_vec)
-                })
-            };
-            if bytes(&change.before) == bytes(&change.after) {
+            let [before, after] = [change.before, change.after]
+                .map(|record| record?.property_bytes(key).ok().flatten());
+            if before == after {
                 continue;
             }
             let what = || What::Column(space, key, block);

@@ -2,10 +2,14 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
 use super::{Shared, What};
+
+/// A page is in use if it was used in this period of time, or in the one before.
+const PERIOD: Duration = Duration::from_secs(1);
 
 /// How many bytes the pages of all graphs that are given it may take together. What was used least lately goes
 /// first, whichever graph it is of.
@@ -20,6 +24,25 @@ struct Inner {
     is_short: AtomicBool,
     /// Who has pages. Its lock is held while room is made: one at a time.
     graphs: Mutex<Vec<Weak<Shared>>>,
+    periods: Mutex<Periods>,
+}
+
+/// The last two periods.
+struct Periods {
+    /// The ticks with which they began, the earlier first.
+    ticks: [u64; 2],
+    /// When the later one did.
+    begun: Instant,
+}
+
+impl Periods {
+    /// Notes a tick. Gives the first one whose pages are in use.
+    fn advance(&mut self, tick: u64, now: Instant) -> u64 {
+        if now >= self.begun + PERIOD {
+            (self.ticks, self.begun) = ([self.ticks[1], tick], now);
+        }
+        self.ticks[0]
+    }
 }
 
 impl ImageMemory {
@@ -31,6 +54,10 @@ impl ImageMemory {
             tick: AtomicU64::new(1),
             is_short: AtomicBool::new(false),
             graphs: Mutex::default(),
+            periods: Mutex::new(Periods {
+                ticks: [0; 2],
+                begun: Instant::now(),
+            }),
         }))
     }
 
@@ -69,13 +96,15 @@ impl ImageMemory {
         self.0.bytes_max - self.0.bytes_max / 16
     }
 
-    /// Notes that pages were built, and lets go of those used least lately until all fit again.
-    pub(super) fn built(&self) {
-        self.0.tick.fetch_add(1, Ordering::Relaxed);
+    /// Notes that pages were built, and lets go of those used least lately until all fit again. Returns whether one of
+    /// them was in use.
+    pub(super) fn built(&self) -> bool {
+        let tick = self.0.tick.fetch_add(1, Ordering::Relaxed) + 1;
+        let in_use = self.0.periods.lock().advance(tick, Instant::now());
         let members = self.0.graphs.lock();
         let graphs = living(&members);
         if bytes(&graphs) <= self.0.bytes_max {
-            return;
+            return false;
         }
         let mut used: Vec<(u64, usize, &Shared, What)> = Vec::new();
         for graph in &graphs {
@@ -83,14 +112,17 @@ impl ImageMemory {
         }
         used.sort_by_key(|(tick, ..)| *tick);
         let mut bytes: usize = used.iter().map(|(_, bytes, ..)| bytes).sum();
-        for (_, size, graph, what) in used {
+        let mut was_in_use = false;
+        for (tick, size, graph, what) in used {
             if bytes <= self.goal() {
                 break;
             }
             bytes -= size;
             self.0.is_short.store(true, Ordering::Relaxed);
             graph.evict(what);
+            was_in_use = tick >= in_use;
         }
+        was_in_use
     }
 }
 
@@ -114,5 +146,22 @@ impl std::fmt::Debug for ImageMemory {
         f.debug_struct("ImageMemory")
             .field("bytes_max", &self.0.bytes_max)
             .finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_is_in_use_until_a_whole_period_has_passed_without_it() {
+        let begun = Instant::now();
+        let mut periods = Periods {
+            ticks: [0; 2],
+            begun,
+        };
+        let halves = [1, 2, 3, 4, 5, 40, 42];
+        let first = halves.map(|half| periods.advance(half.into(), begun + PERIOD * half / 2));
+        assert_eq!(first, [0, 0, 0, 2, 2, 4, 40]);
     }
 }

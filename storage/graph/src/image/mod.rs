@@ -4,7 +4,7 @@
 //!
 //! | module | page | answers |
 //! | --- | --- | --- |
-//! | [`adjacency`] | relationships of a block of nodes, all types, both directions | expand, degree |
+//! | [`adjacency`] | relationships of a block of nodes, all types, one direction | expand, degree |
 //! | [`column`] | one property of a block of elements | properties of many elements |
 //! | [`record`] | whole records of a block of elements | an element, its labels, its ends |
 //! | [`ends`] | type, start and end of a block of relationships | scans of relationships, ends |
@@ -28,6 +28,7 @@
 //! every answer is the same.
 
 pub(crate) mod adjacency;
+pub(crate) mod at_hand;
 mod builder;
 pub(crate) mod column;
 mod count;
@@ -47,6 +48,7 @@ mod requests;
 mod scan;
 pub(crate) mod scattered;
 mod sets;
+mod sketch;
 mod stages;
 mod strings;
 mod sync;
@@ -64,7 +66,7 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::DecodeError;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, Version};
+use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, Version};
 use crate::kv::{Family, OrderedStore};
 use crate::reads::count_page;
 use crate::rows::closed::SetRange;
@@ -130,7 +132,7 @@ pub struct ImageStatistics {
 /// What a page shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum What {
-    Adjacency(u64),
+    Adjacency(Direction, u64),
     Records(Space, u64),
     Ends(u64),
     Column(Space, KeyId, u64),
@@ -236,7 +238,8 @@ pub(crate) struct Shared {
     writing: Arc<AtomicU64>,
     /// The latest version whose changes are in the deltas.
     recorded: AtomicU64,
-    adjacency: Directory<AdjacencyPage>,
+    /// By direction.
+    adjacency: [Directory<AdjacencyPage>; 2],
     records: [Directory<RecordPage>; 2],
     ends: Directory<EndsPage>,
     /// By space, then by key.
@@ -271,7 +274,7 @@ impl Images {
             store,
             writing,
             recorded: AtomicU64::new(applied.0),
-            adjacency: Directory::default(),
+            adjacency: Default::default(),
             records: Default::default(),
             ends: Directory::default(),
             columns: Default::default(),
@@ -306,25 +309,30 @@ impl Images {
         Arc::clone(&self.shared)
     }
 
-    /// The page with the relationships of a node.
+    /// The page with the relationships of a node in a direction.
     #[inline]
-    pub fn adjacency(&self, node: NodeId, version: Version) -> Option<Found<AdjacencyPage>> {
-        let block = node.0 / BLOCK_IDS;
-        self.find(&self.shared.adjacency, block, version, || {
-            What::Adjacency(block)
-        })
+    pub fn adjacency(
+        &self,
+        node: NodeId,
+        direction: Direction,
+        version: Version,
+    ) -> Option<Found<AdjacencyPage>> {
+        self.degrees(node, direction, 1, version)
     }
 
     /// The same, for the degrees of so many nodes from that one on.
+    #[inline]
     pub fn degrees(
         &self,
         first: NodeId,
+        direction: Direction,
         count: usize,
         version: Version,
     ) -> Option<Found<AdjacencyPage>> {
         let (block, reads) = (first.0 / BLOCK_IDS, count.div_ceil(64) as u64);
-        self.find_for(reads, &self.shared.adjacency, block, version, || {
-            What::Adjacency(block)
+        let directory = &self.shared.adjacency[direction as usize];
+        self.find_for(reads, directory, block, version, || {
+            What::Adjacency(direction, block)
         })
     }
 
@@ -379,6 +387,15 @@ impl Images {
         let of = ValuesOf::new(rule)?;
         let what = || What::Index(of);
         self.find(&self.shared.indexes, of.index.0.into(), version, what)
+    }
+
+    /// The page of the present of an index, if it is there and answers a version. It does not count as missed.
+    pub fn built_index(&self, rule: &RuleDefinition, version: Version) -> Option<Found<IndexPage>> {
+        let found = self
+            .shared
+            .indexes
+            .present(ValuesOf::new(rule)?.index.0.into());
+        found.filter(|found| found.covers(version) && rule.covers_from <= version)
     }
 
     /// The page of a vector index.

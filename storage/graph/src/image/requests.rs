@@ -4,7 +4,7 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use smallvec::SmallVec;
 
@@ -12,7 +12,7 @@ use super::{Images, Shared, ValuesOf, What, When};
 use crate::background;
 use crate::blocks::Space;
 use crate::error::GraphError;
-use crate::ids::{KeyId, LabelId, Version};
+use crate::ids::{Direction, KeyId, LabelId, Version};
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -20,6 +20,8 @@ type Result<T> = std::result::Result<T, GraphError>;
 const MISSES_MAX: usize = 1 << 16;
 /// When memory is short, a page must be missed so many times as often as otherwise.
 const SHORTAGE: u32 = 16;
+/// For how long from now on misses build nothing, at most.
+const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// What readers would like to have.
 #[derive(Default)]
@@ -35,6 +37,8 @@ pub(super) struct Requests {
     building: usize,
     /// What gets no page of an interval before an instant.
     resting: HashMap<What, Instant>,
+    /// Until when nothing is built for being missed.
+    pause_end: Option<Instant>,
 }
 
 impl Shared {
@@ -60,8 +64,8 @@ impl Shared {
             .misses
             .saturating_mul(if is_short { SHORTAGE } else { 1 });
         let misses = requests.misses.entry((what, when)).or_default();
-        *misses += 1;
-        if *misses < needed {
+        *misses = misses.saturating_add(1);
+        if *misses < needed || requests.pause_end.is_some_and(|end| Instant::now() < end) {
             return false;
         }
         requests.misses.remove(&(what, when));
@@ -127,7 +131,9 @@ impl Shared {
         match task {
             Task::Page(what) => {
                 let is_there = match *what {
-                    What::Adjacency(block) => self.adjacency.is_settled(block),
+                    What::Adjacency(direction, block) => {
+                        self.adjacency[direction as usize].is_settled(block)
+                    }
                     What::Records(space, block) => self.records[space as usize].is_settled(block),
                     What::Ends(block) => self.ends.is_settled(block),
                     What::Label(label) => self.labels.is_settled(label.0.into()),
@@ -140,6 +146,15 @@ impl Shared {
                     true => Ok(()),
                     false => self.build((*what, When::Present, self.recorded())),
                 }
+            }
+            Task::Adjacency(block) => {
+                let mut missing = Direction::ALL.to_vec();
+                missing.retain(|direction| !self.adjacency[*direction as usize].is_settled(*block));
+                if !missing.is_empty() {
+                    self.present_adjacency(*block, &missing)?;
+                    self.options.memory.built();
+                }
+                Ok(())
             }
             Task::Columns(space, block, keys) => {
                 let mut missing: SmallVec<[KeyId; 16]> = keys.iter().copied().collect();
@@ -199,6 +214,8 @@ pub(crate) struct Everything {
 /// One thing to be built of the present, if it is not there as it is now.
 enum Task {
     Page(What),
+    /// Both directions of a block of nodes, from one pass over its rows.
+    Adjacency(u64),
     /// The columns of a block, from one pass over its records.
     Columns(Space, u64, Arc<[KeyId]>),
 }
@@ -217,11 +234,7 @@ impl Everything {
             tasks.push_back(Task::Columns(Space::Nodes, *block, Arc::clone(&keys)));
             tasks.push_back(Task::Page(What::Records(Space::Nodes, *block)));
         }
-        tasks.extend(
-            nodes
-                .iter()
-                .map(|block| Task::Page(What::Adjacency(*block))),
-        );
+        tasks.extend(nodes.iter().copied().map(Task::Adjacency));
         for block in &relationships {
             tasks.push_back(Task::Page(What::Ends(*block)));
             let keys = Arc::clone(&keys);
@@ -237,6 +250,13 @@ impl Requests {
     /// Notes that a page is not being built any more.
     pub fn built(&mut self, what: What, when: When) {
         self.queued.remove(&(what, when));
+    }
+
+    /// Lets nothing be built for being missed for so much longer.
+    pub fn pause(&mut self, time: Duration) {
+        let now = Instant::now();
+        let end = self.pause_end.map_or(now, |end| end.max(now)) + time;
+        self.pause_end = Some(end.min(now + PAUSE_MAX));
     }
 
     /// Lets no page of an interval be built of something before an instant.

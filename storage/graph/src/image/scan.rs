@@ -31,7 +31,7 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::DecodeError;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::ids::{ElementId, KeyId, NodeId, RelationshipId, Version};
+use crate::ids::{Direction, ElementId, KeyId, NodeId, RelationshipId, Version};
 use crate::kv::{Family, OrderedStore, RowCursor};
 use crate::rows::closed::{
     SetRange, closed_adjacency_prefix, closed_element_key, trailing_version,
@@ -130,34 +130,38 @@ impl Scanner<'_> {
             .valid())
     }
 
+    /// The pages of some directions, from one pass.
     pub fn adjacency(
         &self,
         block: u64,
-        delta: Arc<Delta<AdjacencyChange>>,
-    ) -> Result<(Version, AdjacencyPage)> {
+        deltas: &[(Direction, Arc<Delta<AdjacencyChange>>)],
+    ) -> Result<(Version, Vec<Option<AdjacencyPage>>)> {
         let (lower, upper) = node_range(block);
-        let mut rows = AdjacencyRows::new(None);
-        let life = Life::ALWAYS;
+        let mut rows: Vec<_> = deltas.iter().map(|_| AdjacencyRows::new(None)).collect();
         let from = self.current(Family::Adjacency, &lower, &upper, |key, value, version| {
-            if read_from(value)? <= version {
-                let key = AdjacencyKey::read(key)?;
+            let key = AdjacencyKey::read(key)?;
+            if let Some(at) = deltas.iter().position(|(of, _)| *of == key.direction)
+                && read_from(value)? <= version
+            {
                 let local = (key.node.0 % BLOCK_IDS) as usize;
-                rows.push(
+                rows[at].push(
                     local,
-                    key.direction,
                     key.type_id,
                     key.neighbour,
                     key.relationship,
-                    life,
+                    Life::ALWAYS,
                 );
             }
             Ok(())
         })?;
-        Ok((from, rows.finish(delta)))
+        let pages = rows.into_iter().zip(deltas);
+        let pages = pages.map(|(rows, (_, delta))| Some(rows.finish(Arc::clone(delta))));
+        Ok((from, pages.collect()))
     }
 
     pub fn adjacency_interval(
         &self,
+        direction: Direction,
         block: u64,
         version: Version,
         recorded: Version,
@@ -165,8 +169,11 @@ impl Scanner<'_> {
         let (lower, upper) = node_range(block);
         let mut gathering = Gathering::new(version, recorded, self.bounds, |_| 0);
         let mut push = |key: &[u8], value: &[u8], to: u64| {
-            let from = read_from(value)?.0;
-            gathering.push(AdjacencyKey::read(key)?, Life { from, to })
+            let (key, from) = (AdjacencyKey::read(key)?, read_from(value)?.0);
+            match key.direction == direction {
+                true => gathering.push(key, Life { from, to }),
+                false => Ok(()),
+            }
         };
         self.current(Family::Adjacency, &lower, &upper, |key, value, _| {
             push(key, value, FOREVER)
@@ -190,14 +197,7 @@ impl Scanner<'_> {
         let mut rows = AdjacencyRows::new(Some(from.0..to.0));
         for (key, life) in gathered {
             let local = (key.node.0 % BLOCK_IDS) as usize;
-            rows.push(
-                local,
-                key.direction,
-                key.type_id,
-                key.neighbour,
-                key.relationship,
-                life,
-            );
+            rows.push(local, key.type_id, key.neighbour, key.relationship, life);
         }
         Ok(Interval {
             page: rows.finish(Arc::default()),

@@ -11,15 +11,13 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
+use crate::image::at_hand::AtHand;
 use crate::image::column::{ColumnPage, Scattered};
 use crate::image::directory::Found;
 use crate::image::scattered::{self, Place};
 
 /// Ids with fewer runs within one block are read run by run.
 const RUNS_MAX: usize = 8;
-
-/// How many pages are found again for ids that jump, at most.
-const PAGES_MAX: usize = 1_024;
 
 /// Looking up so many rows of a block takes about as long as passing all of them.
 const PASS_IDS_MIN: usize = 256;
@@ -136,20 +134,14 @@ impl GraphRead {
         if runs < RUNS_MAX {
             return self.properties(space, ids, id_of, key, out);
         }
-        // The number of the page of a block has its place by the block, and gives way to another one that has the same.
-        let slots = ids.len().next_power_of_two().clamp(32, PAGES_MAX);
-        let (mut known, mut pages) = (vec![(u64::MAX, 0); slots], Vec::new());
+        let mut at_hand = AtHand::new(ids.len().max(32));
         let place_of = |element: &T| {
             let id = id_of(*element);
-            let (block, number) = &mut known[(id / BLOCK_IDS) as usize & (slots - 1)];
-            if *block != id / BLOCK_IDS {
-                (*block, *number) = (id / BLOCK_IDS, pages.len());
-                pages.push(self.column_page(space, id, key));
-            }
-            (*number as u32, (id % BLOCK_IDS) as u32)
+            let number = at_hand.number(id / BLOCK_IDS, || self.column_page(space, id, key));
+            (number as u32, (id % BLOCK_IDS) as u32)
         };
         let places: Vec<Place> = ids.iter().map(place_of).collect();
-        let pages: Vec<_> = pages.iter().map(|it| Some(&it.as_ref()?.page)).collect();
+        let pages = at_hand.pages();
         if self.own.is_some() {
             for id in ids {
                 self.note_point(|| fact::element((*id).into()));

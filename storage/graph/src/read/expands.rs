@@ -53,27 +53,21 @@ impl GraphRead {
         // A page gives one direction in order, so nothing need be collected and sorted.
         if let Some(direction) = direction
             && self.is_plain(Space::Relationships)
-            && let Some(page) = self.replica.images.adjacency(node, self.rows)
+            && let Some(page) = self.replica.images.adjacency(node, direction, self.rows)
         {
             self.note_adjacency(node, direction, types, other);
             let (local, version) = (node.0 % BLOCK_IDS, self.rows.0);
-            page.page.visit(
-                local,
-                direction,
-                types,
-                other,
-                version,
-                |type_id, neighbour, id| {
+            page.page
+                .visit(local, types, other, version, |type_id, neighbour, id| {
                     f(neighbour, id, type_id);
-                },
-            );
+                });
             return Ok(());
         }
         let mut found: smallvec::SmallVec<[(TypeId, NodeId, RelationshipId); 32]> =
             smallvec::SmallVec::new();
         let directions: &[Direction] = match &direction {
             Some(direction) => std::slice::from_ref(direction),
-            None => &[Direction::Outgoing, Direction::Incoming],
+            None => &Direction::ALL,
         };
         for direction in directions {
             self.adjacency(
@@ -104,13 +98,12 @@ impl GraphRead {
     ) -> Result<u64> {
         if let Some(direction) = direction
             && self.is_plain(Space::Relationships)
-            && let Some(page) = self.replica.images.adjacency(node, self.rows)
+            && let Some(page) = self.replica.images.adjacency(node, direction, self.rows)
         {
             self.note_adjacency(node, direction, types, None);
             let (local, mut count) = (node.0 % BLOCK_IDS, [0]);
             let versions = page.from.0..=self.rows.0;
-            page.page
-                .count(local, direction, types, versions, &mut count);
+            page.page.count(local, types, versions, &mut count);
             return Ok(count[0]);
         }
         let mut count = 0;
@@ -172,7 +165,7 @@ impl GraphRead {
         other: Option<NodeId>,
         f: &mut dyn FnMut(TypeId, NodeId, RelationshipId),
     ) -> Result<()> {
-        let page = self.replica.images.adjacency(node, self.rows);
+        let page = self.replica.images.adjacency(node, direction, self.rows);
         self.note_adjacency(node, direction, types, other);
         let mut caught = Caught::default();
         let mut visit = |type_id: TypeId, neighbour: NodeId, id: RelationshipId| {
@@ -182,9 +175,7 @@ impl GraphRead {
         };
         if let Some(found) = page {
             let local = node.0 % BLOCK_IDS;
-            found
-                .page
-                .visit(local, direction, types, other, self.rows.0, visit);
+            found.page.visit(local, types, other, self.rows.0, visit);
         } else if types.is_empty() {
             let all = adjacency_prefix(node, direction);
             self.adjacency_of_all_types(&all, other, &mut visit)?;
