@@ -431,25 +431,89 @@ fn bad_batches_are_refused() {
     let nobody = NodeId(1 << 40);
     let refused = loader.create_relationship(knows, nobody, nobody, vec![]);
     assert!(matches!(refused, Err(GraphError::NoSuchEnd(node)) if node == nobody));
-    loader
-        .create_node(&[person], vec![(id, Value::Int(5))])
-        .unwrap();
-    let refused = loader.commit(CommitInfo::default());
+    let mut make = |value| loader.create_node(&[person], vec![(id, value)]);
     assert!(matches!(
-        refused,
-        Err(CommitError::Graph(GraphError::NotUnique { .. }))
+        make(Value::Int(5)),
+        Err(GraphError::NotUnique { .. })
     ));
+    make(Value::Int(-5)).unwrap();
+    assert!(matches!(
+        make(Value::Float(-5.0)),
+        Err(GraphError::NotUnique { .. })
+    ));
+    let long = make(Value::string("a".repeat(9_000)));
+    assert!(matches!(long, Err(GraphError::IndexedValueTooLong { .. })));
+    assert!(make(Value::Map(Arc::default())).is_err());
+    loader.commit(CommitInfo::default()).unwrap();
+    let count = graph.read_latest().count_nodes(Some(person)).unwrap();
+    assert_eq!(count, 2 * PEOPLE as u64 + 1);
+    graph.verify().unwrap();
+}
+
+#[test]
+fn a_batch_relies_on_nothing_that_others_have_changed() {
+    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options()).unwrap();
+    make_index(&graph);
     let mut loader = graph.bulk().unwrap();
-    for _ in 0..2 {
-        loader
-            .create_node(&[person], vec![(id, Value::Int(-5))])
-            .unwrap();
-    }
+    let (person, id) = (loader.label_id("Person"), loader.key_id("id"));
+    let knows = loader.type_id("KNOWS");
+    let gone = loader.create_node(&[], vec![]).unwrap();
+    loader.commit(CommitInfo::default()).unwrap();
+    let transaction = graph.begin(Isolation::Snapshot);
+    transaction.delete_node(Sequence::default(), gone).unwrap();
+    transaction.commit(CommitInfo::default()).unwrap();
+    // This batch does not need the node, and the next one is not certified against its deletion.
+    let other = loader.create_node(&[], vec![]).unwrap();
+    loader.commit(CommitInfo::default()).unwrap();
+    let refused = loader.create_relationship(knows, other, gone, vec![]);
+    assert!(matches!(refused, Err(GraphError::NoSuchEnd(node)) if node == gone));
+
+    let same = || vec![(id, Value::Int(1))];
+    loader.create_node(&[person], same()).unwrap();
+    let transaction = graph.begin(Isolation::Snapshot);
+    transaction
+        .create_node(Sequence::default(), &[person], same())
+        .unwrap();
+    transaction.commit(CommitInfo::default()).unwrap();
     let refused = loader.commit(CommitInfo::default());
-    assert!(matches!(
-        refused,
-        Err(CommitError::Graph(GraphError::NotUnique { .. }))
-    ));
+    assert!(
+        matches!(refused, Err(CommitError::Conflict { .. })),
+        "{refused:?}"
+    );
+    graph.verify().unwrap();
+}
+
+#[test]
+fn the_files_of_a_load_are_merged_when_it_is_over() {
+    let directory = tempfile::tempdir().unwrap();
+    let store = on_disk(directory.path());
+    let graph = Graph::loopback(Arc::clone(&store), options()).unwrap();
+    let mut loader = graph.bulk().unwrap();
+    let knows = loader.type_id("KNOWS");
+    let nodes = [(); 2].map(|()| loader.create_node(&[], vec![]).unwrap());
+    for batch in 0..8 {
+        for _ in 0..10_000 {
+            loader
+                .create_relationship(knows, nodes[0], nodes[1], vec![])
+                .unwrap();
+        }
+        loader.commit(info(batch)).unwrap();
+    }
+    let bytes = || {
+        store
+            .approximate_size(Family::Adjacency, &[], &[0xff])
+            .unwrap()
+    };
+    let loaded = bytes();
+    drop(loader);
+    // Merged files are packed tighter.
+    let mut pauses = (0..6_000).map(|_| std::thread::sleep(std::time::Duration::from_millis(10)));
+    assert!(
+        pauses.any(|()| bytes() < loaded * 3 / 4),
+        "{loaded}, {}",
+        bytes()
+    );
+    graph.verify().unwrap();
 }
 
 #[test]

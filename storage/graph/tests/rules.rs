@@ -275,15 +275,12 @@ fn bulk_batches_keep_constraints() {
         (vec![node(1, 2)], "node"),
     ] {
         let mut loader = graph.bulk().unwrap();
-        for properties in nodes {
-            loader.create_node(&[names.label], properties).unwrap();
-        }
-        let error = loader.commit(CommitInfo::default()).unwrap_err();
+        let mut made = nodes
+            .into_iter()
+            .map(|of| loader.create_node(&[names.label], of));
+        let error = made.find_map(Result::err).unwrap();
         assert!(error.to_string().contains(broken), "{error}");
-        assert!(
-            matches!(&error, CommitError::Graph(error) if is_violation(error)),
-            "{error}"
-        );
+        assert!(is_violation(&error), "{error}");
     }
     let mut loader = graph.bulk().unwrap();
     let missing = loader.create_node(&[names.label], vec![]).unwrap_err();

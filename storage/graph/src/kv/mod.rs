@@ -298,6 +298,11 @@ pub trait OrderedStore: Send + Sync {
     /// they are. Not atomic over files: repeating it after a crash is harmless.
     fn ingest(&self, files: &[SortedFile]) -> Result<(), StoreError>;
 
+    /// Says whether many more sorted files are coming, so that they are merged later and less often.
+    fn set_loading(&self, _is_loading: bool) -> Result<(), StoreError> {
+        Ok(())
+    }
+
     /// Rewrites a family in full, dropping what is deleted and compressing for keeps.
     fn compact(&self, family: Family) -> Result<(), StoreError>;
 

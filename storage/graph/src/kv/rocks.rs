@@ -19,6 +19,7 @@ use super::{
     BatchStep, Family, OrderedStore, RowCursor, SortedFile, SortedFileWriter, StoreError,
     StoreStatistics, WriteBatch,
 };
+use crate::key_list::order;
 use crate::reads::count_row;
 
 const BLOCK_BYTES: usize = 16 << 10;
@@ -38,6 +39,12 @@ const DELETION_TRIGGER: usize = 512;
 /// A cursor that passes so many deleted rows of a write buffer in one step has it flushed with the next write, so that
 /// they can be compacted away. The crate has no setter for it.
 const FLUSH_ON_DELETIONS: &str = "memtable_op_scan_flush_trigger=4096";
+/// How many files that overlap are merged: as RocksDB has it, and during a bulk load, whose files would else be rewritten
+/// again and again.
+const FILES_MERGED: i32 = 4;
+const FILES_MERGED_IN_BULK: i32 = 32;
+/// The families in which the files of bulk batches overlap. Those of elements follow one another, and stay as they are.
+const OVERLAPPING: [Family; 2] = [Family::Adjacency, Family::Index];
 
 /// Memory and threads shared by all stores of a process.
 #[derive(Clone)]
@@ -188,6 +195,10 @@ fn family_base_options() -> Options {
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_bottommost_compression_type(DBCompressionType::Zstd);
     options.set_level_compaction_dynamic_level_bytes(true);
+    options.set_level_zero_file_num_compaction_trigger(FILES_MERGED);
+    // What a bulk load leaves is to slow no writer; the distances are RocksDB's.
+    options.set_level_zero_slowdown_writes_trigger(FILES_MERGED_IN_BULK + 16);
+    options.set_level_zero_stop_writes_trigger(FILES_MERGED_IN_BULK + 32);
     options
 }
 
@@ -257,11 +268,12 @@ impl OrderedStore for RocksStore {
         let mut steps: Vec<_> = batch.steps().collect();
         let is_range = |(_, step): &(_, BatchStep<'_>)| matches!(step, BatchStep::DeleteRange(..));
         if !steps.iter().any(is_range) {
-            steps.sort_by_key(|(family, step)| match step {
+            let key = |at: usize| match steps[at].1 {
                 BatchStep::Put(key, _)
                 | BatchStep::Delete(key)
-                | BatchStep::DeleteRange(key, _) => (*family, *key),
-            });
+                | BatchStep::DeleteRange(key, _) => key,
+            };
+            steps = order(steps.len(), key).map(|at| steps[at]).collect();
         }
         for (family, step) in steps {
             let handle = handles[family as usize];
@@ -329,6 +341,19 @@ impl OrderedStore for RocksStore {
             }
         }
         Ok(())
+    }
+
+    fn set_loading(&self, is_loading: bool) -> Result<(), StoreError> {
+        let files = match is_loading {
+            true => FILES_MERGED_IN_BULK.to_string(),
+            false => FILES_MERGED.to_string(),
+        };
+        let option = [("level0_file_num_compaction_trigger", files.as_str())];
+        let set = |family| self.db.set_options_cf(self.family(family), &option);
+        OVERLAPPING
+            .into_iter()
+            .try_for_each(set)
+            .map_err(|error| self.error(error))
     }
 
     fn compact(&self, family: Family) -> Result<(), StoreError> {
@@ -479,6 +504,10 @@ impl SortedFileWriter for RocksFileWriter {
     fn finish(self: Box<Self>) -> Result<SortedFile, StoreError> {
         let failed = |error| store_error(&self.store, error);
         let mut options = family_base_options();
+        if OVERLAPPING.contains(&self.file.family) {
+            // Packed for good when it is merged.
+            options.set_bottommost_compression_type(DBCompressionType::Lz4);
+        }
         let mut blocks = BlockBasedOptions::default();
         blocks.set_block_size(BLOCK_BYTES);
         blocks.set_format_version(6);
