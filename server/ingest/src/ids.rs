@@ -1,9 +1,9 @@
 //! The nodes of external ids.
 
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use retrograph_graph::ids::NodeId;
 
 use crate::change::ExternalId;

@@ -185,6 +185,11 @@ pub trait Source {
     /// How far it has been read.
     fn progress(&self) -> Progress;
 
+    /// Itself, if it waits for nobody, so that another thread may read on while a batch is loaded.
+    fn for_reading_ahead(&mut self) -> Option<&mut (dyn Source + Send)> {
+        None
+    }
+
     /// The files that it reads, as [`Place`] names them.
     fn files(&self) -> Vec<Arc<str>> {
         Vec::new()

@@ -1,11 +1,11 @@
 //! Where a batch goes: into a transaction, into sorted files, or, while an import resumes, nowhere.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use retrograph_graph::bulk::BulkLoader;
 use retrograph_graph::commit::{CommitInfo, Committed};
-use retrograph_graph::ids::{Direction, ElementId, KeyId, LabelId, NodeId, RelationshipId};
+use retrograph_graph::ids::{Direction, ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
@@ -90,6 +90,9 @@ pub(crate) struct Batch<'a> {
     pub(crate) writing: Writing,
     keys: HashMap<Arc<str>, KeyId>,
     labels: HashMap<Arc<str>, LabelId>,
+    types: HashMap<Arc<str>, TypeId>,
+    /// Whether each element that a transaction makes has to be as constraints and indexes demand at once, as in bulk.
+    pub(crate) checks_each: bool,
 }
 
 impl Writer<'_> {
@@ -147,8 +150,10 @@ impl<'a> Batch<'a> {
             nodes: Runs::default(),
             relationships: Runs::default(),
             writing: Sequence::default().into(),
-            keys: HashMap::new(),
-            labels: HashMap::new(),
+            keys: HashMap::default(),
+            labels: HashMap::default(),
+            types: HashMap::default(),
+            checks_each: false,
         }
     }
 
@@ -169,8 +174,9 @@ impl<'a> Batch<'a> {
                     label_ids(&mut self.labels, labels, |name| transaction.label_id(name))?;
                 let properties =
                     key_ids(&mut self.keys, properties, |name| transaction.key_id(name))?;
-                let node = transaction.create_node(self.writing.clone(), &labels, properties);
-                node.map_err(BatchError::from)
+                checked(transaction, self.checks_each, || {
+                    transaction.create_node(self.writing.clone(), &labels, properties)
+                })
             }
             Writer::Bulk(loader) => {
                 let labels = label_ids(&mut self.labels, labels, |name| Ok(loader.label_id(name)))?;
@@ -264,14 +270,16 @@ impl<'a> Batch<'a> {
                     key_ids(&mut self.keys, properties, |name| transaction.key_id(name))?;
                 let type_id = transaction.type_id(type_name)?;
                 let writing = self.writing.clone();
-                transaction
-                    .create_relationship(writing, type_id, start, end, properties)
-                    .map_err(BatchError::from)
+                checked(transaction, self.checks_each, || {
+                    transaction.create_relationship(writing, type_id, start, end, properties)
+                })
             }
             Writer::Bulk(loader) => {
                 let properties =
                     key_ids(&mut self.keys, properties, |name| Ok(loader.key_id(name)))?;
-                let type_id = loader.type_id(type_name);
+                let type_id = token(&mut self.types, type_name, &mut |name| {
+                    Ok(loader.type_id(name))
+                })?;
                 loader
                     .create_relationship(type_id, start, end, properties)
                     .map_err(BatchError::from)
@@ -342,6 +350,21 @@ impl<'a> Batch<'a> {
         };
         Ok(transaction.delete_relationship(self.writing.clone(), id)?)
     }
+}
+
+/// Makes an element; if it is to be checked and breaks a rule, nothing of it stays.
+fn checked<T>(
+    transaction: &Transaction,
+    is_checked: bool,
+    make: impl FnOnce() -> Result<T, GraphError>,
+) -> Result<T, BatchError> {
+    let mark = is_checked.then(|| transaction.mark());
+    let made = make()?;
+    if let Some(mark) = mark {
+        let checked = transaction.check_statement();
+        checked.inspect_err(|_| transaction.rollback_to(mark))?;
+    }
+    Ok(made)
 }
 
 fn label_ids(

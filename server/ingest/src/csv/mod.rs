@@ -433,6 +433,10 @@ impl Source for CsvSource {
         }
     }
 
+    fn for_reading_ahead(&mut self) -> Option<&mut (dyn Source + Send)> {
+        Some(self)
+    }
+
     fn files(&self) -> Vec<Arc<str>> {
         let paths = self.sizes.iter().map(|(path, _)| path);
         paths

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
+use smallvec::{SmallVec, smallvec};
 
 use super::header::{Column, ColumnType, Field, FileKind, Header};
 use super::reader::Record;
@@ -23,6 +24,9 @@ pub(super) struct Row<'a> {
     pub(super) delimiter: u8,
     pub(super) file: &'a Arc<str>,
 }
+
+/// The ids of an element, one for each space.
+type Ids = SmallVec<[ExternalId; 1]>;
 
 /// Which field is wrong, and why.
 type Wrong = (usize, String);
@@ -51,9 +55,9 @@ impl Row<'_> {
 
     fn item(&self, kind: FileKind, row_number: &mut u64) -> Result<Item, Wrong> {
         self.check_count()?;
-        let mut keys = Vec::new();
-        let (mut start, mut end) = (Vec::new(), Vec::new());
-        let mut names = self.names.to_vec();
+        let mut keys = Ids::new();
+        let (mut start, mut end) = (Ids::new(), Ids::new());
+        let mut names: SmallVec<[_; 2]> = self.names.into();
         let mut properties = Properties::new();
         let mut time = None;
         let mut stated = Stated::default();
@@ -79,7 +83,7 @@ impl Row<'_> {
                 Field::Labels => names.extend(self.labels(text)),
                 Field::RelationshipType => {
                     let name = self.required(index, "relationship type")?;
-                    names = vec![name.into()];
+                    names = smallvec![name.into()];
                 }
                 Field::Time(_) if text.is_empty() || self.is_null(index) => {}
                 Field::Time(unit) => {
@@ -109,7 +113,7 @@ impl Row<'_> {
                 Change::Node {
                     key: keys.next(),
                     more_keys: keys.collect(),
-                    labels: names,
+                    labels: names.into_vec(),
                     properties,
                     mode: Mode::Create,
                 }
@@ -243,7 +247,7 @@ impl Row<'_> {
 }
 
 /// Adds an id to those of an element. Several columns of one space make one id together.
-fn add_id(ids: &mut Vec<ExternalId>, space: &Arc<str>, id: &str) {
+fn add_id(ids: &mut Ids, space: &Arc<str>, id: &str) {
     match ids.iter_mut().find(|known| known.space == *space) {
         Some(known) => known.id = format!("{}{id}", known.id).into(),
         None => ids.push(ExternalId {

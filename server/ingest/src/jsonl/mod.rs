@@ -206,6 +206,10 @@ impl Source for JsonLinesSource {
         }
     }
 
+    fn for_reading_ahead(&mut self) -> Option<&mut (dyn Source + Send)> {
+        self.is_file.then_some(self)
+    }
+
     fn files(&self) -> Vec<Arc<str>> {
         vec![self.name.clone()]
     }

@@ -12,12 +12,14 @@
 //!
 //! | file | what |
 //! | --- | --- |
+//! | `batches.rs` | which events make a commit |
 //! | `elements.rs` | what a change does with nodes and relationships |
 //! | `resume.rs` | going over what earlier runs consumed |
 //! | `late.rs` | relationships that stand before their nodes |
 //! | `schema.rs` | constraints and indexes |
 //! | `removal.rs` | removing what a job had loaded |
 
+mod batches;
 mod elements;
 mod error;
 mod late;
@@ -44,6 +46,7 @@ use crate::jobs::{self, Job, is_cancelled};
 use crate::source::{Event, Item, Progress, Reject, Source, Stated};
 use crate::watermark::{State, Watermark};
 use crate::writer::{Batch, BatchError, Writer};
+use batches::{BATCH_BYTES_MAX, Batches, size_of};
 use late::{Late, SecondPass};
 
 pub use error::LoadError;
@@ -56,9 +59,6 @@ const COMMITS_AHEAD_MAX: usize = 64;
 
 /// Commits of a history are waited for when they took in this many events.
 const EVENTS_AHEAD_MAX: usize = 10_000;
-
-/// A batch ends when its texts have this many bytes: half of what one transaction can write.
-const BATCH_BYTES_MAX: usize = 32 << 20;
 
 /// How a source is loaded.
 #[derive(Clone, Debug)]
@@ -95,7 +95,7 @@ pub struct LoadOptions {
 pub enum Bulk {
     /// Each batch is a transaction.
     Never,
-    /// If nobody has written to the graph but the job itself.
+    /// If the graph has no nodes, or nobody has written to it but the job itself.
     IfAlone,
     /// Whatever the graph holds.
     Always,
@@ -208,7 +208,10 @@ pub fn load(
         defers: source.refers_ahead() && !options.history,
         in_bulk: match options.bulk {
             Bulk::Never => false,
-            Bulk::IfAlone => graph.latest().0 == job.steps.len() as u64,
+            Bulk::IfAlone => {
+                graph.latest().0 == job.steps.len() as u64
+                    || graph.read_latest().count_nodes(None)? == 0
+            }
             Bulk::Always => true,
         },
         bulk: None,
@@ -332,24 +335,33 @@ impl Loader<'_> {
         observer: &mut dyn Observer,
         cancelled: &AtomicBool,
     ) -> Result<bool, LoadError> {
-        let mut ahead = source.next()?;
-        if ahead.is_none() && job.state() == Some(State::Complete) {
+        let mut batches = Batches::begin(source, self.options)?;
+        if batches.is_over() && job.state() == Some(State::Complete) {
             return Err(job.complete(&self.options.job));
         }
-        if ahead.is_none() && !self.late.is_empty() {
+        if batches.is_over() && !self.late.is_empty() {
             // An earlier run had come to the end of this pass.
             return Ok(true);
         }
+        let (mut batch, mut next) = (Vec::new(), Vec::new());
+        batches.read(source, &mut batch)?;
         loop {
-            let batch = self.next_batch(source, &mut ahead)?;
-            let is_last = ahead.is_none();
-            self.load_batch(batch, Part { late: 0, is_last }, observer)?;
-            observer.progress(&self.report, source.progress());
+            let (is_last, progress) = (batches.is_over(), source.progress());
+            let is_large = batch.len() >= BULK_EVENTS_MIN;
+            let load = || {
+                self.load_batch(&mut batch, Part { late: 0, is_last }, observer)?;
+                observer.progress(&self.report, progress);
+                Ok::<_, LoadError>(())
+            };
+            let (loaded, read) = batches.read_during(source, is_large, &mut next, load);
+            loaded?;
             let is_cancelled = is_cancelled(cancelled);
             if is_last || is_cancelled {
                 self.ahead.settle()?;
                 return Ok(is_last && (!is_cancelled || self.late.is_empty()));
             }
+            read.unwrap_or_else(|| batches.read(source, &mut next))?;
+            std::mem::swap(&mut batch, &mut next);
         }
     }
 
@@ -376,7 +388,7 @@ impl Loader<'_> {
                 late: second.passed(),
                 is_last: second.is_done(),
             };
-            self.load_batch(batch, part, observer)?;
+            self.load_batch(&mut batch, part, observer)?;
             observer.progress(&self.report, source.progress());
             if part.is_last || is_cancelled(cancelled) {
                 return Ok(part.is_last);
@@ -384,44 +396,9 @@ impl Loader<'_> {
         }
     }
 
-    /// The events of the next commit, and the event after them in `ahead`. A constraint or an index has
-    /// a commit of its own.
-    fn next_batch(
-        &self,
-        source: &mut dyn Source,
-        ahead: &mut Option<Event>,
-    ) -> Result<Vec<Event>, LoadError> {
-        let mut batch = Vec::new();
-        let mut bytes = 0;
-        let mut time = None;
-        while let Some(event) = ahead {
-            let is_alone = schema::statement(event).is_some();
-            if is_alone && !batch.is_empty() {
-                break;
-            }
-            if let (true, Event::Item(item)) = (self.options.history, &*event) {
-                let item_time = item.time.or(self.options.default_time);
-                if time.is_some_and(|time| time != item_time) {
-                    break;
-                }
-                time = Some(item_time);
-            }
-            if batch.len() == self.options.batch_events || bytes >= BATCH_BYTES_MAX {
-                break;
-            }
-            bytes += size_of(event);
-            batch.extend(ahead.take());
-            *ahead = source.next()?;
-            if is_alone {
-                break;
-            }
-        }
-        Ok(batch)
-    }
-
     fn load_batch(
         &mut self,
-        events: Vec<Event>,
+        events: &mut [Event],
         part: Part,
         observer: &mut dyn Observer,
     ) -> Result<(), LoadError> {
@@ -440,11 +417,15 @@ impl Loader<'_> {
             }
             Event::Reject(_) => true,
         });
+        let latest = self.graph.read_latest();
+        let rules = latest.catalog().rules();
+        let has_constraints = rules.iter().any(|rule| rule.kind.is_constraint());
         let in_bulk = self.in_bulk
             && only_creates
             && !self.options.history
             && events.len() >= BULK_EVENTS_MIN
-            && !has_constraints(self.graph);
+            // Where times were stated a value is unique at each of them, which only a transaction can tell.
+            && !(has_constraints && latest.valid_instant().is_some());
         // A loader keeps its view from batch to batch, so it ends where a transaction comes between.
         let mut bulk = self.bulk.take().filter(|_| in_bulk);
         let writer = if in_bulk {
@@ -459,15 +440,17 @@ impl Loader<'_> {
         };
         self.ahead.events += events.len();
         let mut batch = Batch::new(writer);
+        // What is only created no later row of the batch can mend.
+        batch.checks_each = only_creates && !rules.is_empty();
         let first_event = self.events;
         for event in events {
-            self.digest.prepare(&event);
+            self.digest.prepare(event);
             if part.late == 0 {
                 self.events += 1;
             }
             let reject = match event {
-                Event::Reject(reject) => reject,
-                Event::Item(mut item) => match self.change_as(&mut batch, &mut item) {
+                Event::Reject(reject) => reject.clone(),
+                Event::Item(item) => match self.change_as(&mut batch, item) {
                     Ok(()) => {
                         self.digest.confirm();
                         continue;
@@ -607,22 +590,14 @@ impl Loader<'_> {
     }
 }
 
-/// How much an event adds to a batch, as far as its text tells.
-fn size_of(event: &Event) -> usize {
-    match event {
-        Event::Item(item) => item.text.as_ref().map_or(0, |text| text.len()),
-        Event::Reject(_) => 0,
-    }
-}
-
 /// A change that was not loaded, as the rejects file shows it.
-fn rejected(item: Item, reason: String) -> Reject {
-    let text = match item.text {
+fn rejected(item: &Item, reason: String) -> Reject {
+    let text = match &item.text {
         Some(text) => text.to_string(),
         None => describe(&item.change),
     };
     Reject {
-        place: item.place,
+        place: item.place.clone(),
         reason,
         text,
     }
@@ -642,12 +617,4 @@ fn describe(change: &Change) -> String {
         }
         Change::Schema { statement } => statement.to_string(),
     }
-}
-
-/// In bulk a node that violates a constraint would take its whole batch with it.
-fn has_constraints(graph: &Arc<Graph>) -> bool {
-    let latest = graph.read_latest();
-    let catalog = latest.catalog();
-    let mut rules = catalog.rules().into_iter();
-    rules.any(|rule| rule.kind.is_constraint())
 }

@@ -57,7 +57,7 @@ impl Loader<'_> {
             Made::Before => {}
             Made::Refused(reason) => {
                 if let Event::Item(item) = event {
-                    self.reject(rejected(item.clone(), reason), observer)?;
+                    self.reject(rejected(item, reason), observer)?;
                 }
             }
         }
