@@ -10,8 +10,8 @@ use super::pipeline::{Flow, Kind, Rest, State, row_count};
 use super::scan_relationships::{self, RelationshipScan};
 use super::vector::Vector;
 use super::{
-    bound, csv, expand, kernels, nested, path, scan, schema, schema_errors, seek_rows, shortest,
-    trail, unwind, versions, write,
+    bound, csv, expand, kernels, nested, path, scan, schema, schema_errors, seek, seek_rows,
+    shortest, trail, unwind, versions, write,
 };
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};
@@ -68,12 +68,12 @@ pub(super) fn operate(
             label,
             key,
         } => {
-            let sought = scan::Sought {
+            let sought = seek::Sought {
                 index: *index,
                 label,
                 key,
             };
-            scan::seek(*node, &sought, seek, &batch, live, context, rest)
+            seek::seek(*node, &sought, seek, &batch, live, context, rest)
         }
         Operator::SeekRows(seek) => seek_rows::seek(seek, &batch, live, context, rest),
         Operator::ScanLabels { node, names, any } => {

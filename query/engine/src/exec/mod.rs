@@ -54,6 +54,7 @@ mod scan;
 mod scan_relationships;
 mod schema;
 mod schema_errors;
+mod seek;
 mod seek_rows;
 mod shortest;
 mod sort;

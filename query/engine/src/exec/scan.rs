@@ -1,19 +1,13 @@
-//! Sources of nodes: scans and seeks.
-//!
-//! A runtime error belongs to the row whose predicate raises it. What a seek looks for is computed ahead of
-//! the predicates that guard it; if that fails, the seek finds all that it might be about, and the
-//! predicate, which judges what is found in its turn, raises the error or is never asked.
+//! Sources of nodes: scans, and ids. What is computed for them may fail as for a [seek](super::seek).
 
 use std::borrow::Cow;
-use std::cell::Cell;
-use std::ops::Bound;
 use std::sync::Arc;
 
-use retrograph_graph::ids::{IndexId, LabelId, NodeId};
+use retrograph_graph::ids::{LabelId, NodeId};
 use retrograph_graph::value::Value;
-use retrograph_graph::{GraphError, GraphRead, ScanCursor};
+use retrograph_graph::{GraphRead, ScanCursor};
 
-use super::batch::{BATCH_ROWS_FIRST, Batch};
+use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
 use super::kept::{KeptScan, filters_on};
@@ -22,62 +16,15 @@ use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
 use super::vector::Vector;
-use crate::base::error::{QueryError, RuntimeError};
+use crate::base::error::QueryError;
 use crate::functions::internal::names_of;
-use crate::plan::expression::{KeyToken, LabelToken};
-use crate::plan::operator::{Seek, StoredCount};
+use crate::plan::expression::LabelToken;
+use crate::plan::operator::StoredCount;
 use crate::plan::{Expression, Slot};
-
-/// What a seek looks for: the index, and the label and property it is on.
-pub(crate) struct Sought<'p> {
-    pub(crate) index: IndexId,
-    pub(crate) label: &'p LabelToken,
-    pub(crate) key: &'p KeyToken,
-}
-
-impl Sought<'_> {
-    /// Draws the nodes that the index finds. Where the index does not reach back to the version of
-    /// the view, the nodes with the label whose property passes `test`.
-    fn draw(
-        &self,
-        expander: &mut RowExpander<'_>,
-        row: u32,
-        context: &mut Context<'_>,
-        rest: &mut Rest<'_>,
-        seek: impl Fn(&GraphRead, &mut ScanCursor, usize, &mut Vec<NodeId>) -> Result<(), GraphError>,
-        test: impl Fn(&Value) -> bool,
-    ) -> Result<Flow, QueryError> {
-        let (label, key) = (context.label(self.label), context.key(self.key));
-        // A place among values means nothing to a scan, so an index that is dropped while it is
-        // read ends the query.
-        let is_scan = Cell::new(false);
-        draw_nodes(expander, row, context, rest, |read, cursor, limit, ids| {
-            if !is_scan.get() {
-                let is_begun = *cursor != ScanCursor::default();
-                match seek(read, cursor, limit, ids) {
-                    Err(GraphError::IndexNotCovering { .. }) if !is_begun => is_scan.set(true),
-                    Err(error) => return Err(error.into()),
-                    Ok(()) => return Ok(true),
-                }
-            }
-            let (Some(label), Some(key)) = (label, key) else {
-                return Ok(false);
-            };
-            let mut page = Vec::new();
-            read.scan_label(label, cursor, limit.max(BATCH_ROWS_FIRST), &mut page)?;
-            for id in page {
-                if test(&read.property(id.into(), key)?) {
-                    ids.push(id);
-                }
-            }
-            Ok(true)
-        })
-    }
-}
 
 /// Draws pages of nodes from `page` and adds them to the expander as rows that extend `row`;
 /// a page that says false is the end.
-fn draw_nodes(
+pub(super) fn draw_nodes(
     expander: &mut RowExpander<'_>,
     row: u32,
     context: &mut Context<'_>,
@@ -254,7 +201,7 @@ impl Computed {
     }
 }
 
-fn node_expander<'b>(
+pub(super) fn node_expander<'b>(
     node: Slot,
     batch: &'b Batch,
     live: &'b [Slot],
@@ -389,205 +336,6 @@ fn draw_labels(
         }
     }
     Ok(Flow::More)
-}
-
-/// Null and NaN compare with nothing.
-pub(super) fn is_findable(value: &Value) -> bool {
-    match value {
-        Value::Null => false,
-        Value::Float(number) => !number.is_nan(),
-        Value::List(items) => items.iter().all(is_findable),
-        _ => true,
-    }
-}
-
-/// Whether anything may be beyond a bound: nothing is beyond null and NaN, but lists that hold them are told
-/// apart by the items before.
-pub(super) fn is_bound(value: &Value) -> bool {
-    match value {
-        Value::Null => false,
-        Value::Float(number) => !number.is_nan(),
-        _ => true,
-    }
-}
-
-/// The nodes that an index finds.
-pub(crate) fn seek(
-    node: Slot,
-    sought: &Sought<'_>,
-    seek: &Seek,
-    batch: &Batch,
-    live: &[Slot],
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let mut expander = node_expander(node, batch, live, context);
-    for (_, number) in (0..batch.rows).zip(0u32..) {
-        let gathered;
-        let one = if batch.rows == 1 {
-            batch
-        } else {
-            gathered = batch.gather_all(&[number]);
-            &gathered
-        };
-        let entry = entry(seek, one, context);
-        let entry = match seek {
-            // Its predicate counts as one that raises nothing, so nothing judges what is found.
-            Seek::In(Expression::Parameter(_)) => Some(entry?),
-            _ => known(entry)?,
-        };
-        let flow = match entry {
-            Some(Some(entry)) => seek_row(&mut expander, number, sought, &entry, context, rest)?,
-            Some(None) => Flow::More,
-            None => match context.label(sought.label) {
-                Some(label) => draw_label(&mut expander, number, node, label, context, rest)?,
-                None => Flow::More,
-            },
-        };
-        if flow == Flow::Stop {
-            return Ok(Flow::Stop);
-        }
-    }
-    expander.flush(context, rest)
-}
-
-/// What the values of one row make of a seek.
-enum Entry {
-    /// Equal to one of these, which differ.
-    Values(Vec<Value>),
-    Range(Bound<Value>, Bound<Value>),
-    Prefix(Arc<str>),
-}
-
-/// How to enter the index; none if nothing can be found.
-fn entry(seek: &Seek, one: &Batch, context: &mut Context<'_>) -> Result<Option<Entry>, QueryError> {
-    Ok(match seek {
-        Seek::Equal(value) => {
-            let value = eval(value, one, context)?.get(0);
-            is_findable(&value).then(|| Entry::Values(vec![value]))
-        }
-        Seek::In(list) => match eval(list, one, context)?.get(0) {
-            Value::List(items) => {
-                // Equal items find the same nodes, which must come once.
-                let mut values: Vec<Value> = items
-                    .iter()
-                    .filter(|item| is_findable(item))
-                    .cloned()
-                    .collect();
-                values.sort_by(Value::cmp_order);
-                values.dedup_by(|next, before| next.equivalent(before));
-                Some(Entry::Values(values))
-            }
-            Value::Null => None,
-            other => {
-                return Err(RuntimeError::type_error(format!(
-                    "IN takes a list, not {}",
-                    other.type_name()
-                ))
-                .into());
-            }
-        },
-        Seek::Range(lower, upper) => {
-            let lower = bound(lower, one, context)?;
-            let upper = bound(upper, one, context)?;
-            let is_open = [&lower, &upper].into_iter().all(|bound| match bound {
-                Bound::Included(value) | Bound::Excluded(value) => is_bound(value),
-                Bound::Unbounded => true,
-            });
-            is_open.then_some(Entry::Range(lower, upper))
-        }
-        Seek::Prefix(prefix) => match eval(prefix, one, context)?.get(0) {
-            Value::String(prefix) => Some(Entry::Prefix(prefix)),
-            _ => None,
-        },
-    })
-}
-
-fn seek_row(
-    expander: &mut RowExpander<'_>,
-    row: u32,
-    sought: &Sought<'_>,
-    entry: &Entry,
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    match entry {
-        Entry::Values(values) => {
-            for value in values {
-                if seek_value(expander, row, sought, value, context, rest)? == Flow::Stop {
-                    return Ok(Flow::Stop);
-                }
-            }
-            Ok(Flow::More)
-        }
-        Entry::Range(lower, upper) => {
-            let seek = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
-                read.seek_range(
-                    sought.index,
-                    lower.as_ref(),
-                    upper.as_ref(),
-                    cursor,
-                    limit,
-                    ids,
-                )
-            };
-            let test = |value: &Value| {
-                let above = match lower {
-                    Bound::Included(lower) => value.compare(lower).is_ge() == Some(true),
-                    Bound::Excluded(lower) => value.compare(lower).is_gt() == Some(true),
-                    Bound::Unbounded => !value.is_null(),
-                };
-                let below = match upper {
-                    Bound::Included(upper) => value.compare(upper).is_le() == Some(true),
-                    Bound::Excluded(upper) => value.compare(upper).is_lt() == Some(true),
-                    Bound::Unbounded => !value.is_null(),
-                };
-                above && below
-            };
-            sought.draw(expander, row, context, rest, seek, test)
-        }
-        Entry::Prefix(prefix) => {
-            let seek = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
-                read.seek_prefix(sought.index, prefix, cursor, limit, ids)
-            };
-            sought.draw(
-                expander,
-                row,
-                context,
-                rest,
-                seek,
-                |value| matches!(value, Value::String(text) if text.starts_with(&**prefix)),
-            )
-        }
-    }
-}
-
-pub(super) fn bound(
-    bound: &Bound<Expression>,
-    one: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Bound<Value>, QueryError> {
-    Ok(match bound {
-        Bound::Included(of) => Bound::Included(eval(of, one, context)?.get(0)),
-        Bound::Excluded(of) => Bound::Excluded(eval(of, one, context)?.get(0)),
-        Bound::Unbounded => Bound::Unbounded,
-    })
-}
-
-fn seek_value(
-    expander: &mut RowExpander<'_>,
-    row: u32,
-    sought: &Sought<'_>,
-    value: &Value,
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let seek = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
-        read.seek_equal(sought.index, value, cursor, limit, ids)
-    };
-    sought.draw(expander, row, context, rest, seek, |found| {
-        found.equals(value) == Some(true)
-    })
 }
 
 /// The nodes with these ids.

@@ -9,6 +9,7 @@
 //! enumerated.
 
 use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
 use retrograph_graph::ids::{NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::{RelationshipRef, Value, ViewNumber};
 use smallvec::SmallVec;
@@ -186,6 +187,9 @@ fn walk_rows(
     let walk = trails.walk;
     let neighbours = Neighbours::new(walk, trails.each, batch, context);
     let by_reach = trails.only_ends && are_ends_enough && trails.range.min <= 1;
+    // Whether one node is reached from another is then the same for all rows.
+    let is_of_ends_alone = by_reach && trails.each.is_empty() && walk.distinct_from.is_empty();
+    let mut reached = HashMap::<_, _, foldhash::fast::RandomState>::default();
     let mut reach = Reach::default();
     let mut search = DepthFirst::default();
     for (row, number) in (0..batch.rows).zip(0u32..) {
@@ -200,6 +204,24 @@ fn walk_rows(
         } else {
             None
         };
+        if let Some(target) = target.filter(|_| is_of_ends_alone) {
+            let is_reached = match reached.entry((start, target)) {
+                Entry::Occupied(known) => *known.get(),
+                Entry::Vacant(unknown) => {
+                    let look = &mut |node, _: &[_], _: &mut Context<'_>| match node == target {
+                        true => Ok(Flow::Stop),
+                        false => Ok(Flow::More),
+                    };
+                    let flow = reach.run(start, row, trails, &neighbours, context, look)?;
+                    *unknown.insert(flow == Flow::Stop)
+                }
+            };
+            expander.origins.extend(is_reached.then_some(number));
+            match expander.flush_full(context, rest)? {
+                Flow::More => continue,
+                Flow::Stop => return Ok(Flow::Stop),
+            }
+        }
         let mut emit = |node: NodeId,
                         path: &[RelationshipId],
                         context: &mut Context<'_>|
@@ -378,7 +400,8 @@ impl Reach {
                         }
                     }
                     if self.visited.insert(neighbour.0) {
-                        if direction.is_none() && min == 1 {
+                        // No cycle that is short enough passes a node of the last depth.
+                        if direction.is_none() && !returned && depth < max {
                             let branch = self.branches.get(&node).map_or(id, |(_, branch)| *branch);
                             self.branches.insert(neighbour, (depth, branch));
                         }
@@ -417,6 +440,9 @@ impl Reach {
                 .is_some_and(|(other_depth, branch)| {
                     *branch != id && *other_depth < trails.range.max
                 });
+        }
+        if depth >= trails.range.max {
+            return false;
         }
         match (self.branches.get(&node), self.branches.get(&neighbour)) {
             (Some((_, branch)), Some((other_depth, other_branch))) => {

@@ -1,0 +1,317 @@
+//! Nodes by an index on one property.
+//!
+//! A runtime error belongs to the row whose predicate raises it. What a seek looks for is computed ahead of
+//! the predicates that guard it; if that fails, the seek finds all that it might be about, and the
+//! predicate, which judges what is found in its turn, raises the error or is never asked.
+
+use std::cell::Cell;
+use std::ops::Bound;
+use std::sync::Arc;
+
+use retrograph_graph::ids::{IndexId, NodeId};
+use retrograph_graph::value::Value;
+use retrograph_graph::{GraphError, GraphRead, ScanCursor};
+use smallvec::SmallVec;
+
+use super::batch::{BATCH_ROWS_FIRST, Batch};
+use super::context::Context;
+use super::expression::eval;
+use super::pipeline::{Flow, Rest};
+use super::row_expander::RowExpander;
+use super::scan::{Computed, draw_label, draw_nodes, known, node_expander};
+use super::vector::Vector;
+use crate::base::error::{QueryError, RuntimeError};
+use crate::plan::expression::{KeyToken, LabelToken};
+use crate::plan::operator::Seek;
+use crate::plan::{Expression, Slot};
+
+/// So many nodes are sought once for rows that all look for the same.
+const SHARED_NODES_MAX: usize = 64;
+
+/// What a seek looks for: the index, and the label and property it is on.
+pub(crate) struct Sought<'p> {
+    pub(crate) index: IndexId,
+    pub(crate) label: &'p LabelToken,
+    pub(crate) key: &'p KeyToken,
+}
+
+impl Sought<'_> {
+    /// The nodes with a value, if the index answers and they are so few that rows may share them.
+    fn few(&self, value: &Value, context: &Context<'_>) -> Result<Option<Vec<NodeId>>, QueryError> {
+        let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
+        if !is_findable(value) {
+            return Ok(Some(found));
+        }
+        let read = context.read();
+        match read.seek_equal(self.index, value, &mut cursor, SHARED_NODES_MAX, &mut found) {
+            Ok(()) => Ok(cursor.is_done().then_some(found)),
+            Err(GraphError::IndexNotCovering { .. }) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Draws the nodes that the index finds. Where the index does not reach back to the version of
+    /// the view, the nodes with the label whose property passes `test`.
+    fn draw(
+        &self,
+        expander: &mut RowExpander<'_>,
+        row: u32,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+        seek: impl Fn(&GraphRead, &mut ScanCursor, usize, &mut Vec<NodeId>) -> Result<(), GraphError>,
+        test: impl Fn(&Value) -> bool,
+    ) -> Result<Flow, QueryError> {
+        let (label, key) = (context.label(self.label), context.key(self.key));
+        // A place among values means nothing to a scan, so an index that is dropped while it is
+        // read ends the query.
+        let is_scan = Cell::new(false);
+        draw_nodes(expander, row, context, rest, |read, cursor, limit, ids| {
+            if !is_scan.get() {
+                let is_begun = *cursor != ScanCursor::default();
+                match seek(read, cursor, limit, ids) {
+                    Err(GraphError::IndexNotCovering { .. }) if !is_begun => is_scan.set(true),
+                    Err(error) => return Err(error.into()),
+                    Ok(()) => return Ok(true),
+                }
+            }
+            let (Some(label), Some(key)) = (label, key) else {
+                return Ok(false);
+            };
+            let mut page = Vec::new();
+            read.scan_label(label, cursor, limit.max(BATCH_ROWS_FIRST), &mut page)?;
+            for id in page {
+                if test(&read.property(id.into(), key)?) {
+                    ids.push(id);
+                }
+            }
+            Ok(true)
+        })
+    }
+}
+
+/// Null and NaN compare with nothing.
+pub(super) fn is_findable(value: &Value) -> bool {
+    match value {
+        Value::Null => false,
+        Value::Float(number) => !number.is_nan(),
+        Value::List(items) => items.iter().all(is_findable),
+        _ => true,
+    }
+}
+
+/// Whether anything may be beyond a bound: nothing is beyond null and NaN, but lists that hold them are told
+/// apart by the items before.
+pub(super) fn is_bound(value: &Value) -> bool {
+    match value {
+        Value::Null => false,
+        Value::Float(number) => !number.is_nan(),
+        _ => true,
+    }
+}
+
+/// The nodes that an index finds.
+pub(crate) fn seek(
+    node: Slot,
+    sought: &Sought<'_>,
+    seek: &Seek,
+    batch: &Batch,
+    live: &[Slot],
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let mut expander = node_expander(node, batch, live, context);
+    let values = match seek {
+        Seek::Equal(value) if batch.rows > 1 => Some(Computed::of(value, batch, context)?),
+        _ => None,
+    };
+    if let Some(Computed::All(Vector::Constant(value))) = &values
+        && let Some(found) = sought.few(value, context)?
+    {
+        context.tick(batch.rows * found.len())?;
+        for row in (0u32..).take(batch.rows) {
+            found.iter().for_each(|id| expander.add_node(row, *id));
+            if expander.flush_full(context, rest)? == Flow::Stop {
+                return Ok(Flow::Stop);
+            }
+        }
+        return expander.flush(context, rest);
+    }
+    for (row, number) in (0..batch.rows).zip(0u32..) {
+        let entry = match &values {
+            Some(values) => values.get(row).map(Entry::equal_to),
+            None => entry_of_row(seek, batch, number, context)?,
+        };
+        let flow = match entry {
+            Some(Some(entry)) => seek_row(&mut expander, number, sought, &entry, context, rest)?,
+            Some(None) => Flow::More,
+            None => match context.label(sought.label) {
+                Some(label) => draw_label(&mut expander, number, node, label, context, rest)?,
+                None => Flow::More,
+            },
+        };
+        if flow == Flow::Stop {
+            return Ok(Flow::Stop);
+        }
+    }
+    expander.flush(context, rest)
+}
+
+/// What the values of one row make of a seek.
+enum Entry {
+    /// Equal to one of these, which differ.
+    Values(SmallVec<[Value; 1]>),
+    Range(Bound<Value>, Bound<Value>),
+    Prefix(Arc<str>),
+}
+
+impl Entry {
+    fn equal_to(value: Value) -> Option<Self> {
+        is_findable(&value).then(|| Self::Values([value].into()))
+    }
+}
+
+/// The [`entry`] of a row of a batch; none if a value was wrong.
+fn entry_of_row(
+    seek: &Seek,
+    batch: &Batch,
+    row: u32,
+    context: &mut Context<'_>,
+) -> Result<Option<Option<Entry>>, QueryError> {
+    let entry = match batch.rows {
+        1 => entry(seek, batch, context),
+        _ => entry(seek, &batch.gather_all(&[row]), context),
+    };
+    match seek {
+        // Its predicate counts as one that raises nothing, so nothing judges what is found.
+        Seek::In(Expression::Parameter(_)) => entry.map(Some),
+        _ => known(entry),
+    }
+}
+
+/// How to enter the index; none if nothing can be found.
+fn entry(seek: &Seek, one: &Batch, context: &mut Context<'_>) -> Result<Option<Entry>, QueryError> {
+    Ok(match seek {
+        Seek::Equal(value) => Entry::equal_to(eval(value, one, context)?.get(0)),
+        Seek::In(list) => match eval(list, one, context)?.get(0) {
+            Value::List(items) => {
+                // Equal items find the same nodes, which must come once.
+                let mut values: Vec<Value> = items
+                    .iter()
+                    .filter(|item| is_findable(item))
+                    .cloned()
+                    .collect();
+                values.sort_by(Value::cmp_order);
+                values.dedup_by(|next, before| next.equivalent(before));
+                Some(Entry::Values(values.into()))
+            }
+            Value::Null => None,
+            other => {
+                return Err(RuntimeError::type_error(format!(
+                    "IN takes a list, not {}",
+                    other.type_name()
+                ))
+                .into());
+            }
+        },
+        Seek::Range(lower, upper) => {
+            let lower = bound(lower, one, context)?;
+            let upper = bound(upper, one, context)?;
+            let is_open = [&lower, &upper].into_iter().all(|bound| match bound {
+                Bound::Included(value) | Bound::Excluded(value) => is_bound(value),
+                Bound::Unbounded => true,
+            });
+            is_open.then_some(Entry::Range(lower, upper))
+        }
+        Seek::Prefix(prefix) => match eval(prefix, one, context)?.get(0) {
+            Value::String(prefix) => Some(Entry::Prefix(prefix)),
+            _ => None,
+        },
+    })
+}
+
+fn seek_row(
+    expander: &mut RowExpander<'_>,
+    row: u32,
+    sought: &Sought<'_>,
+    entry: &Entry,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    match entry {
+        Entry::Values(values) => {
+            for value in values {
+                if seek_value(expander, row, sought, value, context, rest)? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
+            }
+            Ok(Flow::More)
+        }
+        Entry::Range(lower, upper) => {
+            let seek = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
+                read.seek_range(
+                    sought.index,
+                    lower.as_ref(),
+                    upper.as_ref(),
+                    cursor,
+                    limit,
+                    ids,
+                )
+            };
+            let test = |value: &Value| {
+                let above = match lower {
+                    Bound::Included(lower) => value.compare(lower).is_ge() == Some(true),
+                    Bound::Excluded(lower) => value.compare(lower).is_gt() == Some(true),
+                    Bound::Unbounded => !value.is_null(),
+                };
+                let below = match upper {
+                    Bound::Included(upper) => value.compare(upper).is_le() == Some(true),
+                    Bound::Excluded(upper) => value.compare(upper).is_lt() == Some(true),
+                    Bound::Unbounded => !value.is_null(),
+                };
+                above && below
+            };
+            sought.draw(expander, row, context, rest, seek, test)
+        }
+        Entry::Prefix(prefix) => {
+            let seek = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
+                read.seek_prefix(sought.index, prefix, cursor, limit, ids)
+            };
+            sought.draw(
+                expander,
+                row,
+                context,
+                rest,
+                seek,
+                |value| matches!(value, Value::String(text) if text.starts_with(&**prefix)),
+            )
+        }
+    }
+}
+
+pub(super) fn bound(
+    bound: &Bound<Expression>,
+    one: &Batch,
+    context: &mut Context<'_>,
+) -> Result<Bound<Value>, QueryError> {
+    Ok(match bound {
+        Bound::Included(of) => Bound::Included(eval(of, one, context)?.get(0)),
+        Bound::Excluded(of) => Bound::Excluded(eval(of, one, context)?.get(0)),
+        Bound::Unbounded => Bound::Unbounded,
+    })
+}
+
+fn seek_value(
+    expander: &mut RowExpander<'_>,
+    row: u32,
+    sought: &Sought<'_>,
+    value: &Value,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let seek = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
+        read.seek_equal(sought.index, value, cursor, limit, ids)
+    };
+    sought.draw(expander, row, context, rest, seek, |found| {
+        found.equals(value) == Some(true)
+    })
+}
