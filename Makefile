@@ -129,21 +129,21 @@ bench: setup ## Micro-benchmarks, then the macro benchmark beside its limits
 	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench-cluster
 
 .PHONY: plots
-plots: setup ## Measure reads as the graph grows to SIZES, as memory shrinks and beside writes; draw docs/plots anew
-	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench-scale -- --sizes $(SIZES) >docs/plots/scale.jsonl
+plots: bench-programs ## Measure reads as the graph grows to SIZES, as memory shrinks and beside writes; draw docs/plots anew
+	$(TARGET)/release/retrograph-bench-scale --sizes $(SIZES) >docs/plots/scale.jsonl
 	REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py docs/plots/scale.jsonl
 
-.PHONY: peers-programs
-peers-programs: setup
+.PHONY: bench-programs
+bench-programs: setup
 	$(CARGO) build --release -p retrograph-cli -p retrograph-bench
 
 .PHONY: peers
-peers: peers-programs ## The present beside Neo4j, FalkorDB, Ladybug, DuckDB and SQLite, which it installs (takes a JDK and Maven)
+peers: bench-programs ## The present beside Neo4j, FalkorDB, Ladybug, DuckDB and SQLite, which it installs (takes a JDK and Maven)
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/present.py \
 		--binary $(TARGET)/release/retrograph --packages $(TARGET)/peers
 
 .PHONY: peers-snb
-peers-snb: peers-programs ## The queries of LDBC SNB Interactive beside Neo4j, which it installs (takes a JDK and Maven)
+peers-snb: bench-programs ## The queries of LDBC SNB Interactive beside Neo4j, which it installs (takes a JDK and Maven)
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py \
 		--binary $(TARGET)/release/retrograph --packages $(TARGET)/peers
 

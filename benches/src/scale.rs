@@ -2,7 +2,7 @@
 //!
 //! Each figure is a line of JSON, which `benches/plots/plot.py` draws. Times are microseconds.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -13,6 +13,7 @@ use retrograph_engine::{Parameters, RunOptions};
 use retrograph_graph::Graph;
 use retrograph_server::{Caches, Database};
 use serde_json::{Value as Json, json};
+use tempfile::TempDir;
 
 use crate::churn::Churn;
 use crate::draw::{Draw, draws};
@@ -28,6 +29,12 @@ const DEGREE: usize = 20;
 
 /// How many threads write: each waits for the disk.
 const WRITERS: u32 = 16;
+
+/// In so many turns the sizes are compared.
+const TURNS: usize = 7;
+
+/// Where memory is too short, images are built for ever.
+const WARMING_ROUNDS_MAX: usize = 4;
 
 /// Room for the read images of the largest graph.
 const AMPLE_BYTES: usize = 16 << 30;
@@ -84,39 +91,97 @@ pub fn run(settings: &Settings, tell: &mut Tell<'_>) -> anyhow::Result<()> {
         calls: 1_000_000,
         time: Duration::from_millis(settings.milliseconds),
     };
-    for &size in &settings.sizes {
-        ensure!(
-            size >= 100 * DEGREE,
-            "a graph has {} relationships at least",
-            100 * DEGREE
-        );
-        let directory = tempfile::tempdir()?;
-        let path = directory.path().join("data");
-        let social = Social::generate(size / DEGREE, size, 42);
-        let draws = draws(&social, &Churn::generate(&social, 1, 1, 42), 42);
-        let (loaded, times) = load::load(&path, &social, &social.relationships)?;
-        loaded.compacted_bytes()?;
-        drop(loaded);
-        let ample = Caches {
-            image_bytes_max: AMPLE_BYTES,
-            ..Caches::default()
-        };
-        let asked = Asked::open(&path, ample, &draws, cap)?;
+    let sizes = settings.sizes.iter().map(|size| Made::new(*size));
+    let sizes = sizes.collect::<anyhow::Result<Vec<_>>>()?;
+    let ample = || Caches {
+        image_bytes_max: AMPLE_BYTES,
+        ..Caches::default()
+    };
+    let mut open = Vec::new();
+    for made in &sizes {
+        let asked = Asked::open(&made.path(), ample(), &made.draws, cap)?;
         let begun = Instant::now();
         asked.graph.warm()?;
-        let image_bytes = asked.graph.image_statistics().bytes;
         tell(json!({
-            "relationships": size,
-            "loading_s": times.took.as_secs_f64(),
+            "relationships": made.social.relationships.len(),
+            "loading_s": made.loading.as_secs_f64(),
             "images_s": begun.elapsed().as_secs_f64(),
-            "image_bytes": image_bytes,
-            "disk_bytes": directory_bytes(&path)?,
+            "image_bytes": asked.graph.image_statistics().bytes,
+            "disk_bytes": directory_bytes(&made.path())?,
         }))?;
-        asked.beside_loops(&social, tell)?;
-        drop(asked);
-        if size == settings.pressed {
-            with_less_memory(&path, image_bytes, (&draws, cap), tell)?;
-            Asked::open(&path, ample, &draws, cap)?.beside_writes(settings.rate, tell)?;
+        open.push((made, asked));
+    }
+    beside_loops(&open, tell)?;
+    let image_bytes = |(made, asked): (_, Asked<'_>)| (made, asked.graph.image_statistics().bytes);
+    let closed: Vec<(&Made, usize)> = open.into_iter().map(image_bytes).collect();
+    for (made, image_bytes) in closed {
+        if made.social.relationships.len() == settings.pressed {
+            with_less_memory(&made.path(), image_bytes, (&made.draws, cap), tell)?;
+            Asked::open(&made.path(), ample(), &made.draws, cap)?
+                .beside_writes(settings.rate, tell)?;
+        }
+    }
+    Ok(())
+}
+
+/// A graph on disk.
+struct Made {
+    directory: TempDir,
+    social: Social,
+    draws: Vec<Draw>,
+    loading: Duration,
+}
+
+impl Made {
+    fn new(size: usize) -> anyhow::Result<Self> {
+        let least = 100 * DEGREE;
+        ensure!(size >= least, "a graph has {least} relationships at least");
+        let social = Social::generate(size / DEGREE, size, 42);
+        let mut made = Self {
+            directory: tempfile::tempdir()?,
+            draws: draws(&social, &Churn::generate(&social, 1, 1, 42), 42),
+            social,
+            loading: Duration::ZERO,
+        };
+        let (loaded, times) = load::load(&made.path(), &made.social, &made.social.relationships)?;
+        loaded.compacted_bytes()?;
+        made.loading = times.took;
+        Ok(made)
+    }
+
+    fn path(&self) -> PathBuf {
+        self.directory.path().join("data")
+    }
+}
+
+/// Asks graphs of all sizes, and the loops. They take turns, so that each finds the machine as busy.
+fn beside_loops(open: &[(&Made, Asked<'_>)], tell: &mut Tell<'_>) -> anyhow::Result<()> {
+    let limits = open.iter().map(|(Made { social, .. }, _)| {
+        (
+            Loops::new(social),
+            Present::new(social.people.len(), &social.relationships),
+        )
+    });
+    let mut limits: Vec<_> = limits.collect();
+    for family in LOCAL.into_iter().chain(WHOLE) {
+        let mut medians = vec![(Vec::new(), Vec::new()); open.len()];
+        for _ in 0..TURNS {
+            for (((_, asked), limit), (own, least)) in
+                open.iter().zip(&mut limits).zip(&mut medians)
+            {
+                let (times, limit) = asked.turn(family, limit)?;
+                own.push(times.median_ns);
+                least.push(limit.median_ns);
+            }
+        }
+        let middle = |mut all: Vec<u64>| micros(*all.select_nth_unstable(TURNS / 2).1);
+        for ((made, _), (own, least)) in open.iter().zip(medians) {
+            tell(json!({
+                "relationships": made.social.relationships.len(),
+                "family": family.name(),
+                "median": middle(own),
+                "limit": middle(least),
+            }))?;
         }
     }
     Ok(())
@@ -138,8 +203,14 @@ fn with_less_memory(
         };
         let asked = Asked::open(path, caches, draws, cap)?;
         for family in LOCAL.into_iter().chain(WHOLE) {
-            // The first round has the images built that there is room for.
-            asked.time(family)?;
+            // The first rounds have the images built that there is room for.
+            for _ in 0..WARMING_ROUNDS_MAX {
+                let built = asked.graph.image_statistics().built;
+                asked.time(family)?;
+                if asked.graph.image_statistics().built == built {
+                    break;
+                }
+            }
             let times = asked.time(family)?;
             tell(json!({
                 "memory_part": part,
@@ -170,6 +241,10 @@ impl<'a> Asked<'a> {
     }
 
     fn time(&self, family: Family) -> anyhow::Result<Times> {
+        self.time_within(self.cap, family)
+    }
+
+    fn time_within(&self, cap: Cap, family: Family) -> anyhow::Result<Times> {
         let calls: Vec<_> = self
             .draws
             .iter()
@@ -178,37 +253,36 @@ impl<'a> Asked<'a> {
         let mut answer = Answer::default();
         let call =
             |number: usize| self.ask(family.text(), &calls[number % calls.len()], &mut answer);
-        self.cap.time(call)
+        cap.time(call)
     }
 
-    fn beside_loops(&self, social: &Social, tell: &mut Tell<'_>) -> anyhow::Result<()> {
-        let present = Present::new(social.people.len(), &social.relationships);
-        let mut loops = Loops::new(social);
+    /// Compares some answers with those of the loops, and times both for the length of a turn.
+    fn turn(
+        &self,
+        family: Family,
+        (loops, present): &mut (Loops, Present),
+    ) -> anyhow::Result<(Times, Times)> {
         let (mut found, mut expected) = (Answer::default(), Answer::default());
-        for family in LOCAL.into_iter().chain(WHOLE) {
-            for draw in &self.draws[..10] {
-                self.ask(family.text(), &family.parameters(draw), &mut found)?;
-                loops.answer(family, draw, &present, &mut expected);
-                ensure!(
-                    found.sorted() == expected.sorted(),
-                    "{} differs",
-                    family.name()
-                );
-            }
-            let times = self.time(family)?;
-            let limit = self.cap.time(|number| {
-                let draw = &self.draws[number % self.draws.len()];
-                loops.answer(family, draw, &present, std::hint::black_box(&mut expected));
-                Ok(())
-            })?;
-            tell(json!({
-                "relationships": social.relationships.len(),
-                "family": family.name(),
-                "median": micros(times.median_ns),
-                "limit": micros(limit.median_ns),
-            }))?;
+        for draw in &self.draws[..10] {
+            self.ask(family.text(), &family.parameters(draw), &mut found)?;
+            loops.answer(family, draw, present, &mut expected);
+            ensure!(
+                found.sorted() == expected.sorted(),
+                "{} differs",
+                family.name()
+            );
         }
-        Ok(())
+        let cap = Cap {
+            time: self.cap.time / TURNS as u32,
+            ..self.cap
+        };
+        let times = self.time_within(cap, family)?;
+        let limit = cap.time(|number| {
+            let draw = &self.draws[number % self.draws.len()];
+            loops.answer(family, draw, present, std::hint::black_box(&mut expected));
+            Ok(())
+        })?;
+        Ok((times, limit))
     }
 
     /// Asks each question at rest, while relationships are added a commit each, and at rest again.
