@@ -42,7 +42,7 @@ pub(crate) struct Stored<'a> {
     pub version: Version,
 }
 
-/// The current records of nodes that are asked for in ascending order. Stepping to the next one takes a tenth of the time of
+/// The current records of nodes that are asked for in ascending order. Stepping to the next one is quicker than
 /// looking it up.
 pub(crate) struct Ascending<'s>(Box<dyn RowCursor + 's>);
 
