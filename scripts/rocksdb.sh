@@ -3,9 +3,9 @@
 # tells cargo where the library is (.cargo/rocksdb.toml, read by every cargo command in this checkout).
 #
 # Sources and flags are those of the crate librocksdb-sys, but for -O2, which RocksDB's own Makefile
-# takes. The crate compiles RocksDB by itself wherever this script has not left a library: on other
-# systems, and if a group does not compile. The library is kept for later checkouts, under a name made of
-# everything that it depends on.
+# takes, and for its counters of each thread, which nothing here reads. The crate compiles RocksDB by
+# itself wherever this script has not left a library: on other systems, and if a group does not compile.
+# The library is kept for later checkouts, under a name made of everything that it depends on.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -39,6 +39,7 @@ flags=(
   -include cstdint -DLZ4=1 -DZSTD=1 -DNDEBUG=1 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION
   -DOS_LINUX -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT
   -DROCKSDB_AUXV_GETAUXVAL_PRESENT -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT
+  -DNPERF_CONTEXT -DNIOSTATS_CONTEXT
 )
 
 # C libraries that the distribution has compiled already (scripts/setup.sh): cargo's name for each, and that of
