@@ -105,7 +105,7 @@ impl Scanner<'_> {
         upper: &[u8],
         mut visit: impl FnMut(&[u8], &[u8], Version) -> Result<()>,
     ) -> Result<Version> {
-        let cursor = self.store.scan(family, lower, upper, false)?;
+        let cursor = self.store.scan_once(family, lower, upper)?;
         let version = Version(self.writing.load(Ordering::SeqCst));
         self.each(cursor, |key, value| visit(key, value, version))?;
         Ok(version)

@@ -277,6 +277,16 @@ pub trait OrderedStore: Send + Sync {
         reverse: bool,
     ) -> Result<Box<dyn RowCursor + '_>, StoreError>;
 
+    /// A cursor that walks forwards over rows which are not wanted again soon, so that they take no room in a cache.
+    fn scan_once(
+        &self,
+        family: Family,
+        lower: &[u8],
+        upper: &[u8],
+    ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
+        self.scan(family, lower, upper, false)
+    }
+
     /// Writes a batch atomically; durable only after the next [`flush`](OrderedStore::flush).
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError>;
 

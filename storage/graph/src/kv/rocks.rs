@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{
-    BlockBasedOptions, BottommostLevelCompaction, Cache, ColumnFamily, ColumnFamilyDescriptor,
-    CompactOptions, DB, DBCompressionType, DBRawIterator, ErrorKind, FlushOptions,
-    IngestExternalFileOptions, LogLevel, Options, Range, ReadOptions, SstFileWriter,
+    BlockBasedIndexType, BlockBasedOptions, BottommostLevelCompaction, Cache, ColumnFamily,
+    ColumnFamilyDescriptor, CompactOptions, DB, DBCompressionType, DBRawIterator, ErrorKind,
+    FlushOptions, IngestExternalFileOptions, LogLevel, Options, Range, ReadOptions, SstFileWriter,
     WriteBufferManager, WriteOptions, properties,
 };
 
@@ -43,6 +43,7 @@ const FLUSH_ON_DELETIONS: &str = "memtable_op_scan_flush_trigger=4096";
 /// again and again.
 const FILES_MERGED: i32 = 4;
 const FILES_MERGED_IN_BULK: i32 = 32;
+const FILES_MERGED_OPTION: &str = "level0_file_num_compaction_trigger";
 /// The families in which the files of bulk batches overlap. Those of elements follow one another, and stay as they are.
 const OVERLAPPING: [Family; 2] = [Family::Adjacency, Family::Index];
 
@@ -144,22 +145,10 @@ impl RocksStore {
 }
 
 fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb::Error> {
-    let mut blocks = BlockBasedOptions::default();
-    blocks.set_block_size(if is_history(family) {
-        HISTORY_BLOCK_BYTES
-    } else {
-        BLOCK_BYTES
-    });
+    let mut blocks = block_options(family);
     blocks.set_block_cache(&of.resources.cache);
-    blocks.set_format_version(6);
     blocks.set_cache_index_and_filter_blocks(true);
     blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    if matches!(
-        family,
-        Family::Element | Family::Adjacency | Family::Index | Family::Meta
-    ) {
-        blocks.set_bloom_filter(10.0, false);
-    }
     let mut options = family_base_options();
     if matches!(family, Family::Element | Family::Adjacency | Family::Index) {
         options = options.get_options_from_string(FLUSH_ON_DELETIONS)?;
@@ -179,6 +168,22 @@ fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb:
         true => Ok(options),
         false => options.get_options_from_string(&of.changes),
     }
+}
+
+/// How the files of a family are laid out.
+fn block_options(family: Family) -> BlockBasedOptions {
+    let mut blocks = BlockBasedOptions::default();
+    blocks.set_format_version(6);
+    // In pieces, so that a read whose index or filter is not in the cache does not fetch a megabyte.
+    blocks.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+    if is_history(family) {
+        blocks.set_block_size(HISTORY_BLOCK_BYTES);
+    } else {
+        blocks.set_block_size(BLOCK_BYTES);
+        blocks.set_bloom_filter(10.0, false);
+        blocks.set_partition_filters(true);
+    }
+    blocks
 }
 
 /// Whether the rows of a family are written once and asked for seldom, so that their size counts for
@@ -239,24 +244,18 @@ impl OrderedStore for RocksStore {
         upper: &[u8],
         reverse: bool,
     ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
-        count_row();
+        Ok(self.cursor(family, lower..upper, reverse, ReadOptions::default()))
+    }
+
+    fn scan_once(
+        &self,
+        family: Family,
+        lower: &[u8],
+        upper: &[u8],
+    ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
         let mut options = ReadOptions::default();
-        options.set_iterate_lower_bound(lower);
-        options.set_iterate_upper_bound(upper);
-        let mut rows = self.db.raw_iterator_cf_opt(self.family(family), options);
-        if lower >= upper {
-            // RocksDB's answer to an empty range is unspecified; a seek past the end is not.
-            rows.seek(upper);
-        } else if reverse {
-            rows.seek_to_last();
-        } else {
-            rows.seek(lower);
-        }
-        Ok(Box::new(RocksCursor {
-            rows,
-            reverse,
-            path: &self.path,
-        }))
+        options.fill_cache(false);
+        Ok(self.cursor(family, lower..upper, false, options))
     }
 
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
@@ -344,11 +343,14 @@ impl OrderedStore for RocksStore {
     }
 
     fn set_loading(&self, is_loading: bool) -> Result<(), StoreError> {
+        if self.options.changes.contains(FILES_MERGED_OPTION) {
+            return Ok(());
+        }
         let files = match is_loading {
             true => FILES_MERGED_IN_BULK.to_string(),
             false => FILES_MERGED.to_string(),
         };
-        let option = [("level0_file_num_compaction_trigger", files.as_str())];
+        let option = [(FILES_MERGED_OPTION, files.as_str())];
         let set = |family| self.db.set_options_cf(self.family(family), &option);
         OVERLAPPING
             .into_iter()
@@ -402,6 +404,32 @@ impl OrderedStore for RocksStore {
 }
 
 impl RocksStore {
+    fn cursor(
+        &self,
+        family: Family,
+        std::ops::Range { start, end }: std::ops::Range<&[u8]>,
+        reverse: bool,
+        mut options: ReadOptions,
+    ) -> Box<dyn RowCursor + '_> {
+        count_row();
+        options.set_iterate_lower_bound(start);
+        options.set_iterate_upper_bound(end);
+        let mut rows = self.db.raw_iterator_cf_opt(self.family(family), options);
+        if start >= end {
+            // RocksDB's answer to an empty range is unspecified; a seek past the end is not.
+            rows.seek(end);
+        } else if reverse {
+            rows.seek_to_last();
+        } else {
+            rows.seek(start);
+        }
+        Box::new(RocksCursor {
+            rows,
+            reverse,
+            path: &self.path,
+        })
+    }
+
     fn io_error(&self, path: &Path, error: &std::io::Error) -> StoreError {
         let detail = format!("{}: {error}", path.display());
         let path = self.path.clone();
@@ -508,11 +536,7 @@ impl SortedFileWriter for RocksFileWriter {
             // Packed for good when it is merged.
             options.set_bottommost_compression_type(DBCompressionType::Lz4);
         }
-        let mut blocks = BlockBasedOptions::default();
-        blocks.set_block_size(BLOCK_BYTES);
-        blocks.set_format_version(6);
-        blocks.set_bloom_filter(10.0, false);
-        options.set_block_based_table_factory(&blocks);
+        options.set_block_based_table_factory(&block_options(self.file.family));
         let mut writer = SstFileWriter::create(&options);
         writer.open(&self.file.path).map_err(failed)?;
         let mut at = 0;
