@@ -75,8 +75,10 @@ impl GraphRead {
             if page_block != Some(block) {
                 page_block = Some(block);
                 let direction = direction.filter(|_| self.is_plain(Space::Relationships));
-                page = direction
-                    .and_then(|of| self.images().degrees(run[0], of, run.len(), self.rows));
+                page = direction.and_then(|of| {
+                    self.images()
+                        .adjacency_of_block(run[0], of, run.len(), self.rows)
+                });
             }
             let (Some(found), Some(direction)) = (&page, direction) else {
                 for node in run {
@@ -115,7 +117,10 @@ impl GraphRead {
         for nodes in nodes.chunks(FETCHED_TOGETHER) {
             let mut numbers = [0; FETCHED_TOGETHER];
             for (number, node) in numbers.iter_mut().zip(nodes) {
-                let find = || self.images().adjacency(*node, plain?, self.rows);
+                let find = || {
+                    self.images()
+                        .adjacency_of_block(*node, plain?, 1, self.rows)
+                };
                 *number = at_hand.number(node.0 / BLOCK_IDS, find);
             }
             let pages = nodes.iter().zip(numbers);

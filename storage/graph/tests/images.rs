@@ -100,10 +100,10 @@ proptest! {
         segment_rows_min in 0_u32..4,
         misses in 1_u32..3,
         delta_rows in 0_u32..4,
-        memory in prop_oneof![Just(1_usize << 30), Just(60_000), Just(5_000)],
+        memory in prop_oneof![Just(1_usize << 30), Just(200_000), Just(60_000), Just(5_000)],
     ) {
         let genesis = Genesis { segment_rows_min, ..Genesis::default() };
-        let images = ImageOptions { memory: ImageMemory::new(memory), misses, delta_rows, background: false, ..ImageOptions::default() };
+        let images = ImageOptions { memory: ImageMemory::new(memory), spill_directory: Some(std::env::temp_dir()), misses, delta_rows, background: false, ..ImageOptions::default() };
         let options = GraphOptions { genesis, images, ..GraphOptions::default() };
         let mut bench = InMemory::default();
         let mut history = History::with_options(&mut bench, options);

@@ -320,6 +320,11 @@ fn write_storage(out: &mut Exposition, database: &Database, cluster: Option<&Clu
         |graph| Some(graph.images.bytes as u64),
     );
     of_graphs(
+        "retrograph_graph_image_spilled_bytes",
+        "What those take on disk for which there is no memory.",
+        |graph| Some(graph.images.spilled_bytes),
+    );
+    of_graphs(
         "retrograph_store_memtable_bytes",
         "Rows in memory.",
         |graph| graph.store.map(|store| store.memtable_bytes),

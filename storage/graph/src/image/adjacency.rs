@@ -13,7 +13,8 @@ use smallvec::SmallVec;
 
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
-use super::ids::{Ids, Life, calm};
+use super::ids::{Ids, Life, PAIR_BYTES, calm, joined_pairs, split_pairs};
+use super::spill::Span;
 use super::stages::{Change, Stages};
 use crate::blocks::BLOCK_IDS;
 use crate::ids::{NodeId, RelationshipId, TypeId};
@@ -36,6 +37,8 @@ pub(crate) struct AdjacencyChange {
 pub(crate) struct AdjacencyPage {
     /// Ascending by type.
     lists: Vec<Lists>,
+    /// The number of the node of the first list: 0, but for [a page of one node](Self::of_node).
+    first: u64,
     delta: Arc<Delta<AdjacencyChange>>,
 }
 
@@ -117,6 +120,19 @@ impl Page for AdjacencyPage {
     fn rows(&self) -> usize {
         self.lists.iter().map(|lists| lists.neighbours.len()).sum()
     }
+
+    fn split(&self, arrays: &mut Vec<u8>) -> Option<Self> {
+        self.with_lists(0, |lists| {
+            Some((lists.starts.clone(), split_pairs(lists.ids(), arrays)?))
+        })
+    }
+
+    fn joined(&self, mut arrays: &[u8]) -> Option<Self> {
+        self.with_lists(0, |lists| {
+            let pairs = arrays.split_off(..lists.spilled_bytes())?;
+            Some((lists.starts.clone(), joined_pairs(lists.ids(), pairs)?))
+        })
+    }
 }
 
 impl Absorb for AdjacencyPage {
@@ -129,6 +145,16 @@ impl Absorb for AdjacencyPage {
 type Row = (TypeId, NodeId, RelationshipId);
 
 impl Lists {
+    const fn ids(&self) -> [&Ids; 2] {
+        [&self.neighbours, &self.relationships]
+    }
+
+    fn spilled_bytes(&self) -> usize {
+        self.starts
+            .last()
+            .map_or(0, |end| *end as usize * PAIR_BYTES)
+    }
+
     fn range(&self, local: usize) -> Range<usize> {
         match self.starts.get(local..local + 2) {
             Some(&[start, end]) => start as usize..end as usize,
@@ -221,6 +247,42 @@ impl Lists {
 }
 
 impl AdjacencyPage {
+    /// A page of the present with the same delta, and other starts and ids for each type.
+    fn with_lists(
+        &self,
+        first: u64,
+        mut make: impl FnMut(&Lists) -> Option<(Box<[u32]>, [Ids; 2])>,
+    ) -> Option<Self> {
+        let lists = self.lists.iter().map(|lists| {
+            let (starts, [neighbours, relationships]) = make(lists)?;
+            Some(Lists {
+                type_id: lists.type_id,
+                starts,
+                neighbours,
+                relationships,
+                past: None,
+            })
+        });
+        Some(Self {
+            lists: lists.collect::<Option<_>>()?,
+            first,
+            delta: Arc::clone(&self.delta),
+        })
+    }
+
+    /// Of a page that is spilled, that with the lists of one node. It is good for [`visit`](Self::visit) and
+    /// [`count`](Self::count) of that node.
+    pub(super) fn of_node(&self, local: u64, span: &Span) -> Option<Self> {
+        let mut offset = 0;
+        self.with_lists(local, |lists| {
+            let range = lists.range(local as usize);
+            let bytes = offset + range.start * PAIR_BYTES..offset + range.end * PAIR_BYTES;
+            offset += lists.spilled_bytes();
+            let ids = span.read(bytes, |pairs| joined_pairs(lists.ids(), pairs))?;
+            Some(([0, range.len() as u32].into(), ids))
+        })
+    }
+
     fn of<'a>(&'a self, types: &'a [TypeId]) -> impl Iterator<Item = &'a Lists> {
         let wanted = move |lists: &&Lists| types.is_empty() || types.contains(&lists.type_id);
         self.lists.iter().filter(wanted)
@@ -241,7 +303,7 @@ impl AdjacencyPage {
             return self.visit_changed(local, types, other, version, &mut f);
         }
         for lists in self.of(types) {
-            let mut range = lists.range(local as usize);
+            let mut range = lists.range((local - self.first) as usize);
             if let Some(other) = other {
                 range = lists.narrow(range, other);
             }
@@ -278,7 +340,7 @@ impl AdjacencyPage {
         changed.dedup_by_key(|(row, _)| *row);
         let mut changed = changed.into_iter().peekable();
         for lists in self.of(types) {
-            let mut range = lists.range(local as usize);
+            let mut range = lists.range((local - self.first) as usize);
             if let Some(other) = other {
                 range = lists.narrow(range, other);
             }
@@ -373,7 +435,7 @@ impl AdjacencyPage {
         let (from, version) = versions.into_inner();
         counts.fill(0);
         for lists in self.of(types) {
-            lists.add_degrees(first as usize, version, counts);
+            lists.add_degrees((first - self.first) as usize, version, counts);
         }
         let recount = |local: u64, count: &mut u64| {
             *count = 0;
@@ -485,6 +547,7 @@ impl AdjacencyRows {
         });
         AdjacencyPage {
             lists: lists.collect(),
+            first: 0,
             delta,
         }
     }

@@ -1,4 +1,4 @@
-//! Building pages, and letting them go. Which and when is up to the [requests](super::requests).
+//! Building pages. Which and when is up to the [requests](super::requests).
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ type Result<T> = std::result::Result<T, GraphError>;
 const NEIGHBOURS_SLICE: u32 = 256;
 /// Where pages of intervals make way for each other, building one is followed by so many times as long without.
 const REST: u32 = 4;
-/// A page that took the place of one in use is followed by so many times as long in which misses build nothing.
+/// A page that took the place of one in use is followed by so many times as long in which misses get none from where that has gone.
 const PAUSE: u32 = 16;
 
 /// For how long a page waits for a commit to be in the deltas before it is built from rows, and how often it looks.
@@ -38,39 +38,11 @@ const RECORDING_PATIENCE: Duration = Duration::from_millis(500);
 const RECORDING_PAUSE: Duration = Duration::from_micros(200);
 
 impl Shared {
-    pub fn bytes(&self) -> usize {
-        let columns = self.columns.iter().flat_map(|space| {
-            let columns = space.load();
-            columns
-                .iter()
-                .map(|column| column.bytes())
-                .collect::<Vec<_>>()
-        });
-        self.adjacency.iter().map(Directory::bytes).sum::<usize>()
-            + self.records.iter().map(Directory::bytes).sum::<usize>()
-            + self.ends.bytes()
-            + columns.sum::<usize>()
-            + self.labels.bytes()
-            + self.indexes.bytes()
-            + self.vectors.bytes()
-    }
-
-    pub fn clear(&self) {
-        self.adjacency.iter().for_each(Directory::clear);
-        self.records.iter().for_each(Directory::clear);
-        self.ends.clear();
-        for space in &self.columns {
-            space.load().iter().for_each(|column| column.clear());
-        }
-        self.labels.clear();
-        self.indexes.clear();
-        self.vectors.clear();
-        self.counts.clear();
-    }
-
     pub(super) fn build(&self, (what, when, version): (What, When, Version)) -> Result<()> {
         let (none, began) = (|()| None, Instant::now());
+        let is_restored = when == When::Present && self.at_slot(what, |of, at| of.restore(at));
         let result = match what {
+            _ if is_restored && !self.has_changed_much(what) => Ok(None),
             What::Adjacency(direction, block) => self
                 .build_adjacency(direction, block, when, version)
                 .map(none),
@@ -90,40 +62,28 @@ impl Shared {
         let more = result?;
         if let Some(more) = more {
             self.request(more, When::Present, self.recorded());
-        } else if when == When::Present && self.has_changed_much(&what) {
+        } else if when == When::Present && self.has_changed_much(what) {
             // A large commit was under way: what it changed is in the rows by now, and need not be looked through.
             self.request(what, When::Present, self.recorded());
         }
         self.built.fetch_add(1, Ordering::Relaxed);
-        if self.options.memory.built() && self.options.background {
-            // More is in use than there is room for. A scan that goes round would find none of its pages if each one that
-            // it misses took the place of the next.
-            self.requests.lock().pause(began.elapsed() * PAUSE);
+        let displaced = self.options.memory.built();
+        if self.options.background {
+            // If more is in use than there is room for, a scan that goes round would find none of its pages: each one that
+            // it misses would take the place of the next.
+            let mut requests = self.requests.lock();
+            for source in displaced {
+                requests.pause(source, began.elapsed() * PAUSE);
+            }
         }
         Ok(())
     }
 
     /// Whether a page of the present has so many changes that it is better built anew.
-    fn has_changed_much(&self, what: &What) -> bool {
-        fn long<P: Page>(directory: &Directory<P>, at: u64, least: usize) -> bool {
-            directory.present(at).is_some_and(|found| {
-                found.page.delta().len() as usize > (found.page.rows() / 32).max(least)
-            })
-        }
+    fn has_changed_much(&self, what: What) -> bool {
         let least = self.options.delta_rows as usize;
-        match what {
-            What::Adjacency(direction, at) => {
-                long(&self.adjacency[*direction as usize], *at, least)
-            }
-            What::Records(space, at) => long(&self.records[*space as usize], *at, least),
-            What::Ends(at) => long(&self.ends, *at, least),
-            What::Column(space, key, at) => self
-                .column_directory(*space, *key)
-                .is_some_and(|directory| long(&directory, *at, least)),
-            What::Label(label) => long(&self.labels, label.0.into(), least),
-            What::Index(of) => long(&self.indexes, of.index.0.into(), least),
-            What::Vectors(_) | What::Neighbours(_) => false,
-        }
+        !matches!(what, What::Vectors(_) | What::Neighbours(_))
+            && self.at_slot(what, |of, at| of.has_changed_much(at, least))
     }
 
     fn scanner(&self) -> Scanner<'_> {
@@ -511,54 +471,5 @@ impl Shared {
             longer
         });
         self.columns[space as usize].load()[at].clone()
-    }
-
-    /// Says of everything that has pages when it was used last, and the bytes of its pages.
-    pub(super) fn usage(&self, visit: &mut dyn FnMut(u64, usize, What)) {
-        for (direction, directory) in Direction::ALL.into_iter().zip(&self.adjacency) {
-            directory.usage(|at, tick, bytes| visit(tick, bytes, What::Adjacency(direction, at)));
-        }
-        for space in Space::ALL {
-            let records = &self.records[space as usize];
-            records.usage(|at, tick, bytes| visit(tick, bytes, What::Records(space, at)));
-            for (key, column) in (0..).zip(self.columns[space as usize].load().iter()) {
-                let what = |at| What::Column(space, KeyId(key), at);
-                column.usage(|at, tick, bytes| visit(tick, bytes, what(at)));
-            }
-        }
-        self.ends
-            .usage(|at, tick, bytes| visit(tick, bytes, What::Ends(at)));
-        self.labels
-            .usage(|at, tick, bytes| visit(tick, bytes, What::Label(LabelId(at as u32))));
-        let definitions = self.index_definitions.lock();
-        self.indexes.usage(|at, tick, bytes| {
-            if let Some(of) = definitions.get(&IndexId(at as u32)) {
-                visit(tick, bytes, What::Index(*of));
-            }
-        });
-        drop(definitions);
-        let what = |at| What::Neighbours(IndexId(at as u32));
-        self.vectors
-            .usage(|at, tick, bytes| visit(tick, bytes, what(at)));
-    }
-
-    /// Lets go of pages.
-    pub(super) fn evict(&self, what: What) {
-        self.evicted.fetch_add(1, Ordering::Relaxed);
-        match what {
-            What::Adjacency(direction, at) => self.adjacency[direction as usize].evict(at),
-            What::Records(space, at) => self.records[space as usize].evict(at),
-            What::Ends(at) => self.ends.evict(at),
-            What::Column(space, key, at) => {
-                if let Some(directory) = self.column_directory(space, key) {
-                    directory.evict(at);
-                }
-            }
-            What::Label(label) => self.labels.evict(label.0.into()),
-            What::Index(of) => self.indexes.evict(of.index.0.into()),
-            What::Vectors(VectorsOf { index, .. }) | What::Neighbours(index) => {
-                self.vectors.evict(index.0.into());
-            }
-        }
     }
 }

@@ -44,6 +44,18 @@ impl Page for ColumnPage {
             strings.adopt(&mut entries.values);
         }
     }
+
+    fn split(&self, arrays: &mut Vec<u8>) -> Option<Self> {
+        self.stages.at(0)?.entries.values.write(arrays)?;
+        self.joined(&[])
+    }
+
+    fn joined(&self, arrays: &[u8]) -> Option<Self> {
+        Some(Self {
+            stages: self.stages.with_entries(|it| Some(it.with_array(arrays)))?,
+            delta: Arc::clone(&self.delta),
+        })
+    }
 }
 
 impl Absorb for ColumnPage {

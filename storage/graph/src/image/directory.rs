@@ -9,18 +9,22 @@
 //! is in the delta. They may also hold more than the delta starts with: changes are stated so that
 //! stating them twice does no harm.
 
-use std::collections::HashMap;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+mod eviction;
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 
-use arc_swap::{ArcSwap, Guard};
+use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 
 use super::delta::Delta;
 use super::strings::SharedStrings;
 use crate::ids::Version;
+use eviction::Spilled;
+pub(super) use eviction::{AnyDirectory, Room, Usage};
 
 /// A slot whose number is larger is never imaged: 2⁶⁴ ids have more blocks than an array can hold.
 pub(super) const SLOTS_MAX: u64 = 1 << 24;
@@ -53,6 +57,17 @@ pub(crate) trait Page: Default + Send + Sync + 'static {
 
     /// Takes what it has in common with the other pages of its directory, before anybody reads it.
     fn share(&mut self, _strings: &mut SharedStrings) {}
+
+    /// Appends the long arrays of a page of the present to `arrays`, and gives the page without them, which answers
+    /// nothing. `None` if it has none that are worth it.
+    fn split(&self, _arrays: &mut Vec<u8>) -> Option<Self> {
+        None
+    }
+
+    /// The page that was split into this one and some arrays.
+    fn joined(&self, _arrays: &[u8]) -> Option<Self> {
+        None
+    }
 }
 
 /// A page of the present whose successor can be made from it, without a look at the rows.
@@ -72,6 +87,8 @@ pub(crate) struct Dated<P> {
     calm: AtomicU64,
     /// The version that is asked for most lately, and in the upper 16 bits by how many reads it leads.
     favourite: AtomicU64,
+    /// Whether it was read lately; noted for pages of the past.
+    was_read: AtomicBool,
     /// Whether the entries of the page have intervals of their own.
     pub is_interval: bool,
     pub page: P,
@@ -85,6 +102,7 @@ impl<P> Dated<P> {
             hits: AtomicU32::new(0),
             calm: AtomicU64::new(0),
             favourite: AtomicU64::new(0),
+            was_read: AtomicBool::new(true),
             is_interval,
             page,
         }
@@ -143,6 +161,8 @@ pub(crate) type Found<P> = Guard<Arc<Dated<P>>>;
 
 struct Slot<P> {
     present: ArcSwap<Dated<P>>,
+    /// The page of the present in the file. It stays when the page is brought back, so that it can go again at no cost.
+    spilled: ArcSwapOption<Spilled<P>>,
     past: ArcSwap<Vec<Arc<Dated<P>>>>,
     /// The tick of the last use, for eviction.
     used: AtomicU64,
@@ -152,6 +172,7 @@ impl<P: Page> Slot<P> {
     fn new(absent: &Arc<Dated<P>>) -> Self {
         Self {
             present: ArcSwap::new(Arc::clone(absent)),
+            spilled: ArcSwapOption::empty(),
             past: ArcSwap::default(),
             used: AtomicU64::new(0),
         }
@@ -159,13 +180,14 @@ impl<P: Page> Slot<P> {
 
     fn bytes(&self) -> usize {
         let size = |dated: &Dated<P>| dated.page.bytes() + delta_bytes(dated.page.delta());
-        size(&self.present.load())
-            + self
-                .past
-                .load()
-                .iter()
-                .map(|past| size(past))
-                .sum::<usize>()
+        let (present, spilled) = (self.present.load(), self.spilled.load());
+        let rest = spilled.as_ref().map_or(0, |spilled| {
+            let delta = spilled.rest.delta();
+            let is_counted = Arc::ptr_eq(delta, present.page.delta());
+            spilled.bytes() + if is_counted { 0 } else { delta_bytes(delta) }
+        });
+        let past: usize = self.past.load().iter().map(|past| size(past)).sum();
+        size(&present) + rest + past
     }
 }
 
@@ -179,7 +201,19 @@ fn delta_bytes<T>(delta: &Delta<T>) -> usize {
 
 struct Writing<P: Page> {
     pending: HashMap<u64, Arc<Delta<P::Change>>>,
+    /// The slots that may have replaced pages.
+    replaced: BTreeSet<u64>,
     bytes: usize,
+}
+
+impl<P: Page> Writing<P> {
+    /// Has the pages of a slot changed, and counts their bytes.
+    fn change<T>(&mut self, slot: &Slot<P>, change: impl FnOnce() -> T) -> T {
+        let before = slot.bytes();
+        let changed = change();
+        self.bytes = (self.bytes + slot.bytes()).saturating_sub(before);
+        changed
+    }
 }
 
 /// The pages of one kind.
@@ -198,6 +232,7 @@ impl<P: Page> Default for Directory<P> {
             absent: Arc::new(Dated::new(Version::MAX, Version(0), false, P::default())),
             writing: Mutex::new(Writing {
                 pending: HashMap::new(),
+                replaced: BTreeSet::new(),
                 bytes: 0,
             }),
             strings: Mutex::default(),
@@ -223,36 +258,29 @@ impl<P: Page> Directory<P> {
         let past = slot.past.load();
         match past.iter().find(|dated| dated.covers(version)) {
             Some(found) if !(is_present && found.is_interval) => {
+                if !found.was_read.load(Ordering::Relaxed) {
+                    found.was_read.store(true, Ordering::Relaxed);
+                }
                 Some(Guard::from_inner(Arc::clone(found)))
             }
             _ => is_present.then_some(present),
         }
     }
 
-    /// Whether there is a page that answers a version.
+    /// Whether there is a page in memory that answers a version.
     pub fn covers(&self, at: u64, version: Version) -> bool {
-        let slots = self.slots.load();
-        let slot = usize::try_from(at).ok().and_then(|at| slots.get(at));
-        slot.is_some_and(|slot| {
+        self.known_slot(at).is_some_and(|slot| {
             slot.present.load().covers(version)
                 || slot.past.load().iter().any(|dated| dated.covers(version))
         })
     }
 
-    /// Whether there is a page of the present.
+    /// Whether there is a page of the present, be it in the file.
     pub fn has_present(&self, at: u64) -> bool {
-        let slots = self.slots.load();
-        let slot = usize::try_from(at).ok().and_then(|at| slots.get(at));
-        slot.is_some_and(|slot| !Arc::ptr_eq(&slot.present.load(), &self.absent))
+        self.present(at).is_some() || self.spilled(at, Version::MAX).is_some()
     }
 
-    /// Whether there is a page of the present without changes.
-    pub fn is_settled(&self, at: u64) -> bool {
-        let present = self.present(at);
-        present.is_some_and(|found| found.page.delta().is_empty())
-    }
-
-    /// The page of the present.
+    /// The page of the present, if it is in memory.
     pub fn present(&self, at: u64) -> Option<Found<P>> {
         let slots = self.slots.load();
         let slot = slots.get(usize::try_from(at).ok()?)?;
@@ -288,17 +316,19 @@ impl<P: Page> Directory<P> {
         let Some(slot) = self.slot(at) else {
             return false;
         };
-        let before = slot.bytes();
-        let old = slot.present.load_full();
-        if !Arc::ptr_eq(&old, &self.absent) {
-            old.to.store(recorded.0 + 1, Ordering::Release);
-            if P::KEEPS_PAST {
-                put_past(&slot, old);
+        writing.replaced.insert(at);
+        writing.change(&slot, || {
+            slot.spilled.store(None);
+            let old = slot.present.load_full();
+            if !Arc::ptr_eq(&old, &self.absent) {
+                old.to.store(recorded.0 + 1, Ordering::Release);
+                if P::KEEPS_PAST {
+                    put_past(&slot, old);
+                }
             }
-        }
-        slot.present
-            .store(Arc::new(Dated::new(from, Version::MAX, false, page)));
-        writing.bytes = (writing.bytes + slot.bytes()).saturating_sub(before);
+            let new = Dated::new(from, Version::MAX, false, page);
+            slot.present.store(Arc::new(new));
+        });
         true
     }
 
@@ -309,10 +339,11 @@ impl<P: Page> Directory<P> {
         let Some(slot) = self.slot(at) else {
             return false;
         };
-        let before = slot.bytes();
-        let made_way = put_past(&slot, Arc::new(dated));
-        writing.bytes = (writing.bytes + slot.bytes()).saturating_sub(before);
-        made_way
+        writing.change(&slot, || put_past(&slot, Arc::new(dated)))
+    }
+
+    fn known_slot(&self, at: u64) -> Option<Arc<Slot<P>>> {
+        self.slots.load().get(usize::try_from(at).ok()?).cloned()
     }
 
     /// The slot of a number, made if it is not there yet. The lock must be held.
@@ -348,12 +379,16 @@ impl<P: Page> Directory<P> {
         let slots = self.slots.load();
         let slot = usize::try_from(at).ok().and_then(|at| slots.get(at))?;
         let present = slot.present.load();
+        let mut append = |delta: &Delta<P::Change>, rows| {
+            append(delta);
+            Some((delta.len(), rows))
+        };
         if Arc::ptr_eq(&present, &self.absent) {
-            return None;
+            let spilled = slot.spilled.load();
+            let spilled = spilled.as_ref()?;
+            return append(spilled.rest.delta(), spilled.rows);
         }
-        let delta = present.page.delta();
-        append(delta);
-        Some((delta.len(), present.page.rows()))
+        append(present.page.delta(), present.page.rows())
     }
 
     /// The numbers of slots that have a page or are getting one.
@@ -370,46 +405,11 @@ impl<P: Page> Directory<P> {
         live.dedup();
         live
     }
+}
 
-    /// Forgets every page, also those being built.
-    pub fn clear(&self) {
-        let mut writing = self.writing.lock();
-        writing.pending.clear();
-        writing.bytes = 0;
-        for slot in self.slots.load().iter() {
-            slot.present.store(Arc::clone(&self.absent));
-            slot.past.store(Arc::default());
-        }
-    }
-
-    /// Bytes of all pages. Deltas that grew since are counted when the page is replaced.
-    pub fn bytes(&self) -> usize {
-        self.writing.lock().bytes
-    }
-
-    /// When each slot with pages was used last, and its bytes. Counts them anew.
-    pub fn usage(&self, mut visit: impl FnMut(u64, u64, usize)) {
-        let mut writing = self.writing.lock();
-        writing.bytes = 0;
-        for (at, slot) in (0_u64..).zip(self.slots.load().iter()) {
-            let bytes = slot.bytes();
-            if bytes > 0 {
-                writing.bytes += bytes;
-                visit(at, slot.used.load(Ordering::Relaxed), bytes);
-            }
-        }
-    }
-
-    /// Forgets the pages of a slot.
-    pub fn evict(&self, at: u64) {
-        let mut writing = self.writing.lock();
-        let slots = self.slots.load();
-        if let Some(slot) = usize::try_from(at).ok().and_then(|at| slots.get(at)) {
-            writing.bytes = writing.bytes.saturating_sub(slot.bytes());
-            slot.present.store(Arc::clone(&self.absent));
-            slot.past.store(Arc::default());
-        }
-    }
+/// Whether a page of the past was one of the present.
+fn is_replaced<P: Page>(dated: &Dated<P>) -> bool {
+    !dated.is_interval && !dated.page.delta().is_empty()
 }
 
 /// Adds a page of the past, and lets go of those of intervals that it makes superfluous and of the oldest of its
@@ -419,8 +419,8 @@ impl<P: Page> Directory<P> {
 fn put_past<P: Page>(slot: &Slot<P>, dated: Arc<Dated<P>>) -> bool {
     let rank = |dated: &Dated<P>| match dated.is_interval {
         true => 1,
-        false if dated.page.delta().is_empty() => 0,
-        false => 2,
+        false if is_replaced(dated) => 2,
+        false => 0,
     };
     let is_superfluous = |old: &Dated<P>| {
         let is_within = dated.from <= old.from && old.to() <= dated.to();

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
-use super::ids::{Ids, Life};
+use super::ids::{Ids, Life, joined_pairs, split_pairs};
 use super::mask::{Mask, bits, is_set};
 use super::stages::{Stages, changes};
 use crate::ids::{NodeId, TypeId};
@@ -30,6 +30,7 @@ pub(crate) struct EndsPage {
 }
 
 /// The types of the entries of a page.
+#[derive(Clone)]
 enum Types {
     /// All of this one, as blocks are granted.
     One(TypeId),
@@ -59,6 +60,14 @@ impl Page for EndsPage {
 
     fn rows(&self) -> usize {
         self.starts.len()
+    }
+
+    fn split(&self, arrays: &mut Vec<u8>) -> Option<Self> {
+        self.with_ids(split_pairs([&self.starts, &self.ends], arrays)?)
+    }
+
+    fn joined(&self, arrays: &[u8]) -> Option<Self> {
+        self.with_ids(joined_pairs([&self.starts, &self.ends], arrays)?)
     }
 }
 
@@ -121,6 +130,16 @@ impl EndsPage {
         let changes = changes(lives.collect(), stretch, bool::eq);
         let there = Stages::new(changes, |there| bits(there, |is_there| *is_there));
         rows.page(there, Arc::default())
+    }
+
+    fn with_ids(&self, [starts, ends]: [Ids; 2]) -> Option<Self> {
+        Some(Self {
+            types: self.types.clone(),
+            starts,
+            ends,
+            there: self.there.with_entries(|words| Some(words.clone()))?,
+            delta: Arc::clone(&self.delta),
+        })
     }
 
     fn entry(&self, local: usize) -> Ends {

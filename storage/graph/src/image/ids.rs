@@ -58,6 +58,38 @@ impl Ids {
     }
 }
 
+/// The bytes of two ids that are spilled side by side.
+pub(super) const PAIR_BYTES: usize = 8;
+
+/// Appends two arrays of one length, pair by pair, and gives them without their ids. `None` if one is wide.
+pub(super) fn split_pairs(both: [&Ids; 2], arrays: &mut Vec<u8>) -> Option<[Ids; 2]> {
+    let [
+        Ids::Narrow { values: left, .. },
+        Ids::Narrow { values: right, .. },
+    ] = both
+    else {
+        return None;
+    };
+    let pairs = left.iter().zip(right);
+    let pairs = pairs.map(|(left, right)| u64::from(*left) | u64::from(*right) << 32);
+    arrays.extend(pairs.flat_map(u64::to_ne_bytes));
+    joined_pairs(both, &[])
+}
+
+/// Two arrays like these, of some pairs.
+pub(super) fn joined_pairs(both: [&Ids; 2], pairs: &[u8]) -> Option<[Ids; 2]> {
+    let pairs = pairs.as_chunks::<PAIR_BYTES>().0.iter();
+    let pairs = pairs.map(|pair| u64::from_ne_bytes(*pair));
+    let like = |ids: &Ids, values| match *ids {
+        Ids::Narrow { base, .. } => Some(Ids::Narrow { base, values }),
+        Ids::Wide(_) => None,
+    };
+    Some([
+        like(both[0], pairs.clone().map(|pair| pair as u32).collect())?,
+        like(both[1], pairs.map(|pair| (pair >> 32) as u32).collect())?,
+    ])
+}
+
 /// Among so many lives, or fewer, one is found by halving.
 const FEW: usize = 32;
 

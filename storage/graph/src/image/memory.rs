@@ -6,13 +6,15 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
+use super::directory::Usage;
+use super::requests::Source;
 use super::{Shared, What};
 
 /// A page is in use if it was used in this period of time, or in the one before.
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// How many bytes the pages of all graphs that are given it may take together. What was used least lately goes
-/// first, whichever graph it is of.
+/// first, whichever graph it is of; labels, indexes and vectors that are in use go last.
 #[derive(Clone)]
 pub struct ImageMemory(Arc<Inner>);
 
@@ -96,34 +98,62 @@ impl ImageMemory {
         self.0.bytes_max - self.0.bytes_max / 16
     }
 
-    /// Notes that pages were built, and lets go of those used least lately until all fit again. Returns whether one of
-    /// them was in use.
-    pub(super) fn built(&self) -> bool {
+    /// Begins a tick. Gives the first one whose pages are in use.
+    pub(super) fn advance(&self) -> u64 {
         let tick = self.0.tick.fetch_add(1, Ordering::Relaxed) + 1;
-        let in_use = self.0.periods.lock().advance(tick, Instant::now());
+        self.0.periods.lock().advance(tick, Instant::now()).max(1)
+    }
+
+    /// Notes that pages were built, and lets go of others until all fit again. Returns where those are to be had that were
+    /// in use.
+    pub(super) fn built(&self) -> Vec<Source> {
+        let in_use = self.advance();
         let members = self.0.graphs.lock();
         let graphs = living(&members);
+        let mut displaced = Vec::new();
         if bytes(&graphs) <= self.0.bytes_max {
-            return false;
+            return displaced;
         }
-        let mut used: Vec<(u64, usize, &Shared, What)> = Vec::new();
+        self.0.is_short.store(true, Ordering::Relaxed);
+        let mut used: Vec<(Usage, &Shared, What)> = Vec::new();
         for graph in &graphs {
-            graph.usage(&mut |tick, bytes, what| used.push((tick, bytes, graph, what)));
+            graph.usage(|what, usage| used.push((usage, graph, what)));
         }
-        used.sort_by_key(|(tick, ..)| *tick);
-        let mut bytes: usize = used.iter().map(|(_, bytes, ..)| bytes).sum();
-        let mut was_in_use = false;
-        for (tick, size, graph, what) in used {
+        used.sort_by_key(|(usage, _, what)| (usage.tick >= in_use && is_dear(*what), usage.tick));
+        let mut bytes: usize = used.iter().map(|(usage, ..)| usage.bytes).sum();
+        let mut rests: usize = used.iter().map(|(usage, ..)| usage.rest).sum();
+        for (usage, graph, what) in used {
             if bytes <= self.goal() {
                 break;
             }
-            bytes -= size;
-            self.0.is_short.store(true, Ordering::Relaxed);
-            graph.evict(what);
-            was_in_use = tick >= in_use;
+            // Rests of spilled pages may take half. Old ones go a little earlier, so that there is room for new ones.
+            let is_rest = usage.rest == usage.bytes;
+            if is_rest && rests <= self.0.bytes_max / 8 * 3 {
+                continue;
+            }
+            rests -= usage.rest;
+            let room = (self.0.bytes_max / 2).saturating_sub(rests);
+            let rest = graph.evict(what, if is_rest { 0 } else { room });
+            (bytes, rests) = (bytes - usage.bytes + rest, rests + rest);
+            let source = if rest > 0 && !usage.has_past {
+                Source::File
+            } else {
+                Source::Rows
+            };
+            if usage.tick >= in_use && !displaced.contains(&source) {
+                displaced.push(source);
+            }
         }
-        was_in_use
+        displaced
     }
+}
+
+/// Whether a page is of the whole graph: it cannot be spilled, and takes long to build.
+const fn is_dear(what: What) -> bool {
+    matches!(
+        what,
+        What::Label(_) | What::Index(_) | What::Vectors(_) | What::Neighbours(_)
+    )
 }
 
 fn living(graphs: &[Weak<Shared>]) -> Vec<Arc<Shared>> {

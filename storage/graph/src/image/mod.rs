@@ -23,9 +23,9 @@
 //! time. One that is read steadily at the same version gets a page of that moment.
 //!
 //! Pages are built after repeated misses by one thread of the graph ([`requests`], [`builder`]), which then also lets go of
-//! those used least lately, so that the pages of all graphs stay within one budget ([`memory`]). Nobody waits for it: a
-//! read that finds no page reads rows. Nothing here decides what is true; with images switched off
-//! every answer is the same.
+//! those used least lately, so that the pages of all graphs stay within one budget ([`memory`], [`upkeep`]); their arrays go to a
+//! file ([`spill`]). Nobody waits for it: a read that finds no page reads rows. Nothing here decides what is true; with images
+//! switched off every answer is the same.
 
 pub(crate) mod adjacency;
 pub(crate) mod at_hand;
@@ -49,13 +49,16 @@ mod scan;
 pub(crate) mod scattered;
 mod sets;
 mod sketch;
+mod spill;
 mod stages;
 mod strings;
 mod sync;
+mod upkeep;
 mod values;
 pub(crate) mod vector;
 
 use std::collections::HashMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -84,7 +87,8 @@ use label::LabelPage;
 pub use memory::ImageMemory;
 use record::RecordPage;
 pub(crate) use requests::Everything;
-use requests::Requests;
+use requests::{Requests, Source};
+use spill::SpillFile;
 use vector::{VectorChange, VectorPage};
 
 /// How read images are kept.
@@ -92,6 +96,9 @@ use vector::{VectorChange, VectorPage};
 pub struct ImageOptions {
     /// The memory of all pages. Graphs that are given the same one share it.
     pub memory: ImageMemory,
+    /// Where the arrays of pages go for which there is no memory; if not said, the directory of the store. Without either
+    /// such pages are dropped.
+    pub spill_directory: Option<PathBuf>,
     /// How often a page must have been missed before it is built.
     pub misses: u32,
     /// A page of the present is built anew when it has more changes than this, and than one for
@@ -110,6 +117,7 @@ impl Default for ImageOptions {
     fn default() -> Self {
         Self {
             memory: ImageMemory::default(),
+            spill_directory: None,
             misses: 3,
             delta_rows: 512,
             neighbours_from: 10_000,
@@ -123,6 +131,8 @@ impl Default for ImageOptions {
 pub struct ImageStatistics {
     /// Bytes of all pages.
     pub bytes: usize,
+    /// Bytes of the file with the arrays of pages for which there is no memory.
+    pub spilled_bytes: u64,
     /// How many pages have been built, also those let go since.
     pub built: u64,
     /// How many slots of pages have been let go for want of memory.
@@ -224,6 +234,9 @@ const PRESENT_VERSIONS: u64 = 64;
 /// How many uses of a page with changes pass between two looks at whether it is still being changed.
 const HITS_PER_LOOK: u32 = 16;
 
+/// For the degrees of so many nodes a page that is spilled is read whole.
+const DEGREES_MIN: usize = 64;
+
 /// The images of a graph. Dropping them stops the building.
 pub(crate) struct Images {
     shared: Arc<Shared>,
@@ -252,6 +265,7 @@ pub(crate) struct Shared {
     /// What the indexes that have pages are on.
     index_definitions: Mutex<HashMap<IndexId, ValuesOf>>,
     counts: Counts,
+    spill: Mutex<Option<Arc<SpillFile>>>,
     /// How many pages were built.
     built: AtomicU64,
     evicted: AtomicU64,
@@ -284,6 +298,7 @@ impl Images {
             vector_definitions: Mutex::default(),
             index_definitions: Mutex::default(),
             counts: Counts::default(),
+            spill: Mutex::default(),
             built: AtomicU64::new(0),
             evicted: AtomicU64::new(0),
             requests: Mutex::default(),
@@ -309,7 +324,7 @@ impl Images {
         Arc::clone(&self.shared)
     }
 
-    /// The page with the relationships of a node in a direction.
+    /// A page with the relationships of a node in a direction. It may have those of no other node.
     #[inline]
     pub fn adjacency(
         &self,
@@ -317,12 +332,17 @@ impl Images {
         direction: Direction,
         version: Version,
     ) -> Option<Found<AdjacencyPage>> {
-        self.degrees(node, direction, 1, version)
+        self.adjacency_of_block(node, direction, 1, version)
+            .or_else(|| {
+                let directory = &self.shared.adjacency[direction as usize];
+                let spilled = directory.spilled(node.0 / BLOCK_IDS, version)?;
+                spilled.part(|rest, span| rest.of_node(node.0 % BLOCK_IDS, span))
+            })
     }
 
-    /// The same, for the degrees of so many nodes from that one on.
+    /// The page with those of all nodes of a block, for the degrees of so many from one on.
     #[inline]
-    pub fn degrees(
+    pub fn adjacency_of_block(
         &self,
         first: NodeId,
         direction: Direction,
@@ -331,17 +351,43 @@ impl Images {
     ) -> Option<Found<AdjacencyPage>> {
         let (block, reads) = (first.0 / BLOCK_IDS, count.div_ceil(64) as u64);
         let directory = &self.shared.adjacency[direction as usize];
-        self.find_for(reads, directory, block, version, || {
-            What::Adjacency(direction, block)
+        let what = || What::Adjacency(direction, block);
+        let found = self.find_for(reads, directory, block, version, what);
+        found.or_else(|| {
+            directory
+                .spilled(block, version)
+                .filter(|_| count >= DEGREES_MIN)?
+                .whole()
         })
     }
 
-    /// The page with the record of an element.
+    /// A page with the record of an element. It may have no other.
     #[inline]
-    pub fn records(&self, space: Space, id: u64, version: Version) -> Option<Found<RecordPage>> {
-        let block = id / BLOCK_IDS;
+    pub fn record(&self, space: Space, id: u64, version: Version) -> Option<Found<RecordPage>> {
+        self.records_in_memory(space, id / BLOCK_IDS, version)
+            .or_else(|| {
+                let spilled =
+                    self.shared.records[space as usize].spilled(id / BLOCK_IDS, version)?;
+                spilled.part(|rest, span| rest.of_element(id % BLOCK_IDS, span))
+            })
+    }
+
+    /// The page with the records of a block.
+    pub fn records(&self, space: Space, block: u64, version: Version) -> Option<Found<RecordPage>> {
         let directory = &self.shared.records[space as usize];
         self.find(directory, block, version, || What::Records(space, block))
+    }
+
+    /// The same, unless it is spilled.
+    #[inline]
+    pub fn records_in_memory(
+        &self,
+        space: Space,
+        block: u64,
+        version: Version,
+    ) -> Option<Found<RecordPage>> {
+        let directory = &self.shared.records[space as usize];
+        self.find_for(1, directory, block, version, || What::Records(space, block))
     }
 
     /// The page with the ends of the relationships of a block.
@@ -413,10 +459,11 @@ impl Images {
         version: Version,
         what: impl FnOnce() -> What,
     ) -> Option<Found<P>> {
-        self.find_for(1, directory, at, version, what)
+        let found = self.find_for(1, directory, at, version, what);
+        found.or_else(|| directory.spilled(at, version)?.whole())
     }
 
-    /// Finds a page for as much work as so many reads are.
+    /// Finds a page in memory for as much work as so many reads are.
     #[inline]
     fn find_for<P: Page>(
         &self,
@@ -438,7 +485,7 @@ impl Images {
                 let is_dear = found.is_interval || (!is_latest && !found.page.delta().is_empty());
                 if is_dear {
                     if found.votes_for(version, reads) {
-                        self.ask_for(what(), When::Moment(version), version);
+                        self.ask_for(what(), When::Moment(version), version, Source::Rows);
                     }
                 } else if !found.page.delta().is_empty()
                     && found.hit() % HITS_PER_LOOK == HITS_PER_LOOK - 1
@@ -449,6 +496,10 @@ impl Images {
                     self.ensure_thread();
                 }
                 Some(found)
+            }
+            None if directory.spilled(at, version).is_some() => {
+                self.ask_for(what(), When::Present, version, Source::File);
+                None
             }
             None => {
                 self.miss(what(), directory.has_present(at), version);
@@ -466,12 +517,12 @@ impl Images {
         } else {
             When::Present
         };
-        self.ask_for(what, when, version);
+        self.ask_for(what, when, version, Source::Rows);
     }
 
     #[cold]
-    fn ask_for(&self, what: What, when: When, version: Version) {
-        if self.shared.miss(what, when, version) {
+    fn ask_for(&self, what: What, when: When, version: Version, source: Source) {
+        if self.shared.miss(what, when, version, source) {
             self.ensure_thread();
         }
     }
@@ -498,11 +549,21 @@ impl Images {
 
     /// What there is.
     pub fn statistics(&self) -> ImageStatistics {
+        let spill = self.shared.spill.lock().clone();
         ImageStatistics {
             bytes: self.shared.bytes(),
+            spilled_bytes: spill.map_or(0, |file| file.bytes()),
             built: self.shared.built.load(Ordering::Relaxed),
             evicted: self.shared.evicted.load(Ordering::Relaxed),
         }
+    }
+
+    /// Whether some page was read in the last second or two.
+    pub fn are_in_use(&self) -> bool {
+        let (first, mut are_in_use) = (self.shared.options.memory.advance(), false);
+        self.shared
+            .usage(|_, usage| are_in_use |= usage.tick >= first);
+        are_in_use
     }
 
     /// Forgets all pages.

@@ -5,7 +5,11 @@ use std::sync::Arc;
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
 use super::ids::{Intervals, Life, entry_at};
+use super::spill::Span;
 use crate::blocks::BLOCK_IDS;
+
+/// In a page that is spilled, the starts of a whole block come before the records.
+const STARTS_BYTES: usize = 4 * (BLOCK_IDS as usize + 1);
 
 /// The records of the elements of a block.
 #[derive(Default)]
@@ -14,6 +18,8 @@ pub(crate) struct RecordPage {
     /// number is that of its entry, and an empty one is an element that does not exist.
     starts: Box<[u32]>,
     bytes: Box<[u8]>,
+    /// The number of the element of the first entry: 0, but for [a page of one element](Self::of_element).
+    first: u64,
     /// In a page of an interval: where the entries of each element start, and their lives.
     intervals: Option<Intervals>,
     delta: Arc<Delta<Option<Arc<[u8]>>>>,
@@ -38,6 +44,30 @@ impl Page for RecordPage {
     fn rows(&self) -> usize {
         self.starts.len()
     }
+
+    fn split(&self, arrays: &mut Vec<u8>) -> Option<Self> {
+        let starts = self
+            .starts
+            .iter()
+            .chain(std::iter::repeat(self.starts.last()?));
+        arrays.extend(
+            starts
+                .flat_map(|start| start.to_ne_bytes())
+                .take(STARTS_BYTES),
+        );
+        arrays.extend_from_slice(&self.bytes);
+        Some(self.with_records(0, Box::default(), &[]))
+    }
+
+    fn joined(&self, arrays: &[u8]) -> Option<Self> {
+        let (starts, bytes) = arrays.split_at_checked(STARTS_BYTES)?;
+        Some(self.with_records(0, read_starts(starts), bytes))
+    }
+}
+
+fn read_starts(bytes: &[u8]) -> Box<[u32]> {
+    let starts = bytes.as_chunks().0.iter();
+    starts.copied().map(u32::from_ne_bytes).collect()
 }
 
 impl Absorb for RecordPage {
@@ -91,6 +121,7 @@ impl Records {
         RecordPage {
             starts: self.starts.into(),
             bytes: self.bytes.into(),
+            first: 0,
             intervals: intervals.map(|(starts, lives)| (starts, lives.into())),
             delta,
         }
@@ -98,6 +129,29 @@ impl Records {
 }
 
 impl RecordPage {
+    /// A page of the present with the same delta.
+    fn with_records(&self, first: u64, starts: Box<[u32]>, bytes: &[u8]) -> Self {
+        Self {
+            starts,
+            bytes: bytes.into(),
+            first,
+            intervals: None,
+            delta: Arc::clone(&self.delta),
+        }
+    }
+
+    /// Of a page that is spilled, that with the record of one element. It is good for [`get`](Self::get) of that element.
+    pub(super) fn of_element(&self, local: u64, span: &Span) -> Option<Self> {
+        let at = 4 * local as usize;
+        let [start, end] = *span.read(at..at + 8, |bytes| Some(read_starts(bytes)))? else {
+            return None;
+        };
+        span.read(
+            STARTS_BYTES + start as usize..STARTS_BYTES + end as usize,
+            |record| Some(self.with_records(local, [0, end - start].into(), record)),
+        )
+    }
+
     fn base(&self, entry: usize) -> Option<&[u8]> {
         let range = self.starts.get(entry..entry + 2)?;
         Some(&self.bytes[range[0] as usize..range[1] as usize]).filter(|bytes| !bytes.is_empty())
@@ -127,7 +181,7 @@ impl RecordPage {
         {
             return changed.as_deref();
         }
-        let local = local as usize;
+        let local = (local - self.first) as usize;
         match &self.intervals {
             None => self.base(local),
             Some((starts, lives)) => {

@@ -23,6 +23,17 @@ const SHORTAGE: u32 = 16;
 /// For how long from now on misses build nothing, at most.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
+/// For how long a replaced page is kept that nobody reads, at least.
+const REPLACED_TIME: Duration = Duration::from_secs(1);
+
+/// Where a page that is not in memory is to be had.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Source {
+    Rows,
+    /// It is spilled.
+    File,
+}
+
 /// What readers would like to have.
 #[derive(Default)]
 pub(super) struct Requests {
@@ -37,8 +48,8 @@ pub(super) struct Requests {
     building: usize,
     /// What gets no page of an interval before an instant.
     resting: HashMap<What, Instant>,
-    /// Until when nothing is built for being missed.
-    pause_end: Option<Instant>,
+    /// By source: until when no page is got for being missed.
+    pause_ends: [Option<Instant>; 2],
 }
 
 impl Shared {
@@ -50,8 +61,9 @@ impl Shared {
     }
 
     /// Counts a miss. Returns whether something is to be built now.
-    pub(super) fn miss(&self, what: What, when: When, version: Version) -> bool {
+    pub(super) fn miss(&self, what: What, when: When, version: Version, source: Source) -> bool {
         let mut requests = self.requests.lock();
+        let pause_end = requests.pause_ends[source as usize];
         if requests.queued.contains(&(what, when)) || requests.rests(what, when) {
             return false;
         }
@@ -65,7 +77,7 @@ impl Shared {
             .saturating_mul(if is_short { SHORTAGE } else { 1 });
         let misses = requests.misses.entry((what, when)).or_default();
         *misses = misses.saturating_add(1);
-        if *misses < needed || requests.pause_end.is_some_and(|end| Instant::now() < end) {
+        if *misses < needed || pause_end.is_some_and(|end| Instant::now() < end) {
             return false;
         }
         requests.misses.remove(&(what, when));
@@ -90,19 +102,25 @@ impl Shared {
     }
 
     fn run(&self) {
+        // When replaced pages are looked at, if there may be any.
+        let mut look: Option<Instant> = None;
         loop {
+            if look.is_some_and(|look| look <= Instant::now()) {
+                look = self
+                    .forget_replaced()
+                    .then(|| Instant::now() + REPLACED_TIME);
+            }
             let mut requests = self.requests.lock();
-            let request = loop {
-                if self.stop.load(Ordering::Relaxed) {
-                    return;
-                }
-                if let Some(request) = requests.queue.pop_front() {
-                    break Ok(request);
-                }
-                match requests.take_later() {
-                    Some(task) => break Err(task),
+            if self.stop.load(Ordering::Relaxed) {
+                return;
+            }
+            let request = requests.queue.pop_front().map(Ok);
+            let Some(request) = request.or_else(|| requests.take_later().map(Err)) else {
+                match look {
+                    Some(look) => _ = self.wake.wait_until(&mut requests, look),
                     None => self.wake.wait(&mut requests),
                 }
+                continue;
             };
             drop(requests);
             // A failure of the store is for the reads to report, which go on without the page.
@@ -110,6 +128,7 @@ impl Shared {
                 Ok(request) => self.build(request),
                 Err(task) => self.perform(&task),
             };
+            look.get_or_insert_with(|| Instant::now() + REPLACED_TIME);
         }
     }
 
@@ -129,27 +148,13 @@ impl Shared {
 
     fn build_task(&self, task: &Task) -> Result<()> {
         match task {
-            Task::Page(what) => {
-                let is_there = match *what {
-                    What::Adjacency(direction, block) => {
-                        self.adjacency[direction as usize].is_settled(block)
-                    }
-                    What::Records(space, block) => self.records[space as usize].is_settled(block),
-                    What::Ends(block) => self.ends.is_settled(block),
-                    What::Label(label) => self.labels.is_settled(label.0.into()),
-                    What::Index(of) => self.indexes.is_settled(of.index.0.into()),
-                    What::Vectors(of) => self.vectors.has_present(of.index.0.into()),
-                    What::Neighbours(_) => false,
-                    What::Column(space, key, block) => self.has_column(space, key, block),
-                };
-                match is_there {
-                    true => Ok(()),
-                    false => self.build((*what, When::Present, self.recorded())),
-                }
-            }
+            Task::Page(what) => match self.is_settled(*what) {
+                true => Ok(()),
+                false => self.build((*what, When::Present, self.recorded())),
+            },
             Task::Adjacency(block) => {
                 let mut missing = Direction::ALL.to_vec();
-                missing.retain(|direction| !self.adjacency[*direction as usize].is_settled(*block));
+                missing.retain(|direction| !self.is_settled(What::Adjacency(*direction, *block)));
                 if !missing.is_empty() {
                     self.present_adjacency(*block, &missing)?;
                     self.options.memory.built();
@@ -158,7 +163,7 @@ impl Shared {
             }
             Task::Columns(space, block, keys) => {
                 let mut missing: SmallVec<[KeyId; 16]> = keys.iter().copied().collect();
-                missing.retain(|key| !self.has_column(*space, *key, *block));
+                missing.retain(|key| !self.is_settled(What::Column(*space, *key, *block)));
                 if !missing.is_empty() {
                     self.present_columns(*space, *block, &missing)?;
                     self.options.memory.built();
@@ -168,10 +173,9 @@ impl Shared {
         }
     }
 
-    /// Whether there is a column without changes.
-    fn has_column(&self, space: Space, key: KeyId, block: u64) -> bool {
-        self.column_directory(space, key)
-            .is_some_and(|directory| directory.is_settled(block))
+    /// Whether there is a page of the present without changes.
+    fn is_settled(&self, what: What) -> bool {
+        self.at_slot(what, |directory, at| directory.is_settled(at))
     }
 
     /// Builds what is missing of the present, or has changed, in this thread and that of the graph, and waits for
@@ -252,11 +256,11 @@ impl Requests {
         self.queued.remove(&(what, when));
     }
 
-    /// Lets nothing be built for being missed for so much longer.
-    pub fn pause(&mut self, time: Duration) {
-        let now = Instant::now();
-        let end = self.pause_end.map_or(now, |end| end.max(now)) + time;
-        self.pause_end = Some(end.min(now + PAUSE_MAX));
+    /// Lets no page be got from a source for being missed for so much longer.
+    pub fn pause(&mut self, source: Source, time: Duration) {
+        let (now, pause_end) = (Instant::now(), &mut self.pause_ends[source as usize]);
+        let end = pause_end.map_or(now, |end| end.max(now)) + time;
+        *pause_end = Some(end.min(now + PAUSE_MAX));
     }
 
     /// Lets no page of an interval be built of something before an instant.

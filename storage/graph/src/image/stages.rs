@@ -192,6 +192,20 @@ impl<T> Stages<T> {
         size_of_val::<[Stage<T>]>(&self.earlier) + self.all().map(of_stage).sum::<usize>()
     }
 
+    /// The stage of a page of one moment with other entries.
+    pub fn with_entries(&self, make: impl FnOnce(&T) -> Option<T>) -> Option<Self> {
+        debug_assert!(self.earlier.is_empty() && self.last.changes.is_none());
+        let last = Stage {
+            entries: make(&self.last.entries)?,
+            changes: None,
+            ..self.last
+        };
+        Some(Self {
+            last,
+            earlier: Box::default(),
+        })
+    }
+
     /// The entries of all stages.
     pub fn entries_mut(&mut self) -> impl Iterator<Item = &mut T> {
         let stages = self.earlier.iter_mut().chain([&mut self.last]);

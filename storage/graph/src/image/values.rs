@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use super::mask::{bits, bits_but, is_set};
@@ -16,8 +17,9 @@ pub(super) struct Entries {
     pub values: Values,
     /// Which are null, one bit each; nothing if none is.
     pub nulls: Option<Box<[u64]>>,
-    /// Of wide numbers, once they have been compared.
+    /// Of wide numbers, once they are compared a second time.
     sketch: OnceLock<Sketch>,
+    was_compared: AtomicBool,
 }
 
 /// The values of a stage; what stands where an entry is null says nothing.
@@ -49,7 +51,16 @@ impl Entries {
         Self {
             values: Values::new(values),
             nulls: has_nulls.then(|| bits(values, Value::is_null).into()),
-            sketch: OnceLock::new(),
+            ..Self::default()
+        }
+    }
+
+    /// The same with the array that [`Values::write`] has written.
+    pub fn with_array(&self, array: &[u8]) -> Self {
+        Self {
+            values: self.values.with_array(array),
+            nulls: self.nulls.clone(),
+            ..Self::default()
         }
     }
 
@@ -86,7 +97,10 @@ impl Entries {
     /// A bit for each entry: whether it meets a condition.
     pub fn meeting(&self, condition: &Condition) -> Vec<u64> {
         let nulls = self.nulls.as_deref().unwrap_or_default();
-        let numbers = self.values.numbers_meeting(condition, nulls, &self.sketch);
+        let sketch = self.was_compared.swap(true, Ordering::Relaxed);
+        let numbers = self
+            .values
+            .numbers_meeting(condition, nulls, sketch.then_some(&self.sketch));
         numbers.unwrap_or_else(|| self.values.meeting(condition, nulls))
     }
 }
@@ -184,6 +198,54 @@ impl Values {
         }
     }
 
+    /// Appends the bytes of the array. `None` if the values lie beside it, in a dictionary of their own.
+    pub fn write(&self, out: &mut Vec<u8>) -> Option<()> {
+        match self {
+            Self::None
+            | Self::Dictionary {
+                is_shared: false, ..
+            } => return None,
+            Self::Int8(values) => out.extend(values.iter().flat_map(|it| it.to_ne_bytes())),
+            Self::Int16(values) => out.extend(values.iter().flat_map(|it| it.to_ne_bytes())),
+            Self::Int32(values) => out.extend(values.iter().flat_map(|it| it.to_ne_bytes())),
+            Self::Int64(values) | Self::DateTime(values, _) => {
+                out.extend(values.iter().flat_map(|it| it.to_ne_bytes()));
+            }
+            Self::Float(values) => out.extend(values.iter().flat_map(|it| it.to_ne_bytes())),
+            Self::Bool(values) => out.extend(values.iter().map(|it| u8::from(*it))),
+            Self::Dictionary { codes, .. } => {
+                out.extend(codes.iter().flat_map(|it| it.to_ne_bytes()))
+            }
+        }
+        Some(())
+    }
+
+    /// Values of the same kind, of the bytes of an array.
+    fn with_array(&self, array: &[u8]) -> Self {
+        fn read<T, const BYTES: usize>(array: &[u8], value: impl Fn([u8; BYTES]) -> T) -> Box<[T]> {
+            array.as_chunks().0.iter().copied().map(value).collect()
+        }
+        match self {
+            Self::None => Self::None,
+            Self::Int8(_) => Self::Int8(read(array, i8::from_ne_bytes)),
+            Self::Int16(_) => Self::Int16(read(array, i16::from_ne_bytes)),
+            Self::Int32(_) => Self::Int32(read(array, i32::from_ne_bytes)),
+            Self::Int64(_) => Self::Int64(read(array, i64::from_ne_bytes)),
+            Self::Float(_) => Self::Float(read(array, f64::from_ne_bytes)),
+            Self::Bool(_) => Self::Bool(read(array, |[byte]| byte != 0)),
+            Self::DateTime(_, shown) => {
+                Self::DateTime(read(array, i64::from_ne_bytes), shown.clone())
+            }
+            Self::Dictionary {
+                values, is_shared, ..
+            } => Self::Dictionary {
+                codes: read(array, u16::from_ne_bytes),
+                values: Arc::clone(values),
+                is_shared: *is_shared,
+            },
+        }
+    }
+
     pub fn len(&self) -> usize {
         match self {
             Self::None => 0,
@@ -227,12 +289,12 @@ impl Values {
         &self,
         condition: &Condition,
         nulls: &[u64],
-        sketch: &OnceLock<Sketch>,
+        sketch: Option<&OnceLock<Sketch>>,
     ) -> Option<Vec<u64>> {
         let wide = |values: &[i64], wanted: RangeInclusive<i128>| {
             let all = i64::MIN..=i64::MAX;
-            let sketch = sketch.get_or_init(|| Sketch::new(nulls, values));
-            let found = bounds(&wanted, &all).and_then(|it| sketch.within(nulls, values, it));
+            let sketch = sketch.map(|it| it.get_or_init(|| Sketch::new(nulls, values)));
+            let found = bounds(&wanted, &all).and_then(|it| sketch?.within(nulls, values, it));
             found.unwrap_or_else(|| within(nulls, values, wanted, all))
         };
         let integers = || {

@@ -204,7 +204,11 @@ impl GraphRead {
         let (space, id) = place(run[0].into());
         let is_worth = self.is_plain_at(space, id)
             && run.is_sorted_by_key(|id| -> ElementId { (*id).into() })
-            && self.replica.images.records(space, id, self.rows).is_none();
+            && self
+                .replica
+                .images
+                .records_in_memory(space, id / BLOCK_IDS, self.rows)
+                .is_none();
         if is_worth {
             for _ in 0..run.len() / ROWS_PER_MISS {
                 self.column_page(space, id, key);

@@ -159,7 +159,7 @@ impl Replica {
         mut read: impl FnMut(&RecordRef<'_>) -> Result<T>,
     ) -> Result<Option<T>> {
         let (space, id) = place(element);
-        if let Some(found) = self.images.records(space, id, version) {
+        if let Some(found) = self.images.record(space, id, version) {
             let record = found.page.get(id % BLOCK_IDS, version.0);
             return record
                 .map(|bytes| read(&RecordRef::parse(bytes)?))
@@ -171,7 +171,7 @@ impl Replica {
     /// Whether an element has a record at a version. That of a page is not looked at.
     pub(crate) fn has_record(&self, element: ElementId, version: Version) -> Result<bool> {
         let (space, id) = place(element);
-        Ok(match self.images.records(space, id, version) {
+        Ok(match self.images.record(space, id, version) {
             Some(found) => found.page.get(id % BLOCK_IDS, version.0).is_some(),
             None => self.stored(version).element(element, |_| Ok(()))?.is_some(),
         })

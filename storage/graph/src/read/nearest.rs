@@ -208,7 +208,7 @@ impl GraphRead {
                     self.note_point(|| fact::element(element));
                 }
                 let (space, id) = place(element);
-                if let Some(found) = self.replica.images.records(space, id, self.rows) {
+                if let Some(found) = self.replica.images.record(space, id, self.rows) {
                     let record = found.page.get(id % BLOCK_IDS, self.rows.0);
                     return record.map_or(Ok(None), |bytes| {
                         Ok(of.vector_of(&RecordRef::parse(bytes)?)?)

@@ -266,7 +266,7 @@ impl GraphRead {
             next = next.max(block * BLOCK_IDS);
             let end = (block + 1) * BLOCK_IDS;
             let mut goes_on = true;
-            if let Some(found) = self.replica.images.records(Space::Nodes, next, self.rows) {
+            if let Some(found) = self.replica.images.records(Space::Nodes, block, self.rows) {
                 let start = end - BLOCK_IDS;
                 goes_on = found.page.scan(next - start, self.rows.0, |local| {
                     visit(NodeId(start + local))
@@ -275,7 +275,7 @@ impl GraphRead {
                 let stored = self.stored();
                 stored.scan_block(NodeId(next).into(), &mut |element, _| {
                     if counts_as_miss() {
-                        self.replica.images.records(Space::Nodes, next, self.rows);
+                        self.replica.images.records(Space::Nodes, block, self.rows);
                     }
                     goes_on = visit(NodeId(place(element).1));
                     Ok(proceed(goes_on))

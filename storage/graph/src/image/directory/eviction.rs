@@ -1,0 +1,236 @@
+//! Letting go of the pages of a directory, and having them back.
+//!
+//! A page of the present that has to go is *spilled* if it can be: its long arrays go to [a file](crate::image::spill), and
+//! the rest stays in its slot, where its delta goes on growing. Readers take what they need from the file.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use arc_swap::Guard;
+
+use super::{Dated, Directory, Found, Page, Slot, delta_bytes, is_replaced};
+use crate::ids::Version;
+use crate::image::spill::{Span, SpillFile};
+
+/// A page of the present whose arrays are in a file.
+pub(crate) struct Spilled<P> {
+    pub(super) from: Version,
+    /// Entries of the base.
+    pub(super) rows: usize,
+    /// The page without the arrays.
+    pub(super) rest: P,
+    span: Span,
+}
+
+impl<P: Page> Spilled<P> {
+    fn new(of: &Dated<P>, room: &Room<'_>) -> Option<Self> {
+        let mut arrays = Vec::new();
+        let rest = of.page.split(&mut arrays)?;
+        (rest.bytes() <= room.bytes).then_some(())?;
+        Some(Self {
+            from: of.from,
+            rows: of.page.rows(),
+            span: (room.file)()?.write(&arrays)?,
+            rest,
+        })
+    }
+
+    /// Bytes of memory, without the delta.
+    pub(super) fn bytes(&self) -> usize {
+        self.rest.bytes() + self.span.memory()
+    }
+
+    /// The page, for as long as it is held.
+    pub fn whole(&self) -> Option<Found<P>> {
+        self.part(|rest, span| span.read(0..span.len(), |arrays| rest.joined(arrays)))
+    }
+
+    /// The page that `read` makes of the rest and some of the arrays.
+    pub(in crate::image) fn part(
+        &self,
+        read: impl FnOnce(&P, &Span) -> Option<P>,
+    ) -> Option<Found<P>> {
+        let page = Dated::new(
+            self.from,
+            Version::MAX,
+            false,
+            read(&self.rest, &self.span)?,
+        );
+        Some(Guard::from_inner(Arc::new(page)))
+    }
+}
+
+/// What there is for a page that is spilled.
+pub(in crate::image) struct Room<'f> {
+    /// Of memory.
+    pub bytes: usize,
+    /// Gives the file, if there can be one.
+    pub file: &'f dyn Fn() -> Option<Arc<SpillFile>>,
+}
+
+/// What the pages of a slot take.
+#[derive(Clone, Copy)]
+pub(in crate::image) struct Usage {
+    /// When one was used last.
+    pub tick: u64,
+    pub bytes: usize,
+    /// Those among them of the rest of a page that is only in the file.
+    pub rest: usize,
+    /// Whether pages were built of the past. These are not spilled.
+    pub has_past: bool,
+}
+
+/// A directory, whatever its pages are.
+pub(in crate::image) trait AnyDirectory {
+    /// Bytes of all pages. Deltas that grew since are counted when the page is replaced.
+    fn bytes(&self) -> usize;
+
+    /// Visits the slots that have pages. Counts them anew.
+    fn usage(&self, visit: &mut dyn FnMut(u64, Usage));
+
+    /// Whether there is a page of the present without changes.
+    fn is_settled(&self, at: u64) -> bool;
+
+    /// Whether the page of the present has so many changes that it is better built anew.
+    fn has_changed_much(&self, at: u64, least: usize) -> bool;
+
+    /// Forgets every page, also those being built.
+    fn clear(&self);
+
+    /// Lets go of the pages of a slot. That of the present is spilled if there is room; returns the bytes that stay then.
+    fn evict(&self, at: u64, room: &Room<'_>) -> usize;
+
+    /// Brings a spilled page back into memory. Returns whether it did; one that cannot be read is forgotten.
+    fn restore(&self, at: u64) -> bool;
+
+    /// Forgets the replaced pages that nobody has read since the last call. Returns whether some are left.
+    fn forget_replaced(&self) -> bool;
+}
+
+impl<P: Page> Directory<P> {
+    /// The page of the present that is in the file, if it answers a version.
+    pub fn spilled(&self, at: u64, version: Version) -> Option<Arc<Spilled<P>>> {
+        let spilled = self.known_slot(at)?.spilled.load_full();
+        spilled.filter(|spilled| spilled.from <= version)
+    }
+
+    /// The bytes of the rest of a page that is only in the file.
+    fn rest_bytes(&self, slot: &Slot<P>) -> usize {
+        let spilled = slot.spilled.load();
+        let spilled = spilled.as_ref();
+        let spilled = spilled.filter(|_| Arc::ptr_eq(&slot.present.load(), &self.absent));
+        spilled.map_or(0, |it| it.bytes() + delta_bytes(it.rest.delta()))
+    }
+}
+
+impl<P: Page> AnyDirectory for Directory<P> {
+    fn bytes(&self) -> usize {
+        self.writing.lock().bytes
+    }
+
+    fn usage(&self, visit: &mut dyn FnMut(u64, Usage)) {
+        let mut writing = self.writing.lock();
+        writing.bytes = 0;
+        for (at, slot) in (0_u64..).zip(self.slots.load().iter()) {
+            let bytes = slot.bytes();
+            if bytes > 0 {
+                writing.bytes += bytes;
+                let (tick, rest) = (slot.used.load(Ordering::Relaxed), self.rest_bytes(slot));
+                let has_past = slot.past.load().iter().any(|dated| !is_replaced(dated));
+                visit(
+                    at,
+                    Usage {
+                        tick,
+                        bytes,
+                        rest,
+                        has_past,
+                    },
+                );
+            }
+        }
+    }
+
+    fn is_settled(&self, at: u64) -> bool {
+        let present = self.present(at);
+        present.is_some_and(|found| found.page.delta().is_empty())
+    }
+
+    fn has_changed_much(&self, at: u64, least: usize) -> bool {
+        self.present(at).is_some_and(|found| {
+            found.page.delta().len() as usize > (found.page.rows() / 32).max(least)
+        })
+    }
+
+    fn clear(&self) {
+        let mut writing = self.writing.lock();
+        writing.pending.clear();
+        writing.bytes = 0;
+        for slot in self.slots.load().iter() {
+            slot.spilled.store(None);
+            slot.present.store(Arc::clone(&self.absent));
+            slot.past.store(Arc::default());
+        }
+    }
+
+    fn evict(&self, at: u64, room: &Room<'_>) -> usize {
+        let Some(slot) = self.known_slot(at) else {
+            return 0;
+        };
+        // Written without the lock, for which commits wait.
+        let present = slot.present.load_full();
+        let new = (slot.spilled.load().is_none() && !Arc::ptr_eq(&present, &self.absent))
+            .then(|| Spilled::new(&present, room))
+            .flatten();
+        let mut writing = self.writing.lock();
+        writing.change(&slot, || {
+            if let Some(new) = new.filter(|_| Arc::ptr_eq(&slot.present.load(), &present)) {
+                slot.spilled.store(Some(Arc::new(new)));
+            }
+            slot.present.store(Arc::clone(&self.absent));
+            slot.past.store(Arc::default());
+            if slot.bytes() > room.bytes {
+                slot.spilled.store(None);
+            }
+        });
+        slot.bytes()
+    }
+
+    fn restore(&self, at: u64) -> bool {
+        let Some(slot) = self.known_slot(at).filter(|_| self.present(at).is_none()) else {
+            return false;
+        };
+        let Some(spilled) = slot.spilled.load_full() else {
+            return false;
+        };
+        let page = spilled.whole().map(Guard::into_inner);
+        let mut writing = self.writing.lock();
+        // One that was forgotten or replaced meanwhile has heard of nothing since.
+        let now = slot.spilled.load_full();
+        if now.is_none_or(|now| !Arc::ptr_eq(&now, &spilled)) {
+            return false;
+        }
+        let is_read = page.is_some();
+        writing.change(&slot, || match page {
+            Some(page) => slot.present.store(page),
+            None => slot.spilled.store(None),
+        });
+        is_read
+    }
+
+    fn forget_replaced(&self) -> bool {
+        let mut writing = self.writing.lock();
+        let mut slots = std::mem::take(&mut writing.replaced);
+        slots.retain(|at| {
+            let Some(slot) = self.known_slot(*at) else {
+                return false;
+            };
+            let mut past = Vec::clone(&slot.past.load());
+            past.retain(|it| !is_replaced(it) || it.was_read.swap(false, Ordering::Relaxed));
+            let are_left = past.iter().any(|dated| is_replaced(dated));
+            writing.change(&slot, || slot.past.store(Arc::new(past)));
+            are_left
+        });
+        writing.replaced = slots;
+        !writing.replaced.is_empty()
+    }
+}
