@@ -29,5 +29,5 @@ pub use digest::Checksum;
 pub use existing::ExistingSpace;
 pub use folder::ImportFolder;
 pub use jobs::{Consumed, JobName, Loaded, checksum_of, origin_of, other_loads};
-pub use loader::{Bulk, LoadError, LoadOptions, LoadReport, Observer, load};
+pub use loader::{LoadError, LoadOptions, LoadReport, Observer, load};
 pub use source::{Event, Item, Place, Progress, Reject, Source, SourceError};

@@ -18,15 +18,16 @@
 //! contents := (bytes(length before))…               in the order of the plan
 //! ```
 //!
-//! Rows carry the version of their commit, so the files are written for the version that is next;
-//! should another commit take it, they are written again. Applying flushes the store, takes the
+//! Rows carry the version of their commit, so the files are written for the version that is next,
+//! and other commits wait meanwhile. Applying flushes the store, takes the
 //! files over, writes the commit's own rows and flushes again: a crash in between leaves the state
 //! before the entry and perhaps some of its rows, and replaying the entry writes the same rows. The
 //! files are removed once all of that is durable.
 
+mod conflicts;
 mod ingest;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -43,9 +44,8 @@ use crate::encoding::record::{ElementState, encode_record, normalize_properties}
 use crate::encoding::varint::put_u64;
 use crate::entry::ENTRY_BYTES_MAX;
 use crate::error::{CommitError, GraphError};
-use crate::footprint::{Footprint, WriteKeys, fact};
 use crate::graph::Graph;
-use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
+use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::{Family, SortedFile};
 use crate::leader::Leader;
 use crate::overlay::{OwnToken, both_ways};
@@ -53,6 +53,7 @@ use crate::rows::entry::Touched;
 use crate::rows::meta::{Statistic, TokenKind};
 use crate::rows::{AdjacencyKey, Key, element_key, from_value, label_key, put_bytes};
 use crate::rule::RuleDefinition;
+use crate::rule::fulltext::text_fact;
 use crate::rule::rows::Rows;
 use crate::sequencer::{Body, Proposal};
 use crate::transaction::rules::{check_alone, check_length, not_unique};
@@ -70,8 +71,8 @@ type Entry = (ElementId, u32, u32);
 
 /// Loads new nodes and relationships, batch after batch.
 ///
-/// Not for concurrent use with other writers of the same graph: their transactions and its batches
-/// would keep failing certification, though nothing would break. An element that is refused leaves nothing in its batch.
+/// A batch is certified like a transaction that reads the ends of its relationships and its unique values, and others are
+/// certified against it. An element that is refused leaves nothing in its batch.
 pub struct BulkLoader {
     graph: Arc<Graph>,
     /// The leadership under which it was begun.
@@ -82,22 +83,22 @@ pub struct BulkLoader {
     /// Keys of adjacency, label and property rows to come.
     adjacency: Vec<AdjacencyKey>,
     index: Vec<Key>,
-    /// Who in the batch has which values that are to be unique, as their rows begin; and the rules that say so.
+    /// The [facts](text_fact) of the texts that the batch brings into full-text indexes.
+    texts: Vec<Key>,
+    /// Who in the batch has which values that are to be unique, as their rows begin.
     unique: HashMap<Key, ElementId, foldhash::fast::RandomState>,
-    unique_rules: BTreeSet<IndexId>,
     counts: BTreeMap<Statistic, i64>,
     tokens: Vec<OwnToken>,
     catalog: Arc<Catalog>,
     /// Nodes that are known to exist in the view, or are of the batch.
     known: RoaringTreemap,
-    /// Least and greatest of the ends that lie outside of the batch.
-    ends: Option<(NodeId, NodeId)>,
     /// Whether the store has been told that a load goes on.
     is_loading: bool,
 }
 
 impl Drop for BulkLoader {
     fn drop(&mut self) {
+        self.leader.leave(self.view);
         if self.is_loading {
             // If it fails, files are only merged later than they could be.
             let _ = self.leader.replica.store.set_loading(false);
@@ -113,7 +114,7 @@ impl Graph {
     pub fn bulk(self: &Arc<Self>) -> Result<BulkLoader, GraphError> {
         let leader = self.leader()?;
         Ok(BulkLoader {
-            view: leader.replica.latest(),
+            view: leader.enter(),
             catalog: leader.replica.catalog.load_full(),
             leader,
             graph: Arc::clone(self),
@@ -122,11 +123,10 @@ impl Graph {
             adjacency: Vec::new(),
             index: Vec::new(),
             unique: HashMap::default(),
-            unique_rules: BTreeSet::new(),
+            texts: Vec::new(),
             counts: BTreeMap::new(),
             tokens: Vec::new(),
             known: RoaringTreemap::new(),
-            ends: None,
             is_loading: false,
         })
     }
@@ -195,7 +195,8 @@ impl BulkLoader {
             });
         }
         let mut rows = SmallVec::<[_; 2]>::new();
-        for rule in self.catalog.rules_of(state) {
+        let rules = self.catalog.rules_of(state);
+        for rule in rules.iter().copied() {
             let of_rule = self.checked_rows(rule, element, state)?;
             rows.extend(of_rule.into_iter().map(|row| (rule, row)));
         }
@@ -209,10 +210,12 @@ impl BulkLoader {
             }
             if rule.kind.is_unique() {
                 self.unique.insert(row[..row.len() - 8].into(), element);
-                self.unique_rules.insert(rule.id);
             }
             self.index.push(row);
         }
+        let texts = rules.iter().filter(|rule| rule.kind.is_fulltext());
+        self.texts
+            .extend(texts.map(|rule| text_fact(rule.id, element)));
         Ok(())
     }
 
@@ -290,8 +293,6 @@ impl BulkLoader {
                 }
                 self.known.insert(node.0);
             }
-            let ends = self.ends.get_or_insert((node, node));
-            *ends = (ends.0.min(node), ends.1.max(node));
         }
         let id = self.leader.allocate(Space::Relationships, &[type_id.0])?;
         let id = RelationshipId(id);
@@ -326,37 +327,32 @@ impl BulkLoader {
         self.adjacency.sort_unstable();
         self.index.sort_unstable();
         let tokens = self.token_effects()?;
-        loop {
-            let version = self.leader.last_version().next();
-            let (files, (effect_count, effects_root)) = self.write_and_hash(version, &tokens)?;
+        let keys = Arc::new(self.write_keys());
+        let mut files = Vec::new();
+        let committed = self.leader.commit_as_next(&self.graph, |version| {
+            let (effect_count, effects_root);
+            (files, (effect_count, effects_root)) = self.write_and_hash(version, &tokens)?;
             let plan = self.plan(&tokens, &files)?;
             let contents = match self.leader.log.is_shared() {
                 true => contents(&files)?,
                 false => Vec::new(),
             };
-            let proposal = Proposal {
+            Ok(Proposal {
                 leader: Arc::clone(&self.leader),
                 view: self.view,
                 ahead: Vec::new(),
-                info: info.clone(),
+                info,
                 footprint: Arc::new(self.footprint()),
-                keys: Arc::new(WriteKeys::everything()),
-                body: Body::Ingest {
-                    plan,
-                    contents,
-                    version,
-                },
+                keys,
+                body: Body::Ingest { plan, contents },
                 effect_count,
                 effects_root,
-            };
-            match self.leader.commit(&self.graph, proposal)? {
-                Some(committed) => {
-                    self.begin_next(committed.version);
-                    return Ok(committed);
-                }
-                None => remove_files(&files),
-            }
+            })
+        });
+        if let Err(CommitError::Conflict { .. } | CommitError::ViewTooOld { .. }) = committed {
+            remove_files(&files);
         }
+        committed.inspect(|committed| self.begin_next(committed.version))
     }
 
     /// The effects that give the batch's own names their numbers.
@@ -370,41 +366,20 @@ impl BulkLoader {
         Ok(effects)
     }
 
-    /// What nobody else must have changed since the view.
-    fn footprint(&self) -> Footprint {
-        let mut footprint = Footprint::default();
-        if let Some((first, last)) = self.ends {
-            footprint.range(&fact::node(first), &fact::node(NodeId(last.0 + 1)));
-        }
-        footprint.point(&fact::schema());
-        for token in &self.tokens {
-            footprint.point(&fact::token(token.kind, &token.name));
-        }
-        let unique_rules = self.unique_rules.iter();
-        for rule in unique_rules.filter_map(|id| self.catalog.rule(*id)) {
-            let (lower, upper) = fact::starting_with(fact::index(&rule.prefix()));
-            footprint.range(&lower, &upper);
-        }
-        footprint.coalesce();
-        footprint
-    }
-
-    fn begin_next(&mut self, view: Version) {
-        if view != self.view.next() {
-            // Who committed in between may have deleted nodes.
-            self.known.clear();
-        }
-        self.view = view;
+    /// Begins the batch behind that of a version.
+    fn begin_next(&mut self, committed: Version) {
+        let view = self.leader.enter();
+        self.forget_changed_nodes(committed);
+        self.leader.leave(std::mem::replace(&mut self.view, view));
         self.catalog = self.leader.replica.catalog.load_full();
         self.records.clear();
         self.bytes.clear();
         self.adjacency.clear();
         self.index.clear();
         self.unique.clear();
-        self.unique_rules.clear();
+        self.texts.clear();
         self.counts.clear();
         self.tokens.clear();
-        self.ends = None;
     }
 
     fn records(&self) -> impl Iterator<Item = (ElementId, &[u8])> {

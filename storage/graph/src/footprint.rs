@@ -5,7 +5,7 @@
 //! only counted nodes. A commit is certified against every commit after its view: if one of their
 //! keys lies in one of its ranges, it is refused.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::key_list::{KeyList, order, partition};
@@ -56,6 +56,17 @@ pub(crate) mod fact {
     /// That a node exists or does not.
     pub fn node(id: NodeId) -> Key {
         key(NODE_EXISTS, &id.0.to_be_bytes())
+    }
+
+    /// The node of whose existence a fact is.
+    pub fn read_node(key: &[u8]) -> Option<NodeId> {
+        let id = key.strip_prefix(&[NODE_EXISTS])?.try_into().ok()?;
+        Some(NodeId(u64::from_be_bytes(id)))
+    }
+
+    /// The label or property row that a fact is.
+    pub fn read_index(key: &[u8]) -> Option<&[u8]> {
+        key.strip_prefix(&[INDEX])
     }
 
     /// That a relationship of a type exists or does not.
@@ -218,68 +229,68 @@ impl Footprint {
     }
 }
 
-/// The keys that one commit wrote, sorted.
-#[derive(Clone, Debug, Default)]
+/// The keys that one commit wrote. Many commits have nobody certified against them, so nothing is done ahead.
+#[derive(Debug)]
 pub(crate) struct WriteKeys {
-    keys: KeyList,
-    /// Whether it is not known by keys what was written.
-    is_everything: bool,
+    keys: LazyLock<KeyList, Box<dyn FnOnce() -> KeyList + Send>>,
+    /// Their numbers in their order.
+    order: OnceLock<Box<[usize]>>,
+    size: usize,
 }
 
 impl WriteKeys {
-    pub fn new(keys: &KeyList) -> Self {
-        let mut sorted = keys.empty_alike();
-        sorted.extend(order(keys.len(), |at| keys.get(at)).map(|at| keys.get(at)));
+    pub fn new(mut keys: KeyList) -> Self {
+        keys.shrink();
+        Self::listed_by(keys.len(), keys.size(), || keys)
+    }
+
+    /// About so many keys in a list of so many bytes, which is made when one is asked for.
+    pub fn listed_by(
+        count: usize,
+        bytes: usize,
+        list: impl FnOnce() -> KeyList + Send + 'static,
+    ) -> Self {
         Self {
-            keys: sorted,
-            is_everything: false,
+            keys: LazyLock::new(Box::new(list)),
+            order: OnceLock::new(),
+            size: bytes + size_of::<usize>() * count,
         }
     }
 
-    /// Those of a commit that conflicts with whatever was read.
-    pub fn everything() -> Self {
-        Self {
-            is_everything: true,
-            ..Self::default()
-        }
-    }
-
-    /// Bytes of memory.
+    /// Bytes of memory, once they are listed and sorted.
     pub const fn size(&self) -> usize {
-        self.keys.size()
+        self.size
+    }
+
+    /// All of them, in no particular order.
+    pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
+        (0..self.keys.len()).map(|at| self.keys.get(at))
     }
 
     /// A key that lies in a footprint, which must be coalesced, in words.
     pub fn conflict(&self, footprint: &Footprint) -> Option<String> {
-        if self.is_everything {
-            return (footprint.len() > 0).then(|| "a bulk load".to_owned());
-        }
-        self.first_in(footprint).map(describe)
+        self.one_in(footprint).map(describe)
     }
 
     /// Whether a key lies in a footprint, which must be coalesced.
     pub fn touches(&self, footprint: &Footprint) -> bool {
-        match self.is_everything {
-            true => footprint.len() > 0,
-            false => self.first_in(footprint).is_some(),
-        }
+        self.one_in(footprint).is_some()
     }
 
-    fn first_in(&self, footprint: &Footprint) -> Option<&[u8]> {
+    fn one_in(&self, footprint: &Footprint) -> Option<&[u8]> {
         let (keys, ranges) = (&self.keys, footprint.len());
-        if ranges <= keys.len() {
-            (0..ranges).find_map(|range| {
-                let (lower, upper) = footprint.get(range);
-                let at = partition(keys.len(), |at| keys.get(at) < lower);
-                let key = (at < keys.len()).then(|| keys.get(at));
-                key.filter(|key| *key < upper)
-            })
-        } else {
-            (0..keys.len()).map(|at| keys.get(at)).find(|key| {
+        if ranges > keys.len() {
+            return self.iter().find(|key| {
                 let behind = partition(ranges, |at| footprint.get(at).0 <= *key);
                 behind > 0 && *key < footprint.get(behind - 1).1
-            })
+            });
         }
+        let sorted = || order(keys.len(), |at| keys.get(at)).collect();
+        (0..ranges).find_map(|range| {
+            let (order, (lower, upper)) = (self.order.get_or_init(sorted), footprint.get(range));
+            let first = order.get(order.partition_point(|at| keys.get(*at) < lower))?;
+            Some(keys.get(*first)).filter(|key| *key < upper)
+        })
     }
 }
 
@@ -297,7 +308,7 @@ mod tests {
     fn keys(ids: &[u64]) -> WriteKeys {
         let mut keys = KeyList::default();
         keys.extend(ids.iter().map(|id| fact::node(NodeId(*id))));
-        WriteKeys::new(&keys)
+        WriteKeys::new(keys)
     }
 
     fn footprint(ranges: &[(u64, u64)]) -> Footprint {

@@ -15,7 +15,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 
 use crate::blocks::{Allocator, Space};
 use crate::catalog::Catalog;
@@ -43,6 +43,9 @@ pub(crate) struct Leader {
     names: Mutex<Names>,
     /// What is certified and proposed, in one order. The locks above are taken within it only.
     pub order: Mutex<Order>,
+    /// Shared by commits while they take a version. A bulk batch has it alone, as its rows are written for the next one.
+    /// Taken before room in the log, and before the order.
+    pub versions: RwLock<()>,
     pub marks: Marks,
     end: OnceLock<End>,
 }
@@ -260,6 +263,7 @@ impl Graph {
             allocator: Mutex::new(allocator),
             names: Mutex::new(names),
             order: Mutex::new(order),
+            versions: RwLock::default(),
             marks: Marks::default(),
             end: OnceLock::new(),
         };

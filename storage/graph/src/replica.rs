@@ -303,7 +303,7 @@ impl Replica {
         }
     }
 
-    /// Says to the images what there is: after opening, and after a bulk batch dropped them all.
+    /// Says to the images what there is: after opening, and after a bulk batch.
     pub fn expect_images(&self) {
         self.images.expect(self.everything());
     }

@@ -76,12 +76,11 @@ pub(crate) struct Proposal {
 /// What an entry carries beside its header.
 pub(crate) enum Body {
     Effects(Vec<u8>),
-    /// The plan of a bulk batch whose files were written for a version.
+    /// The plan of a bulk batch.
     Ingest {
         plan: Vec<u8>,
         /// What the files hold, if other members need them.
         contents: Vec<u8>,
-        version: Version,
     },
 }
 
@@ -90,7 +89,7 @@ impl Body {
     fn len(&self) -> usize {
         let bytes = match self {
             Self::Effects(effects) => effects.len(),
-            Self::Ingest { plan, contents, .. } => plan.len() + contents.len(),
+            Self::Ingest { plan, contents } => plan.len() + contents.len(),
         };
         bytes + ENTRY_OVERHEAD_BYTES
     }
@@ -121,17 +120,41 @@ impl Leader {
         self.order.lock().last_version
     }
 
-    /// Certifies a transaction and puts it into the log; waits until it is applied. `None` if it is
-    /// a bulk batch whose version another commit has taken.
-    pub fn commit(
+    /// The commits after the view of a transaction, on their way or applied; `None` if some are forgotten.
+    pub fn commits_after(&self, view: Version) -> Option<Vec<Recent>> {
+        let order = self.order.lock();
+        (view >= order.forgotten_to).then(|| order.after(view).cloned().collect())
+    }
+
+    /// Certifies a transaction and puts it into the log; waits until it is applied.
+    pub fn commit(&self, graph: &Graph, proposal: Proposal) -> Result<Committed, CommitError> {
+        let token = proposal.info.token;
+        let sequenced = self.sequence(graph, proposal, self.versions.read())?;
+        self.finish(graph, token.as_ref(), sequenced)
+    }
+
+    /// The same for what has to know its version before. Other commits wait while it is made.
+    pub fn commit_as_next(
+        &self,
+        graph: &Graph,
+        make: impl FnOnce(Version) -> Result<Proposal, GraphError>,
+    ) -> Result<Committed, CommitError> {
+        let versions = self.versions.write();
+        let proposal = make(self.last_version().next())?;
+        let token = proposal.info.token;
+        let sequenced = self.sequence(graph, proposal, versions)?;
+        self.finish(graph, token.as_ref(), sequenced)
+    }
+
+    /// Certifies a transaction and puts it into the log; then lets go of the [versions](Leader::versions).
+    fn sequence<Guard>(
         &self,
         graph: &Graph,
         proposal: Proposal,
-    ) -> Result<Option<Committed>, CommitError> {
-        let token = proposal.info.token;
+        _versions: Guard,
+    ) -> Result<Sequenced, CommitError> {
         let room = self.reserve(proposal.body.len(), &|| false)?;
-        let sequenced = self.order.lock().sequence(graph, proposal, room)?;
-        self.finish(graph, token.as_ref(), sequenced)
+        self.order.lock().sequence(graph, proposal, room)
     }
 
     /// The same for one of several attempts: those before it in the line go first, and if it loses it takes a
@@ -142,10 +165,11 @@ impl Leader {
         proposal: Proposal,
         attempts: &mut Attempts,
         is_over: IsOver<'_>,
-    ) -> Result<Option<Committed>, CommitError> {
+    ) -> Result<Committed, CommitError> {
         let token = proposal.info.token;
         let sequenced = loop {
             // Kept for this turn only: those who go first need room too.
+            let versions = self.versions.read();
             let room = self.reserve(proposal.body.len(), is_over)?;
             {
                 let mut order = self.order.lock();
@@ -162,7 +186,7 @@ impl Leader {
                 }
                 attempts.stand(&proposal);
             }
-            drop(room);
+            drop((room, versions));
             if !attempts.wait_to_commit(is_over) {
                 return Err(CommitError::Conflict {
                     version: proposal.view,
@@ -179,20 +203,19 @@ impl Leader {
         graph: &Graph,
         token: Option<&[u8; 16]>,
         sequenced: Sequenced,
-    ) -> Result<Option<Committed>, CommitError> {
+    ) -> Result<Committed, CommitError> {
         match sequenced {
-            Sequenced::VersionTaken => Ok(None),
             Sequenced::Before(committed) => {
                 let is_applied = self.wait_for(committed.version, &|| false);
                 // Once the leadership is over, only the rows know whose version it became.
                 if is_applied || self.replica.applied_outcome(token)? == Some(committed) {
-                    return Ok(Some(committed));
+                    return Ok(committed);
                 }
                 let reason = self.failure();
                 let reason =
                     reason.unwrap_or_else(|| "this member stopped leading the graph".to_owned());
                 self.find_out(graph, committed.version, reason)?;
-                Ok(Some(committed))
+                Ok(committed)
             }
             Sequenced::Now(committed, pending) => {
                 let settled = self.settle(pending);
@@ -205,7 +228,7 @@ impl Leader {
                     }
                     settled => settled?,
                 }
-                Ok(Some(committed))
+                Ok(committed)
             }
         }
     }
@@ -217,14 +240,12 @@ impl Leader {
         graph: &Graph,
         proposal: Proposal,
     ) -> Result<(Committed, Box<dyn Pending>), CommitError> {
-        let room = self.reserve(proposal.body.len(), &|| false)?;
-        match self.order.lock().sequence(graph, proposal, room)? {
+        match self.sequence(graph, proposal, self.versions.read())? {
             Sequenced::Now(committed, pending) => Ok((committed, pending)),
             Sequenced::Before(committed) => Err(CommitError::Conflict {
                 version: committed.version,
                 what: "the idempotency token of this commit".to_owned(),
             }),
-            Sequenced::VersionTaken => Err(CommitError::NotLeading),
         }
     }
 
@@ -268,8 +289,6 @@ enum Sequenced {
     /// A commit with the same idempotency token took place.
     Before(Committed),
     Now(Committed, Box<dyn Pending>),
-    /// The rows of a bulk batch are for a version that is no longer the next.
-    VersionTaken,
 }
 
 impl Order {
@@ -328,6 +347,12 @@ impl Order {
         Ok(replica.applied_outcome(Some(token))?)
     }
 
+    /// The recent commits after a view, ascending.
+    fn after(&self, view: Version) -> impl DoubleEndedIterator<Item = &Recent> {
+        let first = self.recent.partition_point(|recent| recent.version <= view);
+        self.recent.range(first..)
+    }
+
     /// Whether nothing that a transaction read has changed since its view. If something has, the error names
     /// the last commit that did it, on its way or not: whoever runs again has to see that one.
     fn certify(&self, proposal: &Proposal) -> Result<(), CommitError> {
@@ -336,11 +361,7 @@ impl Order {
                 view: proposal.view,
             });
         }
-        // Sorted by version: those after the view are at the back.
-        let first = self
-            .recent
-            .partition_point(|recent| recent.version <= proposal.view);
-        for recent in self.recent.range(first..).rev() {
+        for recent in self.after(proposal.view).rev() {
             if proposal.ahead.binary_search(&recent.version).is_ok() {
                 continue;
             }
@@ -366,11 +387,6 @@ impl Order {
             return Ok(Sequenced::Before(committed));
         }
         self.certify(&proposal)?;
-        if let Body::Ingest { version, .. } = &proposal.body
-            && *version != self.last_version.next()
-        {
-            return Ok(Sequenced::VersionTaken);
-        }
         let clock = graph.options.clock.as_ref();
         let (time, asserted) = match proposal.info.asserted_time {
             None => (self.next_time(clock)?, false),
@@ -414,7 +430,7 @@ impl Order {
                 };
                 self.propose(&leader, &entry, Some(room))?
             }
-            Body::Ingest { plan, contents, .. } => {
+            Body::Ingest { plan, contents } => {
                 self.propose_parts(&leader, contents, 0)?;
                 let entry = Entry::Ingest {
                     header: &header,

@@ -451,39 +451,6 @@ fn bad_batches_are_refused() {
 }
 
 #[test]
-fn a_batch_relies_on_nothing_that_others_have_changed() {
-    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options()).unwrap();
-    make_index(&graph);
-    let mut loader = graph.bulk().unwrap();
-    let (person, id) = (loader.label_id("Person"), loader.key_id("id"));
-    let knows = loader.type_id("KNOWS");
-    let gone = loader.create_node(&[], vec![]).unwrap();
-    loader.commit(CommitInfo::default()).unwrap();
-    let transaction = graph.begin(Isolation::Snapshot);
-    transaction.delete_node(Sequence::default(), gone).unwrap();
-    transaction.commit(CommitInfo::default()).unwrap();
-    // This batch does not need the node, and the next one is not certified against its deletion.
-    let other = loader.create_node(&[], vec![]).unwrap();
-    loader.commit(CommitInfo::default()).unwrap();
-    let refused = loader.create_relationship(knows, other, gone, vec![]);
-    assert!(matches!(refused, Err(GraphError::NoSuchEnd(node)) if node == gone));
-
-    let same = || vec![(id, Value::Int(1))];
-    loader.create_node(&[person], same()).unwrap();
-    let transaction = graph.begin(Isolation::Snapshot);
-    transaction
-        .create_node(Sequence::default(), &[person], same())
-        .unwrap();
-    transaction.commit(CommitInfo::default()).unwrap();
-    let refused = loader.commit(CommitInfo::default());
-    assert!(
-        matches!(refused, Err(CommitError::Conflict { .. })),
-        "{refused:?}"
-    );
-    graph.verify().unwrap();
-}
-
-#[test]
 fn the_files_of_a_load_are_merged_when_it_is_over() {
     let directory = tempfile::tempdir().unwrap();
     let store = on_disk(directory.path());
@@ -513,21 +480,5 @@ fn the_files_of_a_load_are_merged_when_it_is_over() {
         "{loaded}, {}",
         bytes()
     );
-    graph.verify().unwrap();
-}
-
-#[test]
-fn a_batch_gives_way_to_a_commit_in_between_and_is_written_again() {
-    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options()).unwrap();
-    let mut loader = graph.bulk().unwrap();
-    let person = loader.label_id("Person");
-    loader.create_node(&[person], vec![]).unwrap();
-    let transaction = graph.begin(Isolation::Serializable);
-    transaction
-        .create_node(Sequence::default(), &[], vec![])
-        .unwrap();
-    transaction.commit(CommitInfo::default()).unwrap();
-    let committed = loader.commit(CommitInfo::default()).unwrap();
-    assert_eq!(committed.version, Version(2));
     graph.verify().unwrap();
 }

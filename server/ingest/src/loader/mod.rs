@@ -86,19 +86,8 @@ pub struct LoadOptions {
     pub existing: Vec<ExistingSpace>,
     /// How many rejects are borne before the load stops; none for any number.
     pub rejects_max: Option<u64>,
-    /// When large batches of new elements are taken over as files.
-    pub bulk: Bulk,
-}
-
-/// When batches are taken over as files, which is faster. Others who write to the graph have to wait for them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Bulk {
-    /// Each batch is a transaction.
-    Never,
-    /// If the graph has no nodes, or nobody has written to it but the job itself.
-    IfAlone,
-    /// Whatever the graph holds.
-    Always,
+    /// Whether large batches of new elements are taken over as files, which is faster than transactions.
+    pub in_bulk: bool,
 }
 
 impl LoadOptions {
@@ -117,7 +106,7 @@ impl LoadOptions {
             create_ends: None,
             existing: Vec::new(),
             rejects_max: Some(0),
-            bulk: Bulk::Always,
+            in_bulk: true,
         }
     }
 }
@@ -206,14 +195,6 @@ pub fn load(
         sequence: job.sequence,
         late: Late::default(),
         defers: source.refers_ahead() && !options.history,
-        in_bulk: match options.bulk {
-            Bulk::Never => false,
-            Bulk::IfAlone => {
-                graph.latest().0 == job.steps.len() as u64
-                    || graph.read_latest().count_nodes(None)? == 0
-            }
-            Bulk::Always => true,
-        },
         bulk: None,
         ahead: Ahead::default(),
         engine: None,
@@ -262,7 +243,6 @@ struct Loader<'a> {
     late: Late,
     /// Whether relationships may wait for their nodes.
     defers: bool,
-    in_bulk: bool,
     bulk: Option<BulkLoader>,
     ahead: Ahead,
     /// Makes constraints and indexes.
@@ -420,7 +400,7 @@ impl Loader<'_> {
         let latest = self.graph.read_latest();
         let rules = latest.catalog().rules();
         let has_constraints = rules.iter().any(|rule| rule.kind.is_constraint());
-        let in_bulk = self.in_bulk
+        let in_bulk = self.options.in_bulk
             && only_creates
             && !self.options.history
             && events.len() >= BULK_EVENTS_MIN

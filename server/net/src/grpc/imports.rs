@@ -13,8 +13,8 @@ use retrograph_errors::{ErrorCode, chain};
 use retrograph_graph::ids::Version;
 use retrograph_graph::{CommitError, GraphError};
 use retrograph_ingest::{
-    Bulk, ExistingSpace, JobName, LoadError, LoadOptions, LoadReport, Observer, Progress, Reject,
-    Source, checksum_of, load, other_loads,
+    ExistingSpace, JobName, LoadError, LoadOptions, LoadReport, Observer, Progress, Reject, Source,
+    checksum_of, load, other_loads,
 };
 use retrograph_proto::v1;
 use retrograph_proto::v1::import_request::Part as Sent;
@@ -279,10 +279,7 @@ impl Api {
         let mut options = options_of(sent, job)?;
         options.actor = actor;
         let mut cluster = self.shared.cluster.iter();
-        options.bulk = match cluster.all(|cluster| cluster.can_apply(BULK_LEVEL)) {
-            true => Bulk::IfAlone,
-            false => Bulk::Never,
-        };
+        options.in_bulk = cluster.all(|cluster| cluster.can_apply(BULK_LEVEL));
         let graph = &target.graph;
         let report = load(graph, &mut source, &options, &mut teller, &is_cancelled);
         let report = report.map_err(stopped)?;

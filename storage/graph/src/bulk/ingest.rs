@@ -8,18 +8,21 @@ use std::path::{Path, PathBuf};
 use retrograph_ledger::Hash;
 use sha2::{Digest, Sha256};
 
-use crate::apply::{Machine, Outcome, Stop};
+use crate::apply::{Change, Machine, Outcome, Stop};
 use crate::catalog::Catalog;
 use crate::commit::CommitHeader;
 use crate::effect::{EffectRef, decode_effect};
 use crate::encoding::DecodeError;
+use crate::encoding::record::RecordRef;
 use crate::encoding::varint::Reader;
 use crate::error::GraphError;
+use crate::ids::{ElementId, Version};
+use crate::key_list::KeyList;
 use crate::kv::{Family, SortedFile, StoreError, WriteBatch};
 use crate::replica::Replica;
 use crate::rows::entry::Touched;
 use crate::rows::meta::{Statistic, read_hash, token_key, token_value};
-use crate::rows::{put_bytes, read_bytes, read_text};
+use crate::rows::{element_key, prefix_end, put_bytes, read_bytes, read_text};
 
 /// The directory of a store's sorted files on their way.
 const INGEST_DIRECTORY: &str = "ingest";
@@ -174,6 +177,12 @@ impl Replica {
         self.store.flush()?;
         self.begin_writing(version);
         self.store.ingest(&files)?;
+        // Pages that nobody reads are not worth following so many changes.
+        let followed = self.images.are_in_use().then(|| {
+            let nodes = plan.touched.nodes.iter().map(|id| ElementId::from(*id));
+            let relationships = plan.touched.relationships.iter().map(|id| (*id).into());
+            nodes.chain(relationships).collect::<Vec<_>>()
+        });
         let outcome = Outcome {
             touched: plan.touched,
             counts: plan.counts,
@@ -182,10 +191,47 @@ impl Replica {
         self.finish_commit(machine, batch, kind, header, outcome)?;
         self.store.flush()?;
         remove_files(&files);
-        for observer in self.observers.load().iter() {
-            observer.ingested(version);
+        match followed {
+            Some(elements) => self.tell_of_created(version, &elements)?,
+            None => {
+                for observer in self.observers.load().iter() {
+                    observer.ingested(version);
+                }
+            }
         }
         self.expect_images();
+        Ok(())
+    }
+
+    /// Tells observers of the elements that the last commit has made, which ascend.
+    fn tell_of_created(&self, version: Version, elements: &[ElementId]) -> Result<(), Stop> {
+        let mut rows = self
+            .store
+            .scan_once(Family::Element, &[], &prefix_end(&[]))?;
+        let mut records = KeyList::default();
+        for element in elements {
+            let key = element_key(*element);
+            if rows.key() != key {
+                rows.seek(&key);
+            }
+            if rows.key() != key {
+                rows.status()?;
+                return Err(Stop::Diverged(format!("its files lack {element:?}")));
+            }
+            records.push(rows.value());
+            rows.next();
+        }
+        let changes = elements.iter().enumerate().map(|(at, element)| {
+            RecordRef::parse(records.get(at)).map(|record| Change {
+                element: *element,
+                before: None,
+                after: Some(record),
+            })
+        });
+        let changes = changes.collect::<Result<Vec<_>, _>>()?;
+        for observer in self.observers.load().iter() {
+            observer.committed(version, &changes);
+        }
         Ok(())
     }
 

@@ -112,7 +112,7 @@ impl GraphRead {
             );
         }
         // Rows that were swept meanwhile would have hidden differences.
-        Ok(first >= self.horizon() && !WriteKeys::new(&keys).touches(&noted.footprint))
+        Ok(first >= self.horizon() && !WriteKeys::new(keys).touches(&noted.footprint))
     }
 
     /// The elements that commits behind one version and up to another changed; `None` if they changed too many, or

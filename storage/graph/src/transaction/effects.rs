@@ -65,7 +65,7 @@ impl Transaction {
     pub(crate) fn commit_by(
         self,
         info: CommitInfo,
-        commit: impl FnOnce(&Graph, Proposal) -> std::result::Result<Option<Committed>, CommitError>,
+        commit: impl FnOnce(&Graph, Proposal) -> std::result::Result<Committed, CommitError>,
     ) -> std::result::Result<Committed, CommitError> {
         let graph = &self.state.graph;
         let changes_schema = !self.state.schema.lock().is_empty();
@@ -78,7 +78,7 @@ impl Transaction {
         if changes_schema {
             graph.build_what_is_new();
         }
-        Ok(committed.expect("only bulk batches are made for one version"))
+        Ok(committed)
     }
 
     /// Commits what was written so far without waiting, and goes on with what it made: many small
@@ -250,7 +250,7 @@ impl Transaction {
         effects.splice(..0, ordered);
         match effects.len() > TRANSACTION_BYTES_MAX {
             true => Err(too_large()),
-            false => Ok((effects, WriteKeys::new(&keys))),
+            false => Ok((effects, WriteKeys::new(keys))),
         }
     }
 }
