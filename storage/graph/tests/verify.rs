@@ -104,6 +104,23 @@ fn a_row_that_was_put_in_is_found() {
 }
 
 #[test]
+fn a_relationship_without_one_of_its_nodes_is_found() {
+    for direction in Direction::ALL {
+        let graph = graph();
+        let node = adjacency(&graph, direction).node;
+        let mut batch = WriteBatch::new();
+        batch.delete(Family::Element, &element_key(node.into()));
+        graph.store().write(batch).unwrap();
+        let found = graph.verify_all_but_commits(&|| Ok::<_, CommitError>(()));
+        let found = format!("{:?}", found.unwrap_err());
+        assert!(
+            found.contains(&format!("has an end at {node:?}")),
+            "{found}"
+        );
+    }
+}
+
+#[test]
 fn a_statement_that_was_changed_is_found() {
     let graph = graph();
     let key = statement_key(&[7; 16]);

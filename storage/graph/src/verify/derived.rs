@@ -3,9 +3,13 @@
 //! Each element is asked for the rows that it has to have, and they are looked up; if there are more than these, each
 //! row is asked for its element. So a row that was taken away is found as well as one that was put in.
 //!
+//! Both ends of a relationship have to be there, too.
+//!
 //! All rows are read by cursors that were opened between two entries, so the graph may be written meanwhile.
 
 use std::sync::Arc;
+
+use roaring::RoaringTreemap;
 
 use crate::catalog::Catalog;
 use crate::encoding::record::RecordRef;
@@ -19,6 +23,7 @@ use crate::rows::{
     read_trailing_node,
 };
 use crate::rule::{RuleDefinition, Target};
+use crate::timeline::TIMELINE_KEY;
 
 /// A row by where it lies.
 type Row = (Family, Key);
@@ -31,6 +36,8 @@ struct Derived<'s> {
     catalog: Arc<Catalog>,
     adjacency: Cursor<'s>,
     index: Cursor<'s>,
+    /// Those that were checked. All come before the first relationship.
+    nodes: RoaringTreemap,
 }
 
 impl Replica {
@@ -70,6 +77,7 @@ impl Replica {
             catalog: self.catalog.load_full(),
             adjacency: all(Family::Adjacency)?,
             index: all(Family::Index)?,
+            nodes: RoaringTreemap::new(),
         };
         let end = prefix_end(&[1]);
         Ok((
@@ -83,12 +91,9 @@ impl Derived<'_> {
     /// Checks that the element of a row has all its rows. Returns how many they are.
     fn check_rows_of(&mut self, key: &[u8], record: &[u8]) -> Result<u64, GraphError> {
         let (element, mut rows) = (read_element_key(key)?, Vec::new());
-        derive(
-            &self.catalog,
-            element,
-            &RecordRef::parse(record)?,
-            &mut rows,
-        )?;
+        let record = RecordRef::parse(record)?;
+        derive(&self.catalog, element, &record, &mut rows)?;
+        self.check_ends(element, &record)?;
         for (family, row) in &rows {
             let cursor = match family {
                 Family::Adjacency => &mut self.adjacency,
@@ -101,6 +106,24 @@ impl Derived<'_> {
             }
         }
         Ok(rows.len() as u64)
+    }
+
+    /// Notes a node; checks that a relationship has its nodes. One with stated times may have ended before them.
+    fn check_ends(&mut self, element: ElementId, record: &RecordRef<'_>) -> Result<(), GraphError> {
+        if let ElementId::Node(node) = element {
+            self.nodes.insert(node.0);
+        }
+        let mut ends = record
+            .ends()
+            .into_iter()
+            .flat_map(|(_, start, end)| [start, end]);
+        match ends.find(|node| !self.nodes.contains(node.0)) {
+            Some(node) if record.property_bytes(TIMELINE_KEY)?.is_none() => {
+                let detail = format!("{element:?} has an end at {node:?}, which is not there");
+                Err(GraphError::corrupt("elements", detail))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Hands over the rows that there are: of adjacency, of labels, and of rules whose rows are complete.
