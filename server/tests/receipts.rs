@@ -11,7 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_differential::generate::{Generator, parameters};
-use retrograph_engine::{Collected, Control, Parameters, QueryError, RowSink, RunOptions, Views};
+use retrograph_engine::{
+    CancelToken, Collected, Control, Parameters, QueryError, RowSink, RunOptions, Views,
+};
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::Family;
 use retrograph_graph::value::Value;
@@ -265,6 +267,64 @@ fn rows_that_were_held_have_the_root_of_rows_hashed_at_once() {
         replayed.unwrap().verdict
     });
     assert_eq!(verdicts.collect::<Vec<_>>(), [Verdict::Identical; 8]);
+}
+
+#[test]
+fn a_replay_ends_with_the_query_that_asked_for_it() {
+    let directory = tempfile::tempdir().unwrap();
+    let database = open(directory.path());
+    let graph = database.create_graph("g").unwrap();
+    let run = |text: &str, options: RunOptions, wants_receipt| {
+        let (scope, sink) = (Scope::Alone(&graph), &mut Collected::default());
+        database.run(
+            scope,
+            text,
+            &Parameters::new(),
+            &options,
+            wants_receipt,
+            sink,
+        )
+    };
+    let long =
+        "MATCH (n) UNWIND range(1, n.size) AS a UNWIND range(a, n.size) AS b RETURN sum(a % b)";
+    for text in ["CREATE ({size: 1})", long, "MATCH (n) SET n.size = 1000000"] {
+        run(text, RunOptions::default(), text == long).unwrap();
+    }
+    let replay = "CALL graph.receipts() YIELD id CALL graph.replay(id, {against: 2}) YIELD verdict RETURN verdict";
+    let timeout = Some(Duration::from_millis(200));
+    let ended = run(
+        replay,
+        RunOptions {
+            timeout,
+            ..RunOptions::default()
+        },
+        false,
+    );
+    assert!(
+        matches!(ended, Err(QueryError::TimedOut { .. })),
+        "{:?}",
+        ended.err()
+    );
+    let token = CancelToken::new();
+    let cancel = Some(token.clone());
+    let cancelling = std::thread::spawn(move || {
+        std::thread::sleep(Duration::from_millis(200));
+        token.cancel();
+    });
+    let ended = run(
+        replay,
+        RunOptions {
+            cancel,
+            ..RunOptions::default()
+        },
+        false,
+    );
+    assert!(
+        matches!(ended, Err(QueryError::Cancelled)),
+        "{:?}",
+        ended.err()
+    );
+    cancelling.join().unwrap();
 }
 
 #[test]

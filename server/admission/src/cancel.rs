@@ -15,6 +15,8 @@ struct Signal {
     is_set: AtomicBool,
     /// Sleeps until it is set, or something else happens.
     sleeper: Mutex<Option<Thread>>,
+    /// Those of a query within which this one runs.
+    outer: Vec<CancelToken>,
 }
 
 /// While it is there, cancelling wakes the thread that asked for it.
@@ -31,6 +33,15 @@ impl CancelToken {
     #[must_use]
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// A token that also counts as cancelled once one of some others is. They wake nobody who watches it.
+    #[must_use]
+    pub fn within(outer: impl IntoIterator<Item = Self>) -> Self {
+        Self(Arc::new(Signal {
+            outer: outer.into_iter().collect(),
+            ..Signal::default()
+        }))
     }
 
     /// Asks the query to end; it fails soon.
@@ -51,6 +62,6 @@ impl CancelToken {
     /// Whether the query was asked to end.
     #[must_use]
     pub fn is_cancelled(&self) -> bool {
-        self.0.is_set.load(Ordering::Relaxed)
+        self.0.is_set.load(Ordering::Relaxed) || self.0.outer.iter().any(Self::is_cancelled)
     }
 }

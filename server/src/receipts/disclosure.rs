@@ -61,7 +61,9 @@ fn prove_row(database: &Arc<Database>) -> Procedure {
                 return Err(RuntimeError::type_error("the number of a row is an integer").into());
             };
             let number = u64::try_from(*number).unwrap_or(0);
-            let proof = database.prove_row(&found.graph, &found.statement, opening, number);
+            let (graph, ending) = (&found.graph, &(context.ending)());
+            let proof = database.prove_row_until(graph, &found.statement, opening, number, ending);
+            (context.check)(0)?;
             let proof = proof.map_err(|error| RuntimeError::argument(chain(&error)))?;
             proof.map_or(Ok(()), |proof| {
                 sink(vec![Value::Bytes(proof.encode().into())])

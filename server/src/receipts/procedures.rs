@@ -365,8 +365,13 @@ fn replay(database: &Arc<Database>) -> Procedure {
             };
             let replayed = match &found.opening {
                 None => Err(ReplayError::NoOpening),
-                Some(opening) => database.replay(&found.graph, &found.statement, opening, against),
+                Some(opening) => {
+                    let ending = &(context.ending)();
+                    database.replay_until(&found.graph, &found.statement, opening, against, ending)
+                }
             };
+            // A replay that was ended with this query has no verdict.
+            (context.check)(0)?;
             let row = match replayed {
                 Ok(replayed) => {
                     let verdict = match replayed.verdict {

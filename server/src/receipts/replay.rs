@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use retrograph_engine::functions::Ending;
 use retrograph_engine::{AsOf, Control, Output, QueryError, RowSink, RunOptions, Views};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
@@ -109,6 +110,18 @@ impl Database {
         opening: &Opening,
         against: Option<Version>,
     ) -> Result<Replay, ReplayError> {
+        self.replay_until(graph, statement, opening, against, &Ending::default())
+    }
+
+    /// The same for a procedure, whose query may be ended.
+    pub(super) fn replay_until(
+        &self,
+        graph: &Arc<Graph>,
+        statement: &Statement,
+        opening: &Opening,
+        against: Option<Version>,
+        ending: &Ending,
+    ) -> Result<Replay, ReplayError> {
         if !may_repeat(statement) {
             return Ok(Replay {
                 verdict: Verdict::NotReplayable,
@@ -120,14 +133,21 @@ impl Database {
         graph.read_at(then).map_err(ReplayError::Pruned)?;
         let valid_at = statement.valid_time.map(SystemTime);
         let is_compared = against.is_some();
-        let again = self.ask_again(graph, (statement, opening), (then, valid_at), is_compared)?;
+        let again = self.ask_again(
+            graph,
+            (statement, opening),
+            (then, valid_at),
+            ending,
+            is_compared,
+        )?;
         let verdict = match again.root == statement.answer {
             true => Verdict::Identical,
             false => Verdict::Differs,
         };
         let mut differences = Vec::new();
         if let Some(version) = against.map(|version| version.min(graph.latest())) {
-            let other = self.ask_again(graph, (statement, opening), (version, None), true)?;
+            let other =
+                self.ask_again(graph, (statement, opening), (version, None), ending, true)?;
             differences.extend(missing(&again.rows, &other.rows, false));
             differences.extend(missing(&other.rows, &again.rows, true));
         }
@@ -149,6 +169,18 @@ impl Database {
         statement: &Statement,
         opening: &Opening,
         number: u64,
+    ) -> Result<Option<RowProof>, ReplayError> {
+        self.prove_row_until(graph, statement, opening, number, &Ending::default())
+    }
+
+    /// The same for a procedure, whose query may be ended.
+    pub(super) fn prove_row_until(
+        &self,
+        graph: &Arc<Graph>,
+        statement: &Statement,
+        opening: &Opening,
+        number: u64,
+        ending: &Ending,
     ) -> Result<Option<RowProof>, ReplayError> {
         if !may_repeat(statement) {
             return Err(ReplayError::Once);
@@ -172,7 +204,7 @@ impl Database {
         let hashed = HashedRows::new(&mut columns, &opening.secret).in_order(statement.order);
         let mut hashed = hashed.keeping(&mut keep);
         let moment = (then, statement.valid_time.map(SystemTime));
-        self.run_again(graph, (statement, opening), moment, &mut hashed)?;
+        self.run_again(graph, (statement, opening), moment, ending, &mut hashed)?;
         let tree = hashed.into_tree().ok_or(ReplayError::Opening)?;
         if tree.root().root != statement.answer {
             return Err(ReplayError::OtherAnswer);
@@ -190,6 +222,7 @@ impl Database {
         graph: &Arc<Graph>,
         (statement, opening): (&Statement, &Opening),
         (version, valid_at): (Version, Option<SystemTime>),
+        ending: &Ending,
         rows: &mut HashedRows<'_>,
     ) -> Result<(), ReplayError> {
         let parameters = read_parameters(&opening.parameters).ok_or(ReplayError::Opening)?;
@@ -206,6 +239,8 @@ impl Database {
             is_anew: true,
             drops_failing_rows: version.0 == statement.version,
             is_read_only: true,
+            cancel: ending.cancel.clone(),
+            timeout: ending.timeout,
             commit: CommitInfo {
                 actor: Arc::clone(&opening.principal),
                 ..CommitInfo::default()
@@ -222,6 +257,7 @@ impl Database {
         graph: &Arc<Graph>,
         (statement, opening): (&Statement, &Opening),
         moment: (Version, Option<SystemTime>),
+        ending: &Ending,
         keeps_rows: bool,
     ) -> Result<Answer, ReplayError> {
         let mut counted = Counted::new();
@@ -234,7 +270,7 @@ impl Database {
         if keeps_rows {
             rows = rows.keeping(&mut keep);
         }
-        self.run_again(graph, (statement, opening), moment, &mut rows)?;
+        self.run_again(graph, (statement, opening), moment, ending, &mut rows)?;
         let root = rows.end().rows.root(&opening.secret, statement.order).root;
         Ok(Answer {
             root,

@@ -139,6 +139,7 @@ impl Evaluator<'_> {
             random: &mut || 0,
             number: 0,
             check: &|_| Ok(()),
+            ending: &Default::default,
             count: &|_| (),
             columns: 0,
             later: None,

@@ -34,7 +34,7 @@ use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
 use crate::base::output::{Ends, Views};
 use crate::base::summary::{Counters, StepProfile};
-use crate::functions::CallContext;
+use crate::functions::{CallContext, Ending};
 use crate::plan::Step;
 use crate::plan::expression::{KeyToken, LabelToken, TypeToken};
 
@@ -209,6 +209,17 @@ static NOBODY: LazyLock<Caller> = LazyLock::new(Caller::default);
 const TICKS: u32 = 4096;
 
 impl Limits {
+    /// What ends another query with this one.
+    fn ending(&self) -> Ending {
+        let tokens = self.cancel.iter().chain(&self.terminated);
+        Ending {
+            cancel: Some(CancelToken::within(tokens.cloned())),
+            timeout: self
+                .deadline
+                .map(|(end, _)| end.saturating_duration_since(Instant::now())),
+        }
+    }
+
     /// Fails if the query was cancelled or has run too long.
     pub(crate) fn check(&self) -> Result<(), QueryError> {
         if self.cancel.as_ref().is_some_and(CancelToken::is_cancelled) {
@@ -595,6 +606,7 @@ impl<'a> Context<'a> {
                 self.limits.check()?;
                 self.charge_at_least("A function or procedure", bytes)
             },
+            ending: &|| self.limits.ending(),
             count: &|rows| self.limits.account.scanned(rows),
             columns: u64::MAX,
             later: None,

@@ -43,6 +43,7 @@ mod upkeep;
 pub(crate) mod vector;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 pub use aggregate::Accumulator;
 pub use past::{CHANGE, compare, instant_named, version_named};
@@ -51,6 +52,7 @@ pub use registry::{AggregateFunction, aggregate, aggregates, all, scalar};
 pub use spatial::point_of;
 pub use temporal::instant_utc;
 
+use retrograph_admission::CancelToken;
 use retrograph_graph::GraphRead;
 use retrograph_graph::value::{Value, ViewNumber};
 
@@ -77,6 +79,8 @@ pub struct CallContext<'a> {
     /// Fails if the query was cancelled or has run too long, or may not hold so many bytes more. For
     /// whatever loops over data.
     pub check: &'a dyn Fn(usize) -> Result<(), QueryError>,
+    /// Gives what ends another query, which a procedure runs, together with this one.
+    pub ending: &'a dyn Fn() -> Ending,
     /// Counts what was read in the graph to find rows, beside the rows.
     pub count: &'a dyn Fn(u64),
     /// The columns that are asked for, a bit for each; see [`CallContext::asks_for`].
@@ -87,6 +91,15 @@ pub struct CallContext<'a> {
     pub caller: &'a Caller,
     /// Views of graphs that were made for the answer; see [`CallContext::show_elements_of`].
     pub made: Vec<GraphRead>,
+}
+
+/// What ends a query before its time; by default nothing but the limit of the engine.
+#[derive(Clone, Debug, Default)]
+pub struct Ending {
+    /// Stops it.
+    pub cancel: Option<CancelToken>,
+    /// How long it may run.
+    pub timeout: Option<Duration>,
 }
 
 /// Gives the next row of a procedure; none at the end.

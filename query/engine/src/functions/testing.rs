@@ -39,6 +39,7 @@ pub(crate) fn with_context<T>(read: &GraphRead, body: impl FnOnce(&mut CallConte
         random: &mut random,
         number: 0,
         check: &|_| Ok(()),
+        ending: &Default::default,
         count: &|_| {},
         columns: u64::MAX,
         later: None,
