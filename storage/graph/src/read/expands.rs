@@ -8,6 +8,8 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
 use crate::footprint::fact;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
+use crate::image::adjacency::AdjacencyPage;
+use crate::image::directory::Found;
 use crate::kv::Family;
 use crate::overlay::Seen;
 use crate::rows::closed::SetRange;
@@ -163,10 +165,31 @@ impl GraphRead {
         direction: Direction,
         types: &[TypeId],
         other: Option<NodeId>,
-        f: &mut dyn FnMut(TypeId, NodeId, RelationshipId),
+        f: &mut impl FnMut(TypeId, NodeId, RelationshipId),
     ) -> Result<()> {
         let page = self.replica.images.adjacency(node, direction, self.rows);
         self.note_adjacency(node, direction, types, other);
+        match page {
+            Some(found) if self.is_plain(Space::Relationships) => {
+                found
+                    .page
+                    .visit(node.0 % BLOCK_IDS, types, other, self.rows.0, f);
+                Ok(())
+            }
+            page => self.adjacency_as_seen(page, node, direction, types, other, f),
+        }
+    }
+
+    /// The same from its page or from rows, where own writes or stated times may count.
+    fn adjacency_as_seen(
+        &self,
+        page: Option<Found<AdjacencyPage>>,
+        node: NodeId,
+        direction: Direction,
+        types: &[TypeId],
+        other: Option<NodeId>,
+        f: &mut dyn FnMut(TypeId, NodeId, RelationshipId),
+    ) -> Result<()> {
         let mut caught = Caught::default();
         let mut visit = |type_id: TypeId, neighbour: NodeId, id: RelationshipId| {
             if other.is_none_or(|other| other == neighbour) && caught.ok(self.is_connecting(id)) {
