@@ -60,6 +60,16 @@ impl SortState {
         let Some((first, others)) = keys.split_first() else {
             return Ok(());
         };
+        let rows_max = self.limit.map_or(usize::MAX, |limit| {
+            limit.saturating_mul(2).saturating_add(SPARE_ROWS)
+        });
+        if self.last_kept.is_none() && batch.rows / 2 > rows_max {
+            // Its first rows tell which of the others need not be taken in.
+            let rows = all_rows(batch.rows);
+            let parts = <[_; 2]>::from(rows.split_at(rows_max + 1));
+            let mut parts = parts.into_iter().map(|rows| batch.gather_all(rows));
+            return parts.try_for_each(|part| self.push(keys, limit, &part, live, context));
+        }
         let mut values: SmallVec<[_; 4]> = smallvec![eval(&first.expression, batch, context)?];
         let batch = match self.within_limit(first, &values[0], batch.rows)? {
             Selected::All => {
@@ -95,7 +105,7 @@ impl SortState {
         self.charged += bytes;
         self.rows.append(&batch, live);
         if let Some(limit) = self.limit
-            && self.rows.rows > limit.saturating_mul(2).saturating_add(SPARE_ROWS)
+            && self.rows.rows > rows_max
         {
             self.prune(keys, limit, live, context);
         }
