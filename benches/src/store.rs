@@ -8,16 +8,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, ensure};
 use clap::Parser;
 use retrograph_engine::{Collected, Engine, EngineSettings, RunOptions};
-use retrograph_graph::kv::{Family, RocksOptions, RocksResources, RocksStore};
+use retrograph_graph::kv::{Family, RocksOptions, RocksResources, RocksStore, StoreStatistics};
 use retrograph_graph::value::Value;
-use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
+use retrograph_graph::{CommitInfo, Graph, GraphOptions, ImageMemory, ImageOptions};
 
 use crate::measure::Cap;
 use crate::resources::compacted_bytes;
 use crate::write::parameters;
 
 /// How a store differs from ours, in words and as RocksDB reads it.
-pub const STORES: [(&str, &str); 10] = [
+pub const STORES: [(&str, &str); 13] = [
     ("as it is", ""),
     (
         "blocks of 4 KiB",
@@ -36,6 +36,10 @@ pub const STORES: [(&str, &str); 10] = [
         "block_based_table_factory={cache_index_and_filter_blocks=false}",
     ),
     (
+        "indexes and filters of files in one piece",
+        "block_based_table_factory={index_type=kBinarySearch;partition_filters=false}",
+    ),
+    (
         "no compression",
         "compression=kNoCompression;bottommost_compression=kNoCompression",
     ),
@@ -52,10 +56,18 @@ pub const STORES: [(&str, &str); 10] = [
         "no flush for deleted rows",
         "memtable_op_scan_flush_trigger=0",
     ),
+    (
+        "bulk files merged by 4",
+        "level0_file_num_compaction_trigger=4",
+    ),
+    (
+        "writers slowed from 20 files on",
+        "level0_slowdown_writes_trigger=20;level0_stop_writes_trigger=36",
+    ),
 ];
 
 /// What is measured: changes a second, kilobytes, and then microseconds.
-pub const FIGURES: [&str; 8] = [
+pub const FIGURES: [&str; 10] = [
     "changes/s",
     "disk, kB",
     "absent row",
@@ -64,6 +76,8 @@ pub const FIGURES: [&str; 8] = [
     "past read",
     "scan",
     "after deletions",
+    "bulk batch",
+    "commit beside it",
 ];
 
 /// How many people one commit is about.
@@ -71,6 +85,9 @@ const COMMIT: i64 = 100;
 
 /// How often each store is read.
 const TURNS: usize = 4;
+
+/// How many batches a bulk load has. With the commits between them it makes about as many files as may lie unmerged.
+const BULK_BATCHES: u32 = 16;
 
 /// Each is asked for all people, in commits.
 const CHANGES: [&str; 3] = [
@@ -163,7 +180,44 @@ pub fn measure(settings: &Settings) -> anyhow::Result<Vec<Vec<f64>>> {
         store.ask("CREATE (:Task {id: $id})", id)?;
         store.ask("MATCH (t:Task) RETURN t.id LIMIT 1", id)
     })?;
+    for (figures, times) in figures.iter_mut().zip(load(&stores)?) {
+        figures.extend(times.map(|time| (time / BULK_BATCHES).as_secs_f64() * 1e6));
+    }
     Ok(figures)
+}
+
+/// Loads relationships in bulk into the stores in turns, with a commit behind each batch. Gives the time of both for each
+/// store; the first has that of merging files.
+fn load(stores: &[Store]) -> anyhow::Result<Vec<[Duration; 2]>> {
+    let mut loads = Vec::new();
+    for store in stores {
+        let mut loader = store.graph.bulk()?;
+        let nodes = (0..store.people).map(|_| loader.create_node(&[], Vec::new()));
+        let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
+        loads.push((loader, nodes));
+    }
+    let mut times = vec![[Duration::ZERO; 2]; stores.len()];
+    for batch in 0..BULK_BATCHES {
+        for ((store, (loader, nodes)), times) in stores.iter().zip(&mut loads).zip(&mut times) {
+            let (begun, pays) = (Instant::now(), loader.type_id("PAYS"));
+            for (at, start) in nodes.iter().enumerate() {
+                let end = nodes[(at * 7_919 + batch as usize * 104_729) % nodes.len()];
+                loader.create_relationship(pays, *start, end, Vec::new())?;
+            }
+            loader.commit(CommitInfo::default())?;
+            store.wait_for_merges();
+            let loaded = Instant::now();
+            store.ask(CHANGES[1], i64::from(batch) * COMMIT % store.people)?;
+            *times = [times[0] + (loaded - begun), times[1] + loaded.elapsed()];
+        }
+    }
+    for ((store, load), times) in stores.iter().zip(loads).zip(&mut times) {
+        let begun = Instant::now();
+        drop(load);
+        store.wait_for_merges();
+        times[0] += begun.elapsed();
+    }
+    Ok(times)
 }
 
 struct Store {
@@ -202,6 +256,17 @@ impl Store {
         };
         store.ask("CREATE CONSTRAINT FOR (p:Person) REQUIRE p.id IS UNIQUE", 0)?;
         Ok(store)
+    }
+
+    fn wait_for_merges(&self) {
+        let is_merging = |store: StoreStatistics| store.running_compactions > 0;
+        loop {
+            // One that is due may not have begun yet.
+            std::thread::sleep(Duration::from_millis(1));
+            if !self.graph.store().statistics().is_some_and(is_merging) {
+                return;
+            }
+        }
     }
 
     /// Runs a query, and gives how many elements and properties it made.

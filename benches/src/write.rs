@@ -42,6 +42,11 @@ const ROWS: (&str, &str) = (
     "UNWIND $rows AS row MATCH (p:Person {id: row.id}), (q:Person {id: row.other}) \
      CREATE (p)-[:KNOWS {since: row.since}]->(q)",
 );
+const MERGED_ROWS: (&str, &str) = (
+    "batch merge",
+    "UNWIND $rows AS row MATCH (p:Person {id: row.other}), (q:Person {id: row.id}) \
+     MERGE (p)-[k:KNOWS]->(q) ON CREATE SET k.since = row.since",
+);
 
 /// Measures the writing families on a graph with `relationships` relationships, and counts what they
 /// wrote.
@@ -66,7 +71,7 @@ pub fn measure(
         .unwrap_or_default();
     let mut written = [0, 0];
     let draw = |number: usize| draws[number % draws.len()];
-    let families = [NODE, RELATIONSHIP, PROPERTY, ROWS];
+    let families = [NODE, RELATIONSHIP, PROPERTY, ROWS, MERGED_ROWS];
     for (name, text) in families
         .into_iter()
         .filter(|(name, _)| settings.wants(name))
@@ -75,6 +80,7 @@ pub fn measure(
             calls: settings.calls,
             time: settings.family_time(),
         };
+        let is_batch = [ROWS.1, MERGED_ROWS.1].contains(&text);
         let engine = cap.time(|number| {
             let of = draw(number);
             let parameters = match text {
@@ -86,9 +92,16 @@ pub fn measure(
                     ("id", Value::Int(of.id)),
                     ("age", Value::Int(rng.random_range(16..=90))),
                 ]),
-                _ if text == ROWS.1 => {
+                _ if is_batch => {
                     let rows: Vec<Value> = (0..BATCH)
-                        .map(|row| fields(&draw(number.wrapping_mul(BATCH) + row)))
+                        .map(|row| {
+                            // Other pairs in each batch, so that a merge makes them.
+                            let other = draw(row + number).other;
+                            fields(&Draw {
+                                other,
+                                ..draw(number.wrapping_mul(BATCH) + row)
+                            })
+                        })
                         .map(|fields| {
                             let entry = |(key, value): (&str, Value)| (Arc::from(key), value);
                             Value::Map(Arc::new(fields.into_iter().map(entry).collect()))
@@ -108,7 +121,7 @@ pub fn measure(
             written[1] += summary.counters.relationships_created;
             Ok(())
         })?;
-        let bytes = if text == ROWS.1 {
+        let bytes = if is_batch {
             BATCH * ROW_BYTES
         } else {
             ENTRY_BYTES

@@ -22,7 +22,7 @@ fn a_quick_run_answers_every_question_right() {
     let questions = QUESTIONS.iter().flat_map(|question| question.texts);
     assert_eq!(report.spellings.len(), questions.count());
     let writes = report.rows.iter().filter(|row| row.mode == "write");
-    assert_eq!(writes.count(), 4);
+    assert_eq!(writes.count(), 5);
     assert_eq!(
         report.json()["families"].as_array().map(Vec::len),
         Some(report.rows.len())
