@@ -4,11 +4,11 @@
 //! threads that got one. A thread that waits sleeps until then, or until its units are back, its time is over,
 //! or it is woken because the query was cancelled.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
+use foldhash::HashMap;
 use parking_lot::Mutex;
 
 use crate::cancel::CancelToken;
@@ -85,7 +85,10 @@ impl Default for Wait<'_> {
     }
 }
 
-type Pools = HashMap<(Arc<str>, Option<Arc<str>>), Weak<Pool>>;
+type Pools = HashMap<(Arc<str>, Option<Arc<str>>), Arc<Pool>>;
+
+/// Beyond so many pools, those that nobody uses are forgotten.
+const POOLS_KEPT: usize = 256;
 
 struct Inside {
     scheduler: Scheduler,
@@ -127,8 +130,8 @@ impl Admission {
         Arc::new(Self {
             inside: Mutex::new(Inside {
                 scheduler: Scheduler::new(terms),
-                threads: HashMap::new(),
-                pools: HashMap::new(),
+                threads: HashMap::default(),
+                pools: HashMap::default(),
             }),
             began: Instant::now(),
             wait_max: settings.wait_max,
@@ -276,13 +279,14 @@ fn known(
     key: (Arc<str>, Option<Arc<str>>),
     make: impl FnOnce() -> Arc<Pool>,
 ) -> Arc<Pool> {
-    if let Some(pool) = pools.get(&key).and_then(Weak::upgrade) {
-        return pool;
+    if let Some(pool) = pools.get(&key) {
+        return Arc::clone(pool);
     }
-    // Those that nobody uses are forgotten while there is something to do anyway.
-    pools.retain(|_, pool| pool.strong_count() > 0);
+    if pools.len() >= POOLS_KEPT {
+        pools.retain(|_, pool| Arc::strong_count(pool) > 1);
+    }
     let pool = make();
-    pools.insert(key, Arc::downgrade(&pool));
+    pools.insert(key, Arc::clone(&pool));
     pool
 }
 
@@ -462,6 +466,17 @@ mod tests {
             });
             assert!(units >= Units::whole(2));
         }
+    }
+
+    #[test]
+    fn budgets_that_nobody_uses_are_forgotten_once_they_are_many() {
+        let door = door(1, LONG);
+        let used = door.pool_of(&somebody("used"));
+        for number in 0..4 * POOLS_KEPT {
+            drop(door.pool_of(&somebody(&number.to_string())));
+            assert!(door.inside.lock().pools.len() <= POOLS_KEPT);
+        }
+        assert!(Arc::ptr_eq(&used, &door.pool_of(&somebody("used"))));
     }
 
     #[test]

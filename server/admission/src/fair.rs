@@ -9,8 +9,10 @@
 //! Over any time in which two wait all along, what they get by weight differs by no more than a quantum and
 //! twice the largest cost (Shreedhar and Varghese 1995), and by what runs meanwhile.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::hash::Hash;
+
+use foldhash::HashMap;
 
 /// The credit that a turn gives to a weight of one, in thousandths of a unit.
 pub const QUANTUM: i64 = 10_000;
@@ -40,7 +42,7 @@ pub struct Ring<K> {
 impl<K> Default for Ring<K> {
     fn default() -> Self {
         Self {
-            flows: HashMap::new(),
+            flows: HashMap::default(),
             ring: VecDeque::new(),
             round: 0,
             turned: 0,

@@ -8,9 +8,11 @@
 //! A few slots are kept for tenants that run nothing, so that one that is there already cannot keep
 //! others waiting for the end of its long queries.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
+
+use foldhash::HashMap;
 
 use crate::bucket::Bucket;
 use crate::fair::Ring;
@@ -46,6 +48,11 @@ impl Terms {
             0 | 1 => 0,
             slots => (slots / 8).max(1),
         }
+    }
+
+    /// Whether no others are free while so many queries run.
+    fn is_scarce(&self, running: u32) -> bool {
+        self.slots.saturating_sub(running) <= self.reserved()
     }
 }
 
@@ -235,6 +242,8 @@ pub struct Scheduler {
     tenants: HashMap<Arc<str>, Tenant>,
     ring: Ring<Arc<str>>,
     tickets: HashMap<TicketId, Ticket>,
+    /// Those that started as they arrived, and have not been named yet.
+    started: Vec<TicketId>,
     running: u32,
     waiting: usize,
     next: u64,
@@ -248,9 +257,10 @@ impl Scheduler {
     pub fn new(terms: Terms) -> Self {
         Self {
             terms,
-            tenants: HashMap::new(),
+            tenants: HashMap::default(),
             ring: Ring::default(),
-            tickets: HashMap::new(),
+            tickets: HashMap::default(),
+            started: Vec::new(),
             running: 0,
             waiting: 0,
             next: 0,
@@ -277,7 +287,7 @@ impl Scheduler {
         tenants.map(|(name, tenant)| (name, tenant.side.running, tenant.side.waiting))
     }
 
-    /// A query is there. It waits until [`Self::dispatch`] names it.
+    /// A query is there. It may run once [`Self::dispatch`] names it.
     ///
     /// # Errors
     /// It cannot wait.
@@ -288,7 +298,7 @@ impl Scheduler {
             .entry(Arc::clone(&of.tenant))
             .or_insert_with(|| Tenant {
                 side: Side::new(&of.tenant_limits, now),
-                users: HashMap::new(),
+                users: HashMap::default(),
                 ring: Ring::default(),
             });
         tenant.side.follow(&of.tenant_limits, now);
@@ -304,6 +314,8 @@ impl Scheduler {
             && self.waiting == 0
             && tenant.side.may_run_one_more()
             && user.side.may_run_one_more();
+        let is_for_others = self.terms.is_scarce(self.running) && tenant.side.running > 0;
+        let mut starts = is_free && !is_for_others;
         for (side, kind, name) in [
             (&mut tenant.side, "the tenant", &of.tenant),
             (&mut user.side, "the user", &of.user),
@@ -314,6 +326,7 @@ impl Scheduler {
                 return Err(Rejected::Units { whose, retry_after });
             }
             let is_free = is_free && wait.is_none_or(|wait| wait.is_zero());
+            starts &= is_free;
             let most = match kind {
                 "the user" => side.limits.queued_max,
                 _ => Some(
@@ -342,18 +355,32 @@ impl Scheduler {
         let id = TicketId(self.next);
         tenant.side.tickets += 1;
         user.side.tickets += 1;
+        // With nobody to take turns with, it need not go round the rings.
+        let charged = starts.then_some((tenant.side.estimate, user.side.estimate));
+        if starts {
+            tenant.side.running += 1;
+            user.side.running += 1;
+            self.running += 1;
+            self.started.push(id);
+        }
         self.tickets.insert(
             id,
             Ticket {
                 tenant: Arc::clone(&of.tenant),
                 user: Arc::clone(&of.user),
-                stage: Stage::Paused,
-                charged: None,
+                stage: if starts {
+                    Stage::Running
+                } else {
+                    Stage::Paused
+                },
+                charged,
                 since: now,
                 ran: Duration::ZERO,
             },
         );
-        self.queue(id);
+        if !starts {
+            self.queue(id);
+        }
         Ok(id)
     }
 
@@ -390,7 +417,7 @@ impl Scheduler {
 
     /// The queries that run from now on, in order.
     pub fn dispatch(&mut self, now: Moment) -> Vec<TicketId> {
-        let mut started = Vec::new();
+        let mut started = std::mem::take(&mut self.started);
         while self.waiting > 0 && self.running < self.terms.slots {
             let Some(id) = self.start_one(now) else {
                 break;
@@ -409,8 +436,7 @@ impl Scheduler {
         {
             tenant.look(now);
         }
-        let free = self.terms.slots - self.running;
-        let is_scarce = free <= self.terms.reserved();
+        let is_scarce = self.terms.is_scarce(self.running);
         let tenants = &self.tenants;
         let name = self.ring.pick(|name| {
             let tenant = tenants.get(name)?;

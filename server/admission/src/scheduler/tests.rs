@@ -40,7 +40,7 @@ struct Load {
 fn simulate(scheduler: &mut Scheduler, loads: &[Load], whole: Duration) -> Vec<f64> {
     let mut got = vec![0.0; loads.len()];
     let mut now = Moment(0);
-    let mut of = HashMap::new();
+    let mut of = HashMap::default();
     let mut ends: Vec<(Moment, TicketId)> = Vec::new();
     for (number, load) in loads.iter().enumerate() {
         for _ in 0..load.clients {
