@@ -264,23 +264,20 @@ impl<S: Read + Write> Client<S> {
         }
     }
 
-    /// Counts the rows that answer [`Self::ask`], without looking into them.
+    /// Counts the rows that answer [`Self::ask`], without looking into them or into what is said of them.
     ///
     /// # Errors
     /// If the query failed, or the connection is gone.
     pub fn count_rows(&mut self) -> Result<u64, ClientError> {
-        self.success()?;
-        let mut rows = 0;
+        let (mut rows, mut is_open) = (0, false);
         loop {
             let message = self.message()?;
-            if message.get(1) == Some(&signature::RECORD) {
-                rows += 1;
-                continue;
+            match message.get(1) {
+                Some(&signature::RECORD) if is_open => rows += 1,
+                Some(&signature::SUCCESS) if is_open => return Ok(rows),
+                Some(&signature::SUCCESS) => is_open = true,
+                _ => return Err(unsuccessful(self.decoded(&message)?)),
             }
-            return match self.decoded(&message)? {
-                Received::Success(_) => Ok(rows),
-                other => Err(unsuccessful(other)),
-            };
         }
     }
 
