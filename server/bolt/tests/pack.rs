@@ -6,6 +6,7 @@ mod values;
 
 use proptest::prelude::*;
 use retrograph_bolt::limits::MessageLimits;
+use retrograph_bolt::message::request::{Portion, Request};
 use retrograph_bolt::pack::{DecodeError, Decoder, Fault};
 use retrograph_bolt::value::{Map, Structure, map};
 use retrograph_bolt::version::SUPPORTED;
@@ -146,6 +147,16 @@ fn sizes_around_every_boundary_are_written_and_read() {
 fn of_a_key_sent_twice_the_last_value_counts() {
     let read = decode(&hex("A2 81 61 01 81 61 02"), dialect(), limits());
     assert_eq!(read, Ok(map([("a", Value::Int(2))]).into()));
+    // PULL {n: 1, qid: 1, n: 2, qid: null}
+    let pull = hex("B1 3F A4 81 6E 01 83 71 69 64 01 81 6E 02 83 71 69 64 C0");
+    let read = Request::decode(&pull, Version::new(5, 8), dialect(), limits());
+    assert_eq!(
+        read,
+        Ok(Request::Pull(Portion {
+            rows: Some(2),
+            result: None
+        }))
+    );
 }
 
 #[test]

@@ -272,8 +272,12 @@ impl Request {
             }));
         }
         let request = match signature {
-            signature::HELLO => Self::Hello(hello(decoder.map()?, version)?),
-            signature::LOGON => Self::Logon(auth_token(&mut Fields::new("LOGON", decoder.map()?))?),
+            signature::HELLO => {
+                Self::Hello(hello(Fields::new("HELLO", decoder.entries()?), version)?)
+            }
+            signature::LOGON => {
+                Self::Logon(auth_token(&mut Fields::new("LOGON", decoder.entries()?))?)
+            }
             signature::LOGOFF => Self::Logoff,
             signature::TELEMETRY => Self::Telemetry {
                 api: decoder.int()?,
@@ -283,11 +287,15 @@ impl Request {
             signature::RUN => Self::Run(Run {
                 query: decoder.string()?.to_owned(),
                 parameters: decoder.map()?,
-                extra: extra(Fields::new("RUN", decoder.map()?), version)?,
+                extra: extra(Fields::new("RUN", decoder.entries()?), version)?,
             }),
-            signature::PULL => Self::Pull(portion(Fields::new("PULL", decoder.map()?))?),
-            signature::DISCARD => Self::Discard(portion(Fields::new("DISCARD", decoder.map()?))?),
-            signature::BEGIN => Self::Begin(extra(Fields::new("BEGIN", decoder.map()?), version)?),
+            signature::PULL => Self::Pull(portion(Fields::new("PULL", decoder.entries()?))?),
+            signature::DISCARD => {
+                Self::Discard(portion(Fields::new("DISCARD", decoder.entries()?))?)
+            }
+            signature::BEGIN => {
+                Self::Begin(extra(Fields::new("BEGIN", decoder.entries()?), version)?)
+            }
             signature::COMMIT => Self::Commit,
             signature::ROLLBACK => Self::Rollback,
             _ => Self::Route(route(&mut decoder, version)?),
@@ -362,14 +370,14 @@ impl Request {
 
 /// The entries of a message's map, taken out by name. Null counts as absent; unknown ones are ignored,
 /// as later drivers may send more.
-struct Fields {
+struct Fields<'m> {
     message: &'static str,
-    map: Map,
+    entries: Vec<(&'m str, Value)>,
 }
 
-impl Fields {
-    const fn new(message: &'static str, map: Map) -> Self {
-        Self { message, map }
+impl<'m> Fields<'m> {
+    const fn new(message: &'static str, entries: Vec<(&'m str, Value)>) -> Self {
+        Self { message, entries }
     }
 
     fn bad(&self, field: &'static str, problem: impl Into<String>) -> RequestError {
@@ -381,7 +389,9 @@ impl Fields {
     }
 
     fn take(&mut self, field: &'static str) -> Option<Value> {
-        self.map.remove(field).filter(|value| *value != Value::Null)
+        // Of keys sent twice, the last one counts.
+        let (_, value) = self.entries.iter_mut().rfind(|(key, _)| *key == field)?;
+        Some(std::mem::take(value)).filter(|value| !matches!(value, Value::Null))
     }
 
     fn wrong<T>(&self, field: &'static str, expected: &str, found: &Value) -> Result<T> {
@@ -446,7 +456,7 @@ fn disabled_field(version: Version) -> &'static str {
     }
 }
 
-fn notifications(fields: &mut Fields, version: Version) -> Result<NotificationFilter> {
+fn notifications(fields: &mut Fields<'_>, version: Version) -> Result<NotificationFilter> {
     if !version.has_notification_filter() {
         return Ok(NotificationFilter::default());
     }
@@ -456,7 +466,7 @@ fn notifications(fields: &mut Fields, version: Version) -> Result<NotificationFi
     })
 }
 
-fn auth_token(fields: &mut Fields) -> Result<AuthToken> {
+fn auth_token(fields: &mut Fields<'_>) -> Result<AuthToken> {
     Ok(AuthToken {
         scheme: fields.text("scheme")?.unwrap_or_else(|| "none".to_owned()),
         principal: fields.text("principal")?,
@@ -465,8 +475,7 @@ fn auth_token(fields: &mut Fields) -> Result<AuthToken> {
     })
 }
 
-fn hello(map: Map, version: Version) -> Result<Hello> {
-    let mut fields = Fields::new("HELLO", map);
+fn hello(mut fields: Fields<'_>, version: Version) -> Result<Hello> {
     let auth = if version.has_logon() {
         None
     } else {
@@ -489,7 +498,7 @@ fn hello(map: Map, version: Version) -> Result<Hello> {
     })
 }
 
-fn extra(mut fields: Fields, version: Version) -> Result<Extra> {
+fn extra(mut fields: Fields<'_>, version: Version) -> Result<Extra> {
     let timeout = match fields.int("tx_timeout")? {
         // Zero says that there is no limit but the server's.
         None | Some(0) => None,
@@ -514,7 +523,7 @@ fn extra(mut fields: Fields, version: Version) -> Result<Extra> {
     })
 }
 
-fn portion(mut fields: Fields) -> Result<Portion> {
+fn portion(mut fields: Fields<'_>) -> Result<Portion> {
     let rows = match fields.int("n")? {
         Some(-1) => None,
         Some(n) if n > 0 => Some(n.unsigned_abs()),
@@ -532,9 +541,9 @@ fn route(decoder: &mut Decoder<'_>, version: Version) -> Result<Route> {
     let context = decoder.map()?;
     let bookmarks = decoder.list(|decoder| Ok(decoder.string()?.to_owned()))?;
     let extra = if version.has_route_extra() {
-        decoder.map()?
+        decoder.entries()?
     } else {
-        [("db".to_owned(), decoder.value()?)].into()
+        vec![("db", decoder.value()?)]
     };
     let mut fields = Fields::new("ROUTE", extra);
     Ok(Route {

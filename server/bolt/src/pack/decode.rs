@@ -267,11 +267,24 @@ impl<'m> Decoder<'m> {
     /// # Errors
     /// If there is none.
     pub fn map(&mut self) -> Result<Map> {
+        let (start, size) = self.map_size()?;
+        self.pairs(start, size)
+    }
+
+    /// Reads a map as it was sent: a key may come twice.
+    pub(crate) fn entries(&mut self) -> Result<Vec<(&'m str, Value)>> {
+        let (start, size) = self.map_size()?;
+        let mut entries = Vec::new();
+        self.each_pair(start, size, |key, value| entries.push((key, value)))?;
+        Ok(entries)
+    }
+
+    /// Where the next map starts, and its size.
+    fn map_size(&mut self) -> Result<(usize, usize)> {
         let start = self.at;
         match self.byte()? {
             marker @ (0xA0..=0xAF | marker::MAP_8..=marker::MAP_32) => {
-                let size = self.size(start, marker, marker::MAP_8)?;
-                self.pairs(start, size)
+                Ok((start, self.size(start, marker, marker::MAP_8)?))
             }
             _ => Err(self.unexpected(start, "a map")),
         }
@@ -396,23 +409,33 @@ impl<'m> Decoder<'m> {
     }
 
     fn pairs(&mut self, start: usize, size: usize) -> Result<Map> {
+        let mut map = Map::new();
+        self.each_pair(start, size, |key, value| {
+            map.insert(key.to_owned(), value);
+        })?;
+        Ok(map)
+    }
+
+    fn each_pair(
+        &mut self,
+        start: usize,
+        size: usize,
+        mut take: impl FnMut(&'m str, Value),
+    ) -> Result<()> {
         self.fits(start, size.saturating_mul(2))?;
         // A node of the tree is at worst half empty.
         self.charge(start, size.saturating_mul(2 * size_of::<(String, Value)>()))?;
         self.enter(start)?;
-        let mut map = Map::new();
         for _ in 0..size {
             let key_at = self.at;
             let key = self.string().map_err(|error| match error.fault {
                 Fault::Unexpected { .. } => self.fault(key_at, Fault::KeyNotString),
                 _ => error,
             })?;
-            let key = key.to_owned();
-            let value = self.value()?;
-            map.insert(key, value);
+            take(key, self.value()?);
         }
         self.depth -= 1;
-        Ok(map)
+        Ok(())
     }
 
     /// Whether so many values, each of a byte at least, can still come.
