@@ -13,6 +13,9 @@ use crate::structure::Dialect;
 use crate::value::Map;
 use crate::version::Version;
 
+/// What the answers to a small query take together.
+const ANSWER_BYTES: usize = 1 << 10;
+
 /// What the server says and allows.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
@@ -351,7 +354,10 @@ impl Connection {
 
     fn respond(&mut self, response: &Response) {
         if let Some(protocol) = &self.protocol {
-            response.encode(&mut self.output, protocol.version, protocol.dialect);
+            if self.output.is_empty() {
+                self.output.reserve(ANSWER_BYTES);
+            }
+            response.encode(&mut self.output, protocol.version);
         }
     }
 

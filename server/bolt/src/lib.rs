@@ -41,6 +41,7 @@ pub use connection::{Connection, Settings};
 pub use failure::Failure;
 pub use limits::Limits;
 pub use machine::{Action, Outcome, State};
+pub use message::metadata::Metadata;
 pub use message::record::Records;
 pub use pack::Encoder;
 pub use structure::Dialect;

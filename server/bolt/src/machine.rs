@@ -20,11 +20,12 @@
 use std::collections::BTreeSet;
 
 use crate::failure::Failure;
+use crate::message::metadata::Metadata;
 use crate::message::request::{
     AuthToken, Extra, Hello, Portion, Request, RequestError, Route, Run,
 };
 use crate::message::response::Response;
-use crate::value::{Map, Value};
+use crate::value::Map;
 use crate::version::Version;
 
 /// The state of a connection after the handshake.
@@ -106,13 +107,13 @@ pub enum Action {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Outcome {
     /// It was done.
-    Done(Map),
+    Done(Metadata),
     /// Rows were sent or passed over.
     Portion {
         /// Whether there are more rows.
         has_more: bool,
         /// If not, what is to be said about the result.
-        metadata: Map,
+        metadata: Metadata,
     },
     /// It failed. What was open is given up.
     Failed(Failure),
@@ -167,7 +168,7 @@ pub struct Machine {
     /// Whether the client has proved who it is.
     is_authenticated: bool,
     /// What HELLO is answered, kept until the client is authenticated.
-    greeting: Map,
+    greeting: Metadata,
     /// The open results of the transaction.
     results: BTreeSet<i64>,
     next_result: i64,
@@ -177,14 +178,14 @@ pub struct Machine {
 impl Machine {
     /// A machine for a connection whose handshake is over.
     #[must_use]
-    pub const fn new(version: Version, results_max: usize) -> Self {
+    pub fn new(version: Version, results_max: usize) -> Self {
         Self {
             version,
             state: State::Negotiation,
             pending: None,
             interrupts: 0,
             is_authenticated: false,
-            greeting: Map::new(),
+            greeting: Metadata::default(),
             results: BTreeSet::new(),
             next_result: 0,
             results_max,
@@ -285,7 +286,7 @@ impl Machine {
             ) => Step::Respond(Response::Ignored),
             (State::Ready, Request::Logoff) => self.act(Pending::Logoff, Action::Logoff),
             (State::Ready, Request::Telemetry { api }) => match api {
-                0..=3 => Step::Respond(Response::Success(Map::new())),
+                0..=3 => Step::Respond(Response::Success(Metadata::default())),
                 _ => self.fail(Failure::invalid(format!(
                     "TELEMETRY knows the interfaces 0 to 3, not {api}"
                 ))),
@@ -366,9 +367,7 @@ impl Machine {
         let next = match pending {
             Pending::Authenticate => {
                 self.is_authenticated = true;
-                let mut greeting = std::mem::take(&mut self.greeting);
-                greeting.append(&mut answer);
-                answer = greeting;
+                answer.append(&std::mem::take(&mut self.greeting));
                 State::Ready
             }
             Pending::Logoff => {
@@ -381,11 +380,12 @@ impl Machine {
             Pending::Run(None) => State::Streaming,
             Pending::Run(Some(result)) => {
                 self.results.insert(result);
-                answer.insert("qid".to_owned(), Value::Int(result));
+                answer.add("qid").int(result);
                 State::TxStreaming
             }
             Pending::Portion(result) if has_more => {
-                answer = [("has_more".to_owned(), Value::Bool(true))].into();
+                answer = Metadata::default();
+                answer.add("has_more").bool(true);
                 match result {
                     None => State::Streaming,
                     Some(_) => State::TxStreaming,
@@ -454,12 +454,12 @@ impl Machine {
         }
         match hello.auth {
             Some(token) => {
-                self.greeting = answer;
+                self.greeting = answer.into();
                 self.act(Pending::Authenticate, Action::Authenticate(token))
             }
             None => {
                 self.state = State::Authentication;
-                Step::Respond(Response::Success(answer))
+                Step::Respond(Response::Success(answer.into()))
             }
         }
     }

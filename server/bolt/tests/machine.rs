@@ -8,7 +8,7 @@ use retrograph_bolt::machine::{Action, State};
 use retrograph_bolt::message::request::{Extra, Portion, Request, Route, Run};
 use retrograph_bolt::message::response::Received;
 use retrograph_bolt::version::SUPPORTED;
-use retrograph_bolt::{Connection, Failure, Limits, Outcome, Value, Version, value::map};
+use retrograph_bolt::{Connection, Failure, Limits, Metadata, Outcome, Value, Version, value::map};
 use retrograph_errors::ErrorCode;
 use support::{Peers, bytes_of, hello, opening, settings, token};
 
@@ -136,9 +136,9 @@ fn success(action: &Action) -> Outcome {
     match action {
         Action::Pull { .. } | Action::Discard { .. } => Outcome::Portion {
             has_more: true,
-            metadata: map::<String, Value, 0>([]),
+            metadata: Metadata::default(),
         },
-        _ => Outcome::Done(map::<String, Value, 0>([])),
+        _ => Outcome::Done(Metadata::default()),
     }
 }
 
@@ -298,7 +298,7 @@ fn a_commit_that_succeeds_although_it_was_interrupted_is_told() {
     peers.send(&Request::Reset);
     peers
         .connection
-        .complete(Outcome::Done(map([("bookmark", "b:1")])));
+        .complete(Outcome::Done(map([("bookmark", "b:1")]).into()));
     let bookmark = Received::Success(map([("bookmark", "b:1")]));
     assert_eq!(peers.read(), [bookmark]);
     assert_eq!(peers.connection.state(), Some(State::Interrupted));

@@ -9,7 +9,7 @@ use retrograph_bolt::machine::Action;
 use retrograph_bolt::message::request::{Extra, Mode, Portion, Request, Route, Run};
 use retrograph_bolt::value::map;
 use retrograph_bolt::version::SUPPORTED;
-use retrograph_bolt::{Connection, Dialect, Limits, Outcome, Value, Version, value::Map};
+use retrograph_bolt::{Connection, Dialect, Limits, Metadata, Outcome, Value, Version};
 use support::{bytes_of, hello, opening, settings, token};
 
 /// An executor that finds everything good and has two rows for each result.
@@ -27,7 +27,7 @@ fn serve(connection: &mut Connection, log: &mut Vec<String>) {
                 connection.complete(portion());
             }
             Action::Discard { .. } => connection.complete(portion()),
-            _ => connection.complete(Outcome::Done(Map::new())),
+            _ => connection.complete(Outcome::Done(Metadata::default())),
         }
     }
 }
@@ -35,7 +35,7 @@ fn serve(connection: &mut Connection, log: &mut Vec<String>) {
 fn portion() -> Outcome {
     Outcome::Portion {
         has_more: false,
-        metadata: map([("type", "r")]),
+        metadata: map([("type", "r")]).into(),
     }
 }
 

@@ -5,21 +5,23 @@
 //! is applied where it was, so there is something to wait for on other members only; a bookmark that stays beyond the
 //! latest version tells of a state that the graph never had or has lost.
 
+use std::fmt::Write;
+
 use retrograph_bolt::Failure;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 
 const PREFIX: &str = "rg";
+const BYTES_MAX: usize = 80;
 
 /// The bookmark of a version.
 pub fn of(graph: &Graph, version: Version) -> Option<String> {
     let identity = graph.identity()?;
     let id = u128::from_be_bytes(identity.graph);
-    Some(format!(
-        "{PREFIX}:{id:032x}:{}:{version}",
-        identity.incarnation
-    ))
+    let (incarnation, mut text) = (identity.incarnation, String::with_capacity(BYTES_MAX));
+    write!(text, "{PREFIX}:{id:032x}:{incarnation}:{version}").ok()?;
+    Some(text)
 }
 
 /// Whether some bookmark is about the graph, and it has got as far as they all say.

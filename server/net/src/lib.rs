@@ -32,6 +32,7 @@ mod socket;
 mod stall;
 mod target;
 mod tcp;
+mod timer;
 pub mod tls;
 pub mod traces;
 mod workers;

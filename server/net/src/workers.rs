@@ -4,12 +4,15 @@
 //! scarce, whoever needs one asks the idle for theirs and waits a moment: more connections than workers can take
 //! turns.
 
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, Sleep, timeout_at};
+
+use crate::timer;
 
 /// A worker's stack: queries may be nested deeply.
 pub const STACK_BYTES: usize = 8 << 20;
@@ -50,7 +53,7 @@ impl Workers {
     /// A permit for one more; waits for it up to a moment, and asks the idle to make it.
     pub async fn permit_until(self: &Arc<Self>, until: Instant) -> Option<WorkerPermit> {
         loop {
-            let mut freed = std::pin::pin!(self.freed.notified());
+            let mut freed = pin!(self.freed.notified());
             // From here on no permit that becomes free is missed.
             freed.as_mut().enable();
             if let Some(permit) = self.permit() {
@@ -63,10 +66,11 @@ impl Workers {
         }
     }
 
-    /// Ends when somebody waits for a permit. While there are plenty, that is listened for only after a moment.
-    pub async fn wanted(&self) {
+    /// Ends when somebody waits for a permit. While there are plenty, that is listened for only a moment after
+    /// `idle_since`.
+    pub async fn wanted(&self, timer: Pin<&mut Sleep>, idle_since: Instant) {
         if self.busy.load(Ordering::Relaxed) < self.max - self.max / 4 {
-            sleep(WAIT / 10).await;
+            timer::until(timer, Some(idle_since + WAIT / 10)).await;
         }
         self.wanted.notified().await;
     }
@@ -96,6 +100,13 @@ impl Drop for WorkerPermit {
 mod tests {
     use super::*;
 
+    async fn wanted(workers: &Workers) {
+        let now = Instant::now();
+        workers
+            .wanted(pin!(tokio::time::sleep_until(now)), now)
+            .await;
+    }
+
     #[tokio::test]
     async fn the_idle_make_place_for_those_who_wait() {
         let workers = Workers::new(2);
@@ -104,7 +115,7 @@ mod tests {
         let idle = {
             let workers = Arc::clone(&workers);
             tokio::spawn(async move {
-                workers.wanted().await;
+                wanted(&workers).await;
                 drop(first);
             })
         };
@@ -123,7 +134,7 @@ mod tests {
         let workers = Workers::new(4);
         let (first, of_idle) = (workers.permit(), Arc::clone(&workers));
         tokio::spawn(async move {
-            of_idle.wanted().await;
+            wanted(&of_idle).await;
             drop(first);
         });
         tokio::task::yield_now().await;

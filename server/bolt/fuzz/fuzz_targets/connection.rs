@@ -9,8 +9,7 @@ use libfuzzer_sys::arbitrary::{self, Arbitrary};
 use libfuzzer_sys::fuzz_target;
 use retrograph_bolt::chunk::write_message;
 use retrograph_bolt::version::SUPPORTED;
-use retrograph_bolt::value::Map;
-use retrograph_bolt::{Action, Connection, Failure, Outcome, Settings, State, Version};
+use retrograph_bolt::{Metadata, Action, Connection, Failure, Outcome, Settings, State, Version};
 
 /// What happens next.
 #[derive(Arbitrary, Debug)]
@@ -100,13 +99,13 @@ fuzz_target!(|input: (u8, Opening<'_>, Vec<Event<'_>>)| {
                     0 => Outcome::Failed(Failure::invalid("no")),
                     1 => Outcome::Portion {
                         has_more: true,
-                        metadata: Map::new(),
+                        metadata: Metadata::default(),
                     },
                     2 => Outcome::Portion {
                         has_more: false,
-                        metadata: Map::new(),
+                        metadata: Metadata::default(),
                     },
-                    _ => Outcome::Done(Map::new()),
+                    _ => Outcome::Done(Metadata::default()),
                 };
                 let is_good = !matches!(outcome, Outcome::Failed(_));
                 has_authenticated |= is_authenticating && is_good;

@@ -1,8 +1,9 @@
 //! Messages: requests of clients, answers of the server.
 //!
 //! A message is a PackStream structure; its signature says which. [`request`] reads those of clients,
-//! [`response`] writes those of servers, [`record`] writes the rows between them.
+//! [`response`] writes those of servers with their [`metadata`], [`record`] writes the rows between them.
 
+pub mod metadata;
 pub mod record;
 pub mod request;
 pub mod response;

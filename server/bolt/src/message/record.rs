@@ -5,6 +5,9 @@ use crate::chunk::write_message;
 use crate::pack::Encoder;
 use crate::structure::Dialect;
 
+/// The room that the first row is given.
+const FIRST_BYTES: usize = 1 << 10;
+
 /// A buffer of RECORD messages, which an executor fills, on a thread of its own if it likes, and hands
 /// to the connection as a whole.
 #[derive(Debug)]
@@ -35,6 +38,9 @@ impl Records {
         write: impl FnOnce(&mut Encoder<'_>, Dialect) -> Result<(), E>,
     ) -> Result<(), E> {
         let start = self.bytes.len();
+        if start == 0 {
+            self.bytes.reserve(FIRST_BYTES);
+        }
         let mut result = Ok(());
         write_message(&mut self.bytes, |out| {
             let mut encoder = Encoder::new(out);

@@ -1,10 +1,10 @@
 //! What the server answers.
 
+use super::metadata::Metadata;
 use super::signature;
 use crate::chunk::write_message;
 use crate::failure::Failure;
 use crate::pack::{DecodeError, Decoder, Encoder, Fault};
-use crate::structure::Dialect;
 use crate::value::{Map, Value};
 use crate::version::Version;
 
@@ -12,7 +12,7 @@ use crate::version::Version;
 #[derive(Clone, Debug, PartialEq)]
 pub enum Response {
     /// It was done.
-    Success(Map),
+    Success(Metadata),
     /// It failed.
     Failure(Failure),
     /// It was passed over, because one before it failed or was interrupted.
@@ -21,13 +21,13 @@ pub enum Response {
 
 impl Response {
     /// Appends the message, in chunks.
-    pub fn encode(&self, out: &mut Vec<u8>, version: Version, dialect: Dialect) {
+    pub fn encode(&self, out: &mut Vec<u8>, version: Version) {
         write_message(out, |out| {
             let mut encoder = Encoder::new(out);
             match self {
                 Self::Success(metadata) => {
                     encoder.structure(signature::SUCCESS, 1);
-                    encoder.entries(metadata, dialect);
+                    metadata.encode(out);
                 }
                 Self::Failure(failure) => {
                     encoder.structure(signature::FAILURE, 1);

@@ -31,17 +31,20 @@ impl<'b> Encoder<'b> {
     }
 
     /// Writes null.
+    #[inline]
     pub fn null(&mut self) {
         self.out.push(marker::NULL);
     }
 
     /// Writes a boolean.
+    #[inline]
     pub fn bool(&mut self, bool: bool) {
         self.out
             .push(if bool { marker::TRUE } else { marker::FALSE });
     }
 
     /// Writes an integer in the smallest form.
+    #[inline]
     pub fn int(&mut self, int: i64) {
         if let Ok(small) = i8::try_from(int) {
             if small < -16 {
@@ -58,6 +61,7 @@ impl<'b> Encoder<'b> {
     }
 
     /// Writes a floating-point number.
+    #[inline]
     pub fn float(&mut self, float: f64) {
         self.marked(marker::FLOAT, &float.to_be_bytes());
     }
@@ -74,6 +78,7 @@ impl<'b> Encoder<'b> {
     }
 
     /// Writes a string.
+    #[inline]
     pub fn string(&mut self, text: &str) {
         let text = &text[..text.floor_char_boundary(SIZE_MAX)];
         self.sized(
@@ -85,6 +90,7 @@ impl<'b> Encoder<'b> {
     }
 
     /// Begins a list of so many items.
+    #[inline]
     pub fn list(&mut self, items: usize) {
         self.sized(
             Some(marker::TINY_LIST),
@@ -94,6 +100,7 @@ impl<'b> Encoder<'b> {
     }
 
     /// Begins a map of so many pairs: a key, written as a string, and a value.
+    #[inline]
     pub fn map(&mut self, pairs: usize) {
         self.sized(
             Some(marker::TINY_MAP),
@@ -103,17 +110,20 @@ impl<'b> Encoder<'b> {
     }
 
     /// Begins a structure with a signature and up to 15 fields.
+    #[inline]
     pub fn structure(&mut self, signature: u8, fields: u8) {
         debug_assert!(fields < 16, "a structure has at most 15 fields");
         self.out.push(marker::STRUCTURE | (fields & 0x0F));
         self.out.push(signature);
     }
 
+    #[inline]
     fn marked(&mut self, marker: u8, bytes: &[u8]) {
         self.out.push(marker);
         self.out.extend_from_slice(bytes);
     }
 
+    #[inline]
     fn sized(&mut self, tiny: Option<u8>, [small, medium, large]: [u8; 3], size: usize) {
         match (tiny, u8::try_from(size), u16::try_from(size)) {
             (Some(tiny), Ok(size), _) if size < 16 => self.out.push(tiny | size),

@@ -7,7 +7,7 @@ use retrograph_bolt::machine::Action;
 use retrograph_bolt::message::request::{AuthToken, Hello, Request};
 use retrograph_bolt::message::response::Received;
 use retrograph_bolt::pack::Decoder;
-use retrograph_bolt::{Connection, Limits, Outcome, Settings, Value, Version, value::Map};
+use retrograph_bolt::{Connection, Limits, Metadata, Outcome, Settings, Value, Version};
 
 /// Both ends of a connection.
 pub struct Peers {
@@ -107,13 +107,13 @@ impl Peers {
     }
 
     pub fn done(&mut self) {
-        self.connection.complete(Outcome::Done(Map::new()));
+        self.connection.complete(Outcome::Done(Metadata::default()));
     }
 
     pub fn portion(&mut self, has_more: bool) {
         self.connection.complete(Outcome::Portion {
             has_more,
-            metadata: Map::new(),
+            metadata: Metadata::default(),
         });
     }
 

@@ -17,6 +17,13 @@ struct Kind {
     condition: &'static str,
 }
 
+/// What every status of GQL carries.
+pub const DIAGNOSTIC_RECORD: [(&str, &str); 3] = [
+    ("OPERATION", ""),
+    ("OPERATION_CODE", "0"),
+    ("CURRENT_SCHEMA", "/"),
+];
+
 const WARNING: &str = "WARNING";
 const INFORMATION: &str = "INFORMATION";
 
@@ -155,7 +162,7 @@ impl Notification {
             notification.insert("position".to_owned(), position);
             return notification;
         }
-        let mut record = diagnostic_record();
+        let mut record = map(DIAGNOSTIC_RECORD);
         record.insert("_severity".to_owned(), severity.into());
         record.insert("_classification".to_owned(), class.into());
         record.insert("_position".to_owned(), position);
@@ -169,15 +176,6 @@ impl Notification {
             ("description", description.into()),
         ])
     }
-}
-
-/// What every status of GQL carries.
-pub fn diagnostic_record() -> Map {
-    map([
-        ("OPERATION", ""),
-        ("OPERATION_CODE", "0"),
-        ("CURRENT_SCHEMA", "/"),
-    ])
 }
 
 #[cfg(test)]

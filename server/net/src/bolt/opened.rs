@@ -9,7 +9,7 @@ use std::mem::replace;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use retrograph_bolt::value::Map;
+use retrograph_bolt::Metadata;
 
 /// How long the answer waits for rows, from when the query was handed to the worker.
 pub const PATIENCE: Duration = Duration::from_millis(2);
@@ -22,14 +22,14 @@ pub struct Opened(Mutex<Answer>);
 enum Answer {
     #[default]
     Unknown,
-    Waits(Map),
+    Waits(Metadata),
     /// Sent, or to be sent as soon as it is known.
     Due,
 }
 
 impl Opened {
     /// The worker leaves the answer here; gets it back if it is not to wait.
-    pub fn leave(&self, answer: Map) -> Option<Map> {
+    pub fn leave(&self, answer: Metadata) -> Option<Metadata> {
         let mut state = self.0.lock();
         if matches!(*state, Answer::Due) {
             return Some(answer);
@@ -39,7 +39,7 @@ impl Opened {
     }
 
     /// Takes the answer, if it waits here. From now on none waits.
-    pub fn take(&self) -> Option<Map> {
+    pub fn take(&self) -> Option<Metadata> {
         match replace(&mut *self.0.lock(), Answer::Due) {
             Answer::Waits(answer) => Some(answer),
             Answer::Unknown | Answer::Due => None,
@@ -54,7 +54,7 @@ mod tests {
 
     #[test]
     fn the_answer_is_sent_once_whoever_comes_first() {
-        let answer = map([("fields", "x")]);
+        let answer = Metadata::from(map([("fields", "x")]));
         let early = Opened::default();
         assert_eq!(early.leave(answer.clone()), None);
         assert_eq!(early.take(), Some(answer.clone()));

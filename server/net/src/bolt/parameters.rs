@@ -1,5 +1,6 @@
 //! Values that clients send.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_bolt::value::{Map, Structure};
@@ -12,12 +13,13 @@ use retrograph_graph::value::temporal::{
 
 /// The parameters of a query.
 pub fn read_all(sent: Map) -> Result<Parameters, Failure> {
-    sent.into_iter()
-        .map(|(name, value)| match read(value) {
-            Ok(value) => Ok((name, value)),
-            Err(problem) => Err(Failure::invalid(format!("parameter `{name}`: {problem}"))),
-        })
-        .collect()
+    let mut parameters = Parameters::new();
+    for (name, value) in sent {
+        let value = read(value)
+            .map_err(|problem| Failure::invalid(format!("parameter `{name}`: {problem}")))?;
+        parameters.insert(name, value);
+    }
+    Ok(parameters)
 }
 
 /// A value.
@@ -36,11 +38,14 @@ pub fn read(sent: Sent) -> Result<Value, String> {
             let items: Vec<Value> = items.into_iter().map(read).collect::<Result<_, _>>()?;
             Value::List(items.into())
         }
-        Sent::Map(map) => Value::Map(Arc::new(
-            map.into_iter()
-                .map(|(key, value)| Ok((key.into(), read(value)?)))
-                .collect::<Result<_, String>>()?,
-        )),
+        Sent::Map(sent) => {
+            // Collecting would sort them, which takes longer for the few keys of a row.
+            let mut map = BTreeMap::new();
+            for (key, value) in sent {
+                map.insert(key.into(), read(value)?);
+            }
+            Value::Map(Arc::new(map))
+        }
         Sent::Structure(structure) => {
             let value = structured(*structure)?;
             if !value.is_well_formed() {

@@ -12,8 +12,7 @@ use std::time::Duration;
 use retrograph_bolt::client::{Client, ClientError, anonymous};
 use retrograph_bolt::message::request::{Extra, Hello, Mode, Portion, Request};
 use retrograph_bolt::message::response::Received;
-use retrograph_bolt::value::Map;
-use retrograph_bolt::{Failure, Outcome, Value};
+use retrograph_bolt::{Failure, Metadata, Outcome, Value};
 use retrograph_engine::{CancelToken, QueryError};
 use retrograph_errors::ErrorCode;
 use retrograph_members::MemberStream;
@@ -216,7 +215,7 @@ impl Relay {
         if matches!(command, Command::Reset) {
             self.open = Open::Nothing;
             let is_usable = self.reset();
-            outbox.send(Vec::new(), Some(Outcome::Done(Map::new())))?;
+            outbox.send(Vec::new(), Some(Outcome::Done(Metadata::default())))?;
             return Ok(is_usable);
         }
         self.note(&mut command);
@@ -341,10 +340,14 @@ impl Relay {
         Ok(Ok(()))
     }
 
-    fn ask(&mut self, request: Request) -> Result<Map, Lost> {
+    fn ask(&mut self, request: Request) -> Result<Metadata, Lost> {
         self.link.send(&[request])?;
         match self.link.receive()? {
-            Received::Success(answer) => Ok(answer),
+            Received::Success(mut answer) => {
+                // The client's own connection tells the number of a result.
+                answer.remove("qid");
+                Ok(answer.into())
+            }
             other => Err(lost(other)),
         }
     }
@@ -367,6 +370,7 @@ impl Relay {
                     if !has_more && self.open == Open::Statement {
                         self.open = Open::Nothing;
                     }
+                    let metadata = metadata.into();
                     Some(Outcome::Portion { has_more, metadata })
                 }
                 Some(other) => {

@@ -9,8 +9,10 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use retrograph_bolt::message::request::AuthToken;
-use retrograph_bolt::value::{Map, map};
-use retrograph_bolt::{Action, Connection, Dialect, Failure, Outcome, Settings, State, Version};
+use retrograph_bolt::value::Map;
+use retrograph_bolt::{
+    Action, Connection, Dialect, Failure, Metadata, Outcome, Settings, State, Version,
+};
 use retrograph_engine::{CancelToken, Reservation, Tickets};
 use retrograph_errors::ErrorCode;
 use retrograph_identity::{Credentials, Secret};
@@ -30,6 +32,7 @@ use crate::identity::{Access, Identity};
 use crate::metrics::End;
 use crate::shared_task::SharedTask;
 use crate::target::Caller;
+use crate::timer::until;
 use crate::workers::{STACK_BYTES, WAIT, WorkerPermit};
 
 /// How much is read at once.
@@ -50,6 +53,10 @@ const STOP_TIME: Duration = Duration::from_secs(2);
 /// How long, and for how many bytes, a connection that is over is read on.
 const LINGER: Duration = Duration::from_millis(500);
 const LINGER_BYTES_MAX: usize = 1 << 20;
+
+/// Timers and other rare events are looked at when there is nothing to read, write or take; and first once in so many turns,
+/// for there may always be.
+const TURNS_PER_LOOK: u32 = 16;
 
 /// The other end of a worker.
 struct Handle {
@@ -111,7 +118,10 @@ enum Event {
     /// The client does not read.
     Stalled,
     Idle,
+    /// The server stops.
     Stop,
+    /// The client's time to end what it has begun is over.
+    Stopped,
 }
 
 impl Session {
@@ -189,7 +199,11 @@ impl Session {
         let stall = self.service.options.stall;
         // Until when the client may end what it has begun, once the server stops.
         let mut stops_at = None;
-        loop {
+        let mut stopping = pin!(stop.changed());
+        let mut due_timer = pin!(sleep_until(moved));
+        let mut limit_timer = pin!(sleep_until(moved));
+        let mut wanted_timer = pin!(sleep_until(moved));
+        for turn in (0..TURNS_PER_LOOK).cycle() {
             self.act();
             self.take_in();
             if sent == unsent.len() {
@@ -198,7 +212,7 @@ impl Session {
                 sent = 0;
                 moved = Instant::now();
                 if !is_unflushed {
-                    taken = Instant::now();
+                    taken = moved;
                 }
             }
             let is_sending = sent < unsent.len();
@@ -212,63 +226,63 @@ impl Session {
                 && !is_sending
                 && !self.connection.is_busy()
                 && self.connection.state() == Some(State::Ready);
+            let is_writing = is_sending || is_unflushed;
             let event = {
                 let worker = self.worker.as_mut();
-                let takes_reply = worker.is_some() && unsent.len() - sent < UNSENT_BYTES_MAX;
-                let reply = async {
-                    match worker {
-                        Some(worker) => worker.replies.recv().await,
-                        None => std::future::pending().await,
+                let worker = worker.filter(|_| unsent.len() - sent < UNSENT_BYTES_MAX);
+                let frequent = pin!(async {
+                    let output = async {
+                        match is_sending {
+                            true => Event::Written(writer.write(&unsent[sent..]).await),
+                            false => Event::Flushed(writer.flush().await),
+                        }
+                    };
+                    let takes_reply = worker.is_some();
+                    let wants_input = self.connection.wants_input();
+                    tokio::select! {
+                        event = output, if is_writing => event,
+                        reply = async { worker?.replies.recv().await }, if takes_reply => Event::Reply(reply),
+                        read = reader.read(&mut input), if wants_input => Event::Read(read),
+                        else => std::future::pending().await,
                     }
-                };
-                let late = async {
-                    match self.authentication_ends {
-                        Some(at) => sleep_until(at).await,
-                        None => std::future::pending().await,
+                });
+                let rare = pin!(async {
+                    let idle_ends = is_idle.then(|| moved + self.service.options.worker_idle);
+                    let limits = [
+                        (stops_at, Event::Stopped),
+                        (self.authentication_ends, Event::Late),
+                        (is_writing.then(|| taken + stall), Event::Stalled),
+                        (idle_ends, Event::Idle),
+                    ];
+                    let limits = limits.into_iter().filter(|(at, _)| at.is_some());
+                    let (limit, reached) = limits
+                        .min_by_key(|(at, _)| *at)
+                        .unwrap_or((None, Event::Idle));
+                    let due = self.opening.as_ref().map(|(at, _)| *at);
+                    let workers = &self.service.shared.workers;
+                    let login = self.login.as_mut();
+                    let logs_in = login.is_some();
+                    tokio::select! {
+                        _ = &mut stopping, if stops_at.is_none() => Event::Stop,
+                        () = until(limit_timer.as_mut(), limit) => reached,
+                        () = until(due_timer.as_mut(), due) => Event::Due,
+                        login = async { login?.await.ok() }, if logs_in => {
+                            Event::LoggedIn(login.unwrap_or_else(|| Err(login_failed())))
+                        }
+                        permit = workers.permit_until(self.waits_until), if !self.waiting.is_empty() => {
+                            Event::WorkerPermit(permit)
+                        }
+                        () = workers.wanted(wanted_timer.as_mut(), moved), if is_idle => Event::Idle,
                     }
-                };
-                let login = async {
-                    match self.login.as_mut() {
-                        Some(login) => login.await,
-                        None => std::future::pending().await,
-                    }
-                };
-                let output = async {
-                    match is_sending {
-                        true => Event::Written(writer.write(&unsent[sent..]).await),
-                        false => Event::Flushed(writer.flush().await),
-                    }
-                };
-                let due = async {
-                    match self.opening {
-                        Some((at, _)) => sleep_until(at).await,
-                        None => std::future::pending().await,
-                    }
-                };
-                let (reply, late, login, due) = (pin!(reply), pin!(late), pin!(login), pin!(due));
-                let workers = &self.service.shared.workers;
-                let waits_until = self.waits_until;
-                let is_waiting = !self.waiting.is_empty();
-                tokio::select! {
-                    _ = stop.changed(), if stops_at.is_none() => Event::Stop,
-                    () = sleep_until(stops_at.unwrap_or(taken)), if stops_at.is_some() => break,
-                    event = output, if is_sending || is_unflushed => event,
-                    reply = reply, if takes_reply => Event::Reply(reply),
-                    login = login => Event::LoggedIn(login.unwrap_or_else(|_| Err(login_failed()))),
-                    permit = workers.permit_until(waits_until), if is_waiting => Event::WorkerPermit(permit),
-                    read = reader.read(&mut input), if self.connection.wants_input() => {
-                        Event::Read(read)
-                    }
-                    () = late => Event::Late,
-                    () = due => Event::Due,
-                    () = sleep_until(taken + stall), if is_sending || is_unflushed => Event::Stalled,
-                    () = sleep_until(moved + self.service.options.worker_idle), if is_idle => Event::Idle,
-                    () = workers.wanted(), if is_idle => Event::Idle,
+                });
+                match turn {
+                    0 => first_of(rare, frequent).await,
+                    _ => first_of(frequent, rare).await,
                 }
             };
             match event {
                 Event::Read(Ok(0) | Err(_)) | Event::Written(Ok(0) | Err(_)) => break,
-                Event::Flushed(Err(_)) => break,
+                Event::Flushed(Err(_)) | Event::Stopped => break,
                 Event::Flushed(Ok(())) => {
                     is_unflushed = false;
                     taken = Instant::now();
@@ -293,7 +307,7 @@ impl Session {
                 }
                 Event::Written(Ok(written)) => {
                     moved = Instant::now();
-                    taken = Instant::now();
+                    taken = moved;
                     is_unflushed = true;
                     sent += written;
                 }
@@ -417,7 +431,7 @@ impl Session {
                     }
                     if let Some(client) = &self.introduced {
                         self.identity = Some(client.clone());
-                        self.connection.complete(Outcome::Done(Map::new()));
+                        self.connection.complete(Outcome::Done(Metadata::default()));
                         continue;
                     }
                     let shared = Arc::clone(&self.service.shared);
@@ -434,7 +448,7 @@ impl Session {
                     self.identity = None;
                     // It acts for whom it was started for.
                     self.worker = None;
-                    self.connection.complete(Outcome::Done(Map::new()));
+                    self.connection.complete(Outcome::Done(Metadata::default()));
                     continue;
                 }
                 Action::Interrupt => {
@@ -468,7 +482,7 @@ impl Session {
                 Action::Route(route) => Command::Route(route),
                 Action::Reset if self.worker.is_none() => {
                     // Nothing is open.
-                    self.connection.complete(Outcome::Done(Map::new()));
+                    self.connection.complete(Outcome::Done(Metadata::default()));
                     continue;
                 }
                 Action::Pull { rows, result } => Command::Pull { rows, result },
@@ -502,7 +516,7 @@ impl Session {
     }
 
     /// Answers RUN whose rows the worker goes on to.
-    fn open(&mut self, opened: Option<Map>) {
+    fn open(&mut self, opened: Option<Metadata>) {
         if let Some(opened) = opened {
             self.connection.complete(Outcome::Done(opened));
             // The client may have had the rows ignored meanwhile.
@@ -527,13 +541,17 @@ impl Session {
         login.count(self.login_began.elapsed(), end);
     }
 
-    fn logged_in(&self) -> Map {
-        match (&self.service.options.advertised, self.connection.version()) {
-            (Some(address), Some(version)) if version.has_home_database() => {
-                map([("advertised_address", address.as_str())])
-            }
-            _ => Map::new(),
+    fn logged_in(&self) -> Metadata {
+        let mut answer = Metadata::default();
+        if let Some(address) = &self.service.options.advertised
+            && self
+                .connection
+                .version()
+                .is_some_and(Version::has_home_database)
+        {
+            answer.add("advertised_address").string(address);
         }
+        answer
     }
 
     fn command(&mut self, command: Command) {
@@ -609,6 +627,15 @@ impl Session {
             Some(retrograph_bolt::Value::String(address)) => address.clone(),
             _ => self.address.to_string(),
         }
+    }
+}
+
+/// What comes first. The second is polled only if the first is not ready.
+async fn first_of<T>(first: impl Future<Output = T>, second: impl Future<Output = T>) -> T {
+    tokio::select! {
+        biased;
+        output = first => output,
+        output = second => output,
     }
 }
 

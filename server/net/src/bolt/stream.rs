@@ -10,8 +10,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use retrograph_bolt::value::{Map, map};
-use retrograph_bolt::{Dialect, Failure, Outcome, Records, Value as Sent};
+use retrograph_bolt::{Dialect, Failure, Metadata, Outcome, Records};
 use retrograph_engine::{Control, QueryError, Reservation, RowSink, Ticket, Views};
 use retrograph_graph::value::Value;
 
@@ -41,7 +40,7 @@ pub struct Rest {
     /// Where each row ends.
     ends: VecDeque<usize>,
     sent: usize,
-    summary: Map,
+    summary: Metadata,
     /// The memory that they take.
     memory: Reservation,
 }
@@ -67,7 +66,7 @@ impl Rest {
         };
         let has_more = !self.ends.is_empty();
         let metadata = if has_more {
-            Map::new()
+            Metadata::default()
         } else {
             std::mem::take(&mut self.summary)
         };
@@ -136,6 +135,7 @@ impl<'w> Stream<'w> {
         dialect: Dialect,
         database: Arc<str>,
     ) -> Self {
+        let started = Instant::now();
         Self {
             inbox,
             outbox,
@@ -145,11 +145,11 @@ impl<'w> Stream<'w> {
             database,
             tells_database: false,
             deadline: None,
-            started: Instant::now(),
+            started,
             kept_bytes_max: 0,
             memory: Reservation::default(),
             records: Records::new(dialect),
-            handed_on: Instant::now(),
+            handed_on: started,
             opened: None,
             fetch: FetchRequest::Drop,
             is_awaited: true,
@@ -159,7 +159,7 @@ impl<'w> Stream<'w> {
     }
 
     /// The query has run to its end.
-    pub fn end(mut self, summary: Map) -> Ended {
+    pub fn end(mut self, summary: Metadata) -> Ended {
         if self.fetch == FetchRequest::Keep {
             self.kept.summary = summary;
             return Ended::Kept(self.kept);
@@ -260,7 +260,7 @@ impl<'w> Stream<'w> {
     fn has_enough(&mut self) -> Result<(), QueryError> {
         self.answer(Outcome::Portion {
             has_more: true,
-            metadata: Map::new(),
+            metadata: Metadata::default(),
         });
         self.wait()
     }
@@ -377,14 +377,14 @@ impl RowSink for Stream<'_> {
     }
 
     fn columns(&mut self, columns: &[Arc<str>]) -> Result<(), QueryError> {
-        let fields: Vec<Sent> = columns.iter().map(|name| (&**name).into()).collect();
+        let mut metadata = Metadata::default();
+        let mut fields = metadata.add("fields");
+        fields.list(columns.len());
+        columns.iter().for_each(|name| fields.string(name));
         let milliseconds = i64::try_from(self.started.elapsed().as_millis()).unwrap_or(i64::MAX);
-        let mut metadata = map([
-            ("fields", Sent::from(fields)),
-            ("t_first", milliseconds.into()),
-        ]);
+        metadata.add("t_first").int(milliseconds);
         if self.tells_database {
-            metadata.insert("db".to_owned(), (&*self.database).into());
+            metadata.add("db").string(&self.database);
         }
         match self.ahead.take() {
             Some(ahead) => {

@@ -1,13 +1,13 @@
 //! What is said about a result when its last row has gone.
 
 use retrograph_bolt::message::request::NotificationFilter;
-use retrograph_bolt::value::{Map, map};
-use retrograph_bolt::{Value, Version};
+use retrograph_bolt::value::map;
+use retrograph_bolt::{Encoder, Metadata, Value, Version};
 use retrograph_cypher::ast::{Clause, Query, SchemaCommand, ShowSubject, StatementBody};
 use retrograph_engine::plan::Access;
 use retrograph_engine::{Consistency, Summary};
 
-use super::notifications::{Notification, diagnostic_record};
+use super::notifications::{DIAGNOSTIC_RECORD, Notification};
 use super::plans;
 use crate::bookmark;
 use crate::target::Target;
@@ -38,56 +38,56 @@ pub fn of(
     version: Version,
     filter: &NotificationFilter,
     is_autocommit: bool,
-) -> Map {
+) -> Metadata {
     let subject = match summary.access {
         Access::Read => Subject::of(query),
         Access::Write | Access::Schema => Subject::Data,
     };
     let milliseconds = i64::try_from(summary.run_time.as_millis()).unwrap_or(i64::MAX);
-    let mut metadata = map([
-        ("db", Value::from(&*target.name)),
-        ("type", kind(summary, subject).into()),
-        ("t_last", milliseconds.into()),
-    ]);
+    let mut metadata = Metadata::default();
+    metadata.add("db").string(&target.name);
+    metadata.add("type").string(kind(summary, subject));
+    metadata.add("t_last").int(milliseconds);
     if is_autocommit
         && let Some(bookmark) = summary
             .version
             .and_then(|version| bookmark::of(&target.graph, version))
     {
-        metadata.insert("bookmark".to_owned(), bookmark.into());
+        metadata.add("bookmark").string(&bookmark);
     }
     if let Some(version) = summary.version {
         // What the answer is about, whoever asks for it again.
-        metadata.insert("version".to_owned(), Value::Int(version.0.cast_signed()));
+        metadata.add("version").int(version.0.cast_signed());
         let consistency = match summary.consistency {
             Consistency::Linearizable => "linearizable",
             Consistency::Bookmark => "bookmark",
             Consistency::AsOf => "as_of",
             Consistency::Local => "local",
         };
-        metadata.insert("consistency".to_owned(), consistency.into());
+        metadata.add("consistency").string(consistency);
     }
     if summary.counters.contains_updates() {
-        metadata.insert("stats".to_owned(), stats(summary).into());
+        stats(summary, metadata.add("stats"));
     } else if subject == Subject::Administration && !is_explained(summary) {
         let stats = map([
             ("contains-system-updates", Value::Bool(true)),
             ("system-updates", 1.into()),
         ]);
-        metadata.insert("stats".to_owned(), stats.into());
+        metadata.add_value("stats", &stats.into());
     }
     if let Some((key, plan)) = plans::of(summary) {
-        metadata.insert(key.to_owned(), plan.into());
+        metadata.add_value(key, &plan.into());
     }
     notify(summary, query, version, filter, &mut metadata);
     metadata
 }
 
 /// What COMMIT is answered.
-pub fn of_commit(version: u64, bookmark: Option<String>) -> Map {
-    let mut answer = map([("version", Value::Int(version.cast_signed()))]);
+pub fn of_commit(version: u64, bookmark: Option<String>) -> Metadata {
+    let mut answer = Metadata::default();
+    answer.add("version").int(version.cast_signed());
     if let Some(bookmark) = bookmark {
-        answer.insert("bookmark".to_owned(), bookmark.into());
+        answer.add("bookmark").string(&bookmark);
     }
     answer
 }
@@ -102,13 +102,15 @@ fn kind(summary: &Summary, subject: Subject) -> &'static str {
     }
 }
 
-fn stats(summary: &Summary) -> Map {
-    let counts = summary.counters.named().into_iter();
-    let mut stats: Map = counts
-        .map(|(name, count)| (name.to_owned(), Value::Int(count.cast_signed())))
-        .collect();
-    stats.insert("contains-updates".to_owned(), Value::Bool(true));
-    stats
+fn stats(summary: &Summary, mut encoder: Encoder<'_>) {
+    let counts = summary.counters.named();
+    encoder.map(counts.len() + 1);
+    for (name, count) in counts {
+        encoder.string(name);
+        encoder.int(count.cast_signed());
+    }
+    encoder.string("contains-updates");
+    encoder.bool(true);
 }
 
 /// What a statement is about that changes nothing in a graph. Clients are told the same of it as by Neo4j.
@@ -127,12 +129,12 @@ enum Subject {
 impl Subject {
     fn of(query: &str) -> Self {
         let beginning = &query.as_bytes()[..query.len().min(LOOK_BYTES)];
-        let mut words = beginning.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_');
+        let words = beginning.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_');
         let is_telling = |word: &[u8]| {
             let mut telling = WORDS.iter();
             telling.any(|telling| word.eq_ignore_ascii_case(telling.as_bytes()))
         };
-        if !words.any(is_telling) {
+        if !words.filter(|word| word.len() > 1).any(is_telling) {
             return Self::Data;
         }
         match retrograph_cypher::parse(query).map(|statement| statement.body) {
@@ -186,17 +188,17 @@ fn notify(
     query: &str,
     version: Version,
     filter: &NotificationFilter,
-    metadata: &mut Map,
+    metadata: &mut Metadata,
 ) {
     let remarks = summary.notifications.iter();
-    let notifications = remarks
+    let notifications: Vec<Value> = remarks
         .map(|remark| Notification::of(&remark.diagnostic, query))
         .filter(|notification| notification.is_wanted(filter))
-        .map(|notification| Value::from(notification.to_map(version)));
+        .map(|notification| Value::from(notification.to_map(version)))
+        .collect();
     if !version.has_statuses() {
-        let notifications: Vec<Value> = notifications.collect();
         if !notifications.is_empty() {
-            metadata.insert("notifications".to_owned(), notifications.into());
+            metadata.add_value("notifications", &notifications.into());
         }
         return;
     }
@@ -207,13 +209,26 @@ fn notify(
     } else {
         ("00000", "note: successful completion")
     };
-    let mut statuses = vec![Value::from(map([
-        ("gql_status", Value::from(status)),
-        ("status_description", description.into()),
-        ("diagnostic_record", diagnostic_record().into()),
-    ]))];
-    statuses.extend(notifications);
-    metadata.insert("statuses".to_owned(), statuses.into());
+    let mut statuses = metadata.add("statuses");
+    statuses.list(1 + notifications.len());
+    statuses.map(3);
+    for text in [
+        "gql_status",
+        status,
+        "status_description",
+        description,
+        "diagnostic_record",
+    ] {
+        statuses.string(text);
+    }
+    statuses.map(DIAGNOSTIC_RECORD.len());
+    for (key, text) in DIAGNOSTIC_RECORD {
+        statuses.string(key);
+        statuses.string(text);
+    }
+    for notification in &notifications {
+        statuses.value(notification, version.dialect());
+    }
 }
 
 #[cfg(test)]

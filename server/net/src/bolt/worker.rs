@@ -6,8 +6,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError};
 use std::time::{Duration, Instant};
 
 use retrograph_bolt::message::request::{Extra, Mode, NotificationFilter, Route, Run};
-use retrograph_bolt::value::Map;
-use retrograph_bolt::{Action, Dialect, Failure, Outcome, Value, Version};
+use retrograph_bolt::{Action, Dialect, Failure, Metadata, Outcome, Value, Version};
 use retrograph_engine::{
     CancelToken, OpenTransaction, Origin, QueryError, Reservation, RunOptions,
 };
@@ -76,7 +75,7 @@ impl Command {
 /// Rows to be sent, and what came of the command if that is known.
 pub struct Reply {
     /// What RUN is answered, if the rows were asked for ahead: the rest is about these.
-    pub opened: Option<Map>,
+    pub opened: Option<Metadata>,
     pub records: Vec<u8>,
     pub outcome: Option<Outcome>,
     /// The memory of rows that take much, until they are sent.
@@ -85,7 +84,7 @@ pub struct Reply {
 
 impl Reply {
     /// RUN is answered, and the rows follow.
-    pub const fn opened(opened: Map) -> Self {
+    pub const fn opened(opened: Metadata) -> Self {
         Self {
             opened: Some(opened),
             records: Vec::new(),
@@ -404,7 +403,7 @@ impl Worker {
             Command::Rollback | Command::Reset => {
                 self.give_up();
                 self.untold = None;
-                Outcome::Done(Map::new())
+                Outcome::Done(Metadata::default())
             }
         };
         self.outbox.send(Vec::new(), Some(outcome))
@@ -482,7 +481,7 @@ impl Worker {
         Ok((target, options, identity))
     }
 
-    fn begin(&mut self, extra: &Extra) -> Result<Map, Failure> {
+    fn begin(&mut self, extra: &Extra) -> Result<Metadata, Failure> {
         let (target, mut options, identity) = self.prepare(extra)?;
         let about = About {
             target: &target,
@@ -504,9 +503,9 @@ impl Worker {
             .engine()
             .begin(&target.graph, options)
             .map_err(|error| failures::of_query(&error, ""))?;
-        let mut answer = Map::new();
+        let mut answer = Metadata::default();
         if self.tells_database(extra) {
-            answer.insert("db".to_owned(), (&*target.name).into());
+            answer.add("db").string(&target.name);
         }
         self.transaction = Some(Transaction {
             open,
@@ -524,7 +523,7 @@ impl Worker {
         self.client.version.has_home_database() && extra.database.is_none()
     }
 
-    fn commit(&mut self) -> Result<Map, Failure> {
+    fn commit(&mut self) -> Result<Metadata, Failure> {
         self.finished.clear();
         let Some(transaction) = self.transaction.take() else {
             return Err(Failure::invalid("no transaction is open"));
@@ -535,7 +534,7 @@ impl Worker {
         Ok(summaries::of_commit(committed.version.0, bookmark))
     }
 
-    fn route(&mut self, route: &Route) -> Result<Map, Failure> {
+    fn route(&mut self, route: &Route) -> Result<Metadata, Failure> {
         let identity = self
             .client
             .caller
@@ -557,7 +556,7 @@ impl Worker {
             None => Servers::only(address),
             Some(cluster) => cluster.servers(address, found.graph_name()),
         };
-        Ok(routing::table(&servers, is_named.then_some(&**name)))
+        Ok(routing::table(&servers, is_named.then_some(&**name)).into())
     }
 
     /// Runs a query by itself or in the open transaction.
@@ -577,16 +576,16 @@ impl Worker {
                 return failed(&self.outbox, failure);
             }
         };
-        let autocommit = match &self.transaction {
-            Some(_) => None,
+        let (autocommit, options) = match &self.transaction {
+            Some(_) => (None, None),
             None => match self.prepare(&run.extra) {
-                Ok(prepared) => Some(prepared),
+                Ok((target, options, identity)) => (Some((target, identity)), Some(options)),
                 Err(failure) => return failed(&self.outbox, failure),
             },
         };
         let tells_database = autocommit.is_some() && self.tells_database(&run.extra);
         let (target, filter) = match (&autocommit, &self.transaction) {
-            (Some((target, ..)), _) => {
+            (Some((target, _)), _) => {
                 let filter = run.extra.notifications.or(&self.client.notifications);
                 (target, filter)
             }
@@ -594,7 +593,7 @@ impl Worker {
             (None, None) => return failed(&self.outbox, Failure::invalid("nothing is open")),
         };
         let span = match (&autocommit, &self.transaction) {
-            (Some((target, _, identity)), _) => {
+            (Some((target, identity)), _) => {
                 let about = About {
                     target,
                     caller: &self.client.caller,
@@ -625,9 +624,8 @@ impl Worker {
         stream.ahead = ahead;
         stream.tells_database = tells_database;
         stream.kept_bytes_max = self.client.kept_bytes_max;
-        let (scope, mut options, wanted) = match (&autocommit, &self.transaction) {
-            (Some((target, options, _)), _) => {
-                let options = options.clone();
+        let (scope, mut options, wanted) = match (options, &self.transaction) {
+            (Some(options), _) => {
                 stream.deadline = options
                     .timeout
                     .and_then(|limit| Some((Instant::now().checked_add(limit)?, limit)));
@@ -676,8 +674,8 @@ impl Worker {
                         Wanted::Promise => "promise",
                         _ => "receipt",
                     };
-                    summary.insert(key.to_owned(), Value::Bytes(stated.receipt));
-                    summary.insert("opening".to_owned(), Value::Bytes(stated.opening));
+                    summary.add(key).bytes(&stated.receipt);
+                    summary.add("opening").bytes(&stated.opening);
                 }
                 if let (Ended::Kept(rest), Some(result)) = (stream.end(summary), result) {
                     self.finished.insert(result, rest);
@@ -702,7 +700,7 @@ fn timed_out(limit: Duration) -> Failure {
     )
 }
 
-fn done(result: Result<Map, Failure>) -> Outcome {
+fn done(result: Result<Metadata, Failure>) -> Outcome {
     match result {
         Ok(answer) => Outcome::Done(answer),
         Err(failure) => Outcome::Failed(failure),
