@@ -161,6 +161,9 @@ fn fill(database: &Database, graph: &Arc<Graph>, people: i64) -> anyhow::Result<
     Ok(graph.warm()?)
 }
 
+/// How often the echo and the query of one connection take turns.
+const TURNS: u32 = 40;
+
 fn measure(
     settings: &Settings,
     database: &Database,
@@ -172,12 +175,14 @@ fn measure(
     // Warm: plans, workers.
     point::closed(load, time / 5)?;
     let within = within(database, graph, load.people, time)?;
-    let echoed = point::echoed(time)?;
     let one = Load {
         connections: 1,
         ..load
     };
-    let alone = point::closed(one, time)?;
+    let [echoed, alone] = point::in_turns(TURNS, |side| match side {
+        0 => point::echoed(time / TURNS),
+        _ => point::closed(one, time / TURNS),
+    })?;
     report.answered("point query in the process", &within);
     report.answered("128 bytes to and fro over a socket", &echoed);
     report.answered("point query over Bolt, 1 connection", &alone);

@@ -43,6 +43,30 @@ pub struct Answered {
     pub times_ns: Histogram<u64>,
 }
 
+/// What two loads come to that take short turns, as the machine's speed drifts. `load` is told which one it is, 0 or 1.
+///
+/// # Errors
+/// Those of a load; or there is no turn.
+pub fn in_turns(
+    turns: u32,
+    load: impl Fn(u32) -> anyhow::Result<Answered>,
+) -> anyhow::Result<[Answered; 2]> {
+    let mut all: [Option<Answered>; 2] = [None, None];
+    for turn in 0..turns {
+        for side in [turn % 2, 1 - turn % 2] {
+            let mut found = load(side)?;
+            found.rate /= f64::from(turns);
+            if let Some(before) = &all[side as usize] {
+                found.rate += before.rate;
+                found.times_ns.add(&before.times_ns)?;
+            }
+            all[side as usize] = Some(found);
+        }
+    }
+    let [first, second] = all.map(|side| side.context("there is no time for a turn"));
+    Ok([first?, second?])
+}
+
 fn histogram() -> anyhow::Result<Histogram<u64>> {
     Ok(Histogram::new_with_bounds(1, 3_600_000_000_000, 3)?)
 }

@@ -4,7 +4,6 @@ use std::hint::black_box;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::Context as _;
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_ledger::sha256;
 use retrograph_server::{Database, ReceiptPolicy};
@@ -79,21 +78,10 @@ fn in_turns(
     turns: u32,
     load: impl Fn() -> anyhow::Result<Answered>,
 ) -> anyhow::Result<[Answered; 2]> {
-    let mut all: [Option<Answered>; 2] = [None, None];
-    for turn in 0..turns {
-        for side in [turn % 2, 1 - turn % 2] {
-            state_answers(database, side.into())?;
-            let mut found = load()?;
-            found.rate /= f64::from(turns);
-            if let Some(before) = &all[side as usize] {
-                found.rate += before.rate;
-                found.times_ns.add(&before.times_ns)?;
-            }
-            all[side as usize] = Some(found);
-        }
-    }
-    let [plain, stated] = all.map(|side| side.context("there is no time for a turn"));
-    Ok([plain?, stated?])
+    point::in_turns(turns, |side| {
+        state_answers(database, side.into())?;
+        load()
+    })
 }
 
 /// Has this share of the answers stated in the ledger.
