@@ -255,6 +255,7 @@ fn joinable_bytes(vector: &Vector, rows: usize) -> usize {
     match vector {
         Vector::Constant(value) => rows.saturating_mul(of(value)),
         Vector::Any(values) => values.iter().map(of).sum(),
+        Vector::Trails { trails, .. } => size_of::<Value>() * trails.relationships(),
         Vector::Dictionary { codes, values } => {
             let longest = values.iter().map(of).max().unwrap_or(0);
             codes.len().saturating_mul(longest)

@@ -2,7 +2,7 @@
 //!
 //! | module | subject |
 //! | --- | --- |
-//! | `vector`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
+//! | `vector`, `trail_list`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
 //! | `scan`, `scan_relationships`, `pushdown`, `kept`, `seek_rows`, `expand`, `bound`, `trail`, `shortest`, `by_length`, `path` | reading the graph |
@@ -61,6 +61,7 @@ mod sort;
 mod stated;
 mod subquery;
 mod trail;
+mod trail_list;
 pub(crate) mod transactions;
 mod unwind;
 pub(crate) mod vector;

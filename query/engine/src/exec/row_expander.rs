@@ -8,6 +8,7 @@ use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
 use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::pipeline::{Flow, Rest};
+use super::trail_list::TrailList;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Slot};
@@ -32,6 +33,7 @@ pub(crate) fn relationship_vector(ids: Vec<RelationshipId>, view: ViewNumber) ->
 pub(crate) enum Added {
     Nodes(Slot, Vec<NodeId>),
     Relationships(Slot, Vec<RelationshipId>),
+    Trails(Slot, TrailList),
     Values(Slot, Vec<Value>),
 }
 
@@ -47,6 +49,10 @@ impl Added {
         match self {
             Self::Nodes(slot, ids) => (*slot, node_vector(part(ids, rows), view)),
             Self::Relationships(slot, ids) => (*slot, relationship_vector(part(ids, rows), view)),
+            Self::Trails(slot, trails) => {
+                let trails = trails.part(rows);
+                (*slot, Vector::Trails { trails, view })
+            }
             Self::Values(slot, values) => (*slot, Vector::from_values(part(values, rows))),
         }
     }
@@ -55,6 +61,7 @@ impl Added {
         match self {
             Self::Nodes(_, ids) => ids.clear(),
             Self::Relationships(_, ids) => ids.clear(),
+            Self::Trails(_, trails) => trails.truncate(0),
             Self::Values(_, values) => values.clear(),
         }
     }

@@ -124,7 +124,7 @@ impl Rows<'_> {
                             slot if slot == scan.start => &starts,
                             _ => &ends,
                         }),
-                        Added::Values(..) => {}
+                        Added::Trails(..) | Added::Values(..) => {}
                     }
                 }
                 if expander.flush_full(context, rest)? == Flow::Stop {

@@ -26,7 +26,8 @@ use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
 use super::scan::known;
-use super::trail::{Neighbours, Range, Step, path_list};
+use super::trail::{Neighbours, Range, Step};
+use super::trail_list::path_list;
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::Slot;
@@ -245,7 +246,7 @@ fn search_rows(
         for path in paths {
             expander.origins.push(number);
             if let Some(Added::Values(_, lists)) = expander.added.first_mut() {
-                lists.push(path_list(&path, false, context.view));
+                lists.push(path_list(&path, context.view));
             }
             if expander.flush_full(context, rest)? == Flow::Stop {
                 return Ok(Flow::Stop);
@@ -306,7 +307,7 @@ impl<'p> Whole<'p> {
         path: &[RelationshipId],
         context: &mut Context<'_>,
     ) -> Result<bool, QueryError> {
-        let list = path_list(path, false, context.view);
+        let list = path_list(path, context.view);
         self.known.set(self.relationships, Vector::Constant(list));
         for (slot, parts) in &self.of.paths {
             let path = eval(parts, &self.known, context)?.into_owned();

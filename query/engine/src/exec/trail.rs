@@ -11,7 +11,6 @@
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use retrograph_graph::ids::{NodeId, RelationshipId, TypeId};
-use retrograph_graph::value::{RelationshipRef, Value, ViewNumber};
 use smallvec::SmallVec;
 
 use super::batch::Batch;
@@ -22,6 +21,7 @@ use super::id_set::IdSet;
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
+use super::trail_list::TrailList;
 use crate::base::error::QueryError;
 use crate::plan::Slot;
 use crate::plan::operator::{Each, Walk};
@@ -163,7 +163,9 @@ pub(crate) fn expand(
         expander.added.push(Added::Nodes(walk.to, Vec::new()));
     }
     if let Some(slot) = relationships {
-        expander.added.push(Added::Values(slot, Vec::new()));
+        expander
+            .added
+            .push(Added::Trails(slot, TrailList::default()));
     }
     let walked = walk_rows(
         trails,
@@ -208,7 +210,7 @@ fn walk_rows(
             let is_reached = match reached.entry((start, target)) {
                 Entry::Occupied(known) => *known.get(),
                 Entry::Vacant(unknown) => {
-                    let look = &mut |node, _: &[_], _: &mut Context<'_>| match node == target {
+                    let look = &mut |node, _: &mut Context<'_>| match node == target {
                         true => Ok(Flow::Stop),
                         false => Ok(Flow::More),
                     };
@@ -222,31 +224,26 @@ fn walk_rows(
                 Flow::Stop => return Ok(Flow::Stop),
             }
         }
-        let mut emit = |node: NodeId,
-                        path: &[RelationshipId],
-                        context: &mut Context<'_>|
-         -> Result<Flow, QueryError> {
-            if target.is_some_and(|target| target != node) {
-                return Ok(Flow::More);
-            }
-            expander.origins.push(number);
-            for added in &mut expander.added {
-                match added {
-                    Added::Nodes(_, ids) => ids.push(node),
-                    Added::Values(_, lists) => {
-                        lists.push(path_list(path, trails.is_reversed, context.view));
-                    }
-                    Added::Relationships(..) => {}
-                }
-            }
-            expander.flush_full(context, rest)
-        };
         if !neighbours.admits(start, row, context)? {
             continue;
         }
+        let mut found = Found {
+            expander,
+            rest,
+            number,
+            target,
+            is_reversed: trails.is_reversed,
+        };
         let flow = match by_reach {
-            true => reach.run(start, row, trails, &neighbours, context, &mut emit)?,
-            false => search.run(start, row, trails, &neighbours, context, &mut emit)?,
+            true => reach.run(
+                start,
+                row,
+                trails,
+                &neighbours,
+                context,
+                &mut |node, context| found.end(node, context),
+            )?,
+            false => search.run(start, row, trails, &neighbours, context, &mut found)?,
         };
         if flow == Flow::Stop {
             return Ok(Flow::Stop);
@@ -255,19 +252,70 @@ fn walk_rows(
     Ok(Flow::More)
 }
 
-/// The list value of a trail.
-pub(crate) fn path_list(path: &[RelationshipId], is_reversed: bool, view: ViewNumber) -> Value {
-    let value = |id: &RelationshipId| Value::Relationship(RelationshipRef { id: *id, view });
-    if is_reversed {
-        Value::List(path.iter().rev().map(value).collect())
-    } else {
-        Value::List(path.iter().map(value).collect())
-    }
+/// Receives a node that is reached.
+type Emit<'e> = dyn FnMut(NodeId, &mut Context<'_>) -> Result<Flow, QueryError> + 'e;
+
+/// Makes rows of what is found for one row.
+struct Found<'f, 'b, 'r> {
+    expander: &'f mut RowExpander<'b>,
+    rest: &'f mut Rest<'r>,
+    /// The number of that row.
+    number: u32,
+    /// The node at which trails have to end, if it is bound.
+    target: Option<NodeId>,
+    is_reversed: bool,
 }
 
-/// Receives the end of a trail with its relationships.
-type Emit<'e> =
-    dyn FnMut(NodeId, &[RelationshipId], &mut Context<'_>) -> Result<Flow, QueryError> + 'e;
+impl Found<'_, '_, '_> {
+    fn is_wanted(&self, end: NodeId) -> bool {
+        self.target.is_none_or(|target| target == end)
+    }
+
+    /// The end of a trail that has no relationships, or whose relationships are not needed.
+    fn end(&mut self, node: NodeId, context: &mut Context<'_>) -> Result<Flow, QueryError> {
+        if !self.is_wanted(node) {
+            return Ok(Flow::More);
+        }
+        self.expander.origins.push(self.number);
+        for added in &mut self.expander.added {
+            match added {
+                Added::Nodes(_, ids) => ids.push(node),
+                Added::Trails(_, trails) => trails.push(&[]),
+                Added::Relationships(..) | Added::Values(..) => {}
+            }
+        }
+        self.expander.flush_full(context, self.rest)
+    }
+
+    /// The trails that go on from a path by one of some steps, whose ends are wanted.
+    fn trails(
+        &mut self,
+        path: &[RelationshipId],
+        mut steps: &[Step],
+        context: &mut Context<'_>,
+    ) -> Result<Flow, QueryError> {
+        while !steps.is_empty() {
+            let (some, others) = steps.split_at(steps.len().min(self.expander.wanted()));
+            steps = others;
+            self.expander
+                .origins
+                .extend(std::iter::repeat_n(self.number, some.len()));
+            for added in &mut self.expander.added {
+                match added {
+                    Added::Nodes(_, ids) => ids.extend(some.iter().map(|(node, _)| *node)),
+                    Added::Trails(_, trails) => {
+                        trails.extend(path, some.iter().map(|(_, id)| *id), self.is_reversed)
+                    }
+                    Added::Relationships(..) | Added::Values(..) => {}
+                }
+            }
+            if self.expander.flush_full(context, self.rest)? == Flow::Stop {
+                return Ok(Flow::Stop);
+            }
+        }
+        Ok(Flow::More)
+    }
+}
 
 /// Enumerates trails depth first. The steps still to be tried at each depth lie one after the other
 /// in one vector.
@@ -287,60 +335,75 @@ impl DepthFirst {
         trails: &Trails<'_>,
         neighbours: &Neighbours<'_>,
         context: &mut Context<'_>,
-        emit: &mut Emit<'_>,
+        found: &mut Found<'_, '_, '_>,
     ) -> Result<Flow, QueryError> {
         let Range { min, max } = trails.range;
         self.steps.clear();
         self.frames.clear();
         self.path.clear();
-        if min == 0 && emit(start, &[], context)? == Flow::Stop {
+        if min == 0 && found.end(start, context)? == Flow::Stop {
             return Ok(Flow::Stop);
         }
-        if max == 0 {
+        if max == 0 || min > max {
             return Ok(Flow::More);
         }
-        // A frame ends where the next one begins; popping truncates, so steps are taken from the
-        // end and the list of a frame is reversed to keep the store's order.
-        self.open(start, row, trails, neighbours, context)?;
-        while let Some(&begin) = self.frames.last() {
-            if self.steps.len() == begin {
+        let mut node = start;
+        loop {
+            let begin = self.steps.len();
+            self.frames.push(begin);
+            neighbours.of(node, row, trails.walk.direction, &mut self.steps, context)?;
+            context.charge_at_least("ExpandVariable", self.steps.len() * size_of::<Step>())?;
+            if self.path.len() + 1 < max as usize {
+                // Steps are taken from the end, and are to keep the store's order.
+                self.steps[begin..].reverse();
+            } else if self.last_steps(begin, found, context)? == Flow::Stop {
+                return Ok(Flow::Stop);
+            }
+            let Some(step) = self.next_step() else {
+                return Ok(Flow::More);
+            };
+            node = step.0;
+            if self.path.len() + 1 >= min as usize
+                && found.is_wanted(node)
+                && found.trails(&self.path, &[step], context)? == Flow::Stop
+            {
+                return Ok(Flow::Stop);
+            }
+            self.path.push(step.1);
+        }
+    }
+
+    /// Takes all steps from one on together, as no trail goes on behind them. Most trails end so.
+    fn last_steps(
+        &mut self,
+        begin: usize,
+        found: &mut Found<'_, '_, '_>,
+        context: &mut Context<'_>,
+    ) -> Result<Flow, QueryError> {
+        let mut end = begin;
+        for at in begin..self.steps.len() {
+            let step @ (node, id) = self.steps[at];
+            self.steps[end] = step;
+            end += usize::from(found.is_wanted(node) && self.path.iter().all(|used| *used != id));
+        }
+        let flow = found.trails(&self.path, &self.steps[begin..end], context);
+        self.steps.truncate(begin);
+        flow
+    }
+
+    /// The next step to try; the path is taken back to where it begins.
+    fn next_step(&mut self) -> Option<Step> {
+        loop {
+            if self.steps.len() == *self.frames.last()? {
                 self.frames.pop();
                 self.path.pop();
                 continue;
             }
-            let Some((node, id)) = self.steps.pop() else {
-                break;
-            };
-            if self.path.contains(&id) {
-                continue;
-            }
-            self.path.push(id);
-            let depth = self.path.len();
-            if depth >= min as usize && emit(node, &self.path, context)? == Flow::Stop {
-                return Ok(Flow::Stop);
-            }
-            if depth < max as usize {
-                self.open(node, row, trails, neighbours, context)?;
-            } else {
-                self.path.pop();
+            let step = self.steps.pop()?;
+            if !self.path.contains(&step.1) {
+                return Some(step);
             }
         }
-        Ok(Flow::More)
-    }
-
-    fn open(
-        &mut self,
-        node: NodeId,
-        row: usize,
-        trails: &Trails<'_>,
-        neighbours: &Neighbours<'_>,
-        context: &mut Context<'_>,
-    ) -> Result<(), QueryError> {
-        let begin = self.steps.len();
-        self.frames.push(begin);
-        neighbours.of(node, row, trails.walk.direction, &mut self.steps, context)?;
-        self.steps[begin..].reverse();
-        context.charge_at_least("ExpandVariable", self.steps.len() * size_of::<Step>())
     }
 }
 
@@ -380,7 +443,7 @@ impl Reach {
         self.visited.insert(start.0);
         // Whether the start has been emitted or need not be.
         let mut returned = min == 0;
-        if min == 0 && emit(start, &[], context)? == Flow::Stop {
+        if min == 0 && emit(start, context)? == Flow::Stop {
             return Ok(Flow::Stop);
         }
         let mut depth = 0;
@@ -395,7 +458,7 @@ impl Reach {
                     let (neighbour, id) = self.steps[step];
                     if !returned && self.closes_cycle(start, node, depth, (neighbour, id), trails) {
                         returned = true;
-                        if emit(start, &[], context)? == Flow::Stop {
+                        if emit(start, context)? == Flow::Stop {
                             return Ok(Flow::Stop);
                         }
                     }
@@ -406,7 +469,7 @@ impl Reach {
                             self.branches.insert(neighbour, (depth, branch));
                         }
                         self.next.push(neighbour);
-                        if emit(neighbour, &[], context)? == Flow::Stop {
+                        if emit(neighbour, context)? == Flow::Stop {
                             return Ok(Flow::Stop);
                         }
                     }

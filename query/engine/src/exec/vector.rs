@@ -11,6 +11,8 @@ use retrograph_graph::ids::{NodeId, RelationshipId};
 use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
 use retrograph_graph::{NULL_CODE, ShownIn};
 
+use super::trail_list::{TrailList, path_list};
+
 /// The id that stands for null in [`Vector::Nodes`] and [`Vector::Relationships`]; the top 16 bits of
 /// real ids are a partition and never all ones.
 pub(crate) const NULL_ID: u64 = u64::MAX;
@@ -35,6 +37,8 @@ pub(crate) enum Vector {
         ids: Vec<RelationshipId>,
         view: ViewNumber,
     },
+    /// Lists of relationships seen in one view.
+    Trails { trails: TrailList, view: ViewNumber },
     /// Integers.
     Int { values: Vec<i64>, nulls: Nulls },
     /// Floats.
@@ -246,6 +250,7 @@ impl Vector {
                 RelationshipId(NULL_ID) => Value::Null,
                 id => Value::Relationship(RelationshipRef { id, view: *view }),
             },
+            Self::Trails { trails, view } => path_list(trails.get(row), *view),
             Self::Int { values, nulls } if !is_null_at(nulls, row) => Value::Int(values[row]),
             Self::Float { values, nulls } if !is_null_at(nulls, row) => Value::Float(values[row]),
             Self::Bool { values, nulls } if !is_null_at(nulls, row) => Value::Bool(values[row]),
@@ -271,7 +276,7 @@ impl Vector {
             Self::Absent => true,
             Self::Constant(value) => value.is_null(),
             Self::Nodes { ids, .. } => ids[row].0 == NULL_ID,
-            Self::NodeRange { .. } => false,
+            Self::NodeRange { .. } | Self::Trails { .. } => false,
             Self::Dictionary { codes, values } => {
                 codes[row] == NULL_CODE || values[codes[row] as usize].is_null()
             }
@@ -362,6 +367,7 @@ impl Vector {
                 ids: pick(ids, rows),
                 view: *view,
             },
+            Self::Trails { trails, view } => Self::Any(trails.lists(rows, *view)),
             Self::Int { values, nulls } => Self::Int {
                 values: pick(values, rows),
                 nulls: gather_nulls(nulls, rows),
@@ -517,6 +523,7 @@ impl Vector {
             Self::Nodes { ids, .. } => ids.truncate(rows),
             Self::Dictionary { codes, .. } => codes.truncate(rows),
             Self::Relationships { ids, .. } => ids.truncate(rows),
+            Self::Trails { trails, .. } => trails.truncate(rows),
             Self::Int { values, nulls } => cut(values, nulls, rows),
             Self::Float { values, nulls } => cut(values, nulls, rows),
             Self::Bool { values, nulls } => cut(values, nulls, rows),
@@ -540,6 +547,10 @@ impl Vector {
             | Self::DateTime { .. }
             | Self::Float { .. } => rows * 8,
             Self::Bool { .. } => rows,
+            // As the lists that they become.
+            Self::Trails { trails, .. } => {
+                16 * rows + size_of::<Value>() * (rows + trails.relationships())
+            }
             Self::Any(values) => values.iter().map(value_bytes).sum(),
         }
     }
@@ -610,7 +621,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_and_dictionaries_mean_the_same_as_their_values() {
+    fn ranges_trails_and_dictionaries_mean_the_same_as_their_values() {
         let range = Vector::NodeRange {
             first: NodeId(7),
             view: 1,
@@ -637,7 +648,18 @@ mod tests {
             shown: ShownIn::of(&time(0)),
         };
         let of_time = |epoch_second| Value::DateTime(Arc::new(time(epoch_second)));
+        let ids = [4, 5, 6].map(RelationshipId);
+        let mut trails = TrailList::default();
+        trails.push(&ids[..1]);
+        trails.extend(&ids[..1], [ids[1]].into_iter(), true);
+        trails.push(&[]);
+        trails.extend(&ids[..2], [ids[2], ids[0]].into_iter(), false);
+        let trails = trails.part(1..4);
+        let lists = [&[ids[1], ids[0]][..], &[], &ids].map(|trail| path_list(trail, 1));
+        let trails = Vector::Trails { trails, view: 1 };
+        assert_eq!(trails.bytes(3), Vector::Any(lists.to_vec()).bytes(3));
         let cases = [
+            (trails, lists.into()),
             (times, vec![of_time(0), Value::Null, of_time(1)]),
             (range, vec![node(7), node(8), node(9)]),
             (

@@ -147,7 +147,7 @@ fn walk_rows<'q>(
                             None => Value::Null,
                         });
                     }
-                    Added::Relationships(..) => {}
+                    Added::Relationships(..) | Added::Trails(..) => {}
                 }
             }
             Ok(if expander.flush_full(context, rest)? == Flow::Stop {
