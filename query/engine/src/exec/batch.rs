@@ -26,7 +26,7 @@ impl Batch {
     /// One row with no variables.
     pub(crate) fn unit(width: usize) -> Self {
         Self {
-            columns: vec![Vector::Absent; width],
+            columns: absent(width),
             rows: 1,
             tags: None,
         }
@@ -54,7 +54,7 @@ impl Batch {
 
     /// The batch of these rows in this order, with only the columns in `live`.
     pub(crate) fn gather(&self, rows: &[u32], live: &[Slot]) -> Self {
-        let mut columns = vec![Vector::Absent; self.columns.len()];
+        let mut columns = absent(self.columns.len());
         for &Slot(slot) in live {
             if let Some(column) = self.columns.get(usize::from(slot)) {
                 columns[usize::from(slot)] = column.gather(rows);
@@ -124,7 +124,7 @@ impl Batch {
 
     /// One row of a batch as a batch.
     pub(crate) fn row(&self, row: usize, live: &[Slot]) -> Self {
-        let mut columns = vec![Vector::Absent; self.columns.len()];
+        let mut columns = absent(self.columns.len());
         for &Slot(slot) in live {
             if let Some(column) = self.columns.get(usize::from(slot))
                 && !column.is_absent()
@@ -146,6 +146,11 @@ impl Batch {
             .map(|column| column.bytes(self.rows))
             .sum()
     }
+}
+
+/// So many columns that are not bound; none is a copy of another, which would take longer.
+fn absent(width: usize) -> Vec<Vector> {
+    (0..width).map(|_| Vector::Absent).collect()
 }
 
 /// The rows `0..count` as indices.
