@@ -7,6 +7,7 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
 use crate::image::at_hand::AtHand;
+use crate::image::directory::Pages;
 use crate::read::GraphRead;
 
 /// For the lists of so many nodes the processor waits at once.
@@ -113,6 +114,9 @@ impl GraphRead {
         out: &mut Expansion,
     ) -> Result<usize, GraphError> {
         let plain = direction.filter(|_| self.is_plain(Space::Relationships));
+        let listed = plain.map_or_else(Pages::none, |of| {
+            self.images().adjacency_pages(of, self.rows)
+        });
         let (mut at_hand, mut done) = (AtHand::new(nodes.len()), 0);
         for nodes in nodes.chunks(FETCHED_TOGETHER) {
             let mut numbers = [0; FETCHED_TOGETHER];
@@ -121,7 +125,8 @@ impl GraphRead {
                     self.images()
                         .adjacency_of_block(*node, plain?, 1, self.rows)
                 };
-                *number = at_hand.number(node.0 / BLOCK_IDS, find);
+                let block = node.0 / BLOCK_IDS;
+                *number = at_hand.number(block, || listed.get(block, find));
             }
             let pages = nodes.iter().zip(numbers);
             let pages = pages.map(|(node, number)| (*node, at_hand.page(number)));

@@ -175,6 +175,45 @@ fn spilled_pages_answer_without_a_row_and_follow_commits() {
 }
 
 #[test]
+fn a_batch_is_right_that_is_about_more_spilled_pages_than_it_may_hold() {
+    let options = GraphOptions {
+        images: spilling(false),
+        ..GraphOptions::default()
+    };
+    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
+    let mut loader = graph.bulk().unwrap();
+    let key = loader.key_id("64");
+    // Each label has blocks of its own.
+    let labels: Vec<_> = (0..200)
+        .map(|number| loader.label_id(&number.to_string()))
+        .collect();
+    let mut nodes = Vec::new();
+    for (number, label) in (0..160_000).zip(labels.iter().cycle()) {
+        let [_, _, _, value, ..] = values(number);
+        let node = loader
+            .create_node(&[*label], vec![(key, value.clone())])
+            .unwrap();
+        nodes.extend((number % 79 == 0).then_some((node, value)));
+    }
+    loader.commit(CommitInfo::default()).unwrap();
+    let (ids, expected): (Vec<_>, Vec<_>) = nodes.into_iter().unzip();
+    let mut rows_read = 0;
+    for _ in 0..6 {
+        let (before, mut column) = (Reads::of_thread(), Column::default());
+        graph
+            .read_latest()
+            .node_properties(&ids, key, &mut column)
+            .unwrap();
+        rows_read = Reads::of_thread().rows - before.rows;
+        let found: Vec<_> = (0..column.len()).map(|row| column.get(row)).collect();
+        assert_eq!(found, expected);
+        graph.build_images().unwrap();
+    }
+    assert_eq!(rows_read, 0);
+    assert!(graph.image_statistics().spilled_bytes > 50 * 800 * 8);
+}
+
+#[test]
 fn readers_are_right_while_pages_go_to_the_file_and_come_back() {
     let (spilling, plain) = (graph(spilling(true)), without_pages());
     (0..30).for_each(|round| change(&plain, round));

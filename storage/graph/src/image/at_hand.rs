@@ -2,7 +2,7 @@
 
 use smallvec::{SmallVec, smallvec};
 
-use super::directory::Found;
+use super::directory::{Found, Held};
 
 /// How many pages are found again, at most.
 const SLOTS_MAX: usize = 1_024;
@@ -11,13 +11,13 @@ const SLOTS_MAX: usize = 1_024;
 const BORROWED_MAX: usize = 4;
 
 /// The pages that were looked up, by their numbers.
-pub(crate) struct AtHand<P> {
+pub(crate) struct AtHand<'p, P> {
     /// A block and the number of its page. It has its slot by the block, and gives way to another one that has the same.
     slots: SmallVec<[(u64, usize); 32]>,
-    pages: SmallVec<[Option<Found<P>>; 8]>,
+    pages: SmallVec<[Option<Held<'p, P>>; 32]>,
 }
 
-impl<P> AtHand<P> {
+impl<'p, P> AtHand<'p, P> {
     /// For so many ids.
     pub fn new(ids: usize) -> Self {
         Self {
@@ -28,15 +28,16 @@ impl<P> AtHand<P> {
 
     /// The number of the page of a block, which is looked up unless it is at hand.
     #[inline]
-    pub fn number(&mut self, block: u64, find: impl FnOnce() -> Option<Found<P>>) -> usize {
+    pub fn number(&mut self, block: u64, find: impl FnOnce() -> Option<Held<'p, P>>) -> usize {
         let slot = block as usize & (self.slots.len() - 1);
         let (known, number) = &mut self.slots[slot];
         if *known != block {
             (*known, *number) = (block, self.pages.len());
-            let counted = |found| Found::from_inner(Found::into_inner(found));
-            self.pages.push(match *number < BORROWED_MAX {
-                true => find(),
-                false => find().map(counted),
+            self.pages.push(match find() {
+                Some(Held::Found(found)) if *number >= BORROWED_MAX => {
+                    Some(Held::Found(Found::from_inner(Found::into_inner(found))))
+                }
+                held => held,
             });
         }
         *number
@@ -45,7 +46,7 @@ impl<P> AtHand<P> {
     /// The page of a number, if there is one.
     #[inline]
     pub fn page(&self, number: usize) -> Option<&P> {
-        Some(&self.pages[number].as_ref()?.page)
+        self.pages[number].as_deref()
     }
 
     /// All of them.

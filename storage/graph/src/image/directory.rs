@@ -10,6 +10,7 @@
 //! stating them twice does no harm.
 
 mod eviction;
+mod listing;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
@@ -25,6 +26,8 @@ use super::strings::SharedStrings;
 use crate::ids::Version;
 use eviction::Spilled;
 pub(super) use eviction::{AnyDirectory, Room, Usage};
+use listing::Listing;
+pub(crate) use listing::{Held, Pages};
 
 /// A slot whose number is larger is never imaged: 2⁶⁴ ids have more blocks than an array can hold.
 pub(super) const SLOTS_MAX: u64 = 1 << 24;
@@ -32,6 +35,9 @@ pub(super) const SLOTS_MAX: u64 = 1 << 24;
 const PAST_MAX: [usize; 3] = [8, 16, 4];
 /// A page that has not been changed for so long is worth building anew if it is read.
 const CALM_SECONDS: u64 = 2;
+
+/// How many uses of a page with changes pass between two looks at whether it is still being changed.
+const HITS_PER_LOOK: u32 = 16;
 
 /// A page of a moment is missed by a version that leads by one read for so many rows, within these bounds.
 const ROWS_PER_READ: usize = 128;
@@ -81,7 +87,7 @@ pub(crate) struct Dated<P> {
     pub from: Version,
     /// The first version it does not answer any more.
     to: AtomicU64,
-    /// How often it was used; counted for pages with changes.
+    /// How often it was used since it was looked at; counted for pages with changes.
     hits: AtomicU32,
     /// How many changes it had when that was last looked at, and, in the upper half, since which second it has them.
     calm: AtomicU64,
@@ -117,9 +123,19 @@ impl<P> Dated<P> {
         self.from <= version && version.0 < self.to.load(Ordering::Relaxed)
     }
 
-    /// Counts a use; returns how many there have been.
-    pub fn hit(&self) -> u32 {
-        self.hits.fetch_add(1, Ordering::Relaxed)
+    /// Whether the next use is one at which it is [looked at](Self::is_calm).
+    #[inline]
+    fn is_due(&self) -> bool {
+        self.hits.load(Ordering::Relaxed) == HITS_PER_LOOK - 1
+    }
+
+    /// Counts a use; returns whether it [was due](Self::is_due).
+    #[inline]
+    pub fn hit(&self) -> bool {
+        // Of uses at the same time one may be lost.
+        let hits = (self.hits.load(Ordering::Relaxed) + 1) % HITS_PER_LOOK;
+        self.hits.store(hits, Ordering::Relaxed);
+        hits == 0
     }
 }
 
@@ -178,6 +194,13 @@ impl<P: Page> Slot<P> {
         }
     }
 
+    #[inline]
+    fn note_use(&self, tick: u64) {
+        if self.used.load(Ordering::Relaxed) != tick {
+            self.used.store(tick, Ordering::Relaxed);
+        }
+    }
+
     fn bytes(&self) -> usize {
         let size = |dated: &Dated<P>| dated.page.bytes() + delta_bytes(dated.page.delta());
         let (present, spilled) = (self.present.load(), self.spilled.load());
@@ -219,6 +242,7 @@ impl<P: Page> Writing<P> {
 /// The pages of one kind.
 pub(crate) struct Directory<P: Page> {
     slots: ArcSwap<Vec<Arc<Slot<P>>>>,
+    listing: ArcSwap<Listing<P>>,
     /// Stands where there is no page: covers no version.
     absent: Arc<Dated<P>>,
     writing: Mutex<Writing<P>>,
@@ -229,6 +253,7 @@ impl<P: Page> Default for Directory<P> {
     fn default() -> Self {
         Self {
             slots: ArcSwap::default(),
+            listing: ArcSwap::default(),
             absent: Arc::new(Dated::new(Version::MAX, Version(0), false, P::default())),
             writing: Mutex::new(Writing {
                 pending: HashMap::new(),
@@ -247,9 +272,7 @@ impl<P: Page> Directory<P> {
     pub fn find(&self, at: u64, version: Version, is_latest: bool, tick: u64) -> Option<Found<P>> {
         let slots = self.slots.load();
         let slot = slots.get(usize::try_from(at).ok()?)?;
-        if slot.used.load(Ordering::Relaxed) != tick {
-            slot.used.store(tick, Ordering::Relaxed);
-        }
+        slot.note_use(tick);
         let present = slot.present.load();
         let is_present = present.covers(version);
         if is_present && (is_latest || present.page.delta().is_empty()) {
@@ -327,7 +350,7 @@ impl<P: Page> Directory<P> {
                 }
             }
             let new = Dated::new(from, Version::MAX, false, page);
-            slot.present.store(Arc::new(new));
+            self.set_present(at, &slot, Some(Arc::new(new)));
         });
         true
     }

@@ -80,7 +80,7 @@ use crate::vector::VectorSettings;
 use adjacency::AdjacencyPage;
 use column::ColumnPage;
 use count::Counts;
-use directory::{Directory, Found, Page};
+use directory::{Directory, Found, Page, Pages};
 use ends::EndsPage;
 use index::IndexPage;
 use label::LabelPage;
@@ -230,9 +230,6 @@ enum When {
 /// A view older than the latest version by less than this rather gets a page of the present than
 /// one of the past.
 const PRESENT_VERSIONS: u64 = 64;
-
-/// How many uses of a page with changes pass between two looks at whether it is still being changed.
-const HITS_PER_LOOK: u32 = 16;
 
 /// For the degrees of so many nodes a page that is spilled is read whole.
 const DEGREES_MIN: usize = 64;
@@ -419,6 +416,34 @@ impl Images {
         }
     }
 
+    /// The pages of the present with the relationships in a direction, for a batch of nodes.
+    #[inline]
+    pub fn adjacency_pages(&self, direction: Direction, version: Version) -> Pages<AdjacencyPage> {
+        self.pages(&self.shared.adjacency[direction as usize], version)
+    }
+
+    /// Those with a property, for a batch of elements.
+    #[inline]
+    pub fn column_pages(&self, space: Space, key: KeyId, version: Version) -> Pages<ColumnPage> {
+        let columns = self.shared.columns[space as usize].load();
+        let directory = columns.get(key.0 as usize);
+        directory.map_or_else(Pages::none, |directory| self.pages(directory, version))
+    }
+
+    #[inline]
+    fn pages<P: Page>(&self, directory: &Directory<P>, version: Version) -> Pages<P> {
+        directory.pages(
+            version,
+            self.is_latest(version),
+            self.shared.options.memory.tick(),
+        )
+    }
+
+    #[inline]
+    fn is_latest(&self, version: Version) -> bool {
+        version.0 >= self.shared.recorded.load(Ordering::Relaxed)
+    }
+
     /// The page of a label.
     #[inline]
     pub fn label(&self, label: LabelId, version: Version) -> Option<Found<LabelPage>> {
@@ -478,7 +503,7 @@ impl Images {
         }
         let shared = &self.shared;
         let tick = shared.options.memory.tick();
-        let is_latest = version.0 >= shared.recorded.load(Ordering::Relaxed);
+        let is_latest = self.is_latest(version);
         match directory.find(at, version, is_latest, tick) {
             Some(found) => {
                 count_page();
@@ -487,10 +512,7 @@ impl Images {
                     if found.votes_for(version, reads) {
                         self.ask_for(what(), When::Moment(version), version, Source::Rows);
                     }
-                } else if !found.page.delta().is_empty()
-                    && found.hit() % HITS_PER_LOOK == HITS_PER_LOOK - 1
-                    && found.is_calm()
-                {
+                } else if !found.page.delta().is_empty() && found.hit() && found.is_calm() {
                     // Nobody changes it any more, so that what changed need not be looked through for ever.
                     shared.request(what(), When::Present, version);
                     self.ensure_thread();
@@ -556,6 +578,11 @@ impl Images {
             built: self.shared.built.load(Ordering::Relaxed),
             evicted: self.shared.evicted.load(Ordering::Relaxed),
         }
+    }
+
+    /// Whether a page has had to go to the file.
+    pub fn is_spilling(&self) -> bool {
+        self.shared.spill.lock().is_some()
     }
 
     /// Whether some page was read in the last second or two.

@@ -4,6 +4,7 @@
 //! neighbours do, are read one by one from pages that are looked up once. A long run without a page is one
 //! pass over its rows. What may have been written by the transaction itself is read one by one.
 
+use std::cell::LazyCell;
 use std::ops::{ControlFlow, Range};
 
 use super::{GraphRead, Result, place};
@@ -13,11 +14,16 @@ use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
 use crate::image::at_hand::AtHand;
 use crate::image::column::{ColumnPage, Scattered};
-use crate::image::directory::Found;
+use crate::image::directory::{Found, Held, Pages};
 use crate::image::scattered::{self, Place};
+use crate::value::Value;
 
 /// Ids with fewer runs within one block are read run by run.
 const RUNS_MAX: usize = 8;
+
+/// Once pages are spilled, a batch has no more than so many at hand that are not listed: each may be a copy from the file, of up
+/// to 32 KiB.
+const COPIES_MAX: usize = 32;
 
 /// Looking up so many rows of a block takes about as long as passing all of them.
 const PASS_IDS_MIN: usize = 256;
@@ -134,10 +140,20 @@ impl GraphRead {
         if runs < RUNS_MAX {
             return self.properties(space, ids, id_of, key, out);
         }
+        let listed = self.replica.images.column_pages(space, key, self.rows);
         let mut at_hand = AtHand::new(ids.len().max(32));
+        let is_spilling = LazyCell::new(|| self.replica.images.is_spilling());
+        let mut copies = 0;
         let place_of = |element: &T| {
             let id = id_of(*element);
-            let number = at_hand.number(id / BLOCK_IDS, || self.column_page(space, id, key));
+            let number = at_hand.number(id / BLOCK_IDS, || {
+                if copies >= COPIES_MAX && *is_spilling {
+                    return None;
+                }
+                let page = self.page_among(&listed, space, id, key);
+                copies += usize::from(matches!(page, Some(Held::Found(_))));
+                page
+            });
             (number as u32, (id % BLOCK_IDS) as u32)
         };
         let places: Vec<Place> = ids.iter().map(place_of).collect();
@@ -147,28 +163,54 @@ impl GraphRead {
                 self.note_point(|| fact::element((*id).into()));
             }
         }
+        let others = match pages.iter().any(Option::is_none) {
+            true => {
+                let rows = (0..ids.len()).filter(|row| pages[places[*row].0 as usize].is_none());
+                self.block_by_block(space, ids, rows.collect(), &id_of, key)?
+            }
+            false => Vec::new(),
+        };
         let value = |row: usize| {
             let (page, local) = places[row];
             match pages[page as usize] {
-                Some(page) => Ok(page.value(local.into(), self.rows.0)),
-                None => self.property(ids[row].into(), key),
+                Some(page) => page.value(local.into(), self.rows.0),
+                None => others[row].clone(),
             }
         };
         match scattered::gather(&pages, &places, self.rows.0) {
             Some((column, open)) => {
                 *out = column;
                 for row in open {
-                    out.set(row, value(row)?);
+                    out.set(row, value(row));
                 }
             }
             None => {
                 *out = Column::default();
                 for row in 0..ids.len() {
-                    out.push(value(row)?);
+                    out.push(value(row));
                 }
             }
         }
         Ok(())
+    }
+
+    /// A value for each id: the property in some rows, which are read in the order of their ids, and null in the others.
+    fn block_by_block<T: Copy + Into<ElementId>>(
+        &self,
+        space: Space,
+        ids: &[T],
+        mut rows: Vec<usize>,
+        id_of: impl Fn(T) -> u64,
+        key: KeyId,
+    ) -> Result<Vec<Value>> {
+        rows.sort_unstable_by_key(|row| id_of(ids[*row]));
+        let sorted: Vec<T> = rows.iter().map(|row| ids[*row]).collect();
+        let (mut column, mut values) = (Column::default(), vec![Value::Null; ids.len()]);
+        self.properties(space, &sorted, id_of, key, &mut column)?;
+        for (at, row) in rows.into_iter().enumerate() {
+            values[row] = column.get(at);
+        }
+        Ok(values)
     }
 
     /// Appends a property of elements of one block that has no page of it.
@@ -227,6 +269,20 @@ impl GraphRead {
         self.is_plain_at(space, id).then(page).flatten()
     }
 
+    /// The same among those that are listed for a batch.
+    #[inline]
+    fn page_among<'p>(
+        &self,
+        listed: &'p Pages<ColumnPage>,
+        space: Space,
+        id: u64,
+        key: KeyId,
+    ) -> Option<Held<'p, ColumnPage>> {
+        let (block, images) = (id / BLOCK_IDS, &self.replica.images);
+        let page = || listed.get(block, || images.column(space, key, block, self.rows));
+        self.is_plain_at(space, id).then(page).flatten()
+    }
+
     fn properties<T: Copy + Into<ElementId>>(
         &self,
         space: Space,
@@ -237,10 +293,11 @@ impl GraphRead {
     ) -> Result<()> {
         *out = Column::default();
         let rows = ids.len();
+        let listed = self.replica.images.column_pages(space, key, self.rows);
         while let Some(&first) = ids.first() {
             let (run, rest) = ids.split_at(length_of_run(ids, &id_of));
             ids = rest;
-            let Some(found) = self.column_page(space, id_of(first), key) else {
+            let Some(page) = self.page_among(&listed, space, id_of(first), key) else {
                 self.without_page(run, key, out)?;
                 continue;
             };
@@ -253,11 +310,9 @@ impl GraphRead {
             match row_of(run, &id_of).is_some() {
                 true => {
                     let local = (id_of(first) % BLOCK_IDS) as usize;
-                    found
-                        .page
-                        .gather(local..local + run.len(), version, rows, out);
+                    page.gather(local..local + run.len(), version, rows, out);
                 }
-                false => found.page.gather(Scattered(run), version, rows, out),
+                false => page.gather(Scattered(run), version, rows, out),
             }
         }
         Ok(())

@@ -165,6 +165,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
         let mut writing = self.writing.lock();
         writing.pending.clear();
         writing.bytes = 0;
+        self.listing.store(Arc::default());
         for slot in self.slots.load().iter() {
             slot.spilled.store(None);
             slot.present.store(Arc::clone(&self.absent));
@@ -186,7 +187,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
             if let Some(new) = new.filter(|_| Arc::ptr_eq(&slot.present.load(), &present)) {
                 slot.spilled.store(Some(Arc::new(new)));
             }
-            slot.present.store(Arc::clone(&self.absent));
+            self.set_present(at, &slot, None);
             slot.past.store(Arc::default());
             if slot.bytes() > room.bytes {
                 slot.spilled.store(None);
@@ -211,7 +212,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
         }
         let is_read = page.is_some();
         writing.change(&slot, || match page {
-            Some(page) => slot.present.store(page),
+            Some(page) => self.set_present(at, &slot, Some(page)),
             None => slot.spilled.store(None),
         });
         is_read
