@@ -10,7 +10,9 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::key_list::{KeyList, order, partition};
 use crate::rows::meta::TokenKind;
-use crate::rows::{Key, element_key, label_prefix, prefix_end, read_element_key};
+use crate::rows::{
+    KEY_BYTES_IN_PLACE, Key, element_key, label_prefix, prefix_end, read_element_key,
+};
 
 /// A footprint of more ranges than this is coalesced, at the price of false conflicts.
 const RANGES_MAX: usize = 1 << 16;
@@ -27,11 +29,22 @@ const SCHEMA: u8 = b's';
 pub(crate) mod fact {
     use super::*;
 
+    #[inline]
     fn key(letter: u8, rest: &[u8]) -> Key {
-        let mut key = Key::new();
-        key.push(letter);
-        key.extend_from_slice(rest);
-        key
+        joined(letter, rest, &[])
+    }
+
+    /// Made in place where it fits: a key is made for each element that a transaction reads.
+    #[inline]
+    fn joined(letter: u8, start: &[u8], end: &[u8]) -> Key {
+        let (middle, length) = (1 + start.len(), 1 + start.len() + end.len());
+        let mut bytes = [letter; KEY_BYTES_IN_PLACE];
+        if length > bytes.len() {
+            return [&[letter], start, end].concat().into();
+        }
+        bytes[1..middle].copy_from_slice(start);
+        bytes[middle..length].copy_from_slice(end);
+        Key::from_buf_and_len(bytes, length)
     }
 
     /// The record of an element.
@@ -94,6 +107,11 @@ pub(crate) mod fact {
     /// A label or property row, or the start of some.
     pub fn index(row: &[u8]) -> Key {
         key(INDEX, row)
+    }
+
+    /// The same of a row in two pieces.
+    pub fn index_of(prefix: &[u8], rest: &[u8]) -> Key {
+        joined(INDEX, prefix, rest)
     }
 
     /// All nodes of a label.
@@ -199,6 +217,10 @@ impl Footprint {
 
     /// The same, down to so many ranges.
     pub fn coalesce_to(&mut self, ranges_max: usize) {
+        *self = self.coalesced(ranges_max);
+    }
+
+    fn coalesced(&self, ranges_max: usize) -> Self {
         let order = order(self.len(), |at| self.get(at).0);
         let mut ranges: Vec<_> = order.map(|at| self.get(at)).collect();
         ranges.dedup_by(|next, before| {
@@ -225,7 +247,34 @@ impl Footprint {
         let mut bounds = self.bounds.empty_alike();
         bounds.extend(ranges.into_iter().flat_map(<[_; 2]>::from));
         bounds.shrink();
-        self.bounds = bounds;
+        Self { bounds }
+    }
+}
+
+/// The footprint of a transaction that commits. Many are certified against nobody, so it is coalesced when it is asked for.
+#[derive(Debug)]
+pub(crate) struct ReadRanges {
+    noted: Footprint,
+    coalesced: OnceLock<Footprint>,
+}
+
+impl ReadRanges {
+    pub const fn new(noted: Footprint) -> Self {
+        Self {
+            noted,
+            coalesced: OnceLock::new(),
+        }
+    }
+
+    /// The footprint, coalesced.
+    pub fn get(&self) -> &Footprint {
+        self.coalesced
+            .get_or_init(|| self.noted.coalesced(RANGES_MAX))
+    }
+
+    /// Bytes of memory at most.
+    pub const fn size(&self) -> usize {
+        2 * self.noted.size()
     }
 }
 

@@ -20,7 +20,7 @@ use parking_lot::{Condvar, Mutex};
 
 use crate::commit::{CommitInfo, Committed};
 use crate::error::CommitError;
-use crate::footprint::{Footprint, WriteKeys};
+use crate::footprint::{ReadRanges, WriteKeys};
 use crate::graph::Graph;
 use crate::ids::Version;
 use crate::leader::Leader;
@@ -39,7 +39,7 @@ pub type IsOver<'a> = &'a dyn Fn() -> bool;
 /// What a transaction read and wrote that lost: what its next attempt will most likely want.
 #[derive(Clone, Debug)]
 pub struct Wants {
-    footprint: Arc<Footprint>,
+    footprint: Arc<ReadRanges>,
     keys: Arc<WriteKeys>,
     /// How long it took, from its begin to its commit.
     took: Duration,
@@ -109,8 +109,8 @@ impl Places {
         let mut before = self.by_age.range(..number.unwrap_or(u64::MAX)).rev();
         let found = before.find(|(_, place)| {
             place.is_honoured(now)
-                && (wants.keys.touches(&place.wants.footprint)
-                    || turn == Turn::Run && place.wants.keys.touches(&wants.footprint))
+                && (wants.keys.touches(place.wants.footprint.get())
+                    || turn == Turn::Run && place.wants.keys.touches(wants.footprint.get()))
         });
         found.map(|(number, _)| *number)
     }

@@ -16,7 +16,7 @@ use crate::clock::Clock;
 use crate::commit::{CommitHeader, CommitInfo, Committed};
 use crate::entry::{ENTRY_BYTES_MAX, Entry, EntryId, Grant};
 use crate::error::{CommitError, GraphError};
-use crate::footprint::{Footprint, Recent, WriteKeys};
+use crate::footprint::{ReadRanges, Recent, WriteKeys};
 use crate::graph::Graph;
 use crate::ids::{SystemTime, Version};
 use crate::leader::{End, Leader};
@@ -66,7 +66,7 @@ pub(crate) struct Proposal {
     /// Versions after the view that the same transaction made, ascending.
     pub ahead: Vec<Version>,
     pub info: CommitInfo,
-    pub footprint: Arc<Footprint>,
+    pub footprint: Arc<ReadRanges>,
     pub keys: Arc<WriteKeys>,
     pub body: Body,
     pub effect_count: u64,
@@ -365,7 +365,7 @@ impl Order {
             if proposal.ahead.binary_search(&recent.version).is_ok() {
                 continue;
             }
-            if let Some(what) = recent.keys.conflict(&proposal.footprint) {
+            if let Some(what) = recent.keys.conflict(proposal.footprint.get()) {
                 return Err(CommitError::Conflict {
                     version: recent.version,
                     what,

@@ -1,7 +1,7 @@
 //! A bulk batch beside other writers: what they are certified against, and what it is.
 
 use super::BulkLoader;
-use crate::footprint::{Footprint, WriteKeys, fact};
+use crate::footprint::{Footprint, ReadRanges, WriteKeys, fact};
 use crate::ids::{Direction, ElementId, Version};
 use crate::key_list::KeyList;
 
@@ -42,7 +42,7 @@ impl BulkLoader {
     /// What nobody else must have changed since the view, while nobody can commit.
     ///
     /// The batch relies on more facts than a footprint holds exactly. So this has those that others did write.
-    pub(super) fn footprint(&self) -> Footprint {
+    pub(super) fn footprint(&self) -> ReadRanges {
         let mut footprint = Footprint::default();
         footprint.point(&fact::schema());
         // If some are forgotten, the view is refused as too old.
@@ -51,8 +51,7 @@ impl BulkLoader {
                 footprint.point(key);
             }
         }
-        footprint.coalesce();
-        footprint
+        ReadRanges::new(footprint)
     }
 
     /// Whether a fact is of an end of the batch, whose rows must be sorted, or of one of its unique values.

@@ -247,12 +247,13 @@ impl GraphRead {
         cursor: &ScanCursor,
     ) {
         self.note_range(|| {
-            let end = if cursor.done {
-                upper.map_or_else(|| prefix_end(&set.prefix), |upper| set.current_key(upper))
-            } else {
-                set.current_key(&cursor.next_key())
+            let row = |rest: &[u8]| fact::index_of(&set.prefix, rest);
+            let end = match upper {
+                _ if !cursor.done => row(&cursor.next_key()),
+                Some(upper) => row(upper),
+                None => fact::index(&prefix_end(&set.prefix)),
             };
-            (fact::index(&set.current_key(lower)), fact::index(&end))
+            (row(lower), end)
         });
     }
 

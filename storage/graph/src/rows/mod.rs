@@ -27,7 +27,10 @@ use crate::ids::{
 };
 
 /// The bytes of a key; most fit in place.
-pub type Key = SmallVec<[u8; 36]>;
+pub type Key = SmallVec<[u8; KEY_BYTES_IN_PLACE]>;
+
+/// The longest key that takes no memory of its own.
+pub const KEY_BYTES_IN_PLACE: usize = 36;
 
 /// The length of a version in a key.
 pub const VERSION_BYTES: usize = 6;

@@ -11,7 +11,7 @@ use crate::effect::{Effect, EffectHasher, encode_effect, encode_element};
 use crate::encoding::record::ElementState;
 use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::{CommitError, GraphError};
-use crate::footprint::{WriteKeys, fact};
+use crate::footprint::{ReadRanges, WriteKeys, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, LabelId};
 use crate::key_list::KeyList;
@@ -105,7 +105,7 @@ impl Transaction {
             Ok(committed) => committed,
             Err(error) => {
                 // What was read stays read: tried again, it fails again.
-                *self.state.footprint.lock() = Arc::unwrap_or_clone(footprint);
+                *self.state.footprint.lock() = footprint.get().clone();
                 return Err(error);
             }
         };
@@ -129,8 +129,11 @@ impl Transaction {
         let leader = self.state.leader.clone().ok_or(CommitError::NotLeading)?;
         let mut hasher = EffectHasher::new(&leader.identity.salt_key);
         hasher.push_bytes(&effects).map_err(GraphError::from)?;
-        let mut footprint = std::mem::take(&mut *self.state.footprint.lock());
-        footprint.coalesce();
+        let footprint = ReadRanges::new(std::mem::take(&mut *self.state.footprint.lock()));
+        if leader.last_version() > self.state.view {
+            // Now, and not under the lock for which other commits wait.
+            footprint.get();
+        }
         Ok(Some(Proposal {
             leader,
             view: self.state.view,
