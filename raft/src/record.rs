@@ -291,6 +291,7 @@ fn encode(key: &[u8], parts: &[&[u8]], value: &mut Vec<u8>) {
 
 fn encode_as(format: u8, key: &[u8], parts: &[&[u8]], value: &mut Vec<u8>) {
     value.clear();
+    value.reserve(1 + parts.iter().map(|part| part.len()).sum::<usize>() + CHECKSUM_BYTES);
     value.push(format);
     parts.iter().for_each(|part| value.extend_from_slice(part));
     let checksum = checksum(key, value);

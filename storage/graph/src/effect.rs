@@ -425,6 +425,7 @@ pub fn record_at(version: Version, record: &[u8], out: &mut Vec<u8>) -> Result<(
             offset: 0,
         });
     };
+    out.reserve(record.len() + 8);
     out.extend_from_slice(head);
     put_u64(version.0, out);
     out.extend_from_slice(rest);

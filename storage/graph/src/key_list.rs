@@ -1,5 +1,9 @@
 //! Many keys in one piece of memory, and the order of keys.
 
+/// The room that the first key is given: for those of a small transaction.
+const FIRST_KEYS: usize = 16;
+const FIRST_BYTES: usize = 256;
+
 /// Keys in the order in which they came.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct KeyList {
@@ -22,6 +26,10 @@ impl KeyList {
 
     /// Appends the key that two pieces make.
     pub fn push_joined(&mut self, start: &[u8], end: &[u8]) {
+        if self.ends.capacity() == 0 {
+            self.ends.reserve(FIRST_KEYS);
+            self.bytes.reserve(FIRST_BYTES);
+        }
         self.bytes.extend_from_slice(start);
         self.bytes.extend_from_slice(end);
         self.ends.push(self.bytes.len());
@@ -38,13 +46,13 @@ impl KeyList {
 
     /// Bytes of memory.
     pub const fn size(&self) -> usize {
-        self.bytes.len() + size_of::<usize>() * self.ends.len()
+        self.bytes.capacity() + size_of::<usize>() * self.ends.capacity()
     }
 
-    /// Gives back the room that it does not take.
+    /// Gives back the room that it does not take, but for the first.
     pub fn shrink(&mut self) {
-        self.bytes.shrink_to_fit();
-        self.ends.shrink_to_fit();
+        self.bytes.shrink_to(FIRST_BYTES);
+        self.ends.shrink_to(FIRST_KEYS);
     }
 }
 

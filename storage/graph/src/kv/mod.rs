@@ -153,6 +153,11 @@ impl WriteBatch {
     }
 
     fn push(&mut self, family: Family, kind: OperationKind, first: &[u8], second: &[u8]) {
+        if self.is_empty() {
+            // What a small commit takes.
+            self.operations.reserve(16);
+            self.bytes.reserve(1 << 10);
+        }
         self.operations.push(Operation {
             family,
             kind,
