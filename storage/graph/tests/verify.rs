@@ -5,12 +5,13 @@
 use std::sync::Arc;
 
 use retrograph_graph::entry::Stated;
-use retrograph_graph::ids::{Direction, NodeId};
+use retrograph_graph::ids::{Direction, NodeId, SystemTime};
 use retrograph_graph::kv::{Family, MemoryStore, WriteBatch};
 use retrograph_graph::rows::entry::statement_key;
 use retrograph_graph::rows::{AdjacencyKey, element_key, from_value, label_key};
+use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::Value;
-use retrograph_graph::{CommitError, CommitInfo, Graph, Isolation, Sequence};
+use retrograph_graph::{CommitError, CommitInfo, Graph, Isolation, Period, Sequence};
 use retrograph_ledger::root_of;
 
 /// Two nodes with an indexed name and a relationship between them, and a statement.
@@ -118,6 +119,61 @@ fn a_relationship_without_one_of_its_nodes_is_found() {
             "{found}"
         );
     }
+}
+
+#[test]
+fn a_unique_value_that_two_have_at_once_is_found() {
+    let graph = Graph::in_memory().unwrap();
+    let transaction = graph.begin(Isolation::Serializable);
+    let label = transaction.label_id("Person").unwrap();
+    let name = transaction.key_id("name").unwrap();
+    transaction
+        .create_unique_constraint("names", label, name)
+        .unwrap();
+    transaction.commit(CommitInfo::default()).unwrap();
+    let transaction = graph.begin(Isolation::Serializable);
+    let person = |value: &str, from: Option<i64>| {
+        let mut writing = Writing::from(Sequence::default());
+        writing.valid = from.map(|from| Period {
+            from: SystemTime(from),
+            to: Some(SystemTime(from + 10)),
+        });
+        transaction
+            .create_node(writing, &[label], vec![(name, Value::string(value))])
+            .unwrap()
+    };
+    person("Ada", Some(10));
+    let ada = person("Ada", None);
+    person("Ada", Some(20));
+    let bob = person("Bob", None);
+    transaction.commit(CommitInfo::default()).unwrap();
+    graph.verify().expect("one after the other");
+
+    // Bob becomes a copy of Ada, with the row that goes with it.
+    let (store, mut batch) = (graph.store(), WriteBatch::new());
+    let record = store
+        .get(Family::Element, &element_key(ada.into()))
+        .unwrap();
+    batch.put(Family::Element, &element_key(bob.into()), &record.unwrap());
+    let mut rows = store.scan(Family::Index, &[1], &[0xff], false).unwrap();
+    while rows.valid() {
+        if let Some(value) = rows.key().strip_suffix(&ada.0.to_be_bytes()) {
+            batch.put(
+                Family::Index,
+                &[value, &bob.0.to_be_bytes()].concat(),
+                rows.value(),
+            );
+        } else if rows.key().ends_with(&bob.0.to_be_bytes()) {
+            batch.delete(Family::Index, rows.key());
+        }
+        rows.next();
+    }
+    drop(rows);
+    store.write(batch).unwrap();
+    let found = graph.verify_all_but_commits(&|| Ok::<_, CommitError>(()));
+    let found = format!("{:?}", found.unwrap_err());
+    let expected = format!("Node({ada:?}) and Node({bob:?}) have one value of `names`");
+    assert!(found.contains(&expected), "{found}");
 }
 
 #[test]

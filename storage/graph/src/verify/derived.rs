@@ -1,9 +1,9 @@
 //! Rows that follow from elements: of adjacency, labels and rules, as they are now.
 //!
-//! Each element is asked for the rows that it has to have, and they are looked up; if there are more than these, each
-//! row is asked for its element. So a row that was taken away is found as well as one that was put in.
+//! Each element is asked for the rows that it has to have, and they are looked up, many at a time and in their order; if there are
+//! more than these, each row is asked for its element. So a row that was taken away is found as well as one that was put in.
 //!
-//! Both ends of a relationship have to be there, too.
+//! Both ends of a relationship have to be there, too, and no two elements may have one value that is to be unique.
 //!
 //! All rows are read by cursors that were opened between two entries, so the graph may be written meanwhile.
 
@@ -15,6 +15,7 @@ use crate::catalog::Catalog;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, LabelId};
+use crate::key_list::order;
 use crate::kv::{Family, RowCursor};
 use crate::replica::Replica;
 use crate::rows::meta::TokenKind;
@@ -24,6 +25,13 @@ use crate::rows::{
 };
 use crate::rule::{RuleDefinition, Target};
 use crate::timeline::TIMELINE_KEY;
+
+/// So many rows are looked up together. They take 64 bytes each, unless they are long.
+const EXPECTED_ROWS_MAX: usize = 1 << 19;
+const EXPECTED_BYTES_MAX: usize = 32 << 20;
+
+/// Going on by so many rows takes about as long as seeking one.
+const STEPS_PER_SEEK: usize = 16;
 
 /// A row by where it lies.
 type Row = (Family, Key);
@@ -38,6 +46,9 @@ struct Derived<'s> {
     index: Cursor<'s>,
     /// Those that were checked. All come before the first relationship.
     nodes: RoaringTreemap,
+    /// The rows that are still to be looked up, with their elements, and the bytes of their keys.
+    expected: Vec<(Row, ElementId)>,
+    expected_bytes: usize,
 }
 
 impl Replica {
@@ -50,10 +61,16 @@ impl Replica {
         let (mut expected, mut found) = (0, 0);
         while elements.valid() {
             go_on()?;
-            expected += derived.check_rows_of(elements.key(), elements.value())?;
+            expected += derived.expect_rows_of(elements.key(), elements.value())?;
+            if derived.expected.len() >= EXPECTED_ROWS_MAX
+                || derived.expected_bytes >= EXPECTED_BYTES_MAX
+            {
+                derived.check_expected(go_on)?;
+            }
             elements.next();
         }
         elements.status().map_err(GraphError::from)?;
+        derived.check_expected(go_on)?;
         derived.each(&mut |_, _, _| {
             found += 1;
             go_on()
@@ -65,6 +82,11 @@ impl Replica {
             })?;
             let detail = format!("{found} where elements have {expected}");
             return Err(GraphError::corrupt("derived rows", detail).into());
+        }
+        for rule in derived.catalog.all_rules() {
+            if rule.kind.is_unique() && has_all_rows(rule) {
+                check_unique(rule, &mut derived.index, &mut elements, go_on)?;
+            }
         }
         Ok(found)
     }
@@ -78,6 +100,8 @@ impl Replica {
             adjacency: all(Family::Adjacency)?,
             index: all(Family::Index)?,
             nodes: RoaringTreemap::new(),
+            expected: Vec::new(),
+            expected_bytes: 0,
         };
         let end = prefix_end(&[1]);
         Ok((
@@ -88,13 +112,28 @@ impl Replica {
 }
 
 impl Derived<'_> {
-    /// Checks that the element of a row has all its rows. Returns how many they are.
-    fn check_rows_of(&mut self, key: &[u8], record: &[u8]) -> Result<u64, GraphError> {
+    /// Notes the rows that the element of a row has to have. Returns how many they are.
+    fn expect_rows_of(&mut self, key: &[u8], record: &[u8]) -> Result<u64, GraphError> {
         let (element, mut rows) = (read_element_key(key)?, Vec::new());
         let record = RecordRef::parse(record)?;
         derive(&self.catalog, element, &record, &mut rows)?;
         self.check_ends(element, &record)?;
-        for (family, row) in &rows {
+        let count = rows.len() as u64;
+        self.expected_bytes += rows.iter().map(|(_, row)| row.len()).sum::<usize>();
+        self.expected
+            .extend(rows.into_iter().map(|row| (row, element)));
+        Ok(count)
+    }
+
+    /// Checks that the rows which were noted are there, and forgets them.
+    fn check_expected<E: From<GraphError>>(
+        &mut self,
+        go_on: &dyn Fn() -> Result<(), E>,
+    ) -> Result<(), E> {
+        let key = |at: usize| &self.expected[at].0.1[..];
+        for at in order(self.expected.len(), key) {
+            go_on()?;
+            let ((family, row), element) = &self.expected[at];
             let cursor = match family {
                 Family::Adjacency => &mut self.adjacency,
                 _ => &mut self.index,
@@ -102,10 +141,12 @@ impl Derived<'_> {
             if !has(cursor, row)? {
                 let row = describe(&self.catalog, *family, row);
                 let detail = format!("{element:?} lacks {row}");
-                return Err(GraphError::corrupt("derived rows", detail));
+                return Err(GraphError::corrupt("derived rows", detail).into());
             }
         }
-        Ok(rows.len() as u64)
+        self.expected.clear();
+        self.expected_bytes = 0;
+        Ok(())
     }
 
     /// Notes a node; checks that a relationship has its nodes. One with stated times may have ended before them.
@@ -154,9 +195,57 @@ impl Derived<'_> {
 
 /// Whether there is a row; the cursor stands on it then.
 fn has(rows: &mut Cursor<'_>, key: &[u8]) -> Result<bool, GraphError> {
-    rows.seek(key);
+    for _ in 0..STEPS_PER_SEEK {
+        if !rows.valid() || rows.key() >= key {
+            break;
+        }
+        rows.next();
+    }
+    if !rows.valid() || rows.key() != key {
+        rows.status()?;
+        rows.seek(key);
+    }
     rows.status()?;
     Ok(rows.valid() && rows.key() == key)
+}
+
+/// Fails if two elements have one value of a rule. Those with stated times may have it one after the other, and are passed over.
+fn check_unique<E: From<GraphError>>(
+    rule: &RuleDefinition,
+    rows: &mut Cursor<'_>,
+    elements: &mut Cursor<'_>,
+    go_on: &dyn Fn() -> Result<(), E>,
+) -> Result<(), E> {
+    let mut is_timed = |element| -> Result<bool, GraphError> {
+        let is_there = has(elements, &element_key(element))?;
+        Ok(is_there
+            && RecordRef::parse(elements.value())?
+                .property_bytes(TIMELINE_KEY)?
+                .is_some())
+    };
+    let prefix = rule.set().prefix;
+    // The last value, and an element that has it: one without stated times, if one came.
+    let mut last: Option<(Key, ElementId)> = None;
+    rows.seek(&prefix);
+    while rows.valid() && rows.key().starts_with(&prefix) {
+        go_on()?;
+        let element = rule.element_of(rows.key()).map_err(GraphError::from)?;
+        let value = &rows.key()[..rows.key().len() - size_of::<u64>()];
+        match &last {
+            Some((known, other)) if **known == *value && !is_timed(*other)? => {
+                if !is_timed(element)? {
+                    let detail = format!(
+                        "{other:?} and {element:?} have one value of `{}`",
+                        rule.name
+                    );
+                    return Err(GraphError::corrupt("elements", detail).into());
+                }
+            }
+            _ => last = Some((Key::from_slice(value), element)),
+        }
+        rows.next();
+    }
+    Ok(rows.status().map_err(GraphError::from)?)
 }
 
 /// Fails if a row is not one of its element.
