@@ -39,6 +39,9 @@ const DELETION_TRIGGER: usize = 512;
 /// A cursor that passes so many deleted rows of a write buffer in one step has it flushed with the next write, so that
 /// they can be compacted away. The crate has no setter for it.
 const FLUSH_ON_DELETIONS: &str = "memtable_op_scan_flush_trigger=4096";
+/// Each commit adds to several kinds of rows of entries and of the meta data, each time beside the last row of the kind. The write buffer
+/// remembers that place for the first bytes of a key, and does not search it. The crate has no setter for it.
+const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=capped:2";
 /// How many files that overlap are merged: as RocksDB has it, and during a bulk load, whose files would else be rewritten
 /// again and again.
 const FILES_MERGED: i32 = 4;
@@ -153,6 +156,9 @@ fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb:
     if matches!(family, Family::Element | Family::Adjacency | Family::Index) {
         options = options.get_options_from_string(FLUSH_ON_DELETIONS)?;
         options.add_compact_on_deletion_collector_factory(DELETION_WINDOW, DELETION_TRIGGER, 0.5);
+    }
+    if matches!(family, Family::Entry | Family::Meta) {
+        options = options.get_options_from_string(INSERT_HINTS)?;
     }
     options.set_block_based_table_factory(&blocks);
     if is_history(family) {
