@@ -17,7 +17,7 @@ use crate::resources::compacted_bytes;
 use crate::write::parameters;
 
 /// How a store differs from ours, in words and as RocksDB reads it.
-pub const STORES: [(&str, &str); 13] = [
+pub const STORES: [(&str, &str); 14] = [
     ("as it is", ""),
     (
         "blocks of 4 KiB",
@@ -53,6 +53,10 @@ pub const STORES: [(&str, &str); 13] = [
     ),
     ("write buffers of 4 MiB", "write_buffer_size=4M"),
     (
+        "no places remembered in write buffers",
+        "memtable_insert_with_hint_prefix_extractor=nullptr",
+    ),
+    (
         "no flush for deleted rows",
         "memtable_op_scan_flush_trigger=0",
     ),
@@ -67,7 +71,7 @@ pub const STORES: [(&str, &str); 13] = [
 ];
 
 /// What is measured: changes a second, kilobytes, and then microseconds.
-pub const FIGURES: [&str; 10] = [
+pub const FIGURES: [&str; 11] = [
     "changes/s",
     "disk, kB",
     "absent row",
@@ -75,6 +79,7 @@ pub const FIGURES: [&str; 10] = [
     "1-hop",
     "past read",
     "scan",
+    "small commit",
     "after deletions",
     "bulk batch",
     "commit beside it",
@@ -84,7 +89,7 @@ pub const FIGURES: [&str; 10] = [
 const COMMIT: i64 = 100;
 
 /// How often each store is read.
-const TURNS: usize = 4;
+const TURNS: usize = 16;
 
 /// How many batches a bulk load has. With the commits between them it makes about as many files as may lie unmerged.
 const BULK_BATCHES: u32 = 16;
@@ -105,7 +110,7 @@ pub struct Settings {
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(i64).range(1..))]
     pub hundreds: i64,
     /// Milliseconds for each read in a turn.
-    #[arg(long, default_value_t = 100)]
+    #[arg(long, default_value_t = 25)]
     pub milliseconds: u64,
 }
 
@@ -171,6 +176,7 @@ pub fn measure(settings: &Settings) -> anyhow::Result<Vec<Vec<f64>>> {
     ] {
         in_turns(&|store, id| store.ask(text, id))?;
     }
+    in_turns(&|store, id| store.ask("CREATE (:Note {id: $id})", id))?;
     // Much work has come and gone. A little more comes, and is looked for.
     for store in &stores {
         store.ask("UNWIND range(1, $people) AS id CREATE (:Task {id: id})", 0)?;
