@@ -5,13 +5,15 @@
 use std::sync::Arc;
 
 use retrograph_graph::entry::Stated;
-use retrograph_graph::ids::{Direction, NodeId, SystemTime};
+use retrograph_graph::ids::{Direction, NodeId, SystemTime, Version};
 use retrograph_graph::kv::{Family, MemoryStore, WriteBatch};
 use retrograph_graph::rows::entry::statement_key;
-use retrograph_graph::rows::{AdjacencyKey, element_key, from_value, label_key};
+use retrograph_graph::rows::meta::{FORMAT_KEY, format_value};
+use retrograph_graph::rows::{AdjacencyKey, element_key, from_value, label_key, property_prefix};
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::Value;
-use retrograph_graph::{CommitError, CommitInfo, Graph, Isolation, Period, Sequence};
+use retrograph_graph::value::key::key_of;
+use retrograph_graph::{CommitError, CommitInfo, Graph, GraphOptions, Isolation, Period, Sequence};
 use retrograph_ledger::root_of;
 
 /// Two nodes with an indexed name and a relationship between them, and a statement.
@@ -174,6 +176,55 @@ fn a_unique_value_that_two_have_at_once_is_found() {
     let found = format!("{:?}", found.unwrap_err());
     let expected = format!("Node({ada:?}) and Node({bob:?}) have one value of `names`");
     assert!(found.contains(&expected), "{found}");
+}
+
+/// Two nodes with one name in a store of format 1, whose indexes on that property have these flags and ends, and share their rows.
+fn with_old_indexes(indexes: &[(u8, Option<u8>)]) -> Arc<Graph> {
+    let store = Arc::new(MemoryStore::new());
+    let graph = Graph::loopback(store.clone(), GraphOptions::default()).unwrap();
+    let transaction = graph.begin(Isolation::Serializable);
+    let label = transaction.label_id("Person").unwrap();
+    let (name, ada) = (transaction.key_id("name").unwrap(), Value::string("Ada"));
+    let mut batch = WriteBatch::new();
+    for _ in 0..2 {
+        let node =
+            transaction.create_node(Sequence::default(), &[label], vec![(name, ada.clone())]);
+        let row = [
+            &property_prefix(label, name)[..],
+            &key_of(&ada),
+            &node.unwrap().0.to_be_bytes(),
+        ];
+        batch.put(Family::Index, &row.concat(), &from_value(Version(1)));
+    }
+    transaction.commit(CommitInfo::default()).unwrap();
+    for (id, (flags, dropped)) in (0..).zip(indexes) {
+        let [label, name] = [label.0, name.0].map(|token| u8::try_from(token).unwrap());
+        let row = [0, dropped.unwrap_or(0), label, name, *flags, 1, b'a' + id];
+        batch.put(Family::Meta, &[4, 0, 0, 0, id], &row);
+    }
+    batch.put(Family::Meta, &FORMAT_KEY, &format_value(1));
+    graph.store().write(batch).unwrap();
+    drop(graph);
+    Graph::loopback(store, GraphOptions::default()).unwrap()
+}
+
+#[test]
+fn rows_are_of_the_rule_that_has_taken_the_place_of_a_dropped_one() {
+    const PLAIN: u8 = 0;
+    const UNIQUE: u8 = 1;
+    let verify = |indexes: &[(u8, Option<u8>)]| {
+        let found = with_old_indexes(indexes).verify_all_but_commits(&|| Ok::<_, CommitError>(()));
+        found
+            .map(|found| found.rows)
+            .map_err(|error| format!("{error:?}"))
+    };
+    for dropped in [PLAIN, UNIQUE] {
+        assert_eq!(verify(&[(dropped, Some(1)), (PLAIN, None)]), Ok(4));
+        let twice = verify(&[(dropped, Some(1)), (UNIQUE, None)]).unwrap_err();
+        assert!(twice.contains("have one value of `b`"), "{twice}");
+        let left = verify(&[(dropped, Some(1))]).unwrap_err();
+        assert!(left.contains("is not what a row of `a` says"), "{left}");
+    }
 }
 
 #[test]

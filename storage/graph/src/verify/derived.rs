@@ -83,7 +83,7 @@ impl Replica {
             let detail = format!("{found} where elements have {expected}");
             return Err(GraphError::corrupt("derived rows", detail).into());
         }
-        for rule in derived.catalog.all_rules() {
+        for rule in owners(&derived.catalog) {
             if rule.kind.is_unique() && has_all_rows(rule) {
                 check_unique(rule, &mut derived.index, &mut elements, go_on)?;
             }
@@ -174,7 +174,7 @@ impl Derived<'_> {
     ) -> Result<(), E> {
         let labels = self.catalog.tokens_of(TokenKind::Label);
         let labels = labels.map(|label| label_prefix(LabelId(label)));
-        let rules = self.catalog.all_rules().filter(|rule| has_all_rows(rule));
+        let rules = owners(&self.catalog).filter(|rule| has_all_rows(rule));
         let sets = labels.chain(rules.map(|rule| rule.set().prefix));
         let sets = sets.map(|prefix| (Family::Index, prefix));
         for (family, prefix) in std::iter::once((Family::Adjacency, Key::new())).chain(sets) {
@@ -258,7 +258,7 @@ fn check_element_of(
     let element = match family {
         Family::Adjacency => AdjacencyKey::read(row)?.relationship.into(),
         _ => {
-            let mut rules = catalog.all_rules();
+            let mut rules = owners(catalog);
             match rules.find(|rule| row.starts_with(&rule.set().prefix)) {
                 Some(rule) => rule.element_of(row)?,
                 None => read_trailing_node(row)?.into(),
@@ -276,6 +276,16 @@ fn check_element_of(
     let row = describe(catalog, family, row);
     let detail = format!("{element:?} is not what {row} says");
     Err(GraphError::corrupt("derived rows", detail))
+}
+
+/// The rules that rows may be of. One that was dropped is to have none, unless a later one of format 1 has its rows in that place.
+fn owners(catalog: &Catalog) -> impl Iterator<Item = &Arc<RuleDefinition>> {
+    catalog.all_rules().filter(|rule| {
+        let takes_place = |other: &Arc<RuleDefinition>| {
+            other.dropped.is_none() && other.prefix() == rule.prefix()
+        };
+        !(rule.is_by_property && rule.dropped.is_some() && catalog.all_rules().any(takes_place))
+    })
 }
 
 /// Whether a rule has the rows of all its elements.
@@ -334,7 +344,7 @@ fn describe(catalog: &Catalog, family: Family, row: &[u8]) -> String {
         };
         return format!("the {way} row of {:?} at {:?}", key.relationship, key.node);
     }
-    let mut rules = catalog.all_rules();
+    let mut rules = owners(catalog);
     match rules.find(|rule| row.starts_with(&rule.set().prefix)) {
         Some(rule) => format!("a row of `{}`", rule.name),
         None => "a row of a label".to_owned(),
