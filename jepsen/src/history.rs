@@ -1,6 +1,6 @@
 //! What a worker said was acknowledged, and the check of a data directory against it.
 //!
-//! A worker's transaction number `t` makes [`NODES_PER_TRANSACTION`] nodes `(:Write {worker,
+//! A worker's transaction number `t` makes [some](nodes_of) nodes `(:Write {worker,
 //! transaction, part})` chained by `NEXT` relationships, and sets `(:Counter {worker}).last` to `t`.
 
 use std::collections::BTreeMap;
@@ -17,8 +17,15 @@ use crate::violation::{Violation, hold};
 /// The graph that workers write to.
 pub const GRAPH: &str = "crash";
 
-/// The nodes of one transaction.
-pub const NODES_PER_TRANSACTION: usize = 5;
+/// How many nodes a transaction makes. Now and then they are so many that their rows are written after it is acknowledged.
+#[must_use]
+pub const fn nodes_of(transaction: u64) -> i64 {
+    if transaction.is_multiple_of(16) {
+        60
+    } else {
+        5
+    }
+}
 
 /// A commit that a worker said was acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,7 +92,7 @@ pub fn check(directory: &Path, history: &History) -> Result<Checked> {
     let found = transactions(&latest)?;
     for (&(worker, transaction), parts) in &found {
         hold!(
-            *parts == (0..NODES_PER_TRANSACTION as i64).collect::<Vec<_>>(),
+            *parts == (0..nodes_of(transaction)).collect::<Vec<_>>(),
             "transaction {transaction} of worker {worker} is there in part: {parts:?}"
         );
     }
@@ -157,7 +164,7 @@ fn transactions(read: &GraphRead) -> Result<BTreeMap<(u64, u64), Vec<i64>>> {
             .push(part);
         let mut links = 0;
         read.expand(node, None, &[], |_, _, _| links += 1)?;
-        let ends = part == 0 || part == NODES_PER_TRANSACTION as i64 - 1;
+        let ends = part == 0 || part == nodes_of(transaction.cast_unsigned()) - 1;
         hold!(
             links == if ends { 1 } else { 2 },
             "part {part} of transaction {transaction} of worker {worker} has {links} relationships"

@@ -12,7 +12,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, Graph, Isolation, Sequence};
 use retrograph_server::{Database, OpenOptions};
 
-use crate::history::{Acknowledged, GRAPH, History, NODES_PER_TRANSACTION};
+use crate::history::{Acknowledged, GRAPH, History, nodes_of};
 
 /// Writes from several threads until the process is killed, the writes fail, or each thread has made
 /// `transactions_max` transactions. Each thread is a worker of its own, numbered from `first_worker`.
@@ -107,8 +107,8 @@ fn write(
         transaction.key_id("part")?,
     ];
     let mut before = None;
-    for part in 0..NODES_PER_TRANSACTION {
-        let values = [worker.cast_signed(), number.cast_signed(), part as i64];
+    for part in 0..nodes_of(number) {
+        let values = [worker.cast_signed(), number.cast_signed(), part];
         let properties = keys.into_iter().zip(values.map(Value::Int)).collect();
         let node = transaction.create_node(sequence, &[label], properties)?;
         if let Some(before) = before {

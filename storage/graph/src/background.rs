@@ -2,7 +2,7 @@
 //!
 //! All of them start here. Whoever simulates members in one thread starts none: images are off
 //! ([`ImageOptions::background`](crate::ImageOptions)), indexes are built by the commit that makes them
-//! ([`GraphOptions::index_builder`](crate::GraphOptions)), and the log is flushed by hand.
+//! ([`GraphOptions::index_builder`](crate::GraphOptions)), the log is flushed by hand, and rows are in memory.
 
 use std::io;
 use std::thread::{Builder, JoinHandle};

@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::{Family, OrderedStore, StoreError, WriteBatch};
+use super::{Family, OrderedStore, RowCursor, StoreError, WriteBatch};
 
 /// A store under test.
 pub struct Subject {
@@ -25,6 +25,7 @@ pub const CHECKS: &[(&str, Check)] = &[
     ("scans keep to their range", scans_keep_to_their_range),
     ("cursors seek both ways", cursors_seek_both_ways),
     ("a cursor sees the past", a_cursor_sees_the_past),
+    ("large batches show at once", large_batches_show_at_once),
     ("ranges are deleted", ranges_are_deleted),
     ("sorted files are taken over", sorted_files_are_taken_over),
     ("sorted files are sorted", sorted_files_are_sorted),
@@ -41,6 +42,28 @@ fn put(store: &dyn OrderedStore, family: Family, rows: &[(&[u8], &[u8])]) {
         batch.put(family, key, value);
     }
     store.write(batch).expect("a write succeeds");
+}
+
+fn large_batches_show_at_once(Subject { store, .. }: &Subject) {
+    let last = 1_999_u32.to_be_bytes();
+    for round in 0..30_u8 {
+        let mut batch = WriteBatch::new();
+        for key in 0..2_000_u32 {
+            batch.put(Family::Element, &key.to_be_bytes(), b"overwritten");
+            batch.put(Family::Element, &key.to_be_bytes(), &[round]);
+        }
+        store.write(batch).expect("a write succeeds");
+        let found = match round % 3 {
+            0 => store.get(Family::Element, &last),
+            1 => store.scan(Family::Element, &[], &[0xff], true).map(value),
+            _ => store.scan_once(Family::Element, &last, &[0xff]).map(value),
+        };
+        assert_eq!(found.expect("a read succeeds"), Some(vec![round]));
+    }
+}
+
+fn value(cursor: Box<dyn RowCursor + '_>) -> Option<Vec<u8>> {
+    cursor.valid().then(|| cursor.value().to_vec())
 }
 
 /// The keys of a range.
@@ -345,6 +368,30 @@ mod tests {
     }
 
     #[test]
+    fn a_flush_a_checkpoint_and_closing_take_in_the_last_large_batch() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("store");
+        let open = || RocksStore::open(&path, &RocksOptions::default()).unwrap();
+        let write = |store: &RocksStore, value: &[u8]| {
+            let mut batch = WriteBatch::new();
+            (0..10_000_u32).for_each(|key| batch.put(Family::Index, &key.to_be_bytes(), value));
+            store.write(batch).unwrap();
+        };
+        let read = |store: &dyn OrderedStore| store.get(Family::Index, &[0; 4]).unwrap().unwrap();
+        let store = open();
+        write(&store, b"flushed");
+        store.flush().unwrap();
+        assert_eq!(store.statistics().unwrap().rows, 10_000);
+        assert_ne!(store.statistics().unwrap().file_bytes, 0);
+        write(&store, b"copied");
+        let copy = store.checkpoint(&directory.path().join("copy")).unwrap();
+        assert_eq!(read(&*copy), b"copied");
+        write(&store, b"closed");
+        drop(store);
+        assert_eq!(read(&open()), b"closed");
+    }
+
+    #[test]
     fn a_flipped_bit_is_an_error_that_names_the_file() {
         let directory = tempfile::tempdir().unwrap();
         let store = RocksStore::open(directory.path(), &RocksOptions::default()).unwrap();
@@ -392,6 +439,8 @@ mod tests {
         let put = |batch: &mut WriteBatch, key: &[u8]| batch.put(Family::Element, key, b"row");
         write(&put, 0..10_001);
         write(&|batch, key| batch.delete(Family::Element, key), 0..10_000);
+        // It waits for the large batch to be in the write buffer.
+        write(&put, 10_001..10_002);
         let files = || store.statistics().unwrap().file_bytes;
         assert_eq!(files(), 0);
         let first = store.scan(Family::Element, &[], &[0xff], false).unwrap();

@@ -17,6 +17,10 @@ pub mod conformance;
 mod memory;
 #[cfg(feature = "rocks")]
 mod rocks;
+#[cfg(feature = "rocks")]
+mod sorted_batch;
+#[cfg(feature = "rocks")]
+mod write_behind;
 
 pub use memory::MemoryStore;
 #[cfg(feature = "rocks")]
@@ -123,6 +127,8 @@ pub struct WriteBatch {
 struct Operation {
     family: Family,
     kind: OperationKind,
+    /// Where its two pieces of bytes begin, and their lengths.
+    start: usize,
     first: u32,
     second: u32,
 }
@@ -161,6 +167,7 @@ impl WriteBatch {
         self.operations.push(Operation {
             family,
             kind,
+            start: self.bytes.len(),
             first: first.len() as u32,
             second: second.len() as u32,
         });
@@ -203,12 +210,8 @@ impl WriteBatch {
 
     /// The steps in order.
     pub fn steps(&self) -> impl Iterator<Item = (Family, BatchStep<'_>)> {
-        let mut at = 0;
-        self.operations.iter().map(move |operation| {
-            let middle = at + operation.first as usize;
-            let end = middle + operation.second as usize;
-            let (first, second) = (&self.bytes[at..middle], &self.bytes[middle..end]);
-            at = end;
+        self.operations.iter().map(|operation| {
+            let (first, second) = self.pieces(operation);
             let step = match operation.kind {
                 OperationKind::Put => BatchStep::Put(first, second),
                 OperationKind::Delete => BatchStep::Delete(first),
@@ -216,6 +219,11 @@ impl WriteBatch {
             };
             (operation.family, step)
         })
+    }
+
+    fn pieces(&self, operation: &Operation) -> (&[u8], &[u8]) {
+        let (first, rest) = self.bytes[operation.start..].split_at(operation.first as usize);
+        (first, &rest[..operation.second as usize])
     }
 }
 
@@ -292,7 +300,8 @@ pub trait OrderedStore: Send + Sync {
         self.scan(family, lower, upper, false)
     }
 
-    /// Writes a batch atomically; durable only after the next [`flush`](OrderedStore::flush).
+    /// Writes a batch atomically; durable only after the next [`flush`](OrderedStore::flush). That it could not be stored may be told
+    /// only by the next write or flush; it is read all the same.
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError>;
 
     /// Makes everything written so far durable, in one atomic step over all families.

@@ -15,11 +15,11 @@ use rocksdb::{
     WriteBufferManager, WriteOptions, properties,
 };
 
+use super::write_behind::WriteBehind;
 use super::{
     BatchStep, Family, OrderedStore, RowCursor, SortedFile, SortedFileWriter, StoreError,
     StoreStatistics, WriteBatch,
 };
-use crate::key_list::order;
 use crate::reads::count_row;
 
 const BLOCK_BYTES: usize = 16 << 10;
@@ -91,10 +91,10 @@ pub struct RocksOptions {
 
 /// A store on disk.
 pub struct RocksStore {
-    db: DB,
+    db: Arc<DB>,
     path: PathBuf,
     options: RocksOptions,
-    write_options: WriteOptions,
+    writes: WriteBehind<rocksdb::Error>,
 }
 
 impl RocksStore {
@@ -128,23 +128,52 @@ impl RocksStore {
         let mut write_options = WriteOptions::default();
         write_options.disable_wal(true);
         write_options.set_memtable_insert_hint_per_batch(true);
+        let db = Arc::new(db);
+        let written = Arc::clone(&db);
         Ok(Self {
             db,
             path: path.to_owned(),
             options: options.clone(),
-            write_options,
+            writes: WriteBehind::new(move |batch| {
+                written.write_opt(rows_of(batch, &written), &write_options)
+            }),
         })
     }
 
     fn family(&self, family: Family) -> &ColumnFamily {
-        self.db
-            .cf_handle(family.name())
-            .expect("all families are opened with the store")
+        handle(&self.db, family)
+    }
+
+    fn finish_writes(&self) -> Result<(), StoreError> {
+        self.writes.finish().map_err(|error| self.error(error))
     }
 
     fn error(&self, error: rocksdb::Error) -> StoreError {
         store_error(&self.path, error)
     }
+}
+
+fn handle(db: &DB, family: Family) -> &ColumnFamily {
+    db.cf_handle(family.name())
+        .expect("all families are opened with the store")
+}
+
+/// A batch as RocksDB takes it.
+fn rows_of(batch: &WriteBatch, db: &DB) -> rocksdb::WriteBatch {
+    let mut rows = rocksdb::WriteBatch::with_capacity_bytes(batch.size() + 16 * batch.len() + 64);
+    let handles = Family::ALL.map(|family| handle(db, family));
+    for (family, step) in batch.steps() {
+        let handle = handles[family as usize];
+        match step {
+            BatchStep::Put(key, value) => rows.put_cf(handle, key, value),
+            BatchStep::Delete(key) => rows.delete_cf(handle, key),
+            BatchStep::DeleteRange(lower, upper) if lower < upper => {
+                rows.delete_range_cf(handle, lower, upper);
+            }
+            BatchStep::DeleteRange(..) => {}
+        }
+    }
+    rows
 }
 
 fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb::Error> {
@@ -236,6 +265,10 @@ impl OrderedStore for RocksStore {
         read: &mut dyn FnMut(&[u8]),
     ) -> Result<bool, StoreError> {
         count_row();
+        let pending = self.writes.pending();
+        if let Some(left) = pending.as_ref().and_then(|batch| batch.get(family, key)) {
+            return Ok(left.map(read).is_some());
+        }
         let found = self
             .db
             .get_pinned_cf(self.family(family), key)
@@ -250,7 +283,7 @@ impl OrderedStore for RocksStore {
         upper: &[u8],
         reverse: bool,
     ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
-        Ok(self.cursor(family, lower..upper, reverse, ReadOptions::default()))
+        Ok(self.cursor(family, lower..upper, reverse, true))
     }
 
     fn scan_once(
@@ -259,44 +292,15 @@ impl OrderedStore for RocksStore {
         lower: &[u8],
         upper: &[u8],
     ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
-        let mut options = ReadOptions::default();
-        options.fill_cache(false);
-        Ok(self.cursor(family, lower..upper, false, options))
+        Ok(self.cursor(family, lower..upper, false, false))
     }
 
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
-        let mut rows =
-            rocksdb::WriteBatch::with_capacity_bytes(batch.size() + 16 * batch.len() + 64);
-        let handles = Family::ALL.map(|family| self.family(family));
-        // Rows in order find their places in the write buffers from each other's. The sort keeps
-        // the order of steps on one key; a range has no one place, so with one nothing is sorted.
-        let mut steps: Vec<_> = batch.steps().collect();
-        let is_range = |(_, step): &(_, BatchStep<'_>)| matches!(step, BatchStep::DeleteRange(..));
-        if !steps.iter().any(is_range) {
-            let key = |at: usize| match steps[at].1 {
-                BatchStep::Put(key, _)
-                | BatchStep::Delete(key)
-                | BatchStep::DeleteRange(key, _) => key,
-            };
-            steps = order(steps.len(), key).map(|at| steps[at]).collect();
-        }
-        for (family, step) in steps {
-            let handle = handles[family as usize];
-            match step {
-                BatchStep::Put(key, value) => rows.put_cf(handle, key, value),
-                BatchStep::Delete(key) => rows.delete_cf(handle, key),
-                BatchStep::DeleteRange(lower, upper) if lower < upper => {
-                    rows.delete_range_cf(handle, lower, upper);
-                }
-                BatchStep::DeleteRange(..) => {}
-            }
-        }
-        self.db
-            .write_opt(rows, &self.write_options)
-            .map_err(|error| self.error(error))
+        self.writes.write(batch).map_err(|error| self.error(error))
     }
 
     fn flush(&self) -> Result<(), StoreError> {
+        self.finish_writes()?;
         let mut options = FlushOptions::default();
         options.set_wait(true);
         let handles = Family::ALL.map(|family| self.family(family));
@@ -306,6 +310,7 @@ impl OrderedStore for RocksStore {
     }
 
     fn checkpoint(&self, directory: &Path) -> Result<Arc<dyn OrderedStore>, StoreError> {
+        self.finish_writes()?;
         let checkpoint = Checkpoint::new(&self.db).map_err(|error| self.error(error))?;
         // Without a log of its own, the store flushes what is in memory first.
         let made = checkpoint.create_checkpoint(directory);
@@ -323,6 +328,7 @@ impl OrderedStore for RocksStore {
     }
 
     fn ingest(&self, files: &[SortedFile]) -> Result<(), StoreError> {
+        self.finish_writes()?;
         let mut options = IngestExternalFileOptions::default();
         options.set_move_files(true);
         for family in Family::ALL {
@@ -365,6 +371,7 @@ impl OrderedStore for RocksStore {
     }
 
     fn compact(&self, family: Family) -> Result<(), StoreError> {
+        self.finish_writes()?;
         let mut options = CompactOptions::default();
         options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
         self.db
@@ -410,14 +417,32 @@ impl OrderedStore for RocksStore {
 }
 
 impl RocksStore {
+    /// A cursor over all that was written, the pending batch included.
     fn cursor(
+        &self,
+        family: Family,
+        keys: std::ops::Range<&[u8]>,
+        reverse: bool,
+        fills_cache: bool,
+    ) -> Box<dyn RowCursor + '_> {
+        count_row();
+        let stored = || self.stored(family, keys.clone(), reverse, fills_cache);
+        match self.writes.beside(stored) {
+            (stored, Some(pending)) => pending.over(stored, family, keys, reverse),
+            (stored, None) => stored,
+        }
+    }
+
+    /// A cursor over what RocksDB has.
+    fn stored(
         &self,
         family: Family,
         std::ops::Range { start, end }: std::ops::Range<&[u8]>,
         reverse: bool,
-        mut options: ReadOptions,
+        fills_cache: bool,
     ) -> Box<dyn RowCursor + '_> {
-        count_row();
+        let mut options = ReadOptions::default();
+        options.fill_cache(fills_cache);
         options.set_iterate_lower_bound(start);
         options.set_iterate_upper_bound(end);
         let mut rows = self.db.raw_iterator_cf_opt(self.family(family), options);
