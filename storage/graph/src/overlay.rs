@@ -8,7 +8,7 @@
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use smallvec::SmallVec;
 
@@ -143,10 +143,10 @@ pub(crate) struct Overlay {
     pub settled: (Sequence, Sequence),
     /// Nodes created.
     pub nodes: BTreeSet<NodeId>,
-    /// Relationships created.
-    pub relationships: BTreeSet<RelationshipId>,
-    /// Adjacency rows of relationships created.
-    pub adjacency: BTreeSet<AdjacencyKey>,
+    /// Relationships created, with their types and ends.
+    relationships: HashMap<RelationshipId, (TypeId, NodeId, NodeId), foldhash::fast::RandomState>,
+    /// Their adjacency rows, from when they are first asked for: most transactions never do.
+    adjacency: OnceLock<BTreeSet<AdjacencyKey>>,
     /// Nodes that got a label at some time.
     pub labels: BTreeSet<(LabelId, NodeId)>,
     /// Property rows that came to be at some time.
@@ -188,6 +188,16 @@ impl Overlay {
         self.elements
             .get(&element)
             .is_some_and(|written| !written.states.is_empty())
+    }
+
+    /// The adjacency rows of the relationships created.
+    pub fn adjacency(&self) -> &BTreeSet<AdjacencyKey> {
+        self.adjacency.get_or_init(|| {
+            let created = self.relationships.iter();
+            let rows =
+                created.map(|(id, &(type_id, start, end))| both_ways(*id, type_id, start, end));
+            rows.flatten().collect()
+        })
     }
 
     /// All elements written.
@@ -327,11 +337,11 @@ impl Overlay {
                     .elements
                     .get(&element)
                     .is_none_or(|written| written.base.is_none());
-                if is_new && self.relationships.insert(id) {
-                    self.memory += size_of::<RelationshipId>() + 3 * CANDIDATE_MEMORY;
-                    self.memory += 2 * size_of::<AdjacencyKey>();
-                    for key in both_ways(id, *type_id, *start, *end) {
-                        self.adjacency.insert(key);
+                if is_new && let Entry::Vacant(place) = self.relationships.entry(id) {
+                    place.insert((*type_id, *start, *end));
+                    self.memory += 3 * (size_of::<AdjacencyKey>() + CANDIDATE_MEMORY);
+                    if let Some(adjacency) = self.adjacency.get_mut() {
+                        adjacency.extend(both_ways(id, *type_id, *start, *end));
                     }
                 }
             }

@@ -220,7 +220,10 @@ impl GraphRead {
                     neighbour: NodeId(end),
                     relationship: RelationshipId(end),
                 };
-                for row in overlay.adjacency.range(key(0, 0)..=key(u32::MAX, u64::MAX)) {
+                for row in overlay
+                    .adjacency()
+                    .range(key(0, 0)..=key(u32::MAX, u64::MAX))
+                {
                     let counts = (types.is_empty() || types.contains(&row.type_id))
                         && other.is_none_or(|other| other == row.neighbour);
                     if !counts {

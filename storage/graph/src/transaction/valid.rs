@@ -374,7 +374,7 @@ impl Transaction {
         let found = self.read().expand_since(first, node, None, &[])?;
         let mut found: Vec<RelationshipId> = found.into_iter().map(|(id, _)| id).collect();
         let overlay = self.state.overlay.read();
-        let own = overlay.adjacency.iter().filter(|row| row.node == node);
+        let own = overlay.adjacency().iter().filter(|row| row.node == node);
         found.extend(own.map(|row| row.relationship));
         found.sort_unstable();
         found.dedup();
