@@ -112,6 +112,35 @@ fn pages_answer_as_rows_do() {
 }
 
 #[test]
+fn values_that_are_sought_together_find_what_each_finds_in_rows() {
+    let (paged, plain) = (graph(ImageMemory::default()), graph(ImageMemory::new(0)));
+    let index = "CREATE INDEX FOR (n:N) ON (n.x)";
+    let odd = "CREATE (:N {i: -1, x: 0.0 / 0.0}), (:N {i: -2, x: [1, 2]})";
+    for (step, change) in [index].iter().chain(&HISTORY).chain([&odd]).enumerate() {
+        if step == WARM_FROM {
+            paged.warm().unwrap();
+        }
+        run(&paged, change, None);
+        run(&plain, change, None);
+    }
+    // One of them has more nodes than the first batches take.
+    let values = "['text', null, 0.0 / 0.0, 5.0, [1, 2], -5] + range(-70, 300) + ['text', 777, 5]";
+    for end in ["", "LIMIT 500"] {
+        let text = format!(
+            "UNWIND {values} AS x MATCH (n:N {{x: x}}) RETURN toStringOrNull(x), n.i {end}"
+        );
+        for version in [None, Some(4)] {
+            let expected = run(&plain, &text, version).0;
+            assert!(expected.len() >= 500);
+            for _ in 0..3 {
+                assert_eq!(run(&paged, &text, version).0, expected, "{version:?}");
+                paged.build_images().unwrap();
+            }
+        }
+    }
+}
+
+#[test]
 fn the_first_rows_of_an_order_are_those_of_the_whole() {
     let graph = graph(ImageMemory::default());
     for change in HISTORY {

@@ -170,6 +170,25 @@ fn the_later_of_two_conflicting_transactions_fails() {
 }
 
 #[test]
+fn values_that_were_sought_together_are_certified_and_no_others() {
+    let fixture = Fixture::new(&[
+        "CREATE INDEX FOR (n:N) ON (n.id)",
+        "UNWIND range(0, 999) AS id CREATE (:N {id: id * 10}), (:Seen {id: id})",
+    ]);
+    fixture.graph.warm().unwrap();
+    let seek = "UNWIND range(0, 999, 5) AS id MATCH (n:N {id: id}) CREATE (:Seen {id: id})";
+    for (id, is_sought) in [(5, true), (6, false), (995, true), (1_005, false)] {
+        let (engine, options) = (&fixture.engine, RunOptions::default());
+        let transaction = engine.begin(&fixture.graph, options.clone()).unwrap();
+        let found = &mut Collected::default();
+        let run = engine.run_in(&transaction, seek, &Parameters::new(), &options, found);
+        run.unwrap();
+        fixture.run(&format!("CREATE (:N {{id: {id}}})")).unwrap();
+        assert_eq!(transaction.commit().is_err(), is_sought, "{id}");
+    }
+}
+
+#[test]
 fn statements_by_themselves_are_retried_until_they_win() {
     let fixture = Fixture::new(&["CREATE (:Counter {n: 0})"]);
     std::thread::scope(|scope| {

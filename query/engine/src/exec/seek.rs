@@ -5,7 +5,7 @@
 //! predicate, which judges what is found in its turn, raises the error or is never asked.
 
 use std::cell::Cell;
-use std::ops::Bound;
+use std::ops::{Bound, Range};
 use std::sync::Arc;
 
 use retrograph_graph::ids::{IndexId, NodeId};
@@ -48,6 +48,32 @@ impl Sought<'_> {
             Err(GraphError::IndexNotCovering { .. }) => Ok(None),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// Draws the nodes of the values of some rows at once, as far as the index allows. Returns how many rows were done.
+    fn draw_each(
+        &self,
+        expander: &mut RowExpander<'_>,
+        values: &Vector,
+        rows: Range<usize>,
+        context: &mut Context<'_>,
+    ) -> Result<usize, QueryError> {
+        let (first, wanted, mut found) = (rows.start as u32, expander.wanted(), Vec::new());
+        let values = rows.take(wanted).map(|row| values.get(row));
+        // No index has null.
+        let values = values.map(|value| Some(value).filter(is_findable).unwrap_or_default());
+        let done = match context
+            .read()
+            .seek_each(self.index, values, wanted, &mut found)
+        {
+            Err(GraphError::IndexNotCovering { .. }) => 0,
+            done => done?,
+        };
+        context.tick(found.len())?;
+        for (row, id) in found {
+            expander.add_node(first + row, id);
+        }
+        Ok(done)
     }
 
     /// Draws the nodes that the index finds. Where the index does not reach back to the version of
@@ -136,11 +162,24 @@ pub(crate) fn seek(
         }
         return expander.flush(context, rest);
     }
-    for (row, number) in (0..batch.rows).zip(0u32..) {
+    let mut next = 0;
+    while next < batch.rows {
+        if let Some(Computed::All(values)) = &values
+            && let done @ 1.. =
+                sought.draw_each(&mut expander, values, next..batch.rows, context)?
+        {
+            next += done;
+            match expander.flush_full(context, rest)? {
+                Flow::Stop => return Ok(Flow::Stop),
+                Flow::More => continue,
+            }
+        }
+        let number = next as u32;
         let entry = match &values {
-            Some(values) => values.get(row).map(Entry::equal_to),
+            Some(values) => values.get(next).map(Entry::equal_to),
             None => entry_of_row(seek, batch, number, context)?,
         };
+        next += 1;
         let flow = match entry {
             Some(Some(entry)) => seek_row(&mut expander, number, sought, &entry, context, rest)?,
             Some(None) => Flow::More,

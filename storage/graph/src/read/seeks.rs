@@ -9,12 +9,17 @@ use super::{GraphRead, Result, proceed};
 use crate::blocks::Space;
 use crate::encoding::record::ElementState;
 use crate::error::GraphError;
+use crate::footprint::fact;
 use crate::ids::{IndexId, NodeId};
+use crate::key_list::KeyList;
 use crate::overlay::Seen;
 use crate::rows::{Key, prefix_end, read_trailing_node};
 use crate::rule::RuleDefinition;
 use crate::value::Value;
-use crate::value::key::{key_of, string_prefix_range, type_range};
+use crate::value::key::{encode_key, key_of, string_prefix_range, type_range};
+
+/// So many values are looked up in one short loop, in which the processor waits for the memory of several at once.
+const SOUGHT_TOGETHER: usize = 64;
 
 /// What is looked for in an index.
 struct Sought<'a> {
@@ -109,6 +114,50 @@ impl GraphRead {
         cursor.advance(last.as_deref(), !is_cut);
         self.note_scan(&set, &noted, Some(&prefix_end(&lower)), cursor);
         Ok(())
+    }
+
+    /// Appends the nodes of several values, each with the number of its value, as long as `out` then has `limit` entries at most.
+    /// Returns how many values were done, which may be none: the others are for [`seek_equal`](Self::seek_equal).
+    pub fn seek_each(
+        &self,
+        index: IndexId,
+        values: impl Iterator<Item = Value>,
+        limit: usize,
+        out: &mut Vec<(u32, NodeId)>,
+    ) -> Result<usize> {
+        let definition = self.usable_index(index)?;
+        let page = || self.replica.images.index(&definition, self.rows);
+        let Some(found) = self.is_plain(Space::Nodes).then(page).flatten() else {
+            return Ok(0);
+        };
+        // It may have been built from rows that were being dropped.
+        self.usable_index(index)?;
+        let (mut keys, mut key) = (KeyList::default(), Vec::new());
+        for value in values.take(SOUGHT_TOGETHER) {
+            key.clear();
+            encode_key(&value, &mut key);
+            keys.push(&key);
+        }
+        let mut done = 0;
+        while done < keys.len() {
+            let before = out.len();
+            found.page.find(keys.get(done), self.rows.0, |node| {
+                out.push((done as u32, node));
+                out.len() <= limit
+            });
+            if out.len() > limit {
+                out.truncate(before);
+                break;
+            }
+            done += 1;
+        }
+        if self.notes_reads() {
+            let set = definition.set();
+            for key in (0..done).map(|at| keys.get(at)) {
+                self.note_range(|| fact::starting_with(fact::index_of(&set.prefix, key)));
+            }
+        }
+        Ok(done)
     }
 
     /// Appends at most `limit` nodes whose value in an index lies between bounds, in order of

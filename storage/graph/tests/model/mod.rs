@@ -931,6 +931,17 @@ fn check_index(read: &GraphRead, state: &State, label: LabelId, key: KeyId) {
             "= {wanted:?}"
         );
     }
+    for limit in [1, 1_000] {
+        let (mut found, values) = (Vec::new(), (1..17).map(value));
+        let done = read.seek_each(index.id, values.clone(), limit, &mut found);
+        let done = (0..).zip(values).take(done.unwrap());
+        let expected = done.flat_map(|(number, wanted)| {
+            let nodes = with(&|value| value.equivalent(&wanted));
+            nodes.into_iter().map(move |node| (number, node))
+        });
+        assert_eq!(found, expected.collect::<Vec<_>>());
+        assert!(found.len() <= limit);
+    }
     let one = Value::Int(1);
     let above = all(|c, limit, out| {
         read.seek_range(
