@@ -117,16 +117,19 @@ impl GraphRead {
         let listed = plain.map_or_else(Pages::none, |of| {
             self.images().adjacency_pages(of, self.rows)
         });
-        let (mut at_hand, mut done) = (AtHand::new(nodes.len()), 0);
+        let find = |id| {
+            let find = || {
+                self.images()
+                    .adjacency_of_block(NodeId(id), plain?, 1, self.rows)
+            };
+            listed.get(id / BLOCK_IDS, find)
+        };
+        let (mut at_hand, mut done) = (AtHand::new(nodes.iter().map(|node| node.0)), 0);
         for nodes in nodes.chunks(FETCHED_TOGETHER) {
             let mut numbers = [0; FETCHED_TOGETHER];
-            for (number, node) in numbers.iter_mut().zip(nodes) {
-                let find = || {
-                    self.images()
-                        .adjacency_of_block(*node, plain?, 1, self.rows)
-                };
-                let block = node.0 / BLOCK_IDS;
-                *number = at_hand.number(block, || listed.get(block, find));
+            let places = at_hand.places(nodes.iter().map(|node| node.0), find);
+            for (number, place) in numbers.iter_mut().zip(places) {
+                *number = place.0;
             }
             let pages = nodes.iter().zip(numbers);
             let pages = pages.map(|(node, number)| (*node, at_hand.page(number)));

@@ -451,15 +451,11 @@ pub(crate) fn selected(predicate: &Vector, rows: usize) -> Result<Selected, Quer
         return Ok(Selected::All);
     }
     // Every row is written and only those that are kept move the place on: no branch to mispredict.
-    let mut kept = vec![0u32; if count == 0 { 0 } else { keep.len() }];
-    let mut place = 0;
+    let (mut kept, mut place) = (vec![0u32; count + 1], 0);
     if count > 0 {
         for (row, keep) in (0u32..).zip(keep) {
             kept[place] = row;
             place += usize::from(*keep);
-            if place == count {
-                break;
-            }
         }
     }
     kept.truncate(count);

@@ -3,6 +3,7 @@
 use smallvec::{SmallVec, smallvec};
 
 use super::directory::{Found, Held};
+use crate::blocks::BLOCK_IDS;
 
 /// How many pages are found again, at most.
 const SLOTS_MAX: usize = 1_024;
@@ -10,47 +11,70 @@ const SLOTS_MAX: usize = 1_024;
 /// A thread can borrow eight pointers without counting (arc-swap). Were all of them kept here, each look-up would be slow.
 const BORROWED_MAX: usize = 4;
 
+/// The number of the page of an element among some, and its number in the block.
+pub(crate) type Place = (u32, u32);
+
 /// The pages that were looked up, by their numbers.
 pub(crate) struct AtHand<'p, P> {
     /// A block and the number of its page. It has its slot by the block, and gives way to another one that has the same.
-    slots: SmallVec<[(u64, usize); 32]>,
+    slots: SmallVec<[(u64, u32); 32]>,
     pages: SmallVec<[Option<Held<'p, P>>; 32]>,
 }
 
 impl<'p, P> AtHand<'p, P> {
-    /// For so many ids.
-    pub fn new(ids: usize) -> Self {
+    /// For these ids.
+    pub fn new(ids: impl ExactSizeIterator<Item = u64>) -> Self {
+        let count = ids.len().clamp(32, SLOTS_MAX);
+        let blocks = ids.fold(0, |bits, id| bits | id) / BLOCK_IDS + 1;
+        let slots = blocks.min(count as u64).next_power_of_two();
         Self {
-            slots: smallvec![(u64::MAX, 0); ids.next_power_of_two().min(SLOTS_MAX)],
+            slots: smallvec![(u64::MAX, 0); slots as usize],
             pages: SmallVec::new(),
         }
     }
 
-    /// The number of the page of a block, which is looked up unless it is at hand.
+    /// The place of each id. Its page is looked up by `find` unless it is at hand.
     #[inline]
-    pub fn number(&mut self, block: u64, find: impl FnOnce() -> Option<Held<'p, P>>) -> usize {
-        let slot = block as usize & (self.slots.len() - 1);
-        let (known, number) = &mut self.slots[slot];
-        if *known != block {
-            (*known, *number) = (block, self.pages.len());
-            self.pages.push(match find() {
-                Some(Held::Found(found)) if *number >= BORROWED_MAX => {
-                    Some(Held::Found(Found::from_inner(Found::into_inner(found))))
-                }
-                held => held,
-            });
-        }
-        *number
+    pub fn places(
+        &mut self,
+        ids: impl Iterator<Item = u64>,
+        mut find: impl FnMut(u64) -> Option<Held<'p, P>>,
+    ) -> impl Iterator<Item = Place> {
+        let (slots, pages) = (&mut self.slots[..], &mut self.pages);
+        ids.map(move |id| {
+            let block = id / BLOCK_IDS;
+            let slot = &mut slots[block as usize & (slots.len() - 1)];
+            if slot.0 != block {
+                *slot = (block, Self::keep(pages, || find(id)));
+            }
+            (slot.1, (id % BLOCK_IDS) as u32)
+        })
+    }
+
+    /// Looks a page up and gives it a number. Apart from the loop over ids, which it would crowd.
+    #[inline(never)]
+    fn keep(
+        pages: &mut SmallVec<[Option<Held<'p, P>>; 32]>,
+        find: impl FnOnce() -> Option<Held<'p, P>>,
+    ) -> u32 {
+        let number = pages.len();
+        pages.push(match find() {
+            Some(Held::Found(found)) if number >= BORROWED_MAX => {
+                Some(Held::Found(Found::from_inner(Found::into_inner(found))))
+            }
+            held => held,
+        });
+        number as u32
     }
 
     /// The page of a number, if there is one.
     #[inline]
-    pub fn page(&self, number: usize) -> Option<&P> {
-        self.pages[number].as_deref()
+    pub fn page(&self, number: u32) -> Option<&P> {
+        self.pages[number as usize].as_deref()
     }
 
     /// All of them.
     pub fn pages(&self) -> Vec<Option<&P>> {
-        (0..self.pages.len()).map(|at| self.page(at)).collect()
+        self.pages.iter().map(Option::as_deref).collect()
     }
 }

@@ -270,6 +270,11 @@ impl<'p> Base<'p> {
         &self.stage.entries.values
     }
 
+    /// Whether it [has](Self::has) every element for which there is a value.
+    pub const fn has_all(&self) -> bool {
+        self.stage.is_constant() && self.stage.entries.nulls.is_none() && self.delta.is_none()
+    }
+
     /// Whether the value of an element is surely that at its number, and not null.
     #[inline]
     pub fn has(&self, local: usize) -> bool {

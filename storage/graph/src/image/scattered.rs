@@ -4,13 +4,11 @@
 
 use std::sync::Arc;
 
+use super::at_hand::Place;
 use super::column::{Base, ColumnPage};
 use super::values::Values;
 use crate::column::Column;
 use crate::value::Value;
-
-/// The number of the page of an element among some, and its number in the block.
-pub(crate) type Place = (u32, u32);
 
 /// The values that stand in arrays of the kind that the first page has, and the rows whose values are still to be set. `None`
 /// if that is no kind that is read so.
@@ -23,16 +21,22 @@ pub(crate) fn gather(
     let bases: Vec<_> = bases.collect();
     let (nulls, mut open) = (None, Vec::new());
     let column = match bases.iter().flatten().next()?.values() {
-        Values::Int8(_) | Values::Int16(_) | Values::Int32(_) | Values::Int64(_) => {
-            let values = read(&bases, places, &mut open, |values, at| match values {
-                Values::Int8(values) => Some(values[at].into()),
-                Values::Int16(values) => Some(values[at].into()),
-                Values::Int32(values) => Some(values[at].into()),
-                Values::Int64(values) => Some(values[at]),
-                _ => None,
-            });
-            Column::Int { values, nulls }
-        }
+        Values::Int8(_) => ints(&bases, places, &mut open, |values| match values {
+            Values::Int8(values) => values,
+            _ => &[],
+        }),
+        Values::Int16(_) => ints(&bases, places, &mut open, |values| match values {
+            Values::Int16(values) => values,
+            _ => &[],
+        }),
+        Values::Int32(_) => ints(&bases, places, &mut open, |values| match values {
+            Values::Int32(values) => values,
+            _ => &[],
+        }),
+        Values::Int64(_) => ints(&bases, places, &mut open, |values| match values {
+            Values::Int64(values) => values,
+            _ => &[],
+        }),
         Values::Float(_) => {
             let values = read(&bases, places, &mut open, |values, at| match values {
                 Values::Float(values) => Some(values[at]),
@@ -67,6 +71,37 @@ pub(crate) fn gather(
     Some((column, open))
 }
 
+/// Integers. Where a page is nothing but an `array` of the usual width, that is all that is looked at.
+fn ints<'p, T: Copy + Into<i64> + 'p>(
+    bases: &[Option<Base<'p>>],
+    places: &[Place],
+    open: &mut Vec<usize>,
+    array: impl Fn(&Values) -> &[T],
+) -> Column {
+    let arrays = bases.iter().map(|base| match base {
+        Some(base) if base.has_all() => array(base.values()),
+        _ => &[],
+    });
+    let arrays: Vec<&[T]> = arrays.collect();
+    let of_any_width = |values: &Values, at: usize| match values {
+        Values::Int8(values) => Some(values[at].into()),
+        Values::Int16(values) => Some(values[at].into()),
+        Values::Int32(values) => Some(values[at].into()),
+        Values::Int64(values) => Some(values[at]),
+        _ => None,
+    };
+    let values = places.iter().enumerate().map(|(row, &place)| {
+        match arrays[place.0 as usize].get(place.1 as usize) {
+            Some(value) => (*value).into(),
+            None => read_one(bases, (row, place), open, of_any_width),
+        }
+    });
+    Column::Int {
+        values: values.collect(),
+        nulls: None,
+    }
+}
+
 #[inline]
 fn read<T: Default>(
     bases: &[Option<Base<'_>>],
@@ -74,16 +109,25 @@ fn read<T: Default>(
     open: &mut Vec<usize>,
     value: impl Fn(&Values, usize) -> Option<T>,
 ) -> Vec<T> {
-    let values = places.iter().enumerate().map(|(row, &(page, local))| {
-        let base = bases[page as usize].as_ref();
-        let base = base.filter(|base| base.has(local as usize));
-        let found = base.and_then(|base| value(base.values(), local as usize));
-        found.unwrap_or_else(|| {
-            open.push(row);
-            T::default()
-        })
-    });
-    values.collect()
+    let rows = places.iter().copied().enumerate();
+    rows.map(|row| read_one(bases, row, open, &value)).collect()
+}
+
+/// The value of a row if the base of its page tells it; else the row is open.
+#[inline]
+fn read_one<T: Default>(
+    bases: &[Option<Base<'_>>],
+    (row, (page, local)): (usize, Place),
+    open: &mut Vec<usize>,
+    value: impl Fn(&Values, usize) -> Option<T>,
+) -> T {
+    let base = bases[page as usize].as_ref();
+    let base = base.filter(|base| base.has(local as usize));
+    let found = base.and_then(|base| value(base.values(), local as usize));
+    found.unwrap_or_else(|| {
+        open.push(row);
+        T::default()
+    })
 }
 
 /// The shared dictionary with which all others of these pages begin.

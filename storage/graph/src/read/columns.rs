@@ -12,10 +12,10 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
-use crate::image::at_hand::AtHand;
+use crate::image::at_hand::{AtHand, Place};
 use crate::image::column::{ColumnPage, Scattered};
 use crate::image::directory::{Found, Held, Pages};
-use crate::image::scattered::{self, Place};
+use crate::image::scattered;
 use crate::value::Value;
 
 /// Ids with fewer runs within one block are read run by run.
@@ -141,22 +141,19 @@ impl GraphRead {
             return self.properties(space, ids, id_of, key, out);
         }
         let listed = self.replica.images.column_pages(space, key, self.rows);
-        let mut at_hand = AtHand::new(ids.len().max(32));
+        let numbers = ids.iter().map(|id| id_of(*id));
+        let mut at_hand = AtHand::new(numbers.clone());
         let is_spilling = LazyCell::new(|| self.replica.images.is_spilling());
         let mut copies = 0;
-        let place_of = |element: &T| {
-            let id = id_of(*element);
-            let number = at_hand.number(id / BLOCK_IDS, || {
-                if copies >= COPIES_MAX && *is_spilling {
-                    return None;
-                }
-                let page = self.page_among(&listed, space, id, key);
-                copies += usize::from(matches!(page, Some(Held::Found(_))));
-                page
-            });
-            (number as u32, (id % BLOCK_IDS) as u32)
+        let find = |id| {
+            if copies >= COPIES_MAX && *is_spilling {
+                return None;
+            }
+            let page = self.page_among(&listed, space, id, key);
+            copies += usize::from(matches!(page, Some(Held::Found(_))));
+            page
         };
-        let places: Vec<Place> = ids.iter().map(place_of).collect();
+        let places: Vec<Place> = at_hand.places(numbers, find).collect();
         let pages = at_hand.pages();
         if self.own.is_some() {
             for id in ids {
