@@ -10,8 +10,8 @@ use super::pipeline::{Flow, Kind, Rest, State, row_count};
 use super::scan_relationships::{self, RelationshipScan};
 use super::vector::Vector;
 use super::{
-    bound, csv, expand, kernels, nested, path, scan, schema, schema_errors, seek, seek_rows,
-    shortest, trail, unwind, versions, write,
+    bound, create, csv, expand, kernels, merge, nested, path, scan, schema, schema_errors, seek,
+    seek_rows, shortest, trail, unwind, versions, write,
 };
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};
@@ -403,7 +403,7 @@ pub(super) fn operate(
             }
         }
         Operator::Create(creation) => {
-            write::create(creation, step.clause, &mut batch, context)?;
+            create::create(creation, step.clause, &mut batch, context)?;
             batch.retain(live);
             rest.push(context, batch)
         }
@@ -416,13 +416,13 @@ pub(super) fn operate(
             let Kind::Nested { inner: states, .. } = kind else {
                 return Ok(Flow::More);
             };
-            let merge = write::Merge {
+            let merge = merge::Merge {
                 find,
                 create,
                 on_match,
                 on_create,
             };
-            write::merge(
+            merge::merge(
                 &merge,
                 &mut states[0],
                 step.clause,

@@ -12,7 +12,7 @@
 //! | `nested`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
-//! | `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
+//! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
 //! | `expression`, `kernels`, `elements`, `lists`, `subquery` | expressions over batches |
 //! | `liveness` | which slots a step still needs |
 //!
@@ -26,6 +26,7 @@ pub(crate) mod batch;
 mod bound;
 mod by_length;
 pub(crate) mod context;
+mod create;
 mod csv;
 mod dispatch;
 mod distinct;
@@ -42,6 +43,7 @@ mod kernels;
 mod key_table;
 mod lists;
 mod liveness;
+mod merge;
 mod moment;
 mod morsels;
 mod nested;

@@ -1,27 +1,28 @@
-//! Steps that write: CREATE, MERGE, SET, REMOVE, DELETE, FOREACH and changes of the schema.
+//! Steps that write: SET, REMOVE, DELETE and FOREACH, and the values that can be stored.
 //!
-//! Writes go to the transaction with the sequence of their clause. SET, MERGE and FOREACH work row by
+//! Writes go to the transaction with the sequence of their clause. SET and FOREACH work row by
 //! row, each row seeing what the rows before it did. Each item of a FOREACH is a turn of its own.
 
+use std::borrow::Cow;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
+use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId};
 use retrograph_graph::value::{Map, NodeRef, RelationshipRef, Value, ViewNumber};
 use retrograph_graph::{ElementState, Transaction};
 
-use super::batch::{BATCH_ROWS_MAX, Batch};
-use super::context::{Context, read_only};
+use super::batch::Batch;
+use super::context::Context;
 use super::expression::eval;
 use super::liveness::expression_slots;
-use super::pipeline::{Flow, Rest, State, run_nested};
-use super::row_expander::{node_vector, relationship_vector};
+use super::pipeline::{Flow, State, run_nested};
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::internal::names_of;
 use crate::functions::property;
-use crate::plan::expression::{KeyToken, LabelToken, TypeToken};
-use crate::plan::operator::{CreatedType, Creation, Update};
+use crate::plan::expression::{KeyToken, LabelToken};
+use crate::plan::operator::Update;
 use crate::plan::{Expression, Pipeline, Slot};
 
 /// A property value as it may be stored.
@@ -38,7 +39,7 @@ fn storable(key: &str, value: Value) -> Result<Value, QueryError> {
 }
 
 /// The properties that a map or an element stands for.
-fn properties_of(value: &Value, context: &Context<'_>) -> Result<Arc<Map>, QueryError> {
+pub(super) fn properties_of(value: &Value, context: &Context<'_>) -> Result<Arc<Map>, QueryError> {
     match value {
         Value::Map(map) => Ok(Arc::clone(map)),
         Value::Null => Ok(Arc::default()),
@@ -68,15 +69,20 @@ fn properties_of(value: &Value, context: &Context<'_>) -> Result<Arc<Map>, Query
     }
 }
 
+/// The keys of a map with their values.
+pub(super) fn entries(map: &Map) -> impl ExactSizeIterator<Item = (&str, Value)> {
+    map.iter().map(|(key, value)| (&**key, value.clone()))
+}
+
 /// Keys and values to be stored, without nulls; with `for_merge`, a null is an error.
-fn stored_properties(
-    map: &Map,
+pub(super) fn stored_properties<'k>(
+    given: impl ExactSizeIterator<Item = (&'k str, Value)>,
     for_merge: bool,
     transaction: &Transaction,
 ) -> Result<Vec<(KeyId, Value)>, QueryError> {
-    let mut properties = Vec::with_capacity(map.len());
-    for (key, value) in map {
-        let value = storable(key, value.clone())?;
+    let mut properties = Vec::with_capacity(given.len());
+    for (key, value) in given {
+        let value = storable(key, value)?;
         if !value.is_null() {
             properties.push((transaction.key_id(key)?, value));
         } else if for_merge {
@@ -92,7 +98,10 @@ fn stored_properties(
     Ok(properties)
 }
 
-fn label_ids(labels: &[LabelToken], transaction: &Transaction) -> Result<Vec<LabelId>, QueryError> {
+pub(super) fn label_ids(
+    labels: &[LabelToken],
+    transaction: &Transaction,
+) -> Result<Vec<LabelId>, QueryError> {
     let mut ids = labels
         .iter()
         .map(|label| match label.id {
@@ -112,230 +121,14 @@ fn key_id(key: &KeyToken, transaction: &Transaction) -> Result<KeyId, QueryError
     }
 }
 
-/// CREATE: makes the elements for each row and binds their slots.
-pub(crate) fn create(
-    creation: &Creation,
-    clause: u16,
-    batch: &mut Batch,
-    context: &mut Context<'_>,
-) -> Result<(), QueryError> {
-    make(creation, clause, Maker::Create, batch, context)
-}
-
-/// Which operator makes elements.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Maker {
-    Create,
-    Merge,
-}
-
-impl Maker {
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Create => "Create",
-            Self::Merge => "Merge",
-        }
-    }
-}
-
-fn make(
-    creation: &Creation,
-    clause: u16,
-    maker: Maker,
-    batch: &mut Batch,
-    context: &mut Context<'_>,
-) -> Result<(), QueryError> {
-    if context.view != 0 {
-        return Err(read_only());
-    }
-    let for_merge = maker == Maker::Merge;
-    let (transaction, writing) = context.writer(clause)?;
-    for node in &creation.nodes {
-        let labels = label_ids(&node.labels, transaction)?;
-        let maps = node
-            .properties
-            .as_ref()
-            .map(|map| eval(map, batch, context))
-            .transpose()?;
-        let mut ids: Vec<NodeId> = Vec::with_capacity(batch.rows);
-        for row in 0..batch.rows {
-            context.tick(1)?;
-            let properties = match &maps {
-                None => Vec::new(),
-                Some(maps) => {
-                    let map = properties_of(&maps.get(row), context)?;
-                    stored_properties(&map, for_merge, transaction)?
-                }
-            };
-            context.counters.nodes_created += 1;
-            context.counters.labels_added += labels.len() as u64;
-            context.counters.properties_set += properties.len() as u64;
-            ids.push(transaction.create_node(writing.clone(), &labels, properties)?);
-            context.charge_changes(maker.name())?;
-        }
-        batch.set(node.slot, node_vector(ids, 0));
-    }
-    for relationship in &creation.relationships {
-        let types = created_types(&relationship.created_type, transaction, batch, context)?;
-        let maps = relationship
-            .properties
-            .as_ref()
-            .map(|map| eval(map, batch, context))
-            .transpose()?;
-        let mut ids: Vec<RelationshipId> = Vec::with_capacity(batch.rows);
-        for row in 0..batch.rows {
-            context.tick(1)?;
-            let start = end_node(relationship.start, batch, row)?;
-            let end = end_node(relationship.end, batch, row)?;
-            let properties = match &maps {
-                None => Vec::new(),
-                Some(maps) => {
-                    let map = properties_of(&maps.get(row), context)?;
-                    stored_properties(&map, for_merge, transaction)?
-                }
-            };
-            context.counters.relationships_created += 1;
-            context.counters.properties_set += properties.len() as u64;
-            // One type for all rows, or one for each.
-            let of_row = if types.len() == 1 { 0 } else { row };
-            let type_id = types[of_row];
-            ids.push(transaction.create_relationship(
-                writing.clone(),
-                type_id,
-                start,
-                end,
-                properties,
-            )?);
-            context.charge_changes(maker.name())?;
-        }
-        batch.set(relationship.slot, relationship_vector(ids, 0));
-    }
-    Ok(())
-}
-
-/// The types of the relationships that a batch creates: one for all, or one for each row.
-fn created_types(
-    created: &CreatedType,
-    transaction: &Transaction,
-    batch: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Vec<TypeId>, QueryError> {
-    let names = match created {
-        CreatedType::Named(TypeToken { id: Some(id), .. }) => return Ok(vec![*id]),
-        CreatedType::Named(token) => return Ok(vec![transaction.type_id(&token.name)?]),
-        CreatedType::Computed(names) => eval(names, batch, context)?,
-    };
-    (0..batch.rows)
-        .map(|row| match &names_of(&names.get(row))?[..] {
-            [name] => Ok(transaction.type_id(name)?),
-            names => Err(RuntimeError::argument(format!(
-                "a relationship to create has exactly one type, but {} are given",
-                names.len()
-            ))
-            .into()),
-        })
-        .collect()
-}
-
-/// The node at which a relationship to be created starts or ends.
-fn end_node(slot: Slot, batch: &Batch, row: usize) -> Result<NodeId, QueryError> {
-    match batch.get(slot, row) {
-        Value::Node(NodeRef { id, view: 0 }) => Ok(id),
-        Value::Node(_) => Err(past_element()),
-        Value::Null => Err(RuntimeError::new(
-            RuntimeKind::EntityNotFound,
-            "MissingNode",
-            "a relationship cannot start or end at null: OPTIONAL MATCH found no node for it",
-        )
-        .into()),
-        other => Err(RuntimeError::type_error(format!(
-            "a relationship starts and ends at a node, not at {}",
-            other.type_name()
-        ))
-        .into()),
-    }
-}
-
 /// The error for a write to an element of a past view.
-fn past_element() -> QueryError {
+pub(super) fn past_element() -> QueryError {
     RuntimeError::new(
         RuntimeKind::SemanticError,
         "PastElement",
         "an element that was read at a past version cannot be changed; match it at the present first",
     )
     .into()
-}
-
-/// A MERGE.
-pub(crate) struct Merge<'p> {
-    pub(crate) find: &'p Pipeline,
-    pub(crate) create: &'p Creation,
-    pub(crate) on_match: &'p [Update],
-    pub(crate) on_create: &'p [Update],
-}
-
-/// MERGE: finds or creates for each row in turn.
-pub(crate) fn merge(
-    merge: &Merge<'_>,
-    states: &mut [State],
-    clause: u16,
-    batch: &Batch,
-    live: &[Slot],
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let all: Vec<Slot> = (0..batch.columns.len()).map(|at| Slot(at as u16)).collect();
-    let mut done = Batch {
-        columns: Vec::new(),
-        rows: 0,
-        tags: None,
-    };
-    for row in 0..batch.rows {
-        let entry = batch.row(row, &all);
-        let mut found: Vec<Batch> = Vec::new();
-        let outer = std::mem::replace(&mut context.sees_own_clause, true);
-        // What is stated of a time is sought at its beginning.
-        let since = context.stated.valid.map(|valid| valid.from);
-        let run = context.at_instant(since, |context| {
-            run_nested(
-                &merge.find.steps,
-                states,
-                context,
-                entry.clone(),
-                &mut |_, rows| {
-                    found.push(rows);
-                    Ok(Flow::More)
-                },
-            )
-        });
-        context.sees_own_clause = outer;
-        run?;
-        if found.is_empty() {
-            let mut made = entry;
-            make(merge.create, clause, Maker::Merge, &mut made, context)?;
-            update(merge.on_create, clause, &made, context)?;
-            found.push(made);
-        } else {
-            for rows in &mut found {
-                for slot in &all {
-                    if rows.column(*slot).is_absent() {
-                        rows.set(*slot, entry.column(*slot).clone());
-                    }
-                }
-                update(merge.on_match, clause, rows, context)?;
-            }
-        }
-        for mut rows in found {
-            rows.tags = batch.tags.as_ref().map(|tags| vec![tags[row]; rows.rows]);
-            done.append(&rows, live);
-        }
-        if done.rows >= BATCH_ROWS_MAX
-            && rest.push(context, std::mem::take(&mut done))? == Flow::Stop
-        {
-            return Ok(Flow::Stop);
-        }
-    }
-    rest.push(context, done)
 }
 
 /// The slots that updates read.
@@ -377,11 +170,14 @@ pub(crate) fn update(
     if updates.is_empty() {
         return Ok(());
     }
-    let slots = update_slots(updates);
+    let slots = LazyCell::new(|| update_slots(updates));
     let outer = std::mem::replace(&mut context.sees_own_clause, true);
     let mut updated = Ok(());
     for row in 0..batch.rows {
-        let one = batch.row(row, &slots);
+        let one = match batch.rows {
+            1 => Cow::Borrowed(batch),
+            _ => Cow::Owned(batch.row(row, &slots)),
+        };
         updated = context.tick(1).and_then(|()| {
             let mut updates = updates.iter();
             updates.try_for_each(|update| apply_update(update, clause, &one, context))?;
@@ -476,7 +272,7 @@ fn apply_update(
                 return Ok(());
             };
             let map = properties_of(&value, context)?;
-            let properties = stored_properties(&map, false, transaction)?;
+            let properties = stored_properties(entries(&map), false, transaction)?;
             let kept = |key: &KeyId| properties.iter().any(|(other, _)| other == key);
             let removed = own_keys(element, context)?
                 .iter()

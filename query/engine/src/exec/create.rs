@@ -1,0 +1,196 @@
+//! Making nodes and relationships, for CREATE and MERGE.
+
+use std::borrow::Cow;
+
+use retrograph_graph::Transaction;
+use retrograph_graph::ids::{KeyId, NodeId, RelationshipId, TypeId};
+use retrograph_graph::value::{NodeRef, Value};
+
+use super::batch::Batch;
+use super::context::{Context, read_only};
+use super::expression::eval;
+use super::row_expander::{node_vector, relationship_vector};
+use super::vector::Vector;
+use super::write::{entries, label_ids, past_element, properties_of, stored_properties};
+use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
+use crate::functions::internal::names_of;
+use crate::plan::expression::TypeToken;
+use crate::plan::operator::{CreatedType, Creation};
+use crate::plan::{Expression, Slot};
+
+/// CREATE: makes the elements for each row and binds their slots.
+pub(crate) fn create(
+    creation: &Creation,
+    clause: u16,
+    batch: &mut Batch,
+    context: &mut Context<'_>,
+) -> Result<(), QueryError> {
+    make(creation, clause, Maker::Create, batch, context)
+}
+
+/// Which operator makes elements.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Maker {
+    Create,
+    Merge,
+}
+
+impl Maker {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Create => "Create",
+            Self::Merge => "Merge",
+        }
+    }
+}
+
+/// Makes the elements of a pattern for each row, and binds their slots.
+pub(super) fn make(
+    creation: &Creation,
+    clause: u16,
+    maker: Maker,
+    batch: &mut Batch,
+    context: &mut Context<'_>,
+) -> Result<(), QueryError> {
+    if context.view != 0 {
+        return Err(read_only());
+    }
+    let for_merge = maker == Maker::Merge;
+    let (transaction, writing) = context.writer(clause)?;
+    for node in &creation.nodes {
+        let labels = label_ids(&node.labels, transaction)?;
+        let given = Given::of(node.properties.as_ref(), batch, context)?;
+        let mut ids: Vec<NodeId> = Vec::with_capacity(batch.rows);
+        for row in 0..batch.rows {
+            context.tick(1)?;
+            let properties = given.stored(row, for_merge, transaction, context)?;
+            context.counters.nodes_created += 1;
+            context.counters.labels_added += labels.len() as u64;
+            context.counters.properties_set += properties.len() as u64;
+            ids.push(transaction.create_node(writing.clone(), &labels, properties)?);
+            context.charge_changes(maker.name())?;
+        }
+        batch.set(node.slot, node_vector(ids, 0));
+    }
+    for relationship in &creation.relationships {
+        let types = created_types(&relationship.created_type, transaction, batch, context)?;
+        let given = Given::of(relationship.properties.as_ref(), batch, context)?;
+        let mut ids: Vec<RelationshipId> = Vec::with_capacity(batch.rows);
+        for row in 0..batch.rows {
+            context.tick(1)?;
+            let start = end_node(relationship.start, batch, row)?;
+            let end = end_node(relationship.end, batch, row)?;
+            let properties = given.stored(row, for_merge, transaction, context)?;
+            context.counters.relationships_created += 1;
+            context.counters.properties_set += properties.len() as u64;
+            // One type for all rows, or one for each.
+            let of_row = if types.len() == 1 { 0 } else { row };
+            let type_id = types[of_row];
+            ids.push(transaction.create_relationship(
+                writing.clone(),
+                type_id,
+                start,
+                end,
+                properties,
+            )?);
+            context.charge_changes(maker.name())?;
+        }
+        batch.set(relationship.slot, relationship_vector(ids, 0));
+    }
+    Ok(())
+}
+
+/// The properties that a pattern gives an element, for the rows of a batch.
+enum Given<'a> {
+    /// Of a map that is written out: the values of each key, by key. No map is made of them.
+    Columns(Vec<(&'a str, Cow<'a, Vector>)>),
+    /// Maps, or elements that stand for their properties.
+    Maps(Cow<'a, Vector>),
+}
+
+impl<'a> Given<'a> {
+    fn of(
+        properties: Option<&'a Expression>,
+        batch: &'a Batch,
+        context: &mut Context<'_>,
+    ) -> Result<Self, QueryError> {
+        let entries = match properties {
+            None => &[][..],
+            Some(Expression::Map(entries)) => entries,
+            Some(maps) => return eval(maps, batch, context).map(Self::Maps),
+        };
+        let mut columns = Vec::<(&str, _)>::with_capacity(entries.len());
+        for (key, value) in entries {
+            let values = eval(value, batch, context)?;
+            match columns.binary_search_by_key(&&**key, |column| column.0) {
+                // As in a map, the last value of a key counts.
+                Ok(at) => columns[at].1 = values,
+                Err(at) => columns.insert(at, (key, values)),
+            }
+        }
+        Ok(Self::Columns(columns))
+    }
+
+    /// What is stored for a row.
+    fn stored(
+        &self,
+        row: usize,
+        for_merge: bool,
+        transaction: &Transaction,
+        context: &Context<'_>,
+    ) -> Result<Vec<(KeyId, Value)>, QueryError> {
+        match self {
+            Self::Columns(columns) => {
+                let given = columns.iter().map(|(key, values)| (*key, values.get(row)));
+                stored_properties(given, for_merge, transaction)
+            }
+            Self::Maps(maps) => {
+                let map = properties_of(&maps.get(row), context)?;
+                stored_properties(entries(&map), for_merge, transaction)
+            }
+        }
+    }
+}
+
+/// The types of the relationships that a batch creates: one for all, or one for each row.
+fn created_types(
+    created: &CreatedType,
+    transaction: &Transaction,
+    batch: &Batch,
+    context: &mut Context<'_>,
+) -> Result<Vec<TypeId>, QueryError> {
+    let names = match created {
+        CreatedType::Named(TypeToken { id: Some(id), .. }) => return Ok(vec![*id]),
+        CreatedType::Named(token) => return Ok(vec![transaction.type_id(&token.name)?]),
+        CreatedType::Computed(names) => eval(names, batch, context)?,
+    };
+    (0..batch.rows)
+        .map(|row| match &names_of(&names.get(row))?[..] {
+            [name] => Ok(transaction.type_id(name)?),
+            names => Err(RuntimeError::argument(format!(
+                "a relationship to create has exactly one type, but {} are given",
+                names.len()
+            ))
+            .into()),
+        })
+        .collect()
+}
+
+/// The node at which a relationship to be created starts or ends.
+fn end_node(slot: Slot, batch: &Batch, row: usize) -> Result<NodeId, QueryError> {
+    match batch.get(slot, row) {
+        Value::Node(NodeRef { id, view: 0 }) => Ok(id),
+        Value::Node(_) => Err(past_element()),
+        Value::Null => Err(RuntimeError::new(
+            RuntimeKind::EntityNotFound,
+            "MissingNode",
+            "a relationship cannot start or end at null: OPTIONAL MATCH found no node for it",
+        )
+        .into()),
+        other => Err(RuntimeError::type_error(format!(
+            "a relationship starts and ends at a node, not at {}",
+            other.type_name()
+        ))
+        .into()),
+    }
+}

@@ -1,0 +1,114 @@
+//! MERGE does for a batch what it does for one row after the other.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use std::sync::Arc;
+
+use proptest::collection::vec;
+use proptest::prelude::*;
+use retrograph_engine::{
+    Collected, Engine, EngineSettings, Output, Parameters, QueryError, RunOptions, Summary,
+};
+use retrograph_graph::Graph;
+
+const SET_UP: [&str; 5] = [
+    "CREATE INDEX FOR (n:N) ON (n.id)",
+    "CREATE INDEX FOR (n:M) ON (n.id, n.part)",
+    "CREATE INDEX FOR ()-[r:R]-() ON (r.x)",
+    "UNWIND [0, 1, 2, 3, 3] AS i CREATE (:N {id: i, next: i + 1, seen: 0}), (:M {id: i, part: i % 2})",
+    "UNWIND range(0, 5) AS i CREATE (:End {id: i}) WITH count(*) AS made
+     UNWIND [[0, 1], [0, 1], [1, 2], [3, 3], [4, 0]] AS pair
+     MATCH (a:End {id: pair[0]}), (b:End {id: pair[1]}) CREATE (a)-[:R {x: pair[0] % 2, seen: 0}]->(b)",
+];
+
+/// Each has `row`, the nodes `a`, `b` and `known`, and binds `e`. In the later ones a row changes what another one finds or reads.
+const MERGES: [&str; 23] = [
+    "(e:N {id: row.a})",
+    "(e:N {id: row.a, other: toString(row.b % 2)})",
+    "(e:N {id: CASE row.b % 2 WHEN 0 THEN row.a ELSE row.a * 1.0 END})",
+    "(e:N {id: row.b, id: row.a})",
+    "(e:M {id: row.a, part: row.b % 2}) ON CREATE SET e:New, e.at = row.at",
+    "(e:N {id: row.a}) ON CREATE SET e.seen = known.seen ON MATCH SET e.seen = e.seen + known.seen + 1",
+    "(e:N {id: 12 / row.a})",
+    "(e:Unindexed {id: row.a})",
+    "(e:N)",
+    "(a)-[e:R]->(b)",
+    "(a)-[e:R]-(b) ON CREATE SET e.seen = 0 ON MATCH SET e.seen = e.seen + 1",
+    "(a)<-[e:R {x: row.at % 2}]-(b) ON CREATE SET e.at = row.at",
+    "(a)-[e:R]->(:Leaf {id: row.b})",
+    "(e:N {id: row.a}) ON CREATE SET e.id = row.b",
+    "(e:N {id: row.a}) ON MATCH SET e.id = row.b",
+    "(e:N {id: row.a}) ON CREATE SET e += {id: row.b}",
+    "(e:N {id: row.a}) ON MATCH SET known.id = row.b",
+    "(e:N {id: known.next}) ON MATCH SET e.next = row.b",
+    "(e:N {id: properties(known).next}) ON MATCH SET e.next = row.b",
+    "(e:N {id: row.a}) ON CREATE SET e.seen = COUNT { (:N) }",
+    "(e:N {id: row.a + COUNT { (:N) }})",
+    "(a)-[e:R]->(b) ON CREATE SET e.seen = apoc.node.degree(a)",
+    "(a)-[e:R {x: apoc.node.degree(a) % 2}]->(b)",
+];
+
+fn run(graph: &Arc<Graph>, text: &str) -> Result<(Summary, Vec<Vec<Output>>), QueryError> {
+    let (engine, mut found) = (Engine::new(EngineSettings::default()), Collected::default());
+    let options = RunOptions::default();
+    let summary = engine.run(graph, text, &Parameters::new(), &options, &mut found)?;
+    Ok((summary, found.rows))
+}
+
+fn graph() -> Arc<Graph> {
+    let graph = Graph::in_memory().unwrap();
+    for statement in SET_UP {
+        run(&graph, statement).unwrap();
+    }
+    graph
+}
+
+/// What a statement answers and counts, or its error, and the graph afterwards.
+fn outcome(text: &str) -> String {
+    let graph = graph();
+    let told = match run(&graph, text) {
+        Ok((summary, rows)) => format!("{rows:?} {:?}", summary.counters),
+        Err(error) => {
+            let error = error.to_string();
+            assert!(error.contains("by zero"), "{text}: {error}");
+            "division by zero".to_owned()
+        }
+    };
+    let all = "MATCH (n) OPTIONAL MATCH (n)-[r]->() RETURN n, r ORDER BY id(n), id(r)";
+    format!("{told} {:?}", run(&graph, all).unwrap().1)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_batch_is_merged_as_its_rows_are_in_turn(ends in vec((0..6, 0..6), 2..24)) {
+        let rows = ends.iter().enumerate().map(|(at, (a, b))| format!("{{at: {at}, a: {a}, b: {b}}}"));
+        let given = format!(
+            "UNWIND [{}] AS row MATCH (a:End {{id: row.a}}), (b:End {{id: row.b}}), (known:N {{id: row.b % 3}})
+             WITH row, a, b, known ORDER BY row.at",
+            Vec::from_iter(rows).join(", ")
+        );
+        for merge in MERGES {
+            let told = "RETURN row.at, id(e)";
+            // A subquery that writes runs for one row after the other.
+            let in_turn = format!("{given} CALL (*) {{ MERGE {merge} RETURN e }} {told}");
+            let together = format!("{given} MERGE {merge} {told}");
+            prop_assert_eq!(outcome(&together), outcome(&in_turn), "{}", merge);
+        }
+    }
+}
+
+#[test]
+fn the_values_of_a_batch_are_sought_together() {
+    let graph = graph();
+    let merge =
+        "PROFILE UNWIND range(10, 2009) AS id MERGE (n:N {id: id}) ON CREATE SET n.seen = 0";
+    assert_eq!(run(&graph, merge).unwrap().0.counters.nodes_created, 2_000);
+    graph.warm().unwrap();
+    let (again, _) = run(&graph, merge).unwrap();
+    assert_eq!(again.counters.nodes_created, 0);
+    let steps = again.profile.unwrap();
+    let looks: u64 = steps.iter().map(|it| it.page_hits + it.store_reads).sum();
+    assert!((1..500).contains(&looks), "{looks}");
+}
