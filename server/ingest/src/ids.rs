@@ -16,8 +16,55 @@ pub(crate) struct IdMap {
 
 #[derive(Default)]
 struct Space {
-    numbers: HashMap<u64, NodeId>,
+    numbers: Numbers,
     texts: HashMap<Arc<str>, NodeId>,
+}
+
+/// Nodes by numbers. Most files count theirs from 0 or 1, and an array of them is quicker and smaller than a hash table.
+#[derive(Default)]
+struct Numbers {
+    /// By number; [`NO_NODE`] where there is none, or it is among the others.
+    dense: Vec<NodeId>,
+    others: HashMap<u64, NodeId>,
+    count: u64,
+}
+
+const NO_NODE: NodeId = NodeId(u64::MAX);
+
+impl Numbers {
+    fn get(&self, number: u64) -> Option<NodeId> {
+        let dense = usize::try_from(number)
+            .ok()
+            .and_then(|at| self.dense.get(at));
+        let dense = dense.filter(|node| **node != NO_NODE);
+        dense.or_else(|| self.others.get(&number)).copied()
+    }
+
+    fn insert(&mut self, number: u64, node: NodeId) -> bool {
+        if self.get(number).is_some() {
+            return false;
+        }
+        self.count += 1;
+        // At least every third place of the array was taken.
+        match usize::try_from(number) {
+            Ok(at) if number / 3 <= self.count => {
+                self.dense.resize(self.dense.len().max(at + 1), NO_NODE);
+                self.dense[at] = node;
+            }
+            _ => drop(self.others.insert(number, node)),
+        }
+        true
+    }
+
+    fn remove(&mut self, number: u64) {
+        if let Some(node) = usize::try_from(number)
+            .ok()
+            .and_then(|at| self.dense.get_mut(at))
+        {
+            *node = NO_NODE;
+        }
+        self.others.remove(&number);
+    }
 }
 
 /// The number that a text is the only spelling of.
@@ -36,7 +83,7 @@ impl IdMap {
     pub(crate) fn get(&self, key: &ExternalId) -> Option<NodeId> {
         let space = self.spaces.get(&key.space)?;
         match as_number(&key.id) {
-            Some(number) => space.numbers.get(&number).copied(),
+            Some(number) => space.numbers.get(number),
             None => space.texts.get(&key.id).copied(),
         }
     }
@@ -48,27 +95,23 @@ impl IdMap {
             Entry::Vacant(space) => space.insert(Space::default()),
         };
         match as_number(&key.id) {
-            Some(number) => vacant(space.numbers.entry(number), node),
-            None => vacant(space.texts.entry(key.id.clone()), node),
+            Some(number) => space.numbers.insert(number, node),
+            None => match space.texts.entry(key.id.clone()) {
+                Entry::Occupied(_) => false,
+                Entry::Vacant(entry) => {
+                    entry.insert(node);
+                    true
+                }
+            },
         }
     }
 
     pub(crate) fn remove(&mut self, key: &ExternalId) {
         if let Some(space) = self.spaces.get_mut(&key.space) {
             match as_number(&key.id) {
-                Some(number) => space.numbers.remove(&number),
-                None => space.texts.remove(&key.id),
-            };
-        }
-    }
-}
-
-fn vacant<K>(entry: Entry<'_, K, NodeId>, node: NodeId) -> bool {
-    match entry {
-        Entry::Occupied(_) => false,
-        Entry::Vacant(entry) => {
-            entry.insert(node);
-            true
+                Some(number) => space.numbers.remove(number),
+                None => drop(space.texts.remove(&key.id)),
+            }
         }
     }
 }
@@ -96,5 +139,27 @@ mod tests {
         map.remove(&keys[0]);
         assert_eq!(map.get(&keys[0]), None);
         assert_eq!(map.get(&keys[1]), Some(NodeId(1)));
+    }
+
+    #[test]
+    fn numbers_in_any_order_are_kept_as_by_a_hash_table_in_about_its_room() {
+        let (mut numbers, mut expected) = (Numbers::default(), HashMap::default());
+        for step in 0..20_000_u64 {
+            let number = (step * step % 7_919) << (step % 5 * 12);
+            assert_eq!(numbers.get(number), expected.get(&number).copied());
+            if step % 7 == 0 {
+                numbers.remove(number);
+                expected.remove(&number);
+            } else {
+                let is_new = *expected.entry(number).or_insert(NodeId(step)) == NodeId(step);
+                assert_eq!(numbers.insert(number, NodeId(step)), is_new);
+            }
+        }
+        assert!((1_000..60_000).contains(&numbers.dense.len()));
+        assert!(
+            expected
+                .iter()
+                .all(|(number, node)| numbers.get(*number) == Some(*node))
+        );
     }
 }

@@ -221,6 +221,17 @@ pub(crate) struct BadHeader {
 }
 
 impl Header {
+    /// The names of properties and id spaces.
+    pub(crate) fn names_mut(&mut self) -> impl Iterator<Item = &mut Arc<str>> {
+        let names = self.fields.iter_mut().map(|field| match field {
+            Field::Id { space, property } => [Some(space), property.as_mut().map(|it| &mut it.0)],
+            Field::Start { space } | Field::End { space } => [Some(space), None],
+            Field::Property { name, .. } => [Some(name), None],
+            _ => [None, None],
+        });
+        names.flatten().flatten()
+    }
+
     /// Reads a header line.
     pub(crate) fn parse<'a>(
         columns: impl Iterator<Item = &'a str>,

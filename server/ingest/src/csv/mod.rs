@@ -108,6 +108,10 @@ impl Default for CsvOptions {
     }
 }
 
+/// Every so many lines, rows get new copies of the names of their file. A name lies beside its count of references, which the
+/// thread that reads changes for each row; the thread that loads earlier rows would wait for that memory each time.
+const LINES_SHARING_NAMES: u64 = 4_096;
+
 /// CSV files as a source.
 pub struct CsvSource {
     options: CsvOptions,
@@ -253,10 +257,10 @@ impl CsvSource {
             if self.reader.is_none() {
                 self.open_file()?;
             }
-            let (Some(reader), Some(header)) = (&mut self.reader, &self.header) else {
+            let (Some(reader), Some(header)) = (&mut self.reader, &mut self.header) else {
                 return Ok(None);
             };
-            let (kind, group) = &self.groups[self.group];
+            let (kind, group) = &mut self.groups[self.group];
             let outcome = reader
                 .read(&mut self.record)
                 .map_err(|source| SourceError::Read {
@@ -271,6 +275,12 @@ impl CsvSource {
                         && self.record.line == 1
                         && self.record.source() == header.text => {}
                 Outcome::Record => {
+                    if self.record.line.is_multiple_of(LINES_SHARING_NAMES) {
+                        header
+                            .names_mut()
+                            .chain(&mut group.names)
+                            .for_each(|name| *name = Arc::from(&**name));
+                    }
                     let row = Row {
                         record: &self.record,
                         header,
