@@ -18,6 +18,9 @@ const TIMES: [&str; 6] = [
     "500ms",
 ];
 
+/// Asks for Bolt 5.8.
+const HANDSHAKE: [u8; 20] = *b"\x60\x60\xB0\x17\0\0\x08\x05\0\0\0\0\0\0\0\0\0\0\0\0";
+
 /// Sends bytes one by one until the server has enough of it.
 fn trickle(address: SocketAddr, bytes: Vec<u8>) {
     let socket = connect(address);
@@ -45,12 +48,9 @@ fn is_closed(socket: &TcpStream) -> bool {
 #[test]
 fn who_sends_slowly_is_cut_off_on_every_listener() {
     let served = Served::start(&TIMES);
-    let magic = [0x60, 0x60, 0xB0, 0x17];
-    let versions = [0, 0, 8, 5, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
-    let handshake = [&magic[..], &versions].concat();
     // Behind the handshake: nothing at all, and a greeting that does not end.
-    let noop = [&handshake[..], &[0; 20_000]].concat();
-    let hello = [&handshake[..], &[0x7F, 0xFF], &[0xB1; 20_000]].concat();
+    let noop = [&HANDSHAKE[..], &[0; 20_000]].concat();
+    let hello = [&HANDSHAKE[..], &[0x7F, 0xFF], &[0xB1; 20_000]].concat();
     let preface = [frames::PREFACE, &[0; 20_000]].concat();
     let mut headers = frames::opening(None);
     headers.extend([0, 0x3F, 0xFF, 1, 0, 0, 0, 0, 1]);
@@ -71,7 +71,7 @@ fn who_sends_slowly_is_cut_off_on_every_listener() {
         // Those that say nothing, and those that say one thing and nothing more.
         for (address, bytes) in [
             (served.bolt, &[][..]),
-            (served.bolt, &handshake),
+            (served.bolt, &HANDSHAKE),
             (served.grpc, &[]),
             (served.grpc, &strangers),
             (served.http, &[]),
@@ -90,6 +90,20 @@ fn who_sends_slowly_is_cut_off_on_every_listener() {
     served.serves();
     served.wait_for_log("closed, as nobody logged in in time", 2);
     served.wait_for_log("closed, as no call was let in in time", 2);
+}
+
+/// There is always something to read, and timers count all the same.
+#[test]
+fn who_sends_empty_chunks_without_end_is_cut_off() {
+    let served = Served::start(&TIMES);
+    let mut socket = connect(served.bolt);
+    socket.write_all(&HANDSHAKE).expect("it reads");
+    let (since, noops) = (Instant::now(), vec![0; 1 << 20]);
+    while socket.write_all(&noops).is_ok() {
+        assert!(since.elapsed() < PATIENCE, "the server bears it");
+    }
+    served.wait_for_log("closed, as nobody logged in in time", 1);
+    served.serves();
 }
 
 /// The client's half of the connection is closed, the server's is not: the server closes it as well.

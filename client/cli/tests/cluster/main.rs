@@ -430,6 +430,24 @@ fn a_transaction_runs_as_a_whole_at_the_member_that_leads() {
     );
 }
 
+/// The leader tells its own number for a result too, and a map would hide one of the two.
+#[test]
+fn a_result_of_a_transaction_that_is_passed_on_has_one_number() {
+    let cluster = Cluster::of_three();
+    let mut client = cluster.connect((cluster.leader(0) + 1) % 3);
+    let begin = Request::Begin(Extra::default());
+    client.send(&[begin]).expect("sent");
+    client.success().expect("it is begun");
+    let create = Request::Run(run("CREATE (n:N) RETURN n", Mode::Write));
+    client.send(&[create]).expect("sent");
+    let (mut length, socket) = ([0; 2], client.stream());
+    socket.read_exact(&mut length).expect("a chunk comes");
+    let mut chunk = vec![0; u16::from_be_bytes(length).into()];
+    socket.read_exact(&mut chunk).expect("it is whole");
+    let numbers = chunk.windows(4).filter(|key| key == b"\x83qid");
+    assert_eq!(numbers.count(), 1);
+}
+
 /// It is asked of a follower, and the leader dies while it runs.
 #[test]
 fn an_import_goes_on_after_its_leader_is_gone() {
