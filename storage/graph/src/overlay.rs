@@ -8,6 +8,7 @@
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
+use std::iter::successors;
 use std::sync::{Arc, OnceLock};
 
 use smallvec::SmallVec;
@@ -190,8 +191,40 @@ impl Overlay {
             .is_some_and(|written| !written.states.is_empty())
     }
 
-    /// The adjacency rows of the relationships created.
-    pub fn adjacency(&self) -> &BTreeSet<AdjacencyKey> {
+    /// The adjacency rows of the relationships created at a node: of some types or all, and to `other` only, if given. No other
+    /// rows are passed, or a transaction that merges the relationships of one node would take the square of their number.
+    pub fn adjacency(
+        &self,
+        node: NodeId,
+        direction: Direction,
+        types: &[TypeId],
+        other: Option<NodeId>,
+    ) -> impl Iterator<Item = &AdjacencyKey> {
+        let key = move |type_id: u32, end: u64| AdjacencyKey {
+            node,
+            direction,
+            type_id: TypeId(type_id),
+            neighbour: other.unwrap_or(NodeId(end)),
+            relationship: RelationshipId(end),
+        };
+        let rows = self.sorted_adjacency();
+        let type_from = move |first: u32| {
+            let of = |type_id, end| AdjacencyKey {
+                neighbour: NodeId(end),
+                ..key(type_id, end)
+            };
+            let row = rows.range(of(first, 0)..=of(u32::MAX, u64::MAX)).next();
+            row.map(|row| row.type_id.0)
+        };
+        let all = types.is_empty().then(|| type_from(0)).flatten();
+        let all = successors(all, move |before| type_from(before.checked_add(1)?));
+        let named = types.iter().enumerate();
+        let named = named.filter(|(at, type_id)| !types[..*at].contains(type_id));
+        all.chain(named.map(|(_, type_id)| type_id.0))
+            .flat_map(move |type_id| rows.range(key(type_id, 0)..=key(type_id, u64::MAX)))
+    }
+
+    fn sorted_adjacency(&self) -> &BTreeSet<AdjacencyKey> {
         self.adjacency.get_or_init(|| {
             let created = self.relationships.iter();
             let rows =
@@ -457,6 +490,39 @@ fn size_in_effect(value: &Value) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn adjacency_gives_the_rows_that_are_asked_for_and_no_others() {
+        let (mut overlay, mut all) = (Overlay::default(), Vec::new());
+        let (nodes, types) = ([0, 1, u64::MAX].map(NodeId), [0, 2, u32::MAX].map(TypeId));
+        for id in 0..54 {
+            let (start, end, type_id) = (nodes[id % 3], nodes[id / 3 % 3], types[id / 9 % 3]);
+            let (id, properties) = (RelationshipId(id as u64), Vec::new());
+            let state = ElementState::Relationship {
+                type_id,
+                start,
+                end,
+                properties,
+            };
+            overlay.put(id.into(), &Sequence::new(0, 1).into(), Some(state));
+            all.extend(both_ways(id, type_id, start, end));
+        }
+        all.sort();
+        let twice = [types[1], TypeId(3), types[2], types[1]];
+        for (node, direction) in nodes.into_iter().zip(Direction::ALL.into_iter().cycle()) {
+            for types in [&[][..], &types[..1], &twice] {
+                for other in [None, Some(nodes[0]), Some(nodes[2]), Some(NodeId(2))] {
+                    let expected = all.iter().filter(|row| {
+                        (row.node, row.direction) == (node, direction)
+                            && (types.is_empty() || types.contains(&row.type_id))
+                            && other.is_none_or(|other| other == row.neighbour)
+                    });
+                    let found = overlay.adjacency(node, direction, types, other);
+                    assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
+                }
+            }
+        }
+    }
 
     #[test]
     fn what_is_taken_back_takes_nothing_any_more() {

@@ -213,22 +213,7 @@ impl GraphRead {
         caught.end()?;
         if let Some(own) = self.written() {
             own.with(|overlay, below| {
-                let key = |type_id: u32, end: u64| AdjacencyKey {
-                    node,
-                    direction,
-                    type_id: TypeId(type_id),
-                    neighbour: NodeId(end),
-                    relationship: RelationshipId(end),
-                };
-                for row in overlay
-                    .adjacency()
-                    .range(key(0, 0)..=key(u32::MAX, u64::MAX))
-                {
-                    let counts = (types.is_empty() || types.contains(&row.type_id))
-                        && other.is_none_or(|other| other == row.neighbour);
-                    if !counts {
-                        continue;
-                    }
+                for row in overlay.adjacency(node, direction, types, other) {
                     if let Seen::Own(state) = overlay.see(row.relationship.into(), below)
                         && let Some(Some(_)) = self.own_state(own, state)
                     {

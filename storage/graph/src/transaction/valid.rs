@@ -13,7 +13,7 @@ use super::{Result, Sequence, Transaction};
 use crate::encoding::record::{ElementState, Properties, RecordRef};
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{ElementId, NodeId, RelationshipId, SystemTime, Version};
+use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime, Version};
 use crate::provenance::Provenance;
 use crate::read::Holding;
 use crate::rows::Key;
@@ -374,8 +374,10 @@ impl Transaction {
         let found = self.read().expand_since(first, node, None, &[])?;
         let mut found: Vec<RelationshipId> = found.into_iter().map(|(id, _)| id).collect();
         let overlay = self.state.overlay.read();
-        let own = overlay.adjacency().iter().filter(|row| row.node == node);
-        found.extend(own.map(|row| row.relationship));
+        for direction in Direction::ALL {
+            let own = overlay.adjacency(node, direction, &[], None);
+            found.extend(own.map(|row| row.relationship));
+        }
         found.sort_unstable();
         found.dedup();
         Ok(found)
