@@ -112,3 +112,37 @@ fn the_values_of_a_batch_are_sought_together() {
     let looks: u64 = steps.iter().map(|it| it.page_hits + it.store_reads).sum();
     assert!((1..500).contains(&looks), "{looks}");
 }
+
+/// The store reads of a statement, and its rows.
+fn profiled(graph: &Arc<Graph>, text: &str) -> (u64, Vec<Vec<Output>>) {
+    let (summary, rows) = run(graph, &format!("PROFILE {text}")).unwrap();
+    let steps = summary.profile.unwrap();
+    (steps.iter().map(|step| step.store_reads).sum(), rows)
+}
+
+#[test]
+fn what_held_before_the_graph_is_merged_by_the_index() {
+    let graph = graph();
+    let merge = "UNWIND range(1, 300) AS id MERGE (n:N {id: id}) VALID FROM date('1990-01-01') RETURN id(n)";
+    let (_, made) = profiled(&graph, merge);
+    let (reads, found) = profiled(&graph, merge);
+    assert_eq!(found, made);
+    assert!((300..9_000).contains(&reads), "{reads}");
+}
+
+/// It has no rows of what was corrected before it was made.
+#[test]
+fn an_index_that_is_younger_than_what_was_told_is_not_asked() {
+    let graph = graph();
+    let until = "VALID FROM date('1990-01-01') TO date('2000-01-01')";
+    run(&graph, &format!("CREATE (:Late {{id: 1}}) {until}")).unwrap();
+    run(
+        &graph,
+        "CREATE (:Late {id: 2}) VALID FROM date('1997-01-01')",
+    )
+    .unwrap();
+    run(&graph, "MATCH (n:Late {id: 2}) SET n.id = 3").unwrap();
+    run(&graph, "CREATE INDEX FOR (n:Late) ON (n.id)").unwrap();
+    let merge = "UNWIND [1, 2] AS id MERGE (n:Late {id: id}) VALID FROM date('1998-01-01')";
+    assert_eq!(run(&graph, merge).unwrap().0.counters.nodes_created, 0);
+}

@@ -158,18 +158,8 @@ fn check(read: &GraphRead, world: &World, place: usize, names: &Names, what: &st
         let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
         while !cursor.is_done() {
             let value = Value::Int(value);
-            match read.seek_equal(names.index, &value, &mut cursor, 1, &mut found) {
-                Ok(()) => {}
-                // The rows are older than the index.
-                Err(GraphError::IndexNotCovering { version, .. }) => {
-                    assert_eq!(version, Version(0));
-                    break;
-                }
-                Err(error) => panic!("{error}"),
-            }
-        }
-        if !cursor.is_done() {
-            continue;
+            let sought = read.seek_equal(names.index, &value, &mut cursor, 1, &mut found);
+            sought.unwrap_or_else(|error| panic!("{what}: {error}"));
         }
         let expected: Vec<NodeId> = nodes(Some(0))
             .into_iter()

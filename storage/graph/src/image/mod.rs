@@ -452,10 +452,10 @@ impl Images {
         })
     }
 
-    /// The page of an index.
+    /// The page of an index, at a version that it covers.
     #[inline]
     pub fn index(&self, rule: &RuleDefinition, version: Version) -> Option<Found<IndexPage>> {
-        let of = ValuesOf::new(rule)?;
+        let of = ValuesOf::new(rule).filter(|_| rule.covers_from <= version)?;
         let what = || What::Index(of);
         self.find(&self.shared.indexes, of.index.0.into(), version, what)
     }

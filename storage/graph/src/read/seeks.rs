@@ -67,7 +67,7 @@ impl GraphRead {
         out: &mut Vec<NodeId>,
     ) -> Result<()> {
         let lower = key_of(value);
-        let definition = self.usable_index(index)?;
+        let definition = self.index_for(index, true)?;
         let page = match self.is_plain(Space::Nodes) {
             true if !cursor.done => self.replica.images.index(&definition, self.rows),
             _ => None,
@@ -203,9 +203,16 @@ impl GraphRead {
 
     /// A rule whose rows answer for the view.
     pub(super) fn usable_index(&self, id: IndexId) -> Result<Arc<RuleDefinition>> {
+        self.index_for(id, false)
+    }
+
+    /// The same, where one value may be all that is sought. For that an index also answers about the time before the graph, if it
+    /// stood when that was told. For ranges it would change the order of rows, which receipts hold it to.
+    fn index_for(&self, id: IndexId, is_value: bool) -> Result<Arc<RuleDefinition>> {
+        let covers = |first| first <= self.rows || (is_value && self.is_all_said_since(first));
         let catalog = self.replica.catalog.load();
         match catalog.rule(id) {
-            Some(rule) if rule.dropped.is_none() && rule.covers_from <= self.rows => {
+            Some(rule) if rule.dropped.is_none() && covers(rule.covers_from) => {
                 Ok(Arc::clone(rule))
             }
             _ => Err(GraphError::IndexNotCovering {
@@ -226,7 +233,7 @@ impl GraphRead {
         if cursor.done {
             return Ok(());
         }
-        let definition = self.usable_index(index)?;
+        let definition = self.index_for(index, sought.is_value)?;
         let (value, upper) = (sought.lower, sought.upper);
         let set = definition.set();
         let lower = cursor
@@ -262,7 +269,7 @@ impl GraphRead {
         }
         // Dropping an index removes it from the catalog before its rows: if it is still there, what
         // was read was whole.
-        self.usable_index(index)?;
+        self.index_for(index, sought.is_value)?;
         let mut extra = Batch::new(limit);
         if let Some(own) = self.written() {
             let end = upper.map_or_else(|| prefix_end(&set.prefix), |u| set.current_key(u));

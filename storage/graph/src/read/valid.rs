@@ -41,6 +41,8 @@ pub(crate) struct Moment {
 #[derive(Clone)]
 struct Late {
     elements: Arc<LateElements>,
+    /// The first commit that said it.
+    first: Version,
     /// The rows that say it.
     newer: Arc<GraphRead>,
 }
@@ -275,7 +277,7 @@ impl GraphRead {
             };
             replica.check_at_hand(rows)?;
             let versions = stated.late_between(rows, known);
-            if !versions.is_empty() {
+            if let Some(&first) = versions.first() {
                 let newer = Arc::new(Self {
                     rows: known,
                     own: None,
@@ -284,7 +286,11 @@ impl GraphRead {
                 });
                 let read = || LateElements::of(replica, versions);
                 let elements = replica.stated.late_elements(versions, read)?;
-                late = Some(Late { elements, newer });
+                late = Some(Late {
+                    elements,
+                    first,
+                    newer,
+                });
             }
         }
         Ok(Self {
@@ -432,6 +438,12 @@ impl GraphRead {
     /// Whether something was said of the view's instant, or others before its rows' end, after them.
     pub(super) fn has_late(&self) -> bool {
         self.late().is_some()
+    }
+
+    /// Whether the view is of an instant before the first commit, and all that it knows of then was said from a version on.
+    pub(super) fn is_all_said_since(&self, version: Version) -> bool {
+        let first = self.late().map_or(self.version, |(_, late)| late.first);
+        self.rows == Version(0) && version <= first
     }
 
     fn late(&self) -> Option<(&Moment, &Late)> {
