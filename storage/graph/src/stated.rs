@@ -112,11 +112,11 @@ impl StatedTimes {
         self.stated.load_full()
     }
 
-    /// The elements that late commits touched, read if they are not at hand. There is one version at least.
+    /// The elements that late commits touched. `add` reads those of the commits that the longest set at hand lacks.
     pub fn late_elements(
         &self,
         versions: &[Version],
-        read: impl FnOnce() -> Result<LateElements, GraphError>,
+        add: impl FnOnce(&mut LateElements, &[Version]) -> Result<(), GraphError>,
     ) -> Result<Arc<LateElements>, GraphError> {
         let (Some(first), Some(last)) = (versions.first(), versions.last()) else {
             return Ok(Arc::default());
@@ -130,7 +130,18 @@ impl StatedTimes {
             sets.push_back(found);
             return Ok(elements);
         }
-        let elements = Arc::new(read()?);
+        let shorter = sets
+            .iter()
+            .filter(|([from, to], _)| from == first && to < last);
+        let (mut elements, known) = match shorter.max_by_key(|(between, _)| *between) {
+            Some(([_, to], elements)) => (
+                LateElements::clone(elements),
+                versions.partition_point(|version| version <= to),
+            ),
+            None => (LateElements::default(), 0),
+        };
+        add(&mut elements, &versions[known..])?;
+        let elements = Arc::new(elements);
         sets.push_back((between, Arc::clone(&elements)));
         if sets.len() > LATE_SETS_MAX {
             sets.pop_front();
@@ -169,5 +180,31 @@ impl StatedTimes {
             }
         }
         self.stated.store(Some(Arc::new(stated)));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_late_commits_only_those_are_read_that_no_set_begins_with() {
+        let (stated, all) = (StatedTimes::default(), [2, 3, 5, 8, 9].map(Version));
+        for (asked, lacking) in [
+            (0..2, 2),
+            (0..4, 2),
+            (0..3, 1),
+            (0..4, 0),
+            (1..5, 4),
+            (0..5, 1),
+        ] {
+            let (versions, mut read) = (&all[asked], Vec::new());
+            let found = stated.late_elements(versions, |_, more| {
+                read.extend_from_slice(more);
+                Ok(())
+            });
+            assert!(found.is_ok());
+            assert_eq!(read, versions[versions.len() - lacking..]);
+        }
     }
 }

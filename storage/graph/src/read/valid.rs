@@ -48,25 +48,24 @@ struct Late {
 }
 
 /// The elements that some commits touched.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct LateElements {
     nodes: RoaringTreemap,
     relationships: RoaringTreemap,
 }
 
 impl LateElements {
-    fn of(replica: &Replica, versions: &[Version]) -> Result<Self> {
-        let mut elements = Self::default();
+    fn add(&mut self, replica: &Replica, versions: &[Version]) -> Result<()> {
         for version in versions {
             let commit = replica.commit_record(*version)?;
             for element in commit.into_iter().flat_map(|commit| commit.touched) {
                 match element {
-                    ElementId::Node(id) => elements.nodes.insert(id.0),
-                    ElementId::Relationship(id) => elements.relationships.insert(id.0),
+                    ElementId::Node(id) => self.nodes.insert(id.0),
+                    ElementId::Relationship(id) => self.relationships.insert(id.0),
                 };
             }
         }
-        Ok(elements)
+        Ok(())
     }
 
     fn contains(&self, element: ElementId) -> bool {
@@ -284,8 +283,9 @@ impl GraphRead {
                     moment: None,
                     ..self.clone()
                 });
-                let read = || LateElements::of(replica, versions);
-                let elements = replica.stated.late_elements(versions, read)?;
+                let stated = &replica.stated;
+                let elements =
+                    stated.late_elements(versions, |late, more| late.add(replica, more))?;
                 late = Some(Late {
                     elements,
                     first,
