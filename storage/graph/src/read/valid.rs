@@ -41,8 +41,6 @@ pub(crate) struct Moment {
 #[derive(Clone)]
 struct Late {
     elements: Arc<LateElements>,
-    /// The first commit that said it.
-    first: Version,
     /// The rows that say it.
     newer: Arc<GraphRead>,
 }
@@ -276,7 +274,7 @@ impl GraphRead {
             };
             replica.check_at_hand(rows)?;
             let versions = stated.late_between(rows, known);
-            if let Some(&first) = versions.first() {
+            if !versions.is_empty() {
                 let newer = Arc::new(Self {
                     rows: known,
                     own: None,
@@ -286,11 +284,7 @@ impl GraphRead {
                 let stated = &replica.stated;
                 let elements =
                     stated.late_elements(versions, |late, more| late.add(replica, more))?;
-                late = Some(Late {
-                    elements,
-                    first,
-                    newer,
-                });
+                late = Some(Late { elements, newer });
             }
         }
         Ok(Self {
@@ -442,8 +436,9 @@ impl GraphRead {
 
     /// Whether the view is of an instant before the first commit, and all that it knows of then was said from a version on.
     pub(super) fn is_all_said_since(&self, version: Version) -> bool {
-        let first = self.late().map_or(self.version, |(_, late)| late.first);
-        self.rows == Version(0) && version <= first
+        let stated = self.moment.as_ref().map(|moment| &moment.stated);
+        let first = stated.and_then(|stated| stated.late_between(self.rows, self.version).first());
+        self.rows == Version(0) && version <= *first.unwrap_or(&self.version)
     }
 
     fn late(&self) -> Option<(&Moment, &Late)> {
