@@ -301,7 +301,7 @@ pub trait OrderedStore: Send + Sync {
     }
 
     /// Writes a batch atomically; durable only after the next [`flush`](OrderedStore::flush). That it could not be stored may be told
-    /// only by the next write or flush; it is read all the same.
+    /// only by a later write, or the next flush; it is read all the same.
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError>;
 
     /// Makes everything written so far durable, in one atomic step over all families.

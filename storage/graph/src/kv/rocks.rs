@@ -15,6 +15,7 @@ use rocksdb::{
     WriteBufferManager, WriteOptions, properties,
 };
 
+use super::sorted_batch;
 use super::write_behind::WriteBehind;
 use super::{
     BatchStep, Family, OrderedStore, RowCursor, SortedFile, SortedFileWriter, StoreError,
@@ -265,9 +266,11 @@ impl OrderedStore for RocksStore {
         read: &mut dyn FnMut(&[u8]),
     ) -> Result<bool, StoreError> {
         count_row();
-        let pending = self.writes.pending();
-        if let Some(left) = pending.as_ref().and_then(|batch| batch.get(family, key)) {
-            return Ok(left.map(read).is_some());
+        let left = self.writes.with_pending(|batches| {
+            sorted_batch::get(batches, family, key).map(|left| left.map(<[u8]>::to_vec))
+        });
+        if let Some(left) = left {
+            return Ok(left.as_deref().map(read).is_some());
         }
         let found = self
             .db
@@ -417,7 +420,7 @@ impl OrderedStore for RocksStore {
 }
 
 impl RocksStore {
-    /// A cursor over all that was written, the pending batch included.
+    /// A cursor over all that was written, the pending batches included.
     fn cursor(
         &self,
         family: Family,
@@ -426,26 +429,15 @@ impl RocksStore {
         fills_cache: bool,
     ) -> Box<dyn RowCursor + '_> {
         count_row();
-        let stored = || self.stored(family, keys.clone(), reverse, fills_cache);
-        match self.writes.beside(stored) {
-            (stored, Some(pending)) => pending.over(stored, family, keys, reverse),
-            (stored, None) => stored,
-        }
-    }
-
-    /// A cursor over what RocksDB has.
-    fn stored(
-        &self,
-        family: Family,
-        std::ops::Range { start, end }: std::ops::Range<&[u8]>,
-        reverse: bool,
-        fills_cache: bool,
-    ) -> Box<dyn RowCursor + '_> {
+        let (start, end) = (keys.start, keys.end);
         let mut options = ReadOptions::default();
         options.fill_cache(fills_cache);
         options.set_iterate_lower_bound(start);
         options.set_iterate_upper_bound(end);
-        let mut rows = self.db.raw_iterator_cf_opt(self.family(family), options);
+        let (mut rows, pending) = self.writes.with_pending(|batches| {
+            let rows = self.db.raw_iterator_cf_opt(self.family(family), options);
+            (rows, batches.to_vec())
+        });
         if start >= end {
             // RocksDB's answer to an empty range is unspecified; a seek past the end is not.
             rows.seek(end);
@@ -454,11 +446,12 @@ impl RocksStore {
         } else {
             rows.seek(start);
         }
-        Box::new(RocksCursor {
+        let stored = Box::new(RocksCursor {
             rows,
             reverse,
             path: &self.path,
-        })
+        });
+        sorted_batch::over(pending, stored, family, keys, reverse)
     }
 
     fn io_error(&self, path: &Path, error: &std::io::Error) -> StoreError {

@@ -1,22 +1,27 @@
-//! Writing a large batch on another thread, while the writer goes on to its next commit.
+//! Writing batches on another thread, several as one, while the writer goes on to its next commit.
 //!
-//! Putting rows into the write buffers is a third of a large commit, which the log has made durable before. So a write
-//! returns once its batch is *pending*, and reads take its rows from there. The next write waits for it. If it cannot be written it
+//! Putting rows into the write buffers is a third of a commit, which the log has made durable before. So a write
+//! returns once its batch is *pending*, and reads take its rows from there. What cannot be written
 //! stays pending: reads go on, and each write or flush tries it first, and fails with it. RocksDB takes writes again once it has room.
 
 use std::sync::Arc;
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
-use arc_swap::ArcSwapOption;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 
 use super::WriteBatch;
-use super::sorted_batch::SortedBatch;
+use super::sorted_batch::{SortedBatch, merge};
 use crate::background;
 
-/// Fewer steps are not worth waking a thread.
+/// Fewer steps wait for more, but no longer than this. A store gets no thread before it has written as many.
 const STEPS_MIN: usize = 256;
+const DELAY_MAX: Duration = Duration::from_millis(5);
+
+/// A write waits while so many batches or bytes are pending: a read looks into each batch.
+const BATCHES_MAX: usize = 64;
+const BYTES_MAX: usize = 4 << 20;
 
 /// Writes a batch atomically.
 type Write<E> = Box<dyn Fn(&WriteBatch) -> Result<(), E> + Send + Sync>;
@@ -24,8 +29,15 @@ type Write<E> = Box<dyn Fn(&WriteBatch) -> Result<(), E> + Send + Sync>;
 /// See the module.
 pub(super) struct WriteBehind<E> {
     shared: Arc<Shared<E>>,
-    /// Started for the first large batch. Locked by whoever writes.
-    thread: Mutex<Option<Thread>>,
+    /// Locked by whoever writes.
+    writer: Mutex<Writer>,
+}
+
+#[derive(Default)]
+struct Writer {
+    thread: Option<Thread>,
+    /// Those of all batches so far.
+    steps: usize,
 }
 
 /// The thread that writes pending batches, until its sender is dropped.
@@ -33,15 +45,39 @@ pub(super) struct WriteBehind<E> {
 /// It stays: RocksDB draws the heights in its skip lists from numbers that begin anew with each thread. With a thread for each
 /// batch all would get the same heights, and writes slow down as the buffers fill.
 struct Thread {
-    wake: Sender<()>,
+    wake: SyncSender<()>,
     handle: JoinHandle<()>,
 }
 
 struct Shared<E> {
     write: Write<E>,
-    pending: ArcSwapOption<SortedBatch>,
-    /// Held by whoever writes the pending batch.
+    pending: RwLock<Pending>,
+    /// Held by whoever writes pending batches.
     writing: Mutex<()>,
+}
+
+#[derive(Default)]
+struct Pending {
+    /// The oldest first.
+    batches: Vec<Arc<SortedBatch>>,
+    /// Whether the last attempt to write them failed.
+    has_failed: bool,
+}
+
+impl Pending {
+    fn sum(&self, of: impl Fn(&WriteBatch) -> usize) -> usize {
+        self.batches.iter().map(|sorted| of(sorted.batch())).sum()
+    }
+
+    fn is_due(&self) -> bool {
+        self.sum(WriteBatch::len) >= STEPS_MIN
+    }
+
+    fn takes_no_more(&self) -> bool {
+        self.has_failed
+            || self.batches.len() >= BATCHES_MAX
+            || self.sum(WriteBatch::size) >= BYTES_MAX
+    }
 }
 
 impl<E: 'static> WriteBehind<E> {
@@ -50,85 +86,89 @@ impl<E: 'static> WriteBehind<E> {
         Self {
             shared: Arc::new(Shared {
                 write: Box::new(write),
-                pending: ArcSwapOption::empty(),
+                pending: RwLock::default(),
                 writing: Mutex::new(()),
             }),
-            thread: Mutex::new(None),
+            writer: Mutex::default(),
         }
     }
 
-    /// Writes a batch, or makes it the pending one.
+    /// Makes a batch pending, or writes it.
     pub fn write(&self, batch: WriteBatch) -> Result<(), E> {
-        let sorted = SortedBatch::new(batch);
-        let mut thread = self.thread.lock();
-        self.finish()?;
-        let sorted = match sorted {
-            Ok(sorted) if sorted.batch().len() >= STEPS_MIN => sorted,
-            Ok(sorted) => return (self.shared.write)(sorted.batch()),
-            Err(batch) => return (self.shared.write)(&batch),
+        let (shared, mut writer) = (&self.shared, self.writer.lock());
+        writer.steps = writer.steps.saturating_add(batch.len());
+        if writer.thread.is_none() && writer.steps >= STEPS_MIN {
+            writer.thread = self.start();
+        }
+        let (sorted, thread) = match (SortedBatch::new(batch), &writer.thread) {
+            (Ok(sorted), Some(thread)) => (sorted, thread),
+            (Ok(sorted), None) => return (shared.write)(sorted.batch()),
+            (Err(batch), _) => return self.finish().and_then(|()| (shared.write)(&batch)),
         };
-        self.shared.pending.store(Some(Arc::new(sorted)));
-        if thread.is_none() {
-            *thread = self.start();
+        if shared.pending.read().takes_no_more() {
+            shared.write_if(Pending::takes_no_more)?;
         }
-        match thread.as_ref().map(|thread| thread.wake.send(())) {
-            Some(Ok(())) => Ok(()),
-            _ => self.finish(),
+        let mut pending = shared.pending.write();
+        pending.batches.push(Arc::new(sorted));
+        if pending.batches.len() == 1 || pending.is_due() {
+            drop(pending);
+            // If it has been told already, once is enough.
+            let _ = thread.wake.try_send(());
         }
+        Ok(())
     }
 
     /// None if the system starts no more threads.
     fn start(&self) -> Option<Thread> {
-        let ((wake, woken), shared) = (channel(), Arc::clone(&self.shared));
-        // Whoever writes next tries again, and hears of a failure.
-        let work = move || woken.iter().for_each(|()| drop(shared.finish()));
-        let handle = background::start("store-writer", work).ok()?;
+        let ((wake, woken), shared) = (sync_channel(1), Arc::clone(&self.shared));
+        let handle = background::start("store-writer", move || shared.work(&woken)).ok()?;
         Some(Thread { wake, handle })
     }
 
     /// Waits until all is written.
     pub fn finish(&self) -> Result<(), E> {
-        self.shared.finish()
+        self.shared.write_if(|_| true)
     }
 
-    /// The batch that the store may not have yet.
-    pub fn pending(&self) -> Option<Arc<SortedBatch>> {
-        self.shared.pending.load_full()
-    }
-
-    /// A view of the store, and the batch that it may lack. The view has nothing that is later than this batch.
-    pub fn beside<T>(&self, view: impl Fn() -> T) -> (T, Option<Arc<SortedBatch>>) {
-        loop {
-            let Some(batch) = self.pending() else {
-                return (view(), None);
-            };
-            let viewed = view();
-            if self
-                .pending()
-                .is_some_and(|still| Arc::ptr_eq(&still, &batch))
-            {
-                return (viewed, Some(batch));
-            }
-        }
+    /// Looks at the batches that the store may not have yet, the oldest first. Meanwhile it has all earlier ones, and if there
+    /// are any, no later one. Writers wait, so it has to be quick.
+    pub fn with_pending<T>(&self, look: impl FnOnce(&[Arc<SortedBatch>]) -> T) -> T {
+        look(&self.shared.pending.read().batches)
     }
 }
 
 impl<E> Shared<E> {
-    /// Writes the pending batch, or waits for whoever has begun to.
-    fn finish(&self) -> Result<(), E> {
-        let _writing = self.writing.lock();
-        if let Some(sorted) = self.pending.load_full() {
-            (self.write)(sorted.batch())?;
-            self.pending.store(None);
+    fn work(&self, woken: &Receiver<()>) {
+        // After a failure whoever writes next tries again, and hears of it.
+        let has_work = |pending: &Pending| !pending.has_failed && !pending.batches.is_empty();
+        for () in woken {
+            while has_work(&self.pending.read()) {
+                if !self.pending.read().is_due() {
+                    let _ = woken.recv_timeout(DELAY_MAX);
+                }
+                let _ = self.write_if(has_work);
+            }
         }
-        Ok(())
+    }
+
+    /// Waits for whoever is writing, and writes the pending batches if that is still needed.
+    fn write_if(&self, is_needed: impl FnOnce(&Pending) -> bool) -> Result<(), E> {
+        let _writing = self.writing.lock();
+        let batches = match &*self.pending.read() {
+            pending if !pending.batches.is_empty() && is_needed(pending) => pending.batches.clone(),
+            _ => return Ok(()),
+        };
+        let written = (self.write)(&merge(&batches));
+        let mut pending = self.pending.write();
+        pending.has_failed = written.is_err();
+        written.map(|()| drop(pending.batches.drain(..batches.len())))
     }
 }
 
 impl<E> Drop for WriteBehind<E> {
     /// The thread holds the store, which the caller may open again at once.
     fn drop(&mut self) {
-        if let Some(Thread { wake, handle }) = self.thread.get_mut().take() {
+        if let Some(Thread { wake, handle }) = self.writer.get_mut().thread.take() {
             drop(wake);
             drop(handle.join());
         }
@@ -137,89 +177,99 @@ impl<E> Drop for WriteBehind<E> {
 
 #[cfg(test)]
 mod tests {
-    use std::cell::Cell;
-    use std::sync::mpsc::Receiver;
+    use std::ops::Range;
+    use std::sync::mpsc::{Sender, channel};
 
     use super::*;
     use crate::kv::Family;
 
     type Outcome = Result<(), &'static str>;
 
-    /// In front of a store whose writes end when and as they are told to, and then tell how many steps they had.
+    /// In front of a store whose writes tell how many steps they have, and end when and as they are told to.
     fn held_up() -> (WriteBehind<&'static str>, Sender<Outcome>, Receiver<usize>) {
-        let ((end, outcomes), (tell, written)) = (channel(), channel());
+        let ((end, outcomes), (tell, begun)) = (channel(), channel());
         let outcomes: Mutex<Receiver<Outcome>> = Mutex::new(outcomes);
         let behind = WriteBehind::new(move |batch| {
-            let outcome = outcomes.lock().recv().unwrap();
             tell.send(batch.len()).unwrap();
-            outcome
+            outcomes.lock().recv().unwrap()
         });
-        (behind, end, written)
+        (behind, end, begun)
     }
 
-    fn batch(steps: u16) -> WriteBatch {
+    fn batch(rows: Range<usize>) -> WriteBatch {
         let mut batch = WriteBatch::new();
-        (0..steps).for_each(|step| batch.put(Family::Element, &step.to_be_bytes(), b"row"));
+        rows.for_each(|row| batch.put(Family::Element, &row.to_be_bytes(), b"row"));
         batch
     }
 
-    fn steps(pending: Option<Arc<SortedBatch>>) -> Option<usize> {
-        pending.map(|sorted| sorted.batch().len())
+    fn pending<E: 'static>(behind: &WriteBehind<E>) -> Vec<usize> {
+        behind.with_pending(|batches| batches.iter().map(|of| of.batch().len()).collect())
     }
 
     #[test]
-    fn a_batch_that_fails_stays_for_readers_and_stops_writers_until_it_is_written() {
-        let (behind, end, written) = held_up();
+    fn batches_that_fail_stay_for_readers_and_stop_writers_until_they_are_written() {
+        let (behind, end, begun) = held_up();
+        assert_eq!(behind.write(batch(0..300)), Ok(()));
+        assert_eq!(begun.recv(), Ok(300));
+        assert_eq!(behind.write(batch(300..301)), Ok(()));
         (0..4).for_each(|_| end.send(Err("full")).unwrap());
-        assert_eq!(behind.write(batch(300)), Ok(()));
-        assert_eq!(written.recv(), Ok(300));
         assert_eq!(behind.finish(), Err("full"));
-        assert_eq!(behind.write(batch(1)), Err("full"));
-        assert_eq!(behind.write(batch(301)), Err("full"));
-        assert_eq!(steps(behind.pending()), Some(300));
+        assert_eq!(behind.write(batch(0..1)), Err("full"));
+        assert_eq!(behind.write(batch(0..400)), Err("full"));
+        assert_eq!(pending(&behind), [300, 1]);
         (0..2).for_each(|_| end.send(Ok(())).unwrap());
-        assert_eq!(behind.write(batch(2)), Ok(()));
-        assert_eq!(steps(behind.pending()), None);
-        let tried = Vec::from_iter(written.try_iter());
-        assert_eq!(tried, [300, 300, 300, 300, 2]);
+        assert_eq!(behind.write(batch(0..2)), Ok(()));
+        // The last one is written although nothing follows it.
+        assert_eq!(
+            Vec::from_iter(begun.iter().take(5)),
+            [301, 301, 301, 301, 2]
+        );
     }
 
     #[test]
-    fn batches_are_written_once_in_order_and_before_the_end() {
-        let (behind, end, written) = held_up();
-        for steps in [300, 301, 2, 302] {
-            end.send(Ok(())).unwrap();
-            assert_eq!(behind.write(batch(steps)), Ok(()));
+    fn batches_that_come_during_a_write_are_written_as_one_and_before_the_end() {
+        let (behind, end, begun) = held_up();
+        behind.write(batch(0..300)).unwrap();
+        assert_eq!(begun.recv(), Ok(300));
+        for rows in [0..2, 1..5, 9..10] {
+            behind.write(batch(rows)).unwrap();
         }
+        assert_eq!(pending(&behind), [300, 2, 4, 1]);
+        (0..2).for_each(|_| end.send(Ok(())).unwrap());
         drop(behind);
-        assert_eq!(written.try_iter().collect::<Vec<_>>(), [300, 301, 2, 302]);
+        assert_eq!(Vec::from_iter(begun), [6]);
     }
 
     #[test]
-    fn small_batches_and_those_with_ranges_are_written_at_once() {
-        let mut with_range = batch(300);
+    fn the_first_small_batches_and_those_with_ranges_are_written_at_once_and_in_their_turn() {
+        let (behind, end, begun) = held_up();
+        let mut with_range = batch(0..300);
         with_range.delete_range(Family::Index, b"a", b"b");
-        for batch in [batch(255), with_range] {
-            let (behind, end, _written) = held_up();
-            end.send(Err("full")).unwrap();
-            assert_eq!(behind.write(batch), Err("full"));
-            assert_eq!(steps(behind.pending()), None);
+        let full = Err("full");
+        for (batch, outcome) in [
+            (batch(0..255), full),
+            (batch(0..2), Ok(())),
+            (with_range, full),
+        ] {
+            end.send(outcome).unwrap();
+            assert_eq!(behind.write(batch), outcome);
         }
+        assert_eq!(pending(&behind), []);
+        assert_eq!(Vec::from_iter(begun.try_iter()), [255, 2, 301]);
     }
 
     #[test]
-    fn a_view_that_may_have_later_rows_is_made_again() {
-        let (behind, end, _written) = held_up();
-        behind.write(batch(300)).unwrap();
-        let views = Cell::new(0);
-        let (view, pending) = behind.beside(|| {
-            if views.replace(views.get() + 1) == 0 {
-                end.send(Ok(())).unwrap();
-                behind.write(batch(301)).unwrap();
+    fn a_slow_store_holds_writers_back() {
+        for (rows, most) in [(1, BATCHES_MAX), (BYTES_MAX / 30, 3)] {
+            let behind = WriteBehind::new(|_| {
+                std::thread::sleep(DELAY_MAX);
+                Outcome::Ok(())
+            });
+            behind.write(batch(0..rows.max(STEPS_MIN))).unwrap();
+            for batch in vec![batch(0..rows); 4 * most] {
+                behind.write(batch).unwrap();
+                assert!(pending(&behind).len() <= most);
             }
-            views.get()
-        });
-        end.send(Ok(())).unwrap();
-        assert_eq!((view, steps(pending)), (2, Some(301)));
+        }
     }
 }
