@@ -11,9 +11,10 @@
 //!          row 5  members    index u64 BE ‖ term u64 BE ‖ members
 //!          row 6  image      index u64 BE ‖ term u64 BE ‖ index in the state u64 BE
 //!          row 7  stamps     syncs u64 BE ‖ outdated by u64 BE ‖ (member u64 BE ‖ run u64 BE ‖ syncs u64 BE)*
+//!          row 8  journal    its generation u64 BE, while there is one
 //! ```
 //!
-//! Row 7 is of no group, and stands under the highest number that one could have.
+//! Rows 7 and 8 are of no group, and stand under the highest number that one could have.
 //!
 //! The leading number is the format: 2 is that of entries that say who belongs to the group, which
 //! programs that know groups of one member alone refuse. The checksum is the CRC-32 (IEEE) of the key and everything before
@@ -67,6 +68,7 @@ pub(crate) enum Row {
     Members = 5,
     Image = 6,
     Stamps = 7,
+    Journal = 8,
 }
 
 impl Row {
@@ -80,6 +82,7 @@ impl Row {
             Row::Members => "list of members",
             Row::Image => "mark of the last image",
             Row::Stamps => "record of stamps",
+            Row::Journal => "generation of the journal",
         }
     }
 }
@@ -189,15 +192,23 @@ pub(crate) fn decode_position(key: &[u8], value: &[u8]) -> Result<LogPosition, R
     }
 }
 
-pub(crate) fn encode_index(key: &[u8], index: LogIndex, value: &mut Vec<u8>) {
-    encode(key, &[&index.0.to_be_bytes()], value);
+pub(crate) fn encode_number(key: &[u8], number: u64, value: &mut Vec<u8>) {
+    encode(key, &[&number.to_be_bytes()], value);
 }
 
-pub(crate) fn decode_index(key: &[u8], value: &[u8]) -> Result<LogIndex, Reason> {
+pub(crate) fn decode_number(key: &[u8], value: &[u8]) -> Result<u64, Reason> {
     let content = content(key, value)?
         .try_into()
         .map_err(|_| "its length is wrong")?;
-    Ok(LogIndex(u64::from_be_bytes(content)))
+    Ok(u64::from_be_bytes(content))
+}
+
+pub(crate) fn encode_index(key: &[u8], index: LogIndex, value: &mut Vec<u8>) {
+    encode_number(key, index.0, value);
+}
+
+pub(crate) fn decode_index(key: &[u8], value: &[u8]) -> Result<LogIndex, Reason> {
+    decode_number(key, value).map(LogIndex)
 }
 
 pub(crate) fn encode_members_at(

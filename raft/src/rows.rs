@@ -3,8 +3,10 @@
 //! [`rocks`] keeps them on disk. [`memory`] is its twin for simulations and tests: it keeps the same rows, and
 //! can lose what was not synced.
 
+mod journal;
 mod memory;
 mod rocks;
+mod steps;
 
 use std::error::Error;
 use std::ops::Range;
@@ -27,7 +29,7 @@ pub(crate) trait Rows: Send + Sync {
     /// Where they are, for messages.
     fn path(&self) -> &Path;
 
-    /// The log of a group as it was written last.
+    /// The log of a group as it was written last, before anything more is written to it.
     fn load(&self, group: GroupId) -> Result<Log, LogError>;
 
     /// What was written last of stamps.
@@ -46,6 +48,6 @@ pub(crate) trait Rows: Send + Sync {
     /// About how many bytes the entries of a range take.
     fn bytes(&self, group: GroupId, range: Range<LogIndex>) -> u64;
 
-    /// Writes a round whole or not at all, synced if any of it has to be.
+    /// Writes a round whole or not at all, synced at least if any of it has to be.
     fn write(&self, round: &[Request]) -> Result<(), WriteError>;
 }

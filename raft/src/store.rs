@@ -76,9 +76,9 @@ pub struct LogStats {
     pub requests: u64,
     /// Entries written.
     pub entries: u64,
-    /// Rounds written with an fsync.
+    /// Rounds whose fsync somebody waited for.
     pub synced_rounds: u64,
-    /// Rounds written without, because nobody waited for them to be durable.
+    /// Rounds that did not have to be durable.
     pub unsynced_rounds: u64,
     /// Microseconds that the rounds with an fsync took, all together.
     pub synced_micros: u64,

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex};
 use std::thread;
@@ -124,40 +123,116 @@ fn answers_come_in_the_order_of_the_log_and_share_syncs() {
     );
 }
 
+/// What a crash would leave of a store between two writes.
+fn crashed(directory: &Path) -> tempfile::TempDir {
+    let copied = tempfile::tempdir().expect("a directory");
+    copy(directory, copied.path());
+    copied
+}
+
+/// A store that has written so many rounds that it has a journal.
+fn journaling(path: &Path, options: LogOptions) -> LogStore {
+    let store = LogStore::open(path, options).expect("opened");
+    for _ in 0..70 {
+        store.save_vote(GroupId(9), Vote::default()).expect("saved");
+    }
+    assert!(path.join("journal").exists());
+    store
+}
+
 #[test]
-fn a_copy_taken_while_writing_holds_all_that_was_acknowledged() {
+fn a_crash_leaves_all_that_was_acknowledged() {
     let directory = tempfile::tempdir().expect("a directory");
     let store = open(directory.path());
-    let acknowledged = AtomicU64::new(0);
-    thread::scope(|scope| {
-        let (store, acknowledged) = (&store, &acknowledged);
-        let writer = scope.spawn(move || {
-            for index in 1..=400 {
-                let text = format!("{index}").repeat(100);
-                append(store, GROUP, vec![entry(index, 1, &text)]);
-                acknowledged.store(index, Ordering::SeqCst);
-            }
-        });
-        for wanted in [1, 50, 120, 200, 300] {
-            while acknowledged.load(Ordering::SeqCst) < wanted {
-                thread::yield_now();
-            }
-            let at_least = acknowledged.load(Ordering::SeqCst);
-            let copied = tempfile::tempdir().expect("a directory");
-            copy(directory.path(), copied.path());
-            let entries = all(&open(copied.path()), GROUP).expect("read");
-            assert!(
-                entries.len() as u64 >= at_least,
-                "{} of {at_least}",
-                entries.len()
-            );
-            for (position, found) in entries.iter().enumerate() {
-                let index = position as u64 + 1;
-                assert_eq!(*found, entry(index, 1, &format!("{index}").repeat(100)));
-            }
+    let mut expected = Vec::new();
+    for index in 1..=700 {
+        let times = match index {
+            400 => 50_000,
+            401.. => index * 37 % 3_000,
+            _ => 100,
+        };
+        expected.push(entry(index as u64, 1, &format!("{index}").repeat(times)));
+        append(&store, GROUP, expected[index - 1..].to_vec());
+        // Where the journal begins, is full, and is passed by.
+        if matches!(index, 1 | 64..=66 | 320..=323 | 400 | 401) || index % 100 == 0 {
+            assert_eq!(all(&store, GROUP).expect("read"), expected);
+            let once = crashed(directory.path());
+            let recovered = open(once.path());
+            assert_eq!(all(&recovered, GROUP).expect("read"), expected);
+            drop(recovered);
+            assert_eq!(all(&open(once.path()), GROUP).expect("read"), expected);
         }
-        writer.join().expect("no panic");
+    }
+}
+
+#[test]
+fn entries_are_read_while_they_move_out_of_the_journal() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let store = journaling(directory.path(), LogOptions::default());
+    let nth = |index| entry(index, 1, &"e".repeat(30_000));
+    append(&store, GROUP, vec![nth(1)]);
+    thread::scope(|scope| {
+        let writer = scope.spawn(|| (2..400).for_each(|at| append(&store, GROUP, vec![nth(at)])));
+        while !writer.is_finished() {
+            let last = store.last(GROUP).expect("known").expect("some").index;
+            let first = last.0.saturating_sub(4).max(1);
+            let found = store.entries(GROUP, LogIndex(first)..last.next(), usize::MAX);
+            assert!(
+                found
+                    .expect("read")
+                    .into_iter()
+                    .eq((first..=last.0).map(nth))
+            );
+        }
     });
+}
+
+#[test]
+fn a_journal_that_is_missing_short_or_damaged_is_refused_until_it_is_back() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let store = journaling(directory.path(), LogOptions::default());
+    append(&store, GROUP, vec![entry(1, 1, "acknowledged")]);
+    let left = crashed(directory.path());
+    let path = left.path().join("journal");
+    let whole = fs::read(&path).expect("read");
+    let mut flipped = whole.clone();
+    flipped[100] ^= 1;
+    for bytes in [None, Some(&whole[..8_192]), Some(&flipped)] {
+        let changed = bytes.map_or_else(|| fs::remove_file(&path), |bytes| fs::write(&path, bytes));
+        changed.expect("changed");
+        let refused = LogStore::open(left.path(), LogOptions::default()).expect_err("damaged");
+        assert!(refused.to_string().contains("journal"), "{refused}");
+    }
+    fs::write(&path, whole).expect("written");
+    assert_eq!(all(&open(left.path()), GROUP).expect("read").len(), 1);
+}
+
+#[test]
+fn a_program_that_knows_no_journal_opens_only_a_store_that_was_closed() {
+    let as_before = |path: &Path| rocksdb::DB::open_cf(&Default::default(), path, ["log", "meta"]);
+    let directory = tempfile::tempdir().expect("a directory");
+    let store = journaling(directory.path(), LogOptions::default());
+    append(&store, GROUP, vec![entry(1, 1, "acknowledged")]);
+    let refused = as_before(crashed(directory.path()).path()).expect_err("it would lose entries");
+    assert!(
+        refused.to_string().ends_with("not opened: journal"),
+        "{refused}"
+    );
+    drop(store);
+    let db = as_before(directory.path()).expect("opened");
+    let log = db.cf_handle("log").expect("a family");
+    assert_eq!(db.iterator_cf(log, rocksdb::IteratorMode::Start).count(), 1);
+}
+
+#[test]
+fn a_store_whose_journal_cannot_be_made_does_without() {
+    let directory = tempfile::tempdir().expect("a directory");
+    fs::create_dir(directory.path().join("journal")).expect("in the way");
+    let store = open(directory.path());
+    (1..=140).for_each(|index| append(&store, GROUP, vec![entry(index, 1, "e")]));
+    fs::remove_dir(directory.path().join("journal")).expect("removed");
+    let left = crashed(directory.path());
+    assert_eq!(all(&open(left.path()), GROUP).expect("read").len(), 140);
 }
 
 #[test]
@@ -519,6 +594,8 @@ proptest! {
         let options = LogOptions { round_bytes_max_per_group, ..LogOptions::default() };
         let directory = tempfile::tempdir().expect("a directory");
         check(&steps, || LogStore::open(directory.path(), options.clone()).expect("opened"))?;
+        let directory = tempfile::tempdir().expect("a directory");
+        check(&steps, || journaling(directory.path(), options.clone()))?;
         let disk = MemoryDisk::new();
         check(&steps, || LogStore::in_memory(&disk, options.clone()).expect("started"))?;
     }

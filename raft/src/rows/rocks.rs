@@ -1,26 +1,39 @@
-//! The rows of a log store in RocksDB.
+//! The rows of a log store in RocksDB, with a [journal](super::journal) in front.
+//!
+//! A small round that deletes nothing goes into the journal, and its rows are read from memory. Any other, or one for which the
+//! journal has no room, goes into RocksDB in one synced batch with these rows and the number of the journal's next generation. So
+//! the log is what RocksDB has, and then the records of the generation that it names. Closing leaves no journal.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
     DBRecoveryMode, Options, ReadOptions, WriteBatch, WriteOptions,
 };
 
+use super::journal::{self, Journal};
+use super::steps::{self, Key, Step};
 use super::{Rows, WriteError};
 use crate::error::LogError;
-use crate::pending::{Change, Log, Request};
-use crate::record::{self, Row};
+use crate::pending::{Log, Request};
+use crate::record::{self, OWN_ROWS, Row};
 use crate::stamps::Stamped;
 use crate::types::{GroupId, LogEntry, LogIndex};
 use crate::wal;
 
 const LOG: &str = "log";
 const META: &str = "meta";
+/// The file of the journal, and an empty family that is there until the store is closed. Programs that would overlook the
+/// file refuse a family that they do not know.
+const JOURNAL: &str = "journal";
+/// The journal is made after so many small rounds, which would have saved about the time that this takes.
+const ROUNDS_WITHOUT_JOURNAL: u32 = 64;
 /// The file whose lock says that the store is open.
 const LOCK: &str = "in-use";
 
@@ -33,8 +46,20 @@ const INFO_LOG_BYTES_MAX: usize = 1 << 20;
 pub(crate) struct RocksRows {
     db: DB,
     path: PathBuf,
+    writer: Mutex<Writer>,
+    /// The rows that only the journal has. Entries among them are the last of their logs.
+    journaled: Mutex<BTreeMap<Key, Vec<u8>>>,
     /// Keeps others out while the files are checked, which RocksDB's own lock does not cover.
     _lock: File,
+}
+
+#[derive(Default)]
+struct Writer {
+    journal: Option<Journal>,
+    /// The small rounds since the store was opened, or a journal could not be made.
+    small_rounds: u32,
+    /// Whether the journal of the last run is taken over, and no write has failed. If not, closing touches nothing.
+    is_sound: bool,
 }
 
 impl RocksRows {
@@ -42,23 +67,113 @@ impl RocksRows {
     pub(crate) fn open(path: &Path, memtable_bytes: usize) -> Result<Self, LogError> {
         let lock = lock(path)?;
         wal::check_and_cut(path)?;
-        let families = [LOG, META]
+        let families = [LOG, META, JOURNAL]
             .map(|name| ColumnFamilyDescriptor::new(name, family_options(memtable_bytes)));
         let opened = DB::open_cf_descriptors(&store_options(memtable_bytes), path, families);
-        let path = path.to_owned();
-        match opened {
-            Ok(db) => Ok(Self {
-                db,
+        let unopened = |source| LogError::Open {
+            path: path.to_owned(),
+            source,
+        };
+        let mut rows = Self {
+            db: opened.map_err(unopened)?,
+            path: path.to_owned(),
+            writer: Mutex::default(),
+            journaled: Mutex::default(),
+            _lock: lock,
+        };
+        if let Some(generation) = rows.row(OWN_ROWS, Row::Journal, record::decode_number)? {
+            let path = path.join(JOURNAL);
+            let steps = steps::decode(&journal::read(&path, generation)?);
+            let steps = steps.ok_or(LogError::DamagedFile {
                 path,
-                _lock: lock,
-            }),
-            Err(source) => Err(LogError::Open { path, source }),
+                offset: 0,
+                reason: "its records hold no rows",
+            })?;
+            rows.end_journal(steps).map_err(unopened)?;
         }
+        rows.writer.get_mut().is_sound = true;
+        Ok(rows)
+    }
+
+    /// Makes the steps of a round durable, in the journal or in RocksDB.
+    fn write_steps(&self, writer: &mut Writer, mut steps: Vec<Step>) -> Result<(), WriteError> {
+        let failed = |error: io::Error| {
+            let named = format!("{}: {error}", self.path.join(JOURNAL).display());
+            Arc::new(io::Error::new(error.kind(), named)) as WriteError
+        };
+        match (&mut writer.journal, steps::encode(&steps)) {
+            (Some(journal), Some(record)) if journal.has_room(record.len()) => {
+                journal.append(&record).map_err(failed)?;
+                let mut journaled = self.journaled.lock();
+                for step in steps {
+                    if let Step::Put(key, value) = step {
+                        journaled.insert(key, value);
+                    }
+                }
+                return Ok(());
+            }
+            (None, Some(_)) if writer.small_rounds == ROUNDS_WITHOUT_JOURNAL => {
+                // A disk without room for it may have some for the round.
+                let made = Journal::create(&self.path.join(JOURNAL));
+                writer.journal = made.inspect_err(|_| self.remove_journal()).ok();
+                writer.small_rounds = 0;
+            }
+            (None, Some(_)) => writer.small_rounds += 1,
+            _ => {}
+        }
+        if let Some(journal) = &mut writer.journal {
+            let generation = journal.begin_generation().map_err(failed)?;
+            let key = Key::row(OWN_ROWS, Row::Journal);
+            steps.push(Step::put(key, generation, record::encode_number));
+        }
+        self.store(&steps).map_err(|error| Arc::new(error) as _)
+    }
+
+    /// Writes the rows of the journal and then some steps into RocksDB. Always with a sync: what the journal takes next builds on it.
+    fn store(&self, steps: &[Step]) -> Result<(), rocksdb::Error> {
+        let mut batch = WriteBatch::default();
+        for (key, value) in self.journaled.lock().iter() {
+            batch.put_cf(self.family_of(key), key.bytes(), value);
+        }
+        for step in steps {
+            match step {
+                Step::Put(key, value) => batch.put_cf(self.family_of(key), key.bytes(), value),
+                Step::Delete(key) => batch.delete_cf(self.family_of(key), key.bytes()),
+                Step::DeleteRange(Range { start, end }) => {
+                    batch.delete_range_cf(self.family_of(start), start.bytes(), end.bytes());
+                }
+            }
+        }
+        let mut options = WriteOptions::default();
+        options.set_sync(true);
+        self.db.write_opt(batch, &options)?;
+        self.journaled.lock().clear();
+        Ok(())
+    }
+
+    /// [Stores](Self::store) steps, and that there is no journal.
+    fn end_journal(&self, mut steps: Vec<Step>) -> Result<(), rocksdb::Error> {
+        steps.push(Step::Delete(Key::row(OWN_ROWS, Row::Journal)));
+        self.store(&steps)?;
+        self.remove_journal();
+        Ok(())
+    }
+
+    fn remove_journal(&self) {
+        // One that RocksDB does not name is never read.
+        let _ = fs::remove_file(self.path.join(JOURNAL));
+    }
+
+    fn family_of(&self, key: &Key) -> &ColumnFamily {
+        self.family(match key {
+            Key::Log(_) => LOG,
+            Key::Meta(_) => META,
+        })
     }
 
     #[expect(
         clippy::expect_used,
-        reason = "opening lists both families, and none is dropped"
+        reason = "opening lists both families, and neither is dropped"
     )]
     fn family(&self, name: &str) -> &ColumnFamily {
         self.db
@@ -73,7 +188,11 @@ impl RocksRows {
         decode: impl Fn(&[u8], &[u8]) -> Result<T, record::Reason>,
     ) -> Result<Option<T>, LogError> {
         let key = record::row_key(group, row);
-        let found = self.db.get_pinned_cf(self.family(META), key);
+        let journaled = self.journaled.lock().get(&Key::Meta(key)).cloned();
+        let found = match journaled {
+            None => self.db.get_cf(self.family(META), key),
+            journaled => Ok(journaled),
+        };
         let Some(value) = found.map_err(|source| self.unreadable(group, source))? else {
             return Ok(None);
         };
@@ -148,18 +267,24 @@ impl RocksRows {
 
     #[cfg(test)]
     pub(crate) fn put_raw(&self, key: &[u8], value: &[u8]) {
-        // Only keys of entries have the length of one.
-        let family = match record::index_of(key) {
-            Some(_) => LOG,
-            None => META,
-        };
-        let written = self.db.put_cf(self.family(family), key, value);
-        written.expect("written");
+        let step = Step::Put(Key::of(key).expect("a key"), value.to_vec());
+        self.store(&[step]).expect("written");
     }
 
     #[cfg(test)]
     pub(crate) fn flush(&self) {
+        self.store(&[]).expect("written");
         self.db.flush_cf(self.family(LOG)).expect("flushed");
+    }
+}
+
+impl Drop for RocksRows {
+    /// What fails here is done when the store is next open.
+    fn drop(&mut self) {
+        let writer = std::mem::take(self.writer.get_mut());
+        if writer.is_sound && (writer.journal.is_none() || self.end_journal(Vec::new()).is_ok()) {
+            let _ = self.db.drop_cf(JOURNAL);
+        }
     }
 }
 
@@ -189,7 +314,7 @@ impl Rows for RocksRows {
     }
 
     fn load_stamps(&self) -> Result<Stamped, LogError> {
-        let stamped = self.row(record::OWN_ROWS, Row::Stamps, record::decode_stamps)?;
+        let stamped = self.row(OWN_ROWS, Row::Stamps, record::decode_stamps)?;
         Ok(stamped.unwrap_or_default())
     }
 
@@ -201,13 +326,21 @@ impl Rows for RocksRows {
         take: &mut dyn FnMut(LogEntry),
     ) -> Result<(), LogError> {
         let Range { start, end } = range;
+        // Before RocksDB is looked at: rows leave the journal after they are there.
+        let journaled: BTreeMap<_, _> = {
+            let journaled = self.journaled.lock();
+            let rows = journaled.range(Key::entry(group, start)..Key::entry(group, end.max(start)));
+            rows.map(|(key, value)| (*key, value.clone())).collect()
+        };
         let mut rows = self
             .db
             .raw_iterator_cf_opt(self.family(LOG), range_options(group, start, end));
         rows.seek_to_first();
         let (mut next, mut bytes) = (start, 0);
         while next < end && (next == start || bytes < bytes_max) {
-            let Some((key, value)) = rows.item() else {
+            let own = journaled.get_key_value(&Key::entry(group, next));
+            let own = own.map(|(key, value)| (key.bytes(), &value[..]));
+            let Some((key, value)) = own.or_else(|| rows.item()) else {
                 rows.status()
                     .map_err(|source| self.unreadable(group, source))?;
                 return Err(self.missing(group, next));
@@ -233,80 +366,10 @@ impl Rows for RocksRows {
     }
 
     fn write(&self, round: &[Request]) -> Result<(), WriteError> {
-        let (log, meta) = (self.family(LOG), self.family(META));
-        let mut batch = WriteBatch::default();
-        let mut value = Vec::new();
-        for Request { group, change, .. } in round {
-            let group = *group;
-            match change {
-                Change::Append(entries) => {
-                    for entry in entries {
-                        let key = record::log_key(group, entry.index);
-                        record::encode_entry(&key, entry, &mut value);
-                        batch.put_cf(log, key, &value);
-                    }
-                }
-                Change::TruncateAfter(last) => {
-                    let end = LogIndex(u64::MAX);
-                    let (from, to) = (
-                        record::log_key(group, last.index.next()),
-                        record::log_key(group, end),
-                    );
-                    batch.delete_range_cf(log, from, to);
-                }
-                Change::Purge { from, to } => {
-                    let key = record::row_key(group, Row::Purged);
-                    record::encode_position(&key, to, &mut value);
-                    batch.put_cf(meta, key, &value);
-                    let (from, to) = (
-                        record::log_key(group, from.next()),
-                        record::log_key(group, to.index.next()),
-                    );
-                    batch.delete_range_cf(log, from, to);
-                }
-                Change::Vote(vote) => {
-                    let key = record::row_key(group, Row::Vote);
-                    record::encode_vote(&key, vote, &mut value);
-                    batch.put_cf(meta, key, &value);
-                }
-                Change::Committed(index) => {
-                    let key = record::row_key(group, Row::Committed);
-                    record::encode_index(&key, *index, &mut value);
-                    batch.put_cf(meta, key, &value);
-                }
-                Change::Members(since, members) => {
-                    let key = record::row_key(group, Row::Members);
-                    record::encode_members_at(&key, since, members, &mut value);
-                    batch.put_cf(meta, key, &value);
-                }
-                Change::Image(image) => {
-                    let key = record::row_key(group, Row::Image);
-                    record::encode_image(&key, image, &mut value);
-                    batch.put_cf(meta, key, &value);
-                }
-                Change::Stamps(stamped) => {
-                    let key = record::row_key(group, Row::Stamps);
-                    record::encode_stamps(&key, stamped, &mut value);
-                    batch.put_cf(meta, key, &value);
-                }
-                Change::Forget => {
-                    let [from, to] =
-                        [0, u64::MAX].map(|index| record::log_key(group, LogIndex(index)));
-                    batch.delete_range_cf(log, from, to);
-                    for row in [Row::Purged, Row::Committed, Row::Closed, Row::Image] {
-                        batch.delete_cf(meta, record::row_key(group, row));
-                    }
-                    let key = record::row_key(group, Row::Members);
-                    let (since, members) = Default::default();
-                    record::encode_members_at(&key, &since, &members, &mut value);
-                    batch.put_cf(meta, key, &value);
-                }
-            }
-        }
-        let mut options = WriteOptions::default();
-        options.set_sync(round.iter().any(|request| request.change.needs_sync()));
-        let written = self.db.write_opt(batch, &options);
-        written.map_err(|error| Arc::new(error) as WriteError)
+        let mut writer = self.writer.lock();
+        let written = self.write_steps(&mut writer, steps::of_round(round));
+        writer.is_sound &= written.is_ok();
+        written
     }
 }
 
