@@ -5,7 +5,7 @@
 //! batch, and its applied index says where replay begins.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{
@@ -206,6 +206,17 @@ fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb:
     }
 }
 
+/// The options of a sorted file of a bulk batch.
+fn file_options(family: Family) -> Options {
+    let mut options = family_base_options();
+    if OVERLAPPING.contains(&family) {
+        // Packed for good when it is merged.
+        options.set_bottommost_compression_type(DBCompressionType::Lz4);
+    }
+    options.set_block_based_table_factory(&block_options(family));
+    options
+}
+
 /// How the files of a family are laid out.
 fn block_options(family: Family) -> BlockBasedOptions {
     let mut blocks = BlockBasedOptions::default();
@@ -326,8 +337,16 @@ impl OrderedStore for RocksStore {
         family: Family,
         path: &Path,
     ) -> Result<Box<dyn SortedFileWriter + '_>, StoreError> {
-        RocksFileWriter::open(family, path, &self.path)
-            .map(|writer| Box::new(writer) as Box<dyn SortedFileWriter>)
+        // A writer borrows its options.
+        static OPTIONS: LazyLock<[Options; 6]> = LazyLock::new(|| Family::ALL.map(file_options));
+        let writer = SstFileWriter::create(&OPTIONS[family as usize]);
+        writer.open(path).map_err(|error| self.error(error))?;
+        let path = path.to_owned();
+        Ok(Box::new(RocksFileWriter {
+            writer,
+            file: SortedFile { family, path },
+            store: self,
+        }))
     }
 
     fn ingest(&self, files: &[SortedFile]) -> Result<(), StoreError> {
@@ -512,67 +531,27 @@ impl RowCursor for RocksCursor<'_> {
     }
 }
 
-/// A sorted file in RocksDB's table format. RocksDB's writer borrows its options, so the rows are
-/// kept until the file is finished and written in one go.
-struct RocksFileWriter {
+/// A sorted file in RocksDB's table format.
+struct RocksFileWriter<'s> {
+    writer: SstFileWriter<'static>,
     file: SortedFile,
-    store: PathBuf,
-    keys: Vec<(u32, u32)>,
-    bytes: Vec<u8>,
-    last: usize,
+    store: &'s RocksStore,
 }
 
-impl RocksFileWriter {
-    fn open(family: Family, path: &Path, store: &Path) -> Result<Self, StoreError> {
-        Ok(Self {
-            file: SortedFile {
-                family,
-                path: path.to_owned(),
+impl SortedFileWriter for RocksFileWriter<'_> {
+    fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
+        let put = self.writer.put(key, value);
+        put.map_err(|error| match error.kind() {
+            ErrorKind::InvalidArgument => StoreError::Unsorted {
+                path: self.file.path.clone(),
             },
-            store: store.to_owned(),
-            keys: Vec::new(),
-            bytes: Vec::new(),
-            last: 0,
+            _ => self.store.error(error),
         })
     }
-}
 
-impl SortedFileWriter for RocksFileWriter {
-    fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
-        if let Some(&(length, _)) = self.keys.last()
-            && &self.bytes[self.last..self.last + length as usize] >= key
-        {
-            return Err(StoreError::Unsorted {
-                path: self.file.path.clone(),
-            });
-        }
-        self.last = self.bytes.len();
-        self.keys.push((key.len() as u32, value.len() as u32));
-        self.bytes.extend_from_slice(key);
-        self.bytes.extend_from_slice(value);
-        Ok(())
-    }
-
-    fn finish(self: Box<Self>) -> Result<SortedFile, StoreError> {
-        let failed = |error| store_error(&self.store, error);
-        let mut options = family_base_options();
-        if OVERLAPPING.contains(&self.file.family) {
-            // Packed for good when it is merged.
-            options.set_bottommost_compression_type(DBCompressionType::Lz4);
-        }
-        options.set_block_based_table_factory(&block_options(self.file.family));
-        let mut writer = SstFileWriter::create(&options);
-        writer.open(&self.file.path).map_err(failed)?;
-        let mut at = 0;
-        for &(key, value) in &self.keys {
-            let middle = at + key as usize;
-            let end = middle + value as usize;
-            writer
-                .put(&self.bytes[at..middle], &self.bytes[middle..end])
-                .map_err(failed)?;
-            at = end;
-        }
-        writer.finish().map_err(failed)?;
+    fn finish(mut self: Box<Self>) -> Result<SortedFile, StoreError> {
+        let finished = self.writer.finish();
+        finished.map_err(|error| self.store.error(error))?;
         Ok(self.file)
     }
 }
