@@ -137,8 +137,36 @@ impl Page for AdjacencyPage {
 
 impl Absorb for AdjacencyPage {
     fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
-        let (page, _) = self.at(version);
-        Some(Self { delta, ..page })
+        let mut changes: Vec<_> = self
+            .delta
+            .all(version)
+            .map(|(local, change)| (local, *change))
+            .collect();
+        let row = |(local, of): &(u64, AdjacencyChange)| {
+            (of.type_id, *local, of.neighbour, of.relationship)
+        };
+        // The newest change of a relationship counts.
+        changes.reverse();
+        changes.sort_by_key(row);
+        changes.dedup_by_key(|change| row(change));
+        let mut types = BTreeMap::<TypeId, (Option<&Lists>, &[_])>::new();
+        for lists in &self.lists {
+            types.entry(lists.type_id).or_default().0 = Some(lists);
+        }
+        for of_type in changes.chunk_by(|one, next| one.1.type_id == next.1.type_id) {
+            types.entry(of_type[0].1.type_id).or_default().1 = of_type;
+        }
+        let lists = types
+            .into_iter()
+            .map(|(type_id, (lists, changes))| match lists {
+                Some(lists) => lists.changed(changes),
+                None => Rows::default().finish(type_id, None).changed(changes),
+            });
+        Some(Self {
+            lists: lists.filter(|lists| lists.neighbours.len() > 0).collect(),
+            first: 0,
+            delta,
+        })
     }
 }
 
@@ -190,12 +218,60 @@ impl Lists {
         }
     }
 
+    /// Lists of the present after changes, which are in the order of the lists and each of another relationship. What lies
+    /// between two of them is copied at once.
+    fn changed(&self, changes: &[(u64, AdjacencyChange)]) -> Self {
+        let row = |at: usize| self.ids().map(|ids| ids.get(at));
+        let copy = |range: Range<usize>, columns: &mut [Vec<u64>; 2]| {
+            for (ids, column) in self.ids().into_iter().zip(columns) {
+                ids.extend(range.clone(), |id| id, column);
+            }
+        };
+        let rows = self.neighbours.len();
+        let mut columns = [(); 2].map(|()| Vec::with_capacity(rows + changes.len()));
+        let (mut copied, mut growth) = (0, vec![0; self.starts.len()]);
+        for (local, change) in changes {
+            let (list, ids) = (
+                self.range(*local as usize),
+                [change.neighbour.0, change.relationship.0],
+            );
+            let at = list.start + partition(list.len(), |at| row(list.start + at) < ids);
+            let was_there = at < list.end && row(at) == ids;
+            copy(copied..at, &mut columns);
+            copied = at + usize::from(was_there);
+            if change.is_there {
+                columns[0].push(ids[0]);
+                columns[1].push(ids[1]);
+            }
+            growth[*local as usize + 1] += i32::from(change.is_there) - i32::from(was_there);
+        }
+        copy(copied..rows, &mut columns);
+        let starts = self
+            .starts
+            .iter()
+            .zip(growth)
+            .scan(0, |grown, (start, growth)| {
+                *grown += growth;
+                Some(start.wrapping_add_signed(*grown))
+            });
+        let [neighbours, relationships] = columns.map(|ids| Ids::new(&ids));
+        Self {
+            type_id: self.type_id,
+            starts: starts.collect(),
+            neighbours,
+            relationships,
+            past: None,
+        }
+    }
+
     /// The part of a list that leads to one neighbour.
     fn narrow(&self, range: Range<usize>, other: NodeId) -> Range<usize> {
         let neighbour = |at: usize| self.neighbours.get(range.start + at);
         let start = partition(range.len(), |at| neighbour(at) < other.0);
-        let end = partition(range.len(), |at| neighbour(at) <= other.0);
-        range.start + start..range.start + end
+        let count = (start..range.len())
+            .take_while(|at| neighbour(*at) == other.0)
+            .count();
+        range.start + start..range.start + start + count
     }
 
     #[inline]
@@ -531,20 +607,8 @@ impl AdjacencyRows {
     }
 
     pub fn finish(self, delta: Arc<Delta<AdjacencyChange>>) -> AdjacencyPage {
-        let stretch = self.stretch;
-        let lists = self.lists.into_iter().map(|(type_id, mut rows)| {
-            let past = stretch.as_ref().map(|stretch| {
-                rows.sort();
-                Box::new(Past::new(&rows.locals, &rows.lives, stretch))
-            });
-            Lists {
-                type_id,
-                starts: starts(&rows.locals),
-                neighbours: Ids::new(&rows.neighbours),
-                relationships: Ids::new(&rows.relationships),
-                past,
-            }
-        });
+        let (lists, stretch) = (self.lists.into_iter(), self.stretch.as_ref());
+        let lists = lists.map(|(type_id, rows)| rows.finish(type_id, stretch));
         AdjacencyPage {
             lists: lists.collect(),
             first: 0,
@@ -554,6 +618,20 @@ impl AdjacencyRows {
 }
 
 impl Rows {
+    fn finish(mut self, type_id: TypeId, stretch: Option<&Range<u64>>) -> Lists {
+        let past = stretch.map(|stretch| {
+            self.sort();
+            Box::new(Past::new(&self.locals, &self.lives, stretch))
+        });
+        Lists {
+            type_id,
+            starts: starts(&self.locals),
+            neighbours: Ids::new(&self.neighbours),
+            relationships: Ids::new(&self.relationships),
+            past,
+        }
+    }
+
     fn pick(&mut self, kept: &[usize]) {
         self.locals = kept.iter().map(|at| self.locals[*at]).collect();
         self.neighbours = kept.iter().map(|at| self.neighbours[*at]).collect();
@@ -592,4 +670,41 @@ pub(super) fn starts(locals: &[u16]) -> Box<[u32]> {
         starts[at] += starts[at - 1];
     }
     starts.into_boxed_slice()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::sample::select;
+
+    use super::*;
+
+    const LOCALS: &[u64] = &[0, 1, 9, BLOCK_IDS - 1];
+
+    proptest! {
+        #[test]
+        fn a_page_that_absorbs_changes_has_what_they_leave(
+            rounds in vec(vec((select(LOCALS), 0..3_u32, select(&[0, 5, 1_u64 << 40][..]), 0..2_u64, any::<bool>()), 0..40), 1..5),
+        ) {
+            let (mut page, mut expected) = (AdjacencyPage::default(), BTreeSet::new());
+            for changes in rounds {
+                for (local, type_id, neighbour, id, is_there) in changes {
+                    let row @ (_, type_id, neighbour, relationship) = (local, TypeId(type_id), NodeId(neighbour), RelationshipId(id));
+                    page.delta.append(local, 1, AdjacencyChange { type_id, neighbour, relationship, is_there });
+                    if is_there { expected.insert(row) } else { expected.remove(&row) };
+                }
+                page = page.absorb(1, Arc::default()).unwrap();
+                let mut found = Vec::new();
+                for &local in LOCALS {
+                    page.fetch(local, &[], true);
+                    page.visit(local, &[], None, 1, |type_id, neighbour, id| found.push((local, type_id, neighbour, id)));
+                }
+                prop_assert_eq!(page.rows(), expected.len());
+                prop_assert_eq!(found, Vec::from_iter(expected.clone()));
+            }
+        }
+    }
 }

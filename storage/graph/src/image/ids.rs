@@ -16,12 +16,16 @@ impl Default for Ids {
 
 impl Ids {
     pub fn new(ids: &[u64]) -> Self {
-        let base = ids.iter().copied().min().unwrap_or(0);
-        let narrow = ids.iter().map(|id| u32::try_from(id - base).ok());
-        match narrow.collect::<Option<Box<[u32]>>>() {
-            Some(values) => Self::Narrow { base, values },
-            None => Self::Wide(ids.into()),
-        }
+        let fit = |base: u64| ids.iter().fold(0, |bits, id| bits | (id - base)) <= u32::MAX.into();
+        let base = match fit(0) {
+            true => Some(0),
+            false => ids.iter().copied().min().filter(|least| fit(*least)),
+        };
+        let Some(base) = base else {
+            return Self::Wide(ids.into());
+        };
+        let values = ids.iter().map(|id| (id - base) as u32).collect();
+        Self::Narrow { base, values }
     }
 
     #[inline]
