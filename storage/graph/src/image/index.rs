@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::hash::BuildHasher;
+use std::hint::black_box;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -13,6 +14,7 @@ use super::delta::Delta;
 use super::directory::{Absorb, Page};
 use super::ids::{Ids, Life};
 use crate::ids::NodeId;
+use crate::key_list::KeyList;
 use crate::rows::Key;
 
 /// A node that got or lost a value.
@@ -23,10 +25,31 @@ pub(crate) struct IndexChange {
     pub is_there: bool,
 }
 
-/// Where the key of a value lies, and its nodes: the processor fetches both at once.
-struct Entry {
-    key: Range<u32>,
-    nodes: Range<u32>,
+/// The longest key that an entry holds itself: those of all numbers, and of short strings.
+const SHORT_KEY_BYTES: usize = 14;
+
+/// A value and its nodes.
+enum Entry {
+    /// A short key with its length, and the one node that has it: a look-up waits for memory once.
+    Single([u8; SHORT_KEY_BYTES], u8, NodeId),
+    /// Where the key lies, and the nodes: the processor fetches both at once.
+    Listed { key: Range<u32>, nodes: Range<u32> },
+}
+
+impl Entry {
+    fn key<'a>(&'a self, keys: &'a [u8]) -> &'a [u8] {
+        match self {
+            Self::Single(key, length, _) => &key[..usize::from(*length)],
+            Self::Listed { key, .. } => &keys[wide(key)],
+        }
+    }
+}
+
+/// A key as an entry holds it, if it is short.
+fn short_key(key: &[u8]) -> Option<([u8; SHORT_KEY_BYTES], u8)> {
+    let mut short = [0; SHORT_KEY_BYTES];
+    short.get_mut(..key.len())?.copy_from_slice(key);
+    Some((short, key.len() as u8))
 }
 
 fn narrow(start: usize, length: usize) -> Option<Range<u32>> {
@@ -41,11 +64,12 @@ const fn wide(range: &Range<u32>) -> Range<usize> {
 #[derive(Default)]
 pub(crate) struct IndexPage {
     values: HashTable<Entry>,
-    /// The key bytes of all values, one after another.
+    /// The key bytes of listed values, one after another.
     keys: Box<[u8]>,
     /// Ascending within a value.
     nodes: Ids,
     lives: Option<Box<[Life]>>,
+    rows: usize,
     /// By the hash of the key.
     delta: Arc<Delta<IndexChange>>,
 }
@@ -73,7 +97,7 @@ impl Page for IndexPage {
     }
 
     fn rows(&self) -> usize {
-        self.nodes.len()
+        self.rows
     }
 }
 
@@ -81,12 +105,9 @@ impl Absorb for IndexPage {
     fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
         let changed = self.delta.all(version).map(|(_, change)| &change.key[..]);
         let new: BTreeSet<&[u8]> = changed
-            .filter(|key| self.range(key, hash(key)).is_empty())
+            .filter(|key| self.entry(key, hash(key)).is_none())
             .collect();
-        let mut known: Vec<_> = self.values.iter().map(|entry| wide(&entry.key)).collect();
-        // In their order, which the rows then need not be brought into.
-        known.sort_unstable_by_key(|key| key.start);
-        let known = known.into_iter().map(|key| &self.keys[key]);
+        let known = self.values.iter().map(|entry| entry.key(&self.keys));
         let mut rows = IndexRows::default();
         for key in known.chain(new) {
             self.find(key, version, |node| {
@@ -94,7 +115,7 @@ impl Absorb for IndexPage {
                 true
             });
         }
-        rows.finish(false, delta)
+        rows.into_page(false, delta)
     }
 }
 
@@ -120,48 +141,76 @@ impl IndexRows {
         self.rows.dedup_by(|next, before| {
             next.0 == before.0 && next.1 == before.1 && next.2.from == before.2.from
         });
+        self.into_page(is_interval, delta)
+    }
+
+    /// The same where the rows of each value are together, ascending and distinct.
+    fn into_page(self, is_interval: bool, delta: Arc<Delta<IndexChange>>) -> Option<IndexPage> {
         let of_values = || self.rows.chunk_by(|one, next| one.0 == next.0);
         let mut values = HashTable::with_capacity(of_values().count());
-        let (mut keys, mut nodes) = (Vec::new(), Vec::with_capacity(self.rows.len()));
+        let (mut keys, mut nodes) = (Vec::new(), Vec::new());
         for rows in of_values() {
             let key = &rows[0].0;
-            let entry = Entry {
-                key: narrow(keys.len(), key.len())?,
-                nodes: narrow(nodes.len(), rows.len())?,
+            let entry = if let (Some((key, length)), [(_, node, _)], false) =
+                (short_key(key), rows, is_interval)
+            {
+                Entry::Single(key, length, NodeId(*node))
+            } else {
+                let entry = Entry::Listed {
+                    key: narrow(keys.len(), key.len())?,
+                    nodes: narrow(nodes.len(), rows.len())?,
+                };
+                keys.extend_from_slice(key);
+                nodes.extend(rows.iter().map(|(_, node, _)| *node));
+                entry
             };
-            keys.extend_from_slice(key);
-            nodes.extend(rows.iter().map(|(_, node, _)| *node));
-            values.insert_unique(hash(key), entry, |entry| hash(&keys[wide(&entry.key)]));
+            values.insert_unique(hash(key), entry, |entry| hash(entry.key(&keys)));
         }
         Some(IndexPage {
             values,
             keys: keys.into(),
             nodes: Ids::new(&nodes),
             lives: is_interval.then(|| self.rows.iter().map(|(_, _, life)| *life).collect()),
+            rows: self.rows.len(),
             delta,
         })
     }
 }
 
 impl IndexPage {
-    fn range(&self, key: &[u8], hash: u64) -> Range<usize> {
-        let found = self
-            .values
-            .find(hash, |entry| self.keys[wide(&entry.key)] == *key);
-        found.map_or(0..0, |entry| wide(&entry.nodes))
+    fn entry(&self, key: &[u8], hash: u64) -> Option<&Entry> {
+        let short = short_key(key);
+        self.values.find(hash, |entry| match entry {
+            Entry::Single(own, length, _) => short == Some((*own, *length)),
+            listed => listed.key(&self.keys) == key,
+        })
+    }
+
+    /// Reads the entries of some values, to no end but that the processor has them afterwards: it waits for all at once.
+    pub fn fetch(&self, keys: &KeyList) {
+        let hashes: SmallVec<[u64; 64]> = (0..keys.len()).map(|at| hash(keys.get(at))).collect();
+        for hash in hashes {
+            let entry = self.values.find(hash, |_| true);
+            black_box(matches!(entry, Some(Entry::Single(..))));
+        }
     }
 
     /// Visits the nodes of a value, ascending, until `visit` returns false.
     pub fn find(&self, key: &[u8], version: u64, mut visit: impl FnMut(NodeId) -> bool) {
         let hash = hash(key);
-        let range = self.range(key, hash);
+        let (range, single) = match self.entry(key, hash) {
+            Some(Entry::Single(_, _, node)) => (0..0, Some(*node)),
+            Some(Entry::Listed { nodes, .. }) => (wide(nodes), None),
+            None => (0..0, None),
+        };
         let mut base = range
             .filter(|at| {
                 self.lives
                     .as_ref()
                     .is_none_or(|lives| lives[*at].holds(version))
             })
-            .map(|at| NodeId(self.nodes.get(at)));
+            .map(|at| NodeId(self.nodes.get(at)))
+            .chain(single);
         if !self.delta.touches(hash) {
             base.all(&mut visit);
             return;
@@ -237,6 +286,38 @@ mod tests {
         assert_eq!(find(&page, b"new", 5), [8]);
         assert_eq!(find(&page, b"longer", 1), [7]);
         assert_eq!(find(&page, b"", 1), []);
+    }
+
+    #[test]
+    fn keys_of_any_length_keep_their_nodes_in_the_next_page() {
+        let mut page = IndexPage::default();
+        let keys = || {
+            (0..2 * SHORT_KEY_BYTES).map(|length| (Key::from_elem(0, length), 10 * length as u64))
+        };
+        for (node, is_there, left) in [
+            (2, true, &[2][..]),
+            (1, true, &[1, 2]),
+            (2, false, &[1]),
+            (1, false, &[]),
+        ] {
+            for (key, first) in keys() {
+                let node = NodeId(first + node);
+                page.delta.append(
+                    hash(&key),
+                    1,
+                    IndexChange {
+                        key,
+                        node,
+                        is_there,
+                    },
+                );
+            }
+            page = page.absorb(1, Arc::default()).unwrap();
+            for (key, first) in keys() {
+                let left: Vec<_> = left.iter().map(|node| first + node).collect();
+                assert_eq!(find(&page, &key, 1), left);
+            }
+        }
     }
 
     #[test]

@@ -138,6 +138,7 @@ impl GraphRead {
             encode_key(&value, &mut key);
             keys.push(&key);
         }
+        found.page.fetch(&keys);
         let mut done = 0;
         while done < keys.len() {
             let before = out.len();
