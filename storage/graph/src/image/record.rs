@@ -20,6 +20,8 @@ pub(crate) struct RecordPage {
     bytes: Box<[u8]>,
     /// The number of the element of the first entry: 0, but for [a page of one element](Self::of_element).
     first: u64,
+    /// The elements before this number are known to be in the base.
+    gapless: u64,
     /// In a page of an interval: where the entries of each element start, and their lives.
     intervals: Option<Intervals>,
     delta: Arc<Delta<Option<Arc<[u8]>>>>,
@@ -118,7 +120,9 @@ impl Records {
         intervals: Option<(Box<[u32]>, Vec<Life>)>,
         delta: Arc<Delta<Option<Arc<[u8]>>>>,
     ) -> RecordPage {
+        let is_there = |entry: &&[u32]| intervals.is_none() && entry[0] < entry[1];
         RecordPage {
+            gapless: self.starts.windows(2).take_while(is_there).count() as u64,
             starts: self.starts.into(),
             bytes: self.bytes.into(),
             first: 0,
@@ -135,6 +139,7 @@ impl RecordPage {
             starts,
             bytes: bytes.into(),
             first,
+            gapless: 0,
             intervals: None,
             delta: Arc::clone(&self.delta),
         }
@@ -160,7 +165,7 @@ impl RecordPage {
     /// Visits the numbers of the elements that exist, from one on, ascending, until `visit` returns false. Returns
     /// whether it came to the end. What lies behind the last entry costs nothing unless it has changed.
     pub fn scan(&self, first: u64, version: u64, mut visit: impl FnMut(u64) -> bool) -> bool {
-        let is_there = |local: &u64| self.get(*local, version).is_some();
+        let is_there = |local: &u64| self.has(*local, version);
         if self.intervals.is_some() {
             return (first..BLOCK_IDS).filter(is_there).all(visit);
         }
@@ -172,6 +177,11 @@ impl RecordPage {
         changed.dedup();
         (first..entries).filter(is_there).all(&mut visit)
             && changed.into_iter().filter(is_there).all(visit)
+    }
+
+    /// Whether an element exists. Mostly that takes no look at the arrays.
+    pub fn has(&self, local: u64, version: u64) -> bool {
+        (local < self.gapless && !self.delta.touches(local)) || self.get(local, version).is_some()
     }
 
     /// The record of an element, if it exists.

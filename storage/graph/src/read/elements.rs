@@ -172,7 +172,7 @@ impl Replica {
     pub(crate) fn has_record(&self, element: ElementId, version: Version) -> Result<bool> {
         let (space, id) = place(element);
         Ok(match self.images.record(space, id, version) {
-            Some(found) => found.page.get(id % BLOCK_IDS, version.0).is_some(),
+            Some(found) => found.page.has(id % BLOCK_IDS, version.0),
             None => self.stored(version).element(element, |_| Ok(()))?.is_some(),
         })
     }
