@@ -15,6 +15,7 @@ use crate::encoding::varint::Reader;
 use crate::ids::{
     Direction, ElementId, IndexId, LabelId, NodeId, RelationshipId, SystemTime, Version,
 };
+use crate::key_list::KeyList;
 use crate::kv::{Family, WriteBatch};
 use crate::read::place;
 use crate::replica::Replica;
@@ -31,11 +32,12 @@ use crate::rows::{
 use crate::rule::{IndexSort, RuleDefinition, RuleKind, Target};
 use crate::timeline::Told;
 
-/// A record before and after, kept for observers.
+/// What a commit has changed, kept for observers.
+#[derive(Default)]
 struct Changed {
-    element: ElementId,
-    before: Option<Vec<u8>>,
-    after: Option<Vec<u8>>,
+    elements: Vec<ElementId>,
+    /// Of each the record before and after; empty if there is none.
+    records: KeyList,
 }
 
 /// What a commit comes to beside the rows of its elements.
@@ -61,7 +63,7 @@ pub(super) struct Application<'a> {
     closings: Closings,
     pub(super) touched: Touched,
     effects: u64,
-    observed: Option<Vec<Changed>>,
+    observed: Option<Changed>,
     /// The time of the commit.
     time: SystemTime,
     /// Elements whose times it states.
@@ -91,7 +93,7 @@ impl Replica {
             closings: Closings::default(),
             touched: Touched::default(),
             effects: 0,
-            observed: (!observers.is_empty()).then(Vec::new),
+            observed: (!observers.is_empty()).then(Changed::default),
             time: header.1.time,
             told: Vec::new(),
             old: Vec::new(),
@@ -109,19 +111,17 @@ impl Replica {
             )));
         }
         let observed = application.finish(kind, header)?;
-        if let Some(observed) = observed {
-            let mut changes = Vec::with_capacity(observed.len());
-            for changed in &observed {
-                let record = |bytes: &'_ Option<Vec<u8>>| bytes.is_some();
-                debug_assert!(record(&changed.before) || record(&changed.after));
+        if let Some(Changed { elements, records }) = observed {
+            let record = |at| match records.get(at) {
+                [] => Ok(None),
+                bytes => RecordRef::parse(bytes).map(Some),
+            };
+            let mut changes = Vec::with_capacity(elements.len());
+            for (at, element) in elements.into_iter().enumerate() {
                 changes.push(Change {
-                    element: changed.element,
-                    before: changed
-                        .before
-                        .as_deref()
-                        .map(RecordRef::parse)
-                        .transpose()?,
-                    after: changed.after.as_deref().map(RecordRef::parse).transpose()?,
+                    element,
+                    before: record(2 * at)?,
+                    after: record(2 * at + 1)?,
                 });
             }
             for observer in observers.iter() {
@@ -354,11 +354,8 @@ impl Application<'_> {
             }
         }
         if let Some(observed) = &mut self.observed {
-            observed.push(Changed {
-                element,
-                before: old.map(|record| record.bytes().to_vec()),
-                after: new.map(|record| record.bytes().to_vec()),
-            });
+            observed.elements.push(element);
+            observed.records.extend([&old_bytes, &new_bytes]);
         }
         self.old = old_bytes;
         self.new = new_bytes;
@@ -426,8 +423,8 @@ impl Application<'_> {
         };
         match (before, after) {
             (None, Some(ends)) => {
+                let from = from_value(self.version);
                 for key in both_ways(ends) {
-                    let from = from_value(self.version);
                     self.batch.put(Family::Adjacency, &key.bytes(), &from);
                 }
                 self.count(Statistic::Relationships, 1);
@@ -503,11 +500,7 @@ impl Application<'_> {
         Ok(())
     }
 
-    fn finish(
-        mut self,
-        kind: u8,
-        header: (&[u8], &CommitHeader),
-    ) -> Result<Option<Vec<Changed>>, Stop> {
+    fn finish(mut self, kind: u8, header: (&[u8], &CommitHeader)) -> Result<Option<Changed>, Stop> {
         let rows_min = self
             .machine
             .identity

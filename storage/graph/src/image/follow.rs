@@ -1,6 +1,7 @@
 //! Keeping pages of the present up to date: every commit is appended to the deltas of the pages it
 //! concerns, after its rows are written and before its version is published.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -13,7 +14,8 @@ use super::{Shared, ValuesOf, VectorsOf, What, When};
 use crate::apply::{ApplyObserver, Change};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::RecordRef;
-use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, Version};
+use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, Version};
+use crate::read::place;
 use crate::rows::Key;
 use crate::rows::meta::Statistic;
 use crate::rule::Target;
@@ -21,12 +23,19 @@ use crate::value::key::key_of;
 
 impl ApplyObserver for Shared {
     fn committed(&self, version: Version, changes: &[Change<'_>]) {
-        let indexes = self.live_indexes();
+        let block = |change: &Change<'_>| {
+            let (space, id) = place(change.element);
+            (space, id / BLOCK_IDS)
+        };
+        for of_block in changes.chunk_by(|one, next| block(one) == block(next)) {
+            self.elements(version, block(&of_block[0]), of_block);
+        }
+        self.relationships(version, changes);
+        let indexes = LazyCell::new(|| self.live_indexes());
         let vectors = self.live_vectors();
         for change in changes {
-            match change.element {
-                ElementId::Node(id) => self.node(version, id, change, &indexes),
-                ElementId::Relationship(id) => self.relationship(version, id, change),
+            if let ElementId::Node(id) = change.element {
+                self.node(version, id, change, &indexes);
             }
             for of in &vectors {
                 self.vector(version, of, change);
@@ -74,22 +83,23 @@ impl Shared {
         if before != after {
             let at = of.index.0.into();
             let what = || What::Vectors(*of);
-            self.append(&self.vectors, at, version, what, || (id, after.clone()));
+            self.append(&self.vectors, at, version, what, || [(id, after.clone())]);
         }
     }
 
     /// Appends changes to the pages of a slot, and has the page built anew if there are many.
-    fn append<P: Page>(
+    fn append<P: Page, C: IntoIterator<Item = (u64, P::Change)>>(
         &self,
         directory: &Directory<P>,
         at: u64,
         version: Version,
         what: impl FnOnce() -> What,
-        mut each: impl FnMut() -> (u64, P::Change),
+        changes: impl Fn() -> C,
     ) {
         let changes = directory.record(at, |delta| {
-            let (place, change) = each();
-            delta.append(place, version.0, change);
+            for (place, change) in changes() {
+                delta.append(place, version.0, change);
+            }
         });
         if let Some((changes, rows)) = changes
             && changes as usize > (rows / 32).max(self.options.delta_rows as usize)
@@ -99,7 +109,6 @@ impl Shared {
     }
 
     fn node(&self, version: Version, id: NodeId, change: &Change<'_>, indexes: &LiveIndexes) {
-        self.element(version, Space::Nodes, id.0, change);
         let (before, after) = (change.before.as_ref(), change.after.as_ref());
         let labels = |record: Option<&RecordRef<'_>>| {
             record.map_or_else(SmallVec::<[LabelId; 8]>::new, |record| {
@@ -121,7 +130,9 @@ impl Shared {
         for (label, has) in gone.chain(come) {
             self.counts.changed(Statistic::Label(label), version);
             let what = || What::Label(label);
-            self.append(&self.labels, label.0.into(), version, what, || (id.0, has));
+            self.append(&self.labels, label.0.into(), version, what, || {
+                [(id.0, has)]
+            });
         }
         for &values in indexes {
             let ValuesOf { label, key, .. } = values;
@@ -139,85 +150,120 @@ impl Shared {
             for (key, is_there) in [(gone, false), (come, true)] {
                 let Some(key) = key else { continue };
                 self.append(&self.indexes, values.index.0.into(), version, what, || {
-                    (
+                    [(
                         index::hash(&key),
                         IndexChange {
                             key: key.clone(),
                             node: id,
                             is_there,
                         },
-                    )
+                    )]
                 });
             }
         }
     }
 
-    fn relationship(&self, version: Version, id: RelationshipId, change: &Change<'_>) {
-        self.element(version, Space::Relationships, id.0, change);
-        let ends = |record: &Option<RecordRef<'_>>| record.as_ref().and_then(RecordRef::ends);
-        let (ends, is_there) = match (ends(&change.before), ends(&change.after)) {
-            (None, Some(ends)) => (ends, true),
-            (Some(ends), None) => (ends, false),
-            _ => return,
-        };
-        let (type_id, start, end) = ends;
-        let block = id.0 / BLOCK_IDS;
-        self.append(
-            &self.ends,
-            block,
-            version,
-            || What::Ends(block),
-            || (id.0 % BLOCK_IDS, is_there.then_some(ends)),
-        );
-        self.counts.changed(Statistic::Relationships, version);
-        self.counts.changed(Statistic::Type(type_id), version);
-        for (node, direction, neighbour) in [
-            (start, Direction::Outgoing, end),
-            (end, Direction::Incoming, start),
-        ] {
-            let block = node.0 / BLOCK_IDS;
-            let what = || What::Adjacency(direction, block);
-            let directory = &self.adjacency[direction as usize];
-            self.append(directory, block, version, what, || {
-                let change = AdjacencyChange {
+    /// Follows the relationships that came or went: their ends, counts and adjacency, page by page.
+    fn relationships(&self, version: Version, changes: &[Change<'_>]) {
+        let listed = changes.iter().filter_map(|change| {
+            let ElementId::Relationship(relationship) = change.element else {
+                return None;
+            };
+            let (type_id, start, neighbour) =
+                change.before.as_ref().xor(change.after.as_ref())?.ends()?;
+            let is_there = change.after.is_some();
+            Some((
+                start,
+                AdjacencyChange {
                     type_id,
                     neighbour,
-                    relationship: id,
+                    relationship,
                     is_there,
-                };
-                (node.0 % BLOCK_IDS, change)
+                },
+            ))
+        });
+        let mut listed: SmallVec<[_; 4]> = listed.collect();
+        for of_type in listed.chunk_by(|one, next| one.1.type_id == next.1.type_id) {
+            self.counts.changed(Statistic::Relationships, version);
+            self.counts
+                .changed(Statistic::Type(of_type[0].1.type_id), version);
+        }
+        for (block, listed) in groups(&mut listed, |(_, of)| of.relationship.0 / BLOCK_IDS) {
+            let what = || What::Ends(block);
+            self.append(&self.ends, block, version, what, || {
+                listed.iter().map(|(start, of)| {
+                    let ends = of.is_there.then_some((of.type_id, *start, of.neighbour));
+                    (of.relationship.0 % BLOCK_IDS, ends)
+                })
+            });
+        }
+        self.adjacency(version, Direction::Outgoing, &mut listed);
+        for (node, change) in &mut listed {
+            std::mem::swap(node, &mut change.neighbour);
+        }
+        self.adjacency(version, Direction::Incoming, &mut listed);
+    }
+
+    fn adjacency(
+        &self,
+        version: Version,
+        direction: Direction,
+        changes: &mut [(NodeId, AdjacencyChange)],
+    ) {
+        let directory = &self.adjacency[direction as usize];
+        for (block, changes) in groups(changes, |(node, _)| node.0 / BLOCK_IDS) {
+            let what = || What::Adjacency(direction, block);
+            self.append(directory, block, version, what, || {
+                changes
+                    .iter()
+                    .map(|(node, change)| (node.0 % BLOCK_IDS, *change))
             });
         }
     }
 
-    fn element(&self, version: Version, space: Space, id: u64, change: &Change<'_>) {
-        let (block, local) = (id / BLOCK_IDS, id % BLOCK_IDS);
+    /// Follows the records and properties of elements of one block.
+    fn elements(&self, version: Version, (space, block): (Space, u64), changes: &[Change<'_>]) {
+        let local = |change: &Change<'_>| place(change.element).1 % BLOCK_IDS;
         let what = || What::Records(space, block);
         self.append(&self.records[space as usize], block, version, what, || {
-            (local, change.after.map(|record| Arc::from(record.bytes())))
+            let record = |change: &Change<'_>| change.after.map(|record| Arc::from(record.bytes()));
+            changes
+                .iter()
+                .map(move |change| (local(change), record(change)))
         });
-        let mut keys: SmallVec<[KeyId; 16]> = SmallVec::new();
-        for record in [&change.before, &change.after].into_iter().flatten() {
-            keys.extend(record.keys());
+        let mut properties: SmallVec<[(KeyId, usize); 16]> = SmallVec::new();
+        for (at, change) in changes.iter().enumerate() {
+            for record in [&change.before, &change.after].into_iter().flatten() {
+                properties.extend(record.keys().map(|key| (key, at)));
+            }
         }
-        keys.sort_unstable();
-        keys.dedup();
-        for key in keys {
+        properties.sort_unstable();
+        properties.dedup();
+        for (key, properties) in groups(&mut properties, |(key, _)| *key) {
             let Some(directory) = self.column_directory(space, key) else {
                 continue;
             };
-            let [before, after] = [change.before, change.after]
-                .map(|record| record?.property_bytes(key).ok().flatten());
-            if before == after {
-                continue;
-            }
+            let changed = |(_, at): &(KeyId, usize)| {
+                let change = &changes[*at];
+                let [before, after] = [change.before, change.after]
+                    .map(|record| record?.property_bytes(key).ok().flatten());
+                let value = || change.after?.property(key).ok().flatten();
+                (before != after).then(|| (local(change), value().unwrap_or_default()))
+            };
             let what = || What::Column(space, key, block);
             self.append(&directory, block, version, what, || {
-                let value = change
-                    .after
-                    .and_then(|record| record.property(key).ok().flatten());
-                (local, value.unwrap_or_default())
+                properties.iter().filter_map(changed)
             });
         }
     }
+}
+
+/// The items of each key. A commit changes an element once, so their order does not matter.
+fn groups<T, K: Ord>(
+    items: &mut [T],
+    key: impl Fn(&T) -> K + Copy,
+) -> impl Iterator<Item = (K, &[T])> {
+    items.sort_unstable_by_key(key);
+    let groups = items.chunk_by(move |one, next| key(one) == key(next));
+    groups.map(move |group| (key(&group[0]), group))
 }
