@@ -17,6 +17,9 @@ use crate::rows::{
 /// A footprint of more ranges than this is coalesced, at the price of false conflicts.
 const RANGES_MAX: usize = 1 << 16;
 
+/// What a key of an element or of adjacency takes in a list, on average.
+const KEY_BYTES: usize = 30;
+
 const ELEMENT: u8 = b'e';
 const NODE_EXISTS: u8 = b'n';
 const RELATIONSHIP_EXISTS: u8 = b'r';
@@ -288,21 +291,25 @@ pub(crate) struct WriteKeys {
 }
 
 impl WriteKeys {
-    pub fn new(mut keys: KeyList) -> Self {
-        keys.shrink();
-        Self::listed_by(keys.len(), keys.size(), || keys)
+    pub fn new(keys: KeyList) -> Self {
+        Self::with_more(keys, 0, |_| {})
     }
 
-    /// About so many keys in a list of so many bytes, which is made when one is asked for.
-    pub fn listed_by(
-        count: usize,
-        bytes: usize,
-        list: impl FnOnce() -> KeyList + Send + 'static,
+    /// Some keys, and about so many more of elements and adjacency, which are appended when one is asked for.
+    pub fn with_more(
+        mut keys: KeyList,
+        more: usize,
+        append: impl FnOnce(&mut KeyList) + Send + 'static,
     ) -> Self {
+        keys.shrink();
         Self {
-            keys: LazyLock::new(Box::new(list)),
+            size: keys.size() + more * KEY_BYTES + size_of::<usize>() * (keys.len() + more),
+            keys: LazyLock::new(Box::new(move || {
+                append(&mut keys);
+                keys.shrink();
+                keys
+            })),
             order: OnceLock::new(),
-            size: bytes + size_of::<usize>() * count,
         }
     }
 

@@ -16,6 +16,7 @@ use smallvec::SmallVec;
 use crate::encoding::record::ElementState;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::provenance::Provenance;
+use crate::read::ends_of;
 use crate::rows::meta::TokenKind;
 use crate::rows::{AdjacencyKey, Key};
 use crate::transaction::{Sequence, Writing};
@@ -144,9 +145,7 @@ pub(crate) struct Overlay {
     pub settled: (Sequence, Sequence),
     /// Nodes created.
     pub nodes: BTreeSet<NodeId>,
-    /// Relationships created, with their types and ends.
-    relationships: HashMap<RelationshipId, (TypeId, NodeId, NodeId), foldhash::fast::RandomState>,
-    /// Their adjacency rows, from when they are first asked for: most transactions never do.
+    /// The adjacency rows of relationships created, from when they are first asked for: most transactions never do.
     adjacency: OnceLock<BTreeSet<AdjacencyKey>>,
     /// Nodes that got a label at some time.
     pub labels: BTreeSet<(LabelId, NodeId)>,
@@ -226,9 +225,13 @@ impl Overlay {
 
     fn sorted_adjacency(&self) -> &BTreeSet<AdjacencyKey> {
         self.adjacency.get_or_init(|| {
-            let created = self.relationships.iter();
-            let rows =
-                created.map(|(id, &(type_id, start, end))| both_ways(*id, type_id, start, end));
+            let created = self
+                .elements()
+                .filter(|(_, written)| written.base.is_none());
+            let rows = created.filter_map(|(element, written)| {
+                let mut states = written.states.iter();
+                adjacency_of(element, states.find_map(|own| own.state.as_deref())?)
+            });
             rows.flatten().collect()
         })
     }
@@ -349,36 +352,18 @@ impl Overlay {
     }
 
     fn note_candidates(&mut self, element: ElementId, state: &ElementState) {
-        match (element, state) {
-            (ElementId::Node(id), ElementState::Node { labels, .. }) => {
-                for label in labels {
-                    if self.labels.insert((*label, id)) {
-                        self.memory += size_of::<(LabelId, NodeId)>() + CANDIDATE_MEMORY;
-                    }
+        let is_absent = |written: &Written| written.base.is_none() && written.latest().is_none();
+        if let ElementId::Node(id) = element {
+            for label in state.labels() {
+                if self.labels.insert((*label, id)) {
+                    self.memory += size_of::<(LabelId, NodeId)>() + CANDIDATE_MEMORY;
                 }
             }
-            (
-                ElementId::Relationship(id),
-                ElementState::Relationship {
-                    type_id,
-                    start,
-                    end,
-                    ..
-                },
-            ) => {
-                let is_new = self
-                    .elements
-                    .get(&element)
-                    .is_none_or(|written| written.base.is_none());
-                if is_new && let Entry::Vacant(place) = self.relationships.entry(id) {
-                    place.insert((*type_id, *start, *end));
-                    self.memory += 3 * (size_of::<AdjacencyKey>() + CANDIDATE_MEMORY);
-                    if let Some(adjacency) = self.adjacency.get_mut() {
-                        adjacency.extend(both_ways(id, *type_id, *start, *end));
-                    }
-                }
+        } else if self.elements.get(&element).is_none_or(is_absent) {
+            self.memory += 2 * (size_of::<AdjacencyKey>() + CANDIDATE_MEMORY);
+            if let Some(adjacency) = self.adjacency.get_mut() {
+                adjacency.extend(adjacency_of(element, state).into_iter().flatten());
             }
-            _ => {}
         }
     }
 
@@ -410,6 +395,14 @@ impl Overlay {
         self.checked = self.checked.min(mark);
         self.marked = self.marked.min(mark);
     }
+}
+
+/// The adjacency rows of an element, if it is a relationship.
+fn adjacency_of(element: ElementId, state: &ElementState) -> Option<[AdjacencyKey; 2]> {
+    let (ElementId::Relationship(id), (type_id, start, end)) = (element, ends_of(state)?) else {
+        return None;
+    };
+    Some(both_ways(id, type_id, start, end))
 }
 
 /// The two adjacency rows of a relationship.

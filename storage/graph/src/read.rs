@@ -256,7 +256,7 @@ pub(crate) const fn place(element: ElementId) -> (Space, u64) {
     }
 }
 
-fn ends_of(state: &ElementState) -> Option<(TypeId, NodeId, NodeId)> {
+pub(crate) fn ends_of(state: &ElementState) -> Option<(TypeId, NodeId, NodeId)> {
     match state {
         ElementState::Relationship {
             type_id,

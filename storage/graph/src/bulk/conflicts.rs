@@ -5,9 +5,6 @@ use crate::footprint::{Footprint, ReadRanges, WriteKeys, fact};
 use crate::ids::{Direction, ElementId, Version};
 use crate::key_list::KeyList;
 
-/// What a key of an element or of adjacency takes in a list, on average.
-const KEY_BYTES: usize = 30;
-
 impl BulkLoader {
     /// The keys that the batch writes, as a transaction of the same elements would have them.
     pub(super) fn write_keys(&self) -> WriteKeys {
@@ -18,25 +15,20 @@ impl BulkLoader {
         keys.extend(tokens.map(|token| fact::token(token.kind, &token.name)));
         let (adjacency, records) = (self.adjacency.clone(), self.records.clone());
         let more = adjacency.len() + 2 * records.len();
-        WriteKeys::listed_by(
-            keys.len() + more,
-            keys.size() + more * KEY_BYTES,
-            move || {
-                for row in adjacency {
-                    keys.push(&fact::adjacency(&row.bytes()));
-                    if row.direction == Direction::Outgoing {
-                        keys.push(&fact::relationship(row.type_id, row.relationship));
-                    }
+        WriteKeys::with_more(keys, more, |keys| {
+            for row in adjacency {
+                keys.push(&fact::adjacency(&row.bytes()));
+                if row.direction == Direction::Outgoing {
+                    keys.push(&fact::relationship(row.type_id, row.relationship));
                 }
-                for (element, ..) in records {
-                    keys.push(&fact::element(element));
-                    if let ElementId::Node(node) = element {
-                        keys.push(&fact::node(node));
-                    }
+            }
+            for (element, ..) in records {
+                keys.push(&fact::element(element));
+                if let ElementId::Node(node) = element {
+                    keys.push(&fact::node(node));
                 }
-                keys
-            },
-        )
+            }
+        })
     }
 
     /// What nobody else must have changed since the view, while nobody can commit.

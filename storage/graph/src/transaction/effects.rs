@@ -13,10 +13,11 @@ use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::{CommitError, GraphError};
 use crate::footprint::{ReadRanges, WriteKeys, fact};
 use crate::graph::Graph;
-use crate::ids::{ElementId, LabelId};
+use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::key_list::KeyList;
 use crate::leader::Leader;
 use crate::overlay::both_ways;
+use crate::read::ends_of;
 use crate::replicate::Pending;
 use crate::rows::meta::{DELETION_FORMAT, TokenKind};
 use crate::rows::{Key, label_key};
@@ -166,7 +167,7 @@ impl Transaction {
             .filter(|(_, written)| written.is_changed())
             .collect();
         changed.sort_unstable_by_key(|(element, _)| *element);
-        let mut keys = KeyList::default();
+        let (mut keys, mut created) = (KeyList::default(), Vec::new());
         let mut used: BTreeSet<(TokenKind, u32)> = BTreeSet::new();
         let mut effects = Vec::with_capacity(64 * changed.len());
         let keeps_deletions = LazyCell::new(|| self.keeps_provenance_of_deletions());
@@ -176,7 +177,14 @@ impl Transaction {
             if before.is_some() {
                 footprint.point(&fact::element(element));
             }
-            write_keys(&catalog, element, before, after, &mut keys);
+            let is_plain =
+                |type_id| before.is_none() && catalog.rules_about(Target::Type(type_id)).is_empty();
+            match (element, after.and_then(ends_of)) {
+                (ElementId::Relationship(id), Some(ends)) if is_plain(ends.0) => {
+                    created.push((id, ends))
+                }
+                _ => write_keys(&catalog, element, before, after, &mut keys),
+            }
             if let Some(after) = after {
                 used.extend(after.labels().iter().map(|id| (TokenKind::Label, id.0)));
                 let timed = after.has_timeline().then(|| after.at_any_time());
@@ -253,9 +261,28 @@ impl Transaction {
         effects.splice(..0, ordered);
         match effects.len() > TRANSACTION_BYTES_MAX {
             true => Err(too_large()),
-            false => Ok((effects, WriteKeys::new(keys))),
+            false => Ok((effects, with_created(keys, created))),
         }
     }
+}
+
+/// The type, start and end of a relationship.
+type Ends = (TypeId, NodeId, NodeId);
+
+/// Some keys, and those of new relationships that no rule is about, which are listed only if somebody asks.
+fn with_created(keys: KeyList, created: Vec<(RelationshipId, Ends)>) -> WriteKeys {
+    WriteKeys::with_more(keys, 4 * created.len(), |keys| {
+        for (id, ends) in created {
+            keys.push(&fact::element(id.into()));
+            existence_keys(id, ends, keys);
+        }
+    })
+}
+
+/// Appends the keys that tell of a relationship that it is there.
+fn existence_keys(id: RelationshipId, (type_id, start, end): Ends, keys: &mut KeyList) {
+    keys.push(&fact::relationship(type_id, id));
+    keys.extend(both_ways(id, type_id, start, end).map(|row| fact::adjacency(&row.bytes())));
 }
 
 /// Appends the keys that one effect writes.
@@ -320,17 +347,8 @@ pub(crate) fn write_keys(
             if is_same_existence && !is_at_other_times {
                 return;
             }
-            if let Some(ElementState::Relationship {
-                type_id,
-                start,
-                end,
-                ..
-            }) = after.or(before)
-            {
-                keys.push(&fact::relationship(*type_id, id));
-                for row in both_ways(id, *type_id, *start, *end) {
-                    keys.push(&fact::adjacency(&row.bytes()));
-                }
+            if let Some(ends) = after.or(before).and_then(ends_of) {
+                existence_keys(id, ends, keys);
             }
         }
     }
