@@ -69,11 +69,12 @@ pub(super) fn operate(
             key,
         } => {
             let sought = seek::Sought {
+                node: *node,
                 index: *index,
                 label,
                 key,
             };
-            seek::seek(*node, &sought, seek, &batch, live, context, rest)
+            seek::seek(&sought, seek, &batch, live, context, rest)
         }
         Operator::SeekRows(seek) => seek_rows::seek(seek, &batch, live, context, rest),
         Operator::ScanLabels { node, names, any } => {

@@ -119,6 +119,7 @@ pub(crate) fn property(
                 .relationship_properties(ids, key, &mut column)?;
             Ok(column.into())
         }
+        Vector::Any(values) => per_row(rows, |row| property_of(&values[row], key, context)),
         of => per_row(rows, |row| property_of(&of.get(row), key, context)),
     }
 }

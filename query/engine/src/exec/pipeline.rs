@@ -108,6 +108,16 @@ impl<'r> Rest<'r> {
         push(self.steps, self.states, context, batch, self.out)
     }
 
+    /// Has `work` push rows that are known to pass the first step, a filter.
+    pub(crate) fn past_filter<T>(&mut self, work: impl FnOnce(&mut Rest<'_>) -> T) -> T {
+        work(&mut Rest {
+            steps: &[],
+            states: &mut [],
+            // Its rows are counted by then.
+            out: &mut |context, batch| self.push_past(&[0], context, batch),
+        })
+    }
+
     /// The states of these steps.
     pub(crate) const fn states(&mut self) -> &mut [State] {
         self.states

@@ -21,21 +21,37 @@ use super::row_expander::RowExpander;
 use super::scan::{Computed, draw_label, draw_nodes, known, node_expander};
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
-use crate::plan::expression::{KeyToken, LabelToken};
-use crate::plan::operator::Seek;
+use crate::plan::expression::{Comparison, KeyToken, LabelToken};
+use crate::plan::operator::{Operator, Seek, Step};
 use crate::plan::{Expression, Slot};
 
 /// So many nodes are sought once for rows that all look for the same.
 const SHARED_NODES_MAX: usize = 64;
 
-/// What a seek looks for: the index, and the label and property it is on.
+/// What a seek looks for: the node, the index, and the label and property it is on.
 pub(crate) struct Sought<'p> {
+    pub(crate) node: Slot,
     pub(crate) index: IndexId,
     pub(crate) label: &'p LabelToken,
     pub(crate) key: &'p KeyToken,
 }
 
 impl Sought<'_> {
+    /// Whether a step is the filter `node.key = row.field` behind a seek for `row.field`. It is there for rows whose value is
+    /// an error, and all others pass it.
+    fn is_repeated_by(&self, seek: &Seek, step: &Step) -> bool {
+        let (
+            Seek::Equal(value),
+            Operator::Filter(Expression::Compare(Comparison::Equal, left, right)),
+        ) = (seek, &step.operator)
+        else {
+            return false;
+        };
+        let (own, value) = (Some((self.node, &*self.key.name)), field(value));
+        let sides = [field(left), field(right)];
+        value.is_some() && (sides == [own, value] || sides == [value, own])
+    }
+
     /// The nodes with a value, if the index answers and they are so few that rows may share them.
     fn few(&self, value: &Value, context: &Context<'_>) -> Result<Option<Vec<NodeId>>, QueryError> {
         let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
@@ -115,6 +131,17 @@ impl Sought<'_> {
     }
 }
 
+/// The variable and the key of `variable.key`.
+fn field(expression: &Expression) -> Option<(Slot, &str)> {
+    let Expression::Property(of, key) = expression else {
+        return None;
+    };
+    match **of {
+        Expression::Slot(slot) => Some((slot, &key.name)),
+        _ => None,
+    }
+}
+
 /// Null and NaN compare with nothing.
 pub(super) fn is_findable(value: &Value) -> bool {
     match value {
@@ -137,7 +164,6 @@ pub(super) fn is_bound(value: &Value) -> bool {
 
 /// The nodes that an index finds.
 pub(crate) fn seek(
-    node: Slot,
     sought: &Sought<'_>,
     seek: &Seek,
     batch: &Batch,
@@ -145,11 +171,31 @@ pub(crate) fn seek(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let mut expander = node_expander(node, batch, live, context);
     let values = match seek {
         Seek::Equal(value) if batch.rows > 1 => Some(Computed::of(value, batch, context)?),
         _ => None,
     };
+    let is_judged = matches!(values, Some(Computed::All(_)))
+        && (rest.steps().first()).is_some_and(|next| sought.is_repeated_by(seek, next));
+    let draw = |rest: &mut Rest<'_>| seek_batch(sought, seek, values, batch, live, context, rest);
+    match is_judged {
+        true => rest.past_filter(draw),
+        false => draw(rest),
+    }
+}
+
+/// The same, given the values of an equality for several rows.
+fn seek_batch(
+    sought: &Sought<'_>,
+    seek: &Seek,
+    values: Option<Computed>,
+    batch: &Batch,
+    live: &[Slot],
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let node = sought.node;
+    let mut expander = node_expander(node, batch, live, context);
     if let Some(Computed::All(Vector::Constant(value))) = &values
         && let Some(found) = sought.few(value, context)?
     {
