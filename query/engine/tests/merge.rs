@@ -113,6 +113,63 @@ fn the_values_of_a_batch_are_sought_together() {
     assert!((1..500).contains(&looks), "{looks}");
 }
 
+#[test]
+fn a_seek_for_fields_finds_and_fails_as_a_scan_does() {
+    let graph = graph();
+    graph.warm().unwrap();
+    let right = "{a: 1, b: 1}, {a: 3.0, b: 2}, {a: null, b: 0}, {a: '1'}, {a: [1]}, {a: 0.0 / 0.0}, null, {a: 2, b: 3}";
+    for rows in [right.to_owned(), format!("{right}, 7")] {
+        for condition in [
+            "n.id = row.a",
+            "row.a = n.id",
+            "n.id = row.a AND n.id = row.b",
+            "n.next = row.a AND n.id = row.a",
+            "n.next = row.b AND n.id = row.a",
+            "n.id <> row.a AND n.id = row.a",
+            "row <> 7 AND n.id = row.a",
+        ] {
+            let [sought, scanned] = ["n.id", "(n.id + 0)"].map(|id| {
+                let condition = condition.replace("n.id", id);
+                let text = format!(
+                    "UNWIND [{rows}] AS row MATCH (n:N) WHERE {condition} RETURN row.b, id(n)"
+                );
+                run(&graph, &text).map(|(_, rows)| rows).ok()
+            });
+            assert_eq!(sought, scanned, "{condition} of {rows}");
+            assert_eq!(sought.is_some(), rows == right || condition.contains('7'));
+        }
+    }
+}
+
+#[test]
+fn a_unique_end_is_sought_and_not_looked_for_among_all_neighbours() {
+    for pattern in [
+        "(hub)-[:HAS]->(:One {id: i % 300})",
+        "(:One {id: i % 300})-[:HAS]-(hub)",
+        "(hub)<-[:HAS]-(:Two {id: i % 300, part: 1})",
+        "(hub)-[:HAS]->(:One {id: i % 300})-[:HAS]->(:Leaf)",
+    ] {
+        let graph = graph();
+        run(
+            &graph,
+            "CREATE CONSTRAINT FOR (n:One) REQUIRE n.id IS UNIQUE",
+        )
+        .unwrap();
+        run(
+            &graph,
+            "CREATE CONSTRAINT FOR (n:Two) REQUIRE (n.id, n.part) IS UNIQUE",
+        )
+        .unwrap();
+        let merge =
+            format!("PROFILE MATCH (hub:End {{id: 0}}) UNWIND range(1, 600) AS i MERGE {pattern}");
+        let (summary, _) = run(&graph, &merge).unwrap();
+        let made = 300 * pattern.matches("HAS").count() as u64;
+        assert_eq!(summary.counters.relationships_created, made, "{pattern}");
+        let rows = summary.profile.unwrap().iter().map(|step| step.rows).max();
+        assert!(rows <= Some(1_200), "{pattern}: {rows:?}");
+    }
+}
+
 /// The store reads of a statement, and its rows.
 fn profiled(graph: &Arc<Graph>, text: &str) -> (u64, Vec<Vec<Output>>) {
     let (summary, rows) = run(graph, &format!("PROFILE {text}")).unwrap();

@@ -106,6 +106,7 @@ impl Binder<'_> {
         for relationship in &mut graph.relationships {
             relationship.is_bound = false;
         }
+        graph.is_merged = true;
         let mut find = Steps::new(Operator::Argument, 1.0);
         find.steps.extend(self.solve(&graph, &bound, 1.0).steps);
         let (mut on_match, mut on_create) = (Vec::new(), draft.labels);

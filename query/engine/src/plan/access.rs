@@ -34,6 +34,8 @@ pub struct Access {
     pub narrowed: Vec<usize>,
     /// Whether it is a seek rather than a scan.
     pub is_seek: bool,
+    /// Whether a constraint lets it find one node at most.
+    pub is_unique: bool,
 }
 
 /// Which predicates may serve a seek.
@@ -85,6 +87,7 @@ fn scan(schema: &dyn Schema, node: Slot, label: Option<&LabelToken>) -> Access {
         solved: Vec::new(),
         narrowed: Vec::new(),
         is_seek: false,
+        is_unique: false,
     }
 }
 
@@ -122,6 +125,7 @@ fn seeks(schema: &dyn Schema, node: &PatternNode, candidates: &Candidates<'_>) -
                 solved: Vec::new(),
                 narrowed: vec![place],
                 is_seek: false,
+                is_unique: false,
             });
         }
         if let Some(ids) = ids_of(&predicate.expression, node.slot, candidates.bound) {
@@ -141,6 +145,7 @@ fn seeks(schema: &dyn Schema, node: &PatternNode, candidates: &Candidates<'_>) -
                 solved: Vec::new(),
                 narrowed: vec![place],
                 is_seek: true,
+                is_unique: false,
             });
         }
         for label in &node.labels {
@@ -161,6 +166,7 @@ fn seeks(schema: &dyn Schema, node: &PatternNode, candidates: &Candidates<'_>) -
                 solved: Vec::new(),
                 narrowed: access.narrowed,
                 is_seek: true,
+                is_unique: access.is_unique,
             });
         }
     }
@@ -242,6 +248,7 @@ fn index_seek(
         }
     };
     Some(Access {
+        is_unique: index.is_unique && matches!(seek, Seek::Equal(_)),
         operator: seek_operator(node, index.id, label, key, seek),
         rows,
         cost: rows,

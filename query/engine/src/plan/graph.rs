@@ -100,6 +100,8 @@ pub struct QueryGraph {
     pub predicates: Vec<Predicate>,
     /// Whether relationships may occur more than once.
     pub is_repeatable: bool,
+    /// Whether a MERGE makes it where it is missing.
+    pub is_merged: bool,
 }
 
 impl QueryGraph {

@@ -121,6 +121,8 @@ pub struct RowAccess {
     pub cost: f64,
     /// The predicates that it has narrowed by, by place.
     pub narrowed: Vec<usize>,
+    /// Whether a constraint lets it find one element at most.
+    pub is_unique: bool,
 }
 
 /// The ways to find the elements of a label or type by rows.
@@ -193,7 +195,11 @@ impl<'a> Finder<'a> {
         found: f64,
         narrowed: Vec<usize>,
     ) -> RowAccess {
+        let values = equal
+            .iter()
+            .filter(|(_, to)| !matches!(to, EqualTo::Item(_)));
         RowAccess {
+            is_unique: rows.is_unique && values.count() == rows.keys.len(),
             seek: RowSeek {
                 index: rows.id,
                 sort: rows.sort,

@@ -52,6 +52,9 @@ pub struct Setting<'a> {
 pub fn solve(graph: &QueryGraph, bound: &SlotSet, setting: Setting<'_>) -> Solution {
     let mut start = Solver::new(graph, bound, setting);
     start.check_bound_nodes();
+    if graph.is_merged && setting.choose_order {
+        start.find_unique_neighbours();
+    }
     let mut solver = start.clone();
     solver.run();
     if setting.choose_order && setting.schema.edition() >= Edition::Orders {
@@ -152,6 +155,24 @@ impl<'a> Solver<'a> {
                 self.push(Operator::Filter(Expression::IsNotNull(Box::new(
                     Expression::Slot(node.slot),
                 ))));
+            }
+        }
+    }
+
+    /// Seeks the neighbours of bound nodes that a constraint tells apart. Each row of a MERGE may give a bound node one more
+    /// relationship, so no estimate says what a walk from there costs.
+    fn find_unique_neighbours(&mut self) {
+        for (place, node) in self.graph.nodes.iter().enumerate() {
+            let parts = self.graph.relationships.iter();
+            let mut ends =
+                parts.flat_map(|part| [(part.left, part.right), (part.right, part.left)]);
+            if !self.is_bound(node.slot)
+                && ends.any(|(near, far)| self.is_bound(near) && far == node.slot)
+            {
+                let access = access::best(self.setting.schema, node, &self.candidates());
+                if access.is_unique {
+                    self.find(place, access);
+                }
             }
         }
     }
