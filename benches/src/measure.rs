@@ -51,9 +51,20 @@ impl Cap {
     /// # Errors
     /// That of the first call that fails.
     pub fn time(self, mut call: impl FnMut(usize) -> anyhow::Result<()>) -> anyhow::Result<Times> {
+        self.time_prepared(|number, _| call(number))
+    }
+
+    /// The same for calls that may say when they begin, behind what they prepare.
+    ///
+    /// # Errors
+    /// That of the first call that fails.
+    pub fn time_prepared(
+        self,
+        mut call: impl FnMut(usize, &mut Instant) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Times> {
         let begun = Instant::now();
         for number in 0..self.calls.div_ceil(10).max(1) {
-            call(number)?;
+            call(number, &mut Instant::now())?;
             if begun.elapsed() > self.time / WARM_UP_PART {
                 break;
             }
@@ -65,7 +76,7 @@ impl Cap {
         let begun = Instant::now();
         let mut before = begun;
         while calls < self.calls && (calls < CALLS_MIN || before - begun < self.time) {
-            call(calls)?;
+            call(calls, &mut before)?;
             let after = Instant::now();
             let took_ns = u64::try_from((after - before).as_nanos()).unwrap_or(u64::MAX);
             histogram.saturating_record(took_ns);
