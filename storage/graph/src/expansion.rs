@@ -6,12 +6,10 @@
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
+use crate::image::adjacency::{AdjacencyPage, FETCHED_TOGETHER};
 use crate::image::at_hand::AtHand;
 use crate::image::directory::Pages;
 use crate::read::GraphRead;
-
-/// For the lists of so many nodes the processor waits at once.
-const FETCHED_TOGETHER: usize = 16;
 
 /// What [`GraphRead::expand_batch`] finds: one entry for each relationship.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -133,11 +131,10 @@ impl GraphRead {
             }
             let pages = nodes.iter().zip(numbers);
             let pages = pages.map(|(node, number)| (*node, at_hand.page(number)));
-            for (node, page) in pages.clone() {
-                if let Some(page) = page {
-                    page.fetch(node.0 % BLOCK_IDS, types, with_relationships);
-                }
-            }
+            let found = pages
+                .clone()
+                .filter_map(|(node, page)| Some((page?, node.0 % BLOCK_IDS)));
+            AdjacencyPage::fetch(found, types, with_relationships);
             for (node, page) in pages {
                 match page.zip(plain) {
                     Some((page, direction)) => {

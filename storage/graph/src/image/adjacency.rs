@@ -23,6 +23,9 @@ use crate::key_list::partition;
 /// Going through so many changes of a page takes about as long as counting a list that has some.
 const CHANGES_PER_LIST: usize = 32;
 
+/// For the lists of so many nodes the processor waits at once.
+pub(crate) const FETCHED_TOGETHER: usize = 16;
+
 /// A relationship that came or went, as seen from one of its ends.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AdjacencyChange {
@@ -442,18 +445,35 @@ impl AdjacencyPage {
         }
     }
 
-    /// Reads the start of the lists of a node, to no end but that the processor has them afterwards. Nothing branches on
-    /// what is read, so in a loop over many nodes it waits for the memory of all at once.
+    /// Reads both ends of the lists of some nodes, to no end but that the processor has them afterwards. It waits for as much memory
+    /// at once as it can see ahead, so the loops that read do nothing else.
     #[inline]
-    pub fn fetch(&self, local: u64, types: &[TypeId], with_relationships: bool) {
-        for lists in self.of(types) {
-            // No type has lists without an entry.
-            let first = (lists.starts[local as usize] as usize).min(lists.neighbours.len() - 1);
-            black_box(lists.neighbours.get(first));
-            if with_relationships {
-                black_box(lists.relationships.get(first));
+    pub fn fetch<'p>(
+        nodes: impl Iterator<Item = (&'p Self, u64)>,
+        types: &'p [TypeId],
+        with_relationships: bool,
+    ) {
+        let mut lists = SmallVec::<[(&Lists, usize); FETCHED_TOGETHER]>::new();
+        for (page, local) in nodes {
+            page.of(types)
+                .for_each(|of| lists.push((of, local as usize)));
+        }
+        black_box(
+            lists
+                .iter()
+                .fold(0, |all, (of, local)| all ^ of.starts[*local]),
+        );
+        let mut ends = SmallVec::<[[&u32; 2]; 2 * FETCHED_TOGETHER]>::new();
+        for (of, local) in &lists {
+            for ids in &of.ids()[..=usize::from(with_relationships)] {
+                if let Ids::Narrow { values, .. } = ids
+                    && let list @ [first, ..] = &values[of.range(*local)]
+                {
+                    ends.push([first, &list[list.len() - 1]]);
+                }
             }
         }
+        black_box(ends.as_flattened().iter().fold(0, |all, end| all ^ *end));
     }
 
     /// Appends the neighbours of a node, and the relationships if there is a place
@@ -699,7 +719,6 @@ mod tests {
                 page = page.absorb(1, Arc::default()).unwrap();
                 let mut found = Vec::new();
                 for &local in LOCALS {
-                    page.fetch(local, &[], true);
                     page.visit(local, &[], None, 1, |type_id, neighbour, id| found.push((local, type_id, neighbour, id)));
                 }
                 prop_assert_eq!(page.rows(), expected.len());
