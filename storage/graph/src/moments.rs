@@ -71,6 +71,23 @@ impl Moments {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{CommitInfo, Graph, Isolation, Reads, Sequence};
+
+    #[test]
+    fn an_instant_from_the_last_commit_on_takes_no_row() {
+        let graph = Graph::in_memory().unwrap();
+        let [first, last] = [(); 2].map(|()| {
+            let transaction = graph.begin(Isolation::Snapshot);
+            transaction.create_node(Sequence(0), &[], vec![]).unwrap();
+            transaction.commit(CommitInfo::default()).unwrap()
+        });
+        let at = |later| graph.reached_at(SystemTime(last.time.0 + later)).unwrap();
+        let before = Reads::of_thread();
+        assert_eq!([at(0), at(1)], [Some(last.version); 2]);
+        assert_eq!(Reads::of_thread(), before);
+        assert_eq!(at(-1), Some(first.version));
+        assert_ne!(Reads::of_thread(), before);
+    }
 
     #[test]
     fn a_stretch_answers_for_the_instants_in_it() {

@@ -163,6 +163,10 @@ impl Replica {
         if let Some(version) = self.moments.version_at(time) {
             return Ok(version);
         }
+        let latest = self.applied().version;
+        if latest > Version(0) && self.version_time(latest)? <= time {
+            return Ok(latest);
+        }
         let first = time_prefix();
         let end = time_key(SystemTime(time.0.saturating_add(1)));
         let cursor = self.store.scan(Family::Entry, &first, &end, true)?;
