@@ -434,13 +434,13 @@ mod tests {
         let write = |step: &dyn Fn(&mut WriteBatch, &[u8]), keys: std::ops::Range<u32>| {
             let mut batch = WriteBatch::new();
             keys.for_each(|key| step(&mut batch, &key.to_be_bytes()));
+            // With a range, be it empty, a batch goes into the write buffer at once and by itself.
+            batch.delete_range(Family::Meta, b"", b"");
             store.write(batch).unwrap();
         };
         let put = |batch: &mut WriteBatch, key: &[u8]| batch.put(Family::Element, key, b"row");
         write(&put, 0..10_001);
         write(&|batch, key| batch.delete(Family::Element, key), 0..10_000);
-        // It waits for the large batch to be in the write buffer.
-        write(&put, 10_001..10_002);
         let files = || store.statistics().unwrap().file_bytes;
         assert_eq!(files(), 0);
         let first = store.scan(Family::Element, &[], &[0xff], false).unwrap();
