@@ -21,6 +21,9 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 /// Threads of a worker process.
 const THREADS: u64 = 3;
 
+/// The most commits before a worker is struck: enough for the log to make its journal, fill it and write over it.
+const COMMITS_MAX: u32 = 1_000;
+
 /// What came of a scenario.
 #[derive(Debug)]
 pub enum Outcome {
@@ -59,7 +62,7 @@ impl Tester {
         let mut history = History::default();
         for cycle in 0..self.cycles {
             let mut worker = self.start_writer(&data, cycle, u64::MAX)?;
-            let acknowledged = self.random.random_range(0..200);
+            let acknowledged = self.random.random_range(0..COMMITS_MAX);
             worker.listen_for(acknowledged, &mut history)?;
             worker.kill(&mut history)?;
             self.check(&data, &history, cycle)?;
@@ -196,7 +199,7 @@ impl Tester {
         let mut history = History::default();
         for cycle in 0..self.cycles {
             let mut worker = self.start_writer(&data, cycle, u64::MAX)?;
-            let acknowledged = self.random.random_range(1..200);
+            let acknowledged = self.random.random_range(1..COMMITS_MAX);
             worker.listen_for(acknowledged, &mut history)?;
             worker.freeze()?;
             disk.cut_power()?;
