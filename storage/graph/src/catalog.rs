@@ -241,7 +241,8 @@ impl ReadCatalog {
     fn all(&self, kind: TokenKind) -> Vec<(u32, Arc<str>)> {
         let mut all: Vec<_> = self.catalog.tokens_at(kind, self.version).collect();
         if let Some(own) = &self.own {
-            own.note_range(|| fact::starting_with(fact::token(kind, "")));
+            let (lower, upper) = fact::starting_with(fact::token(kind, ""));
+            own.note(|footprint| footprint.range(&lower, &upper));
             all.extend(own.tokens(kind));
             all.sort_unstable_by_key(|(id, _)| *id);
             all.dedup_by_key(|(id, _)| *id);

@@ -5,6 +5,8 @@
 //! only counted nodes. A commit is certified against every commit after its view: if one of their
 //! keys lies in one of its ranges, it is refused.
 
+mod by_id;
+
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
@@ -13,6 +15,8 @@ use crate::rows::meta::TokenKind;
 use crate::rows::{
     KEY_BYTES_IN_PLACE, Key, element_key, label_prefix, prefix_end, read_element_key,
 };
+
+pub(crate) use by_id::IdFact;
 
 /// A footprint of more ranges than this is coalesced, at the price of false conflicts.
 const RANGES_MAX: usize = 1 << 16;
@@ -175,9 +179,32 @@ fn describe(key: &[u8]) -> String {
 pub(crate) struct Footprint {
     /// Two keys for each range: from the first up to, not including, the second.
     bounds: KeyList,
+    /// Empty once it is coalesced.
+    by_id: by_id::IdFacts,
 }
 
 impl Footprint {
+    /// Notes a fact of each of some ids.
+    pub fn ids(&mut self, fact: IdFact, ids: impl IntoIterator<Item = u64>) {
+        let (mut word, mut bits) = (0, 0);
+        for id in ids {
+            if id / 64 != word {
+                self.word(fact, word, bits);
+                (word, bits) = (id / 64, 0);
+            }
+            bits |= 1 << (id % 64);
+        }
+        self.word(fact, word, bits);
+    }
+
+    /// The same of the ids from 64 times `word` on whose bits are set.
+    pub fn word(&mut self, fact: IdFact, word: u64, bits: u64) {
+        self.by_id.insert(fact, word, bits);
+        if self.by_id.word_count() >= 2 * RANGES_MAX {
+            self.coalesce();
+        }
+    }
+
     pub fn point(&mut self, key: &[u8]) {
         self.note(key, key, &[0]);
     }
@@ -208,8 +235,8 @@ impl Footprint {
     }
 
     /// Bytes of memory.
-    pub const fn size(&self) -> usize {
-        self.bounds.size()
+    pub fn size(&self) -> usize {
+        self.bounds.size() + self.by_id.size()
     }
 
     /// Sorts the ranges, joins those that overlap, and if there are still too many joins
@@ -224,8 +251,12 @@ impl Footprint {
     }
 
     fn coalesced(&self, ranges_max: usize) -> Self {
-        let order = order(self.len(), |at| self.get(at).0);
-        let mut ranges: Vec<_> = order.map(|at| self.get(at)).collect();
+        let mut all = self.bounds.clone();
+        self.by_id.ranges(|lower, upper| all.extend([lower, upper]));
+        let order = order(all.len() / 2, |at| all.get(2 * at));
+        let mut ranges: Vec<_> = order
+            .map(|at| (all.get(2 * at), all.get(2 * at + 1)))
+            .collect();
         ranges.dedup_by(|next, before| {
             let joins = next.0 <= before.1;
             if joins {
@@ -247,10 +278,13 @@ impl Footprint {
                 break;
             }
         }
-        let mut bounds = self.bounds.empty_alike();
+        let mut bounds = all.empty_alike();
         bounds.extend(ranges.into_iter().flat_map(<[_; 2]>::from));
         bounds.shrink();
-        Self { bounds }
+        Self {
+            bounds,
+            ..Self::default()
+        }
     }
 }
 
@@ -276,8 +310,9 @@ impl ReadRanges {
     }
 
     /// Bytes of memory at most.
-    pub const fn size(&self) -> usize {
-        2 * self.noted.size()
+    pub fn size(&self) -> usize {
+        let ranges = self.noted.by_id.range_count().min(RANGES_MAX);
+        2 * (self.noted.size() + ranges * KEY_BYTES)
     }
 }
 

@@ -36,7 +36,7 @@ use crate::blocks::Space;
 use crate::catalog::ReadCatalog;
 use crate::encoding::record::ElementState;
 use crate::error::GraphError;
-use crate::footprint::fact;
+use crate::footprint::{Footprint, IdFact, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, IndexId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::image::Images;
@@ -175,16 +175,27 @@ impl GraphRead {
         self.own.is_some()
     }
 
-    fn note_point(&self, key: impl FnOnce() -> Key) {
+    #[inline]
+    fn note(&self, note: impl FnOnce(&mut Footprint)) {
         if let Some(own) = &self.own {
-            own.note_point(key);
+            own.note(note);
         }
     }
 
+    fn note_ids(&self, fact: IdFact, ids: impl IntoIterator<Item = u64>) {
+        self.note(|footprint| footprint.ids(fact, ids));
+    }
+
+    fn note_record(&self, element: ElementId) {
+        let (space, id) = place(element);
+        self.note_ids(record_in(space), [id]);
+    }
+
     fn note_range(&self, range: impl FnOnce() -> (Key, Key)) {
-        if let Some(own) = &self.own {
-            own.note_range(range);
-        }
+        self.note(|footprint| {
+            let (lower, upper) = range();
+            footprint.range(&lower, &upper);
+        });
     }
 
     /// Notes that it was read which labels, relationship types and property keys there are.
@@ -253,6 +264,13 @@ pub(crate) const fn place(element: ElementId) -> (Space, u64) {
     match element {
         ElementId::Node(id) => (Space::Nodes, id.0),
         ElementId::Relationship(id) => (Space::Relationships, id.0),
+    }
+}
+
+const fn record_in(space: Space) -> IdFact {
+    match space {
+        Space::Nodes => IdFact::NodeRecord,
+        Space::Relationships => IdFact::RelationshipRecord,
     }
 }
 

@@ -7,10 +7,9 @@
 use std::cell::LazyCell;
 use std::ops::{ControlFlow, Range};
 
-use super::{GraphRead, Result, place};
+use super::{GraphRead, Result, place, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
-use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
 use crate::image::at_hand::{AtHand, Place};
 use crate::image::column::{ColumnPage, Scattered};
@@ -103,11 +102,7 @@ impl GraphRead {
             let end = ids.end.min((block + 1) * BLOCK_IDS);
             match self.column_page(space, next, key) {
                 Some(found) => {
-                    if self.own.is_some() {
-                        for id in next..end {
-                            self.note_point(|| fact::element(make(id).into()));
-                        }
-                    }
+                    self.note_ids(record_in(space), next..end);
                     let locals = (next % BLOCK_IDS) as usize;
                     let locals = locals..locals + (end - next) as usize;
                     found.page.gather(locals, self.rows.0, rows, out);
@@ -155,11 +150,7 @@ impl GraphRead {
         };
         let places: Vec<Place> = at_hand.places(numbers, find).collect();
         let pages = at_hand.pages();
-        if self.own.is_some() {
-            for id in ids {
-                self.note_point(|| fact::element((*id).into()));
-            }
-        }
+        self.note_ids(record_in(space), ids.iter().map(|id| id_of(*id)));
         let others = match pages.iter().any(Option::is_none) {
             true => {
                 let rows = (0..ids.len()).filter(|row| pages[places[*row].0 as usize].is_none());
@@ -222,7 +213,7 @@ impl GraphRead {
             self.stored()
                 .scan_block(run[0].into(), &mut |found, record| {
                     while let Some(element) = rest.next_if(|element| *element <= found) {
-                        self.note_point(|| fact::element(element));
+                        self.note_record(element);
                         let value = (element == found).then(|| record.property(key));
                         out.push(value.transpose()?.flatten().unwrap_or_default());
                     }
@@ -298,11 +289,7 @@ impl GraphRead {
                 self.without_page(run, key, out)?;
                 continue;
             };
-            if self.own.is_some() {
-                for id in run {
-                    self.note_point(|| fact::element((*id).into()));
-                }
-            }
+            self.note_ids(record_in(space), run.iter().map(|id| id_of(*id)));
             let version = self.rows.0;
             match row_of(run, &id_of).is_some() {
                 true => {

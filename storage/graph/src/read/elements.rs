@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{GraphRead, Result, ends_of, not_a_relationship, place};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::{ElementState, Record, RecordRef};
-use crate::footprint::fact;
+use crate::footprint::IdFact;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::Family;
 use crate::overlay::Seen;
@@ -192,7 +192,7 @@ impl GraphRead {
         match self.see(element)? {
             Seen::Own(state) => Ok(self.seen_or_recorded(element, state)?.map(Source::Own)),
             Seen::AsStored => {
-                self.note_point(|| fact::element(element));
+                self.note_record(element);
                 self.record(element, |record| Ok(Source::Record(record.to_owned())))
             }
         }
@@ -240,7 +240,7 @@ impl GraphRead {
         match self.see(id.into())? {
             Seen::Own(state) => Ok(state.is_some()),
             Seen::AsStored => {
-                self.note_point(|| fact::node(id));
+                self.note_ids(IdFact::NodeExists, [id.0]);
                 self.replica.has_record(id.into(), self.rows)
             }
         }
@@ -251,7 +251,7 @@ impl GraphRead {
         match self.see(id.into())? {
             Seen::Own(state) => Ok(state.is_some()),
             Seen::AsStored => {
-                self.note_point(|| fact::element(id.into()));
+                self.note_record(id.into());
                 self.replica.has_record(id.into(), self.rows)
             }
         }
@@ -265,7 +265,7 @@ impl GraphRead {
                 .and_then(|state| state.property(key).cloned())
                 .unwrap_or_default()),
             Seen::AsStored => {
-                self.note_point(|| fact::element(element));
+                self.note_record(element);
                 let (space, id) = place(element);
                 let images = &self.replica.images;
                 if let Some(found) = images.column(space, key, id / BLOCK_IDS, self.rows) {
@@ -294,7 +294,7 @@ impl GraphRead {
                 .seen_or_recorded(id.into(), state)?
                 .map(|state| state.labels().to_vec())),
             Seen::AsStored => {
-                self.note_point(|| fact::element(id.into()));
+                self.note_record(id.into());
                 self.record(id.into(), |record| Ok(record.labels().collect()))
             }
         }
@@ -305,13 +305,12 @@ impl GraphRead {
         match self.see(id.into())? {
             Seen::Own(state) => Ok(state.is_some_and(|state| state.labels().contains(&label))),
             Seen::AsStored => {
-                let set = SetRange::new(Family::Index, label_prefix(label));
-                let rest = id.0.to_be_bytes();
-                self.note_point(|| fact::index(&set.current_key(&rest)));
+                self.note_ids(IdFact::HasLabel(label), [id.0]);
                 if let Some(found) = self.replica.images.label(label, self.rows) {
                     return Ok(found.page.contains(id, self.rows.0));
                 }
-                self.stored().set_contains(&set, &rest)
+                let set = SetRange::new(Family::Index, label_prefix(label));
+                self.stored().set_contains(&set, &id.0.to_be_bytes())
             }
         }
     }
@@ -319,12 +318,16 @@ impl GraphRead {
     /// Whether all of some nodes are known at a glance to have a label: so have all ids from the least to the greatest.
     #[must_use]
     pub fn are_within_label(&self, ids: &[NodeId], label: LabelId) -> bool {
-        let is_shown = self.own.is_none() && self.is_plain(Space::Nodes);
+        let is_shown = self.is_plain(Space::Nodes);
         let page = is_shown.then(|| self.replica.images.label(label, self.rows));
-        page.flatten().is_some_and(|found| {
+        let are_within = page.flatten().is_some_and(|found| {
             let (first, last) = bounds(ids);
             first <= last && found.page.covers(NodeId(first), NodeId(last))
-        })
+        });
+        if are_within {
+            self.note_ids(IdFact::HasLabel(label), ids.iter().map(|id| id.0));
+        }
+        are_within
     }
 
     /// Takes `has` back for each of some nodes that does not exist or has no such label; asks only
@@ -334,13 +337,13 @@ impl GraphRead {
             true => self.replica.images.label(label, self.rows),
             false => None,
         };
-        let set = SetRange::new(Family::Index, label_prefix(label));
+        if page.is_some() {
+            let asked = ids.iter().zip(&*has).filter(|(_, has)| **has);
+            self.note_ids(IdFact::HasLabel(label), asked.map(|(id, _)| id.0));
+        }
         for (id, has) in ids.iter().zip(has).filter(|(_, has)| **has) {
             *has = match &page {
-                Some(found) => {
-                    self.note_point(|| fact::index(&set.current_key(&id.0.to_be_bytes())));
-                    found.page.contains(*id, self.rows.0)
-                }
+                Some(found) => found.page.contains(*id, self.rows.0),
                 None => self.has_label(*id, label)?,
             };
         }
@@ -354,7 +357,7 @@ impl GraphRead {
                 .seen_or_recorded(id.into(), state)?
                 .and_then(|state| ends_of(&state))),
             Seen::AsStored => {
-                self.note_point(|| fact::element(id.into()));
+                self.note_record(id.into());
                 let (block, local) = (id.0 / BLOCK_IDS, id.0 % BLOCK_IDS);
                 if let Some(found) = self.replica.images.ends(block, self.rows) {
                     return Ok(found.page.get(local, self.rows.0));
@@ -373,7 +376,7 @@ impl GraphRead {
         if let Seen::Own(None) = self.see(element)? {
             return Ok(None);
         }
-        self.note_point(|| fact::element(element));
+        self.note_record(element);
         self.stored().interval(element)
     }
 }

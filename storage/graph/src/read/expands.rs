@@ -6,7 +6,7 @@ use super::valid::{Caught, adjacency_set};
 use super::{GraphRead, Result};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
-use crate::footprint::fact;
+use crate::footprint::{IdFact, fact};
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
 use crate::image::adjacency::AdjacencyPage;
 use crate::image::directory::Found;
@@ -143,16 +143,16 @@ impl GraphRead {
             return;
         }
         if types.is_empty() {
-            let all = adjacency_prefix(node, direction);
-            self.note_range(|| fact::starting_with(fact::adjacency(&all)));
+            self.note_ids(IdFact::Adjacency(direction, None), [node.0]);
         }
         for type_id in types {
+            let Some(other) = other else {
+                self.note_ids(IdFact::Adjacency(direction, Some(*type_id)), [node.0]);
+                continue;
+            };
             self.note_range(|| {
-                let prefix = adjacency_type_prefix(node, direction, *type_id);
-                let mut start = fact::adjacency(&prefix);
-                if let Some(other) = other {
-                    start.extend_from_slice(&other.0.to_be_bytes());
-                }
+                let mut start = fact::adjacency(&adjacency_type_prefix(node, direction, *type_id));
+                start.extend_from_slice(&other.0.to_be_bytes());
                 fact::starting_with(start)
             });
         }

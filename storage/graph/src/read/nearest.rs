@@ -205,7 +205,7 @@ impl GraphRead {
             Seen::Own(state) => Ok(state.and_then(|state| of.vector_of_state(&state))),
             Seen::AsStored => {
                 if !is_noted {
-                    self.note_point(|| fact::element(element));
+                    self.note_record(element);
                 }
                 let (space, id) = place(element);
                 if let Some(found) = self.replica.images.record(space, id, self.rows) {

@@ -15,7 +15,6 @@ use super::{GraphRead, Result, place};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::{ElementState, RecordRef};
 use crate::error::GraphError;
-use crate::footprint::fact;
 use crate::ids::{
     Direction, ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version,
 };
@@ -399,7 +398,7 @@ impl GraphRead {
         if !moment.stated.has(space, id) {
             return Ok(None);
         }
-        self.note_point(|| fact::element(element));
+        self.note_record(element);
         let state = self.record(element, |record| {
             if record.property_bytes(TIMELINE_KEY)?.is_none() {
                 return Ok(None);

@@ -14,7 +14,7 @@ use crate::blocks::Space;
 use crate::encoding::record::{ElementState, normalize_properties, set_property};
 use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::GraphError;
-use crate::footprint::{Footprint, fact};
+use crate::footprint::{Footprint, IdFact, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::leader::Leader;
@@ -220,18 +220,10 @@ impl OwnWrites {
         read(&self.state.overlay.read(), self.below)
     }
 
-    /// Notes that a fact was read.
-    pub fn note_point(&self, key: impl FnOnce() -> Key) {
+    /// Notes what was read, if the transaction is certified against that.
+    pub fn note(&self, note: impl FnOnce(&mut Footprint)) {
         if self.state.isolation == Isolation::Serializable {
-            self.state.footprint.lock().point(&key());
-        }
-    }
-
-    /// Notes that a range of facts was read.
-    pub fn note_range(&self, range: impl FnOnce() -> (Key, Key)) {
-        if self.state.isolation == Isolation::Serializable {
-            let (lower, upper) = range();
-            self.state.footprint.lock().range(&lower, &upper);
+            note(&mut self.state.footprint.lock());
         }
     }
 
@@ -243,7 +235,7 @@ impl OwnWrites {
             .find(|token| token.kind == kind && &*token.name == name)
             .map(|token| token.id);
         if found.is_none() {
-            self.note_point(|| fact::token(kind, name));
+            self.note(|footprint| footprint.point(&fact::token(kind, name)));
         }
         found
     }
@@ -472,7 +464,12 @@ impl Transaction {
     }
 
     fn end_exists(&self, node: NodeId) -> Result<bool> {
-        let key = fact::node(node);
+        let note = || {
+            self.state
+                .footprint
+                .lock()
+                .ids(IdFact::NodeExists, [node.0])
+        };
         let overlay = self.state.overlay.read();
         if let Seen::Own(state) = overlay.see(node.into(), u64::MAX) {
             // What was committed ahead others may have deleted since.
@@ -480,12 +477,12 @@ impl Transaction {
                 .written(node.into())
                 .is_some_and(|written| written.before().is_some());
             if is_shared {
-                self.state.footprint.lock().point(&key);
+                note();
             }
             return Ok(state.is_some());
         }
         drop(overlay);
-        self.state.footprint.lock().point(&key);
+        note();
         let TransactionState { replica, view, .. } = &*self.state;
         replica.has_record(node.into(), *view)
     }
