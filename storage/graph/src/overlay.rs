@@ -13,10 +13,11 @@ use std::sync::{Arc, OnceLock};
 
 use smallvec::SmallVec;
 
+use crate::blocks::BLOCK_IDS;
 use crate::encoding::record::ElementState;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::provenance::Provenance;
-use crate::read::ends_of;
+use crate::read::{ends_of, place};
 use crate::rows::meta::TokenKind;
 use crate::rows::{AdjacencyKey, Key};
 use crate::transaction::{Sequence, Writing};
@@ -143,6 +144,8 @@ pub(crate) struct Overlay {
     pub unfinished: BTreeSet<ElementId>,
     /// No read is bound by a sequence between the two.
     pub settled: (Sequence, Sequence),
+    /// For each space the blocks in which an element was written at some time.
+    pub blocks: [BTreeSet<u64>; 2],
     /// Nodes created.
     pub nodes: BTreeSet<NodeId>,
     /// The adjacency rows of relationships created, from when they are first asked for: most transactions never do.
@@ -295,6 +298,8 @@ impl Overlay {
         }
         let sequence = writing.sequence;
         self.note_base(element, None);
+        let (space, id) = place(element);
+        self.blocks[space as usize].insert(id / BLOCK_IDS);
         let mut own = OwnState {
             sequence,
             noted: self.journal.len(),

@@ -170,6 +170,19 @@ impl GraphRead {
         self.own.as_ref().filter(|own| own.exist(space))
     }
 
+    /// Whether the view may see own writes in a block from one to another.
+    fn is_written_within(&self, space: Space, first: u64, last: u64) -> bool {
+        self.written_in(space).is_some_and(|own| {
+            let next = own.with(|overlay, _| {
+                overlay.blocks[space as usize]
+                    .range(first..)
+                    .next()
+                    .copied()
+            });
+            next.is_some_and(|next| next <= last)
+        })
+    }
+
     /// Whether it is the view of a transaction, which may have to know what it has read.
     pub(crate) const fn notes_reads(&self) -> bool {
         self.own.is_some()

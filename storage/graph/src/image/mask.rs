@@ -51,6 +51,10 @@ impl Mask {
         }
     }
 
+    pub const fn words(&self) -> &[u64] {
+        &self.0
+    }
+
     pub fn count(&self) -> usize {
         self.0.iter().map(|word| word.count_ones() as usize).sum()
     }

@@ -2,7 +2,7 @@
 //!
 //! Runs of ids of one block are copied from its page at once; ids that jump from block to block, as those of
 //! neighbours do, are read one by one from pages that are looked up once. A long run without a page is one
-//! pass over its rows. What may have been written by the transaction itself is read one by one.
+//! pass over its rows. A block in which the transaction itself has written is read one by one.
 
 use std::cell::LazyCell;
 use std::ops::{ControlFlow, Range};

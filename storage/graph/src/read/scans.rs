@@ -257,6 +257,16 @@ impl GraphRead {
         });
     }
 
+    /// Notes that it was read which relationships of some types there are, of all if none is given.
+    pub(super) fn note_relationships(&self, types: &[TypeId]) {
+        if types.is_empty() {
+            self.note_range(|| fact::relationships(None));
+        }
+        for type_id in types {
+            self.note_range(|| fact::relationships(Some(*type_id)));
+        }
+    }
+
     /// Visits the nodes from `first` on as stored, ascending, until `visit` returns false: block by
     /// block, from a page if there is one.
     fn each_node(&self, first: NodeId, mut visit: impl FnMut(NodeId) -> bool) -> Result<()> {
@@ -312,12 +322,7 @@ impl GraphRead {
         if cursor.done {
             return Ok(());
         }
-        if types.is_empty() {
-            self.note_range(|| fact::relationships(None));
-        }
-        for type_id in types {
-            self.note_range(|| fact::relationships(Some(*type_id)));
-        }
+        self.note_relationships(types);
         let first = RelationshipId(cursor.next_id());
         if self.is_plain(Space::Relationships) {
             let (mut left, mut last, mut is_cut) = (limit.max(1), None, false);

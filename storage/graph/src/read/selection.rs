@@ -1,18 +1,20 @@
 //! Scans with conditions, a block at a time: the arrays of the pages are compared, and only what is left gets an id.
 //!
-//! That takes the pages of the block, and a view that neither notes what it reads nor has stated times to ask. Where these
+//! That takes the pages of the block, no own writes in it, and a view that has no stated times to ask. Where these
 //! give nothing, the usual [scans](super::scans) go on with the same cursor.
 
 use smallvec::SmallVec;
 
-use super::{GraphRead, ScanCursor};
+use super::{GraphRead, ScanCursor, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::IntegerSum;
 use crate::condition::Condition;
+use crate::footprint::fact;
 use crate::ids::{KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::image::directory::Found;
 use crate::image::ends::EndsPage;
 use crate::image::mask::Mask;
+use crate::rows::label_key;
 
 /// The elements of one block that a scan has found.
 pub struct Selection {
@@ -78,6 +80,11 @@ impl GraphRead {
         let found = self.replica.images.label(label, self.rows)?;
         let first = NodeId(cursor.next_id());
         let (block, mask) = found.page.block_from(first, self.rows.0)?;
+        if self.is_written_within(Space::Nodes, first.0 / BLOCK_IDS, block) {
+            return None;
+        }
+        let row = |id| fact::index(&label_key(label, id));
+        self.note_range(|| (row(first), row(NodeId((block + 1) * BLOCK_IDS))));
         let all = Selection {
             block,
             mask,
@@ -107,6 +114,7 @@ impl GraphRead {
         };
         let images = &self.replica.images;
         let found = images.column(space, key, selection.block, self.rows)?;
+        self.note_records(space, selection);
         found.page.sum(selection.mask.clone(), self.rows.0)
     }
 
@@ -123,6 +131,10 @@ impl GraphRead {
         let blocks = self.replica.blocks.read();
         let block = blocks.relationships_from(first / BLOCK_IDS, types)?;
         drop(blocks);
+        if self.is_written_within(Space::Relationships, first / BLOCK_IDS, block) {
+            return None;
+        }
+        self.note_relationships(types);
         let found = self.replica.images.ends(block, self.rows)?;
         let local = first.saturating_sub(block * BLOCK_IDS);
         Some(Selection {
@@ -134,7 +146,15 @@ impl GraphRead {
     }
 
     fn reads_whole_blocks(&self, space: Space, cursor: &ScanCursor) -> bool {
-        !cursor.is_done() && self.own.is_none() && self.is_plain(space)
+        !cursor.is_done() && self.is_without_times(space)
+    }
+
+    fn note_records(&self, space: Space, selection: &Selection) {
+        self.note(|footprint| {
+            for (word, bits) in (selection.block * BLOCK_IDS / 64..).zip(selection.mask.words()) {
+                footprint.word(record_in(space), word, *bits);
+            }
+        });
     }
 
     /// Keeps what meets the conditions, and has the cursor go on behind the block.
@@ -146,6 +166,9 @@ impl GraphRead {
         cursor: &mut ScanCursor,
     ) -> Option<Selection> {
         let (images, block) = (&self.replica.images, selection.block);
+        if !conditions.is_empty() {
+            self.note_records(space, &selection);
+        }
         for condition in conditions {
             let left = selection.count();
             selection.tested.push(left);

@@ -305,16 +305,18 @@ impl GraphRead {
 
     /// Whether every stored row of elements of a space counts, and there are no others.
     pub(crate) fn is_plain(&self, space: Space) -> bool {
-        self.written_in(space).is_none()
-            && self
-                .moment
-                .as_ref()
-                .is_none_or(|moment| moment.late.is_none() && moment.stated.is_without(space))
+        self.written_in(space).is_none() && self.is_without_times(space)
     }
 
-    /// The same of one block of elements: that of `id`.
+    /// The same, but for own writes.
+    pub(super) fn is_without_times(&self, space: Space) -> bool {
+        let moment = self.moment.as_ref();
+        moment.is_none_or(|moment| moment.late.is_none() && moment.stated.is_without(space))
+    }
+
+    /// Whether one block of elements is plain: that of `id`.
     pub(super) fn is_plain_at(&self, space: Space, id: u64) -> bool {
-        self.written_in(space).is_none()
+        !self.is_written_within(space, id / BLOCK_IDS, id / BLOCK_IDS)
             && self
                 .moment
                 .as_ref()
