@@ -88,8 +88,9 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, Noted, RelationshipData,
-    RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex, TextSearch,
+    Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, NodeWatch, Noted,
+    RelationshipData, RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex,
+    TextSearch,
 };
 pub use reads::Reads;
 pub use rule::{

@@ -9,8 +9,9 @@
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
 use std::iter::successors;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
+use parking_lot::Mutex;
 use smallvec::SmallVec;
 
 use crate::blocks::BLOCK_IDS;
@@ -128,6 +129,9 @@ pub(crate) struct OwnToken {
     pub name: Arc<str>,
 }
 
+/// Writes to nodes, by their sequences.
+pub(crate) type NodeWrites = Mutex<BTreeSet<(u64, NodeId)>>;
+
 /// The writes of a transaction.
 #[derive(Default)]
 pub(crate) struct Overlay {
@@ -154,6 +158,8 @@ pub(crate) struct Overlay {
     pub labels: BTreeSet<(LabelId, NodeId)>,
     /// Property rows that came to be at some time.
     pub values: BTreeSet<Key>,
+    /// Those who are told of each write to a node.
+    watches: Vec<Weak<NodeWrites>>,
     /// Roughly the bytes of the effects.
     pub bytes: usize,
     /// Roughly the bytes of all this in memory.
@@ -298,6 +304,7 @@ impl Overlay {
         }
         let sequence = writing.sequence;
         self.note_base(element, None);
+        self.tell_watches(element, sequence);
         let (space, id) = place(element);
         self.blocks[space as usize].insert(id / BLOCK_IDS);
         let mut own = OwnState {
@@ -372,6 +379,29 @@ impl Overlay {
         }
     }
 
+    /// The writes to nodes from a sequence on, to which all that follow are added for as long as it is held.
+    pub fn watch(&mut self, first: u64) -> Arc<NodeWrites> {
+        let mut writes = BTreeSet::new();
+        for (element, written) in self.elements() {
+            if let ElementId::Node(node) = element {
+                let all = written.states.iter().map(|own| (own.sequence.0, node));
+                writes.extend(all.filter(|(sequence, _)| *sequence >= first));
+            }
+        }
+        let writes = Arc::new(Mutex::new(writes));
+        self.watches.retain(|watch| watch.strong_count() > 0);
+        self.watches.push(Arc::downgrade(&writes));
+        writes
+    }
+
+    fn tell_watches(&self, element: ElementId, sequence: Sequence) {
+        if let ElementId::Node(node) = element {
+            for writes in self.watches.iter().filter_map(Weak::upgrade) {
+                writes.lock().insert((sequence.0, node));
+            }
+        }
+    }
+
     /// Remembers the present so that it can be returned to.
     pub fn mark(&mut self) -> usize {
         self.marked = self.journal.len();
@@ -384,6 +414,7 @@ impl Overlay {
             let Some(element) = self.journal.pop() else {
                 break;
             };
+            self.tell_watches(element, Sequence(0));
             let Some(written) = self.elements.get_mut(&element) else {
                 continue;
             };

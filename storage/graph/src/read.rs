@@ -27,6 +27,7 @@ mod seeks;
 mod selection;
 mod since;
 mod valid;
+mod watch;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -38,7 +39,9 @@ use crate::encoding::record::ElementState;
 use crate::error::GraphError;
 use crate::footprint::{Footprint, IdFact, fact};
 use crate::graph::Graph;
-use crate::ids::{ElementId, IndexId, NodeId, RelationshipId, SystemTime, TypeId, Version};
+use crate::ids::{
+    ElementId, IndexId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version,
+};
 use crate::image::Images;
 use crate::overlay::Seen;
 use crate::replica::Replica;
@@ -59,6 +62,7 @@ pub use selection::Selection;
 pub use since::Life;
 pub use valid::Holding;
 pub(crate) use valid::{LateElements, Moment};
+pub use watch::NodeWatch;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -234,6 +238,18 @@ impl GraphRead {
                 .and_then(|written| written.base.as_ref());
             before.is_none_or(|(_, before)| *before != now)
         })
+    }
+
+    /// The number of nodes of a label, or of all, as in the [estimates](Self::estimates).
+    #[must_use]
+    pub fn estimate_nodes(&self, label: Option<LabelId>) -> u64 {
+        let statistic = label.map_or(Statistic::Nodes, Statistic::Label);
+        self.replica
+            .counts
+            .read()
+            .get(&statistic)
+            .copied()
+            .unwrap_or(0)
     }
 
     /// Sizes for the planner. Those of the latest version, whatever the view: cheap, and near

@@ -23,6 +23,7 @@ use retrograph_graph::value::{Value, ViewNumber};
 use retrograph_graph::{CommitInfo, Committed, Graph, GraphRead, Isolation, Sequence, Transaction};
 
 use super::account::Account;
+use super::hash_join::HashJoins;
 use super::inner::Planner;
 use super::moment::Moment;
 use super::pipeline::State;
@@ -129,6 +130,8 @@ pub(crate) struct Context<'a> {
     pub(crate) deleted: Option<Box<Deleted>>,
     /// States that are not in use.
     pub(crate) subqueries: Subqueries,
+    /// The hash joins that are not at work.
+    pub(super) joins: HashJoins,
     /// The number of slots of a row.
     pub(crate) width: usize,
     /// The files that LOAD CSV may read.
@@ -270,6 +273,7 @@ impl<'a> Context<'a> {
             parameters,
             counters: Counters::default(),
             deleted: None,
+            joins: HashJoins::default(),
             subqueries: Subqueries::default(),
             width,
             csv: None,
@@ -335,6 +339,7 @@ impl<'a> Context<'a> {
             parameters: self.parameters,
             counters: Counters::default(),
             deleted: None,
+            joins: HashJoins::default(),
             subqueries: std::mem::take(&mut self.subqueries),
             width: self.width,
             csv: self.csv.clone(),
@@ -363,7 +368,10 @@ impl<'a> Context<'a> {
         let width = std::mem::replace(&mut self.width, width);
         let subqueries = std::mem::take(&mut self.subqueries);
         let profiler = self.profiler.take();
+        let joins = std::mem::take(&mut self.joins);
         let ran = run(self);
+        let joins = std::mem::replace(&mut self.joins, joins);
+        self.release(joins.bytes());
         self.width = width;
         self.subqueries = subqueries;
         self.profiler = profiler;
@@ -573,6 +581,11 @@ impl<'a> Context<'a> {
     fn check(&mut self) -> Result<(), QueryError> {
         self.note_work();
         self.limits.check()
+    }
+
+    /// The work so far.
+    pub(super) fn ticks(&self) -> u64 {
+        self.limits.account.usage().scanned + u64::from(self.ticks)
     }
 
     /// Notes the work since the last time.

@@ -11,10 +11,10 @@ use super::context::Context;
 use super::expression::{eval, used};
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
+use super::purity::is_steady;
 use super::row_expander::{Added, RowExpander, node_vector};
-use super::scan::draw_page_of;
+use super::scan::{draw_page_of, known};
 use crate::base::error::QueryError;
-use crate::plan::visit::children;
 use crate::plan::{Expression, Operator, Slot, Step};
 
 /// How many nodes are kept at most.
@@ -29,15 +29,36 @@ pub(crate) fn filters_on(slot: Slot, steps: &[Step]) -> Vec<&Expression> {
     filters.collect()
 }
 
-/// Whether an expression has the same value whenever it is computed for the same row.
-pub(super) fn is_steady(expression: &Expression) -> bool {
-    let mut steady = match expression {
-        Expression::Call(function, _) => function.is_deterministic,
-        Expression::Subquery(..) => false,
-        _ => true,
-    };
-    children(expression, &mut |part| steady = steady && is_steady(part));
-    steady
+/// Rows that have nothing but a node each.
+pub(super) fn batch_of(slot: Slot, nodes: &[NodeId], context: &Context<'_>) -> Batch {
+    let mut batch = Batch::unit(context.width);
+    batch.rows = nodes.len();
+    batch.set(slot, node_vector(nodes.to_vec(), context.view));
+    batch
+}
+
+/// Those of some nodes that pass such filters. None if one fails: it raises the error itself, if it comes to that node.
+pub(super) fn passing<'p>(
+    slot: Slot,
+    mut nodes: Vec<NodeId>,
+    filters: impl IntoIterator<Item = &'p Expression>,
+    context: &mut Context<'_>,
+) -> Result<Option<Vec<NodeId>>, QueryError> {
+    for filter in filters {
+        if nodes.is_empty() {
+            break;
+        }
+        let batch = batch_of(slot, &nodes, context);
+        let keep = eval(filter, &batch, context);
+        match known(keep.and_then(|keep| kernels::selected(&keep, nodes.len())))? {
+            Some(Selected::All) => {}
+            Some(Selected::Some(kept)) => {
+                nodes = kept.iter().map(|at| nodes[*at as usize]).collect()
+            }
+            None => return Ok(None),
+        }
+    }
+    Ok(Some(nodes))
 }
 
 /// A scan for the rows of a batch.
@@ -101,37 +122,15 @@ impl<'p> KeptScan<'p> {
     }
 
     fn keep(&mut self, drawn: &[NodeId], context: &mut Context<'_>) -> Result<(), QueryError> {
-        if !matches!(self.found, Found::Growing(_)) {
-            return Ok(());
-        }
-        let mut nodes = drawn.to_vec();
-        for filter in &self.filters {
-            if nodes.is_empty() {
-                break;
-            }
-            let mut batch = Batch::unit(context.width);
-            batch.rows = nodes.len();
-            batch.set(self.node, node_vector(nodes.clone(), context.view));
-            let standing = context.standing();
-            match eval(filter, &batch, context) {
-                Ok(keep) => {
-                    if let Selected::Some(kept) = kernels::selected(&keep, nodes.len())? {
-                        nodes = kept.iter().map(|at| nodes[*at as usize]).collect();
-                    }
-                }
-                // The filter itself raises the error, if it comes to that node.
-                Err(QueryError::Runtime(_)) => {
-                    context.return_to(&standing);
-                    self.found = Found::TooMany;
-                    return Ok(());
-                }
-                Err(error) => return Err(error),
-            }
-        }
         if let Found::Growing(kept) = &mut self.found {
-            kept.append(&mut nodes);
-            if kept.len() > NODES_MAX {
-                self.found = Found::TooMany;
+            match passing(
+                self.node,
+                drawn.to_vec(),
+                self.filters.iter().copied(),
+                context,
+            )? {
+                Some(nodes) if kept.len() + nodes.len() <= NODES_MAX => kept.extend(nodes),
+                _ => self.found = Found::TooMany,
             }
         }
         Ok(())

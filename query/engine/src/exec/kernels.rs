@@ -130,18 +130,6 @@ fn ids_equal(wanted: bool, left: &[u64], right: impl Fn(usize) -> u64) -> Vector
     }))
 }
 
-/// The value of a row of a vector that holds whole values.
-fn lent(vector: &Vector, row: usize) -> &Value {
-    match vector {
-        Vector::Any(values) => &values[row],
-        Vector::Dictionary { codes, values } => match codes[row] {
-            NULL_CODE => &Value::Null,
-            code => &values[code as usize],
-        },
-        _ => &Value::Null,
-    }
-}
-
 /// A comparison.
 pub(crate) fn compare(
     comparison: Comparison,
@@ -268,11 +256,7 @@ pub(crate) fn compare(
                 code => truths[code as usize],
             }))
         }
-        (
-            Vector::Any(_) | Vector::Dictionary { .. },
-            Vector::Any(_) | Vector::Dictionary { .. },
-        ) => Vector::ternary((0..rows).map(|row| truth(lent(left, row), lent(right, row)))),
-        _ => Vector::ternary((0..rows).map(|row| truth(&left.get(row), &right.get(row)))),
+        _ => Vector::ternary((0..rows).map(|row| truth(&left.value(row), &right.value(row)))),
     }
 }
 

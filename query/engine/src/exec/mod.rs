@@ -5,7 +5,7 @@
 //! | `vector`, `trail_list`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
-//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `seek_rows`, `expand`, `bound`, `trail`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `hash_join`, `seek_rows`, `expand`, `bound`, `trail`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `held` | operators that hold rows back |
 //! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
@@ -14,7 +14,7 @@
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
 //! | `expression`, `kernels`, `elements`, `lists`, `subquery` | expressions over batches |
-//! | `liveness` | which slots a step still needs |
+//! | `liveness`, `purity` | which slots a step still needs; what else a value depends on |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
 //! [`context::Context::enter`] sets; a batch that is pushed on has at least one row; whoever loops over
@@ -35,6 +35,7 @@ mod expand;
 mod expression;
 mod fork;
 mod groups;
+mod hash_join;
 mod held;
 mod id_set;
 mod inner;
@@ -50,6 +51,7 @@ mod nested;
 mod path;
 pub(crate) mod pipeline;
 mod profiler;
+mod purity;
 mod pushdown;
 mod row_expander;
 mod scan;

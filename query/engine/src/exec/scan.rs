@@ -10,6 +10,7 @@ use retrograph_graph::{GraphRead, ScanCursor};
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
+use super::hash_join;
 use super::kept::{KeptScan, filters_on};
 use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
@@ -231,31 +232,51 @@ pub(crate) fn nodes(
             None => return Ok(Flow::More),
         },
     };
-    if batch.rows == 1 {
-        let top = GraphRead::node_ids_end;
-        return morsels::scan(top, context, rest, &|part, context, rest| {
-            let mut expander = node_expander(node, batch, live, context).before(rest);
-            match draw_part((&mut expander, 0), node, label, part, context, rest)? {
-                Flow::More => expander.flush(context, rest),
-                Flow::Stop => Ok(Flow::Stop),
-            }
-        });
-    }
-    let mut expander = node_expander(node, batch, live, context);
-    let filters = filters_on(node, rest.steps());
-    // The nodes of a label come quickly enough unless few of them are kept.
-    let plain = label.filter(|_| filters.is_empty());
-    let mut kept = KeptScan::new(node, label, filters);
-    for (_, row) in (0..batch.rows).zip(0u32..) {
-        let flow = match plain {
-            Some(label) => draw_label(&mut expander, row, node, label, context, rest)?,
-            None => kept.draw(&mut expander, row, context, rest)?,
-        };
-        if flow == Flow::Stop {
-            return Ok(Flow::Stop);
+    hash_join::scan(&NodeScan { node, label, live }, batch, context, rest)
+}
+
+/// A scan of the nodes of a label, or of all.
+pub(super) struct NodeScan<'p> {
+    pub(super) node: Slot,
+    pub(super) label: Option<LabelId>,
+    pub(super) live: &'p [Slot],
+}
+
+impl NodeScan<'_> {
+    /// Pushes on each row with each node.
+    pub(super) fn draw(
+        &self,
+        batch: &Batch,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        let Self { node, label, live } = *self;
+        if batch.rows == 1 {
+            let top = GraphRead::node_ids_end;
+            return morsels::scan(top, context, rest, &|part, context, rest| {
+                let mut expander = node_expander(node, batch, live, context).before(rest);
+                match draw_part((&mut expander, 0), node, label, part, context, rest)? {
+                    Flow::More => expander.flush(context, rest),
+                    Flow::Stop => Ok(Flow::Stop),
+                }
+            });
         }
+        let mut expander = node_expander(node, batch, live, context);
+        let filters = filters_on(node, rest.steps());
+        // The nodes of a label come quickly enough unless few of them are kept.
+        let plain = label.filter(|_| filters.is_empty());
+        let mut kept = KeptScan::new(node, label, filters);
+        for (_, row) in (0..batch.rows).zip(0u32..) {
+            let flow = match plain {
+                Some(label) => draw_label(&mut expander, row, node, label, context, rest)?,
+                None => kept.draw(&mut expander, row, context, rest)?,
+            };
+            if flow == Flow::Stop {
+                return Ok(Flow::Stop);
+            }
+        }
+        expander.flush(context, rest)
     }
-    expander.flush(context, rest)
 }
 
 /// The nodes with labels by computed names, for each row.

@@ -5,6 +5,7 @@
 //! once ([`Vector::Constant`]), which also makes a batch of one row free of allocations. Whatever
 //! fits nowhere else is [`Vector::Any`]. The kind is a matter of speed only: `get(i)` is the meaning.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use retrograph_graph::ids::{NodeId, RelationshipId};
@@ -267,6 +268,19 @@ impl Vector {
                 code => values[code as usize].clone(),
             },
             Self::Any(values) => values[row].clone(),
+        }
+    }
+
+    /// The same, borrowed where the vector has whole values.
+    #[inline]
+    pub(crate) fn value(&self, row: usize) -> Cow<'_, Value> {
+        match self {
+            Self::Constant(value) => Cow::Borrowed(value),
+            Self::Any(values) => Cow::Borrowed(&values[row]),
+            Self::Dictionary { codes, values } => {
+                Cow::Borrowed(values.get(codes[row] as usize).unwrap_or(&Value::Null))
+            }
+            flat => Cow::Owned(flat.get(row)),
         }
     }
 

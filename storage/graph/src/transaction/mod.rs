@@ -18,7 +18,7 @@ use crate::footprint::{Footprint, IdFact, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::leader::Leader;
-use crate::overlay::{Overlay, OwnToken, Seen, size_of_state};
+use crate::overlay::{NodeWrites, Overlay, OwnToken, Seen, size_of_state};
 use crate::provenance::{PROVENANCE_KEY, Provenance, set_provenance};
 use crate::read::{GraphRead, place};
 use crate::replica::Replica;
@@ -195,6 +195,16 @@ impl OwnWrites {
             state: Arc::clone(&self.state),
             below: sequence.0.min(self.below),
         }
+    }
+
+    /// Whether it sees all that another does.
+    pub fn includes(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.state, &other.state) && self.below >= other.below
+    }
+
+    /// The writes to nodes that it does not see, and all from now on.
+    pub fn watch(&self) -> Arc<NodeWrites> {
+        self.state.overlay.write().watch(self.below)
     }
 
     /// Whether this read has to look for own writes to elements of a space at all.

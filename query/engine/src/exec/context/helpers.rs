@@ -16,9 +16,10 @@ pub(crate) struct Help<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// The cores that are free for it now.
+    /// The cores that are free for it now. None once it has the table of a join, which each would have to build again.
     pub(crate) fn borrow_cores(&self) -> impl Iterator<Item = Loan<'a>> + use<'a> {
-        let (help, ticket) = (self.help, self.limits.account.ticket().cloned());
+        let help = self.help.filter(|_| self.joins.bytes() == 0);
+        let ticket = self.limits.account.ticket().cloned();
         std::iter::from_fn(move || help?.cores.lend(ticket.as_ref()))
     }
 

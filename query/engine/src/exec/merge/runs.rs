@@ -14,9 +14,10 @@ use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::expression::eval;
 use crate::exec::key_table::KeyTable;
+use crate::exec::purity::{all_parts, is_local};
 use crate::exec::vector::Vector;
 use crate::plan::operator::{CreatedType, Update};
-use crate::plan::{Expression, Operator, Slot, visit};
+use crate::plan::{Expression, Operator, Slot};
 
 /// The one element of a pattern.
 struct Element<'p> {
@@ -139,20 +140,4 @@ impl<'p> Element<'p> {
             .map(|(_, (_, value))| eval(value, batch, context).ok())
             .collect()
     }
-}
-
-/// Whether it reads no elements but those that it is given, and their ends. Some functions of APOC follow relationships.
-fn is_local(part: &Expression) -> bool {
-    match part {
-        Expression::Subquery(..) => false,
-        Expression::Call(function, _) => !function.name.contains('.'),
-        _ => true,
-    }
-}
-
-/// Whether an expression and all within it pass a test.
-fn all_parts(expression: &Expression, test: &dyn Fn(&Expression) -> bool) -> bool {
-    let mut all = test(expression);
-    visit::children(expression, &mut |part| all &= all_parts(part, test));
-    all
 }

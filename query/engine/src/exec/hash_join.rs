@@ -1,0 +1,343 @@
+//! Hash joins: a scan of nodes that many rows ask for, each for those with another value.
+//!
+//! Such a scan runs as usual until it has cost as much as a table of its nodes by their values would. From then on a row gets
+//! the nodes that the table has for it, in the order of their ids. The filters behind the scan still judge them, so plan,
+//! rows and errors are those of the scan. Where a value cannot be computed, or the table has no room, the scan goes on.
+//!
+//! Nodes that the transaction writes meanwhile are added with their new values, so MERGE is served too.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, Hasher};
+
+use hashbrown::HashMap;
+use retrograph_graph::ids::{LabelId, NodeId};
+use retrograph_graph::{NodeWatch, ScanCursor};
+
+use super::batch::{BATCH_ROWS_MAX, Batch};
+use super::context::Context;
+use super::expression::{eval, used};
+use super::kept::{batch_of, passing};
+use super::pipeline::{Flow, Rest};
+use super::purity::{all_parts, is_local, is_steady};
+use super::scan::{NodeScan, known, node_expander};
+use crate::base::error::QueryError;
+use crate::plan::expression::Comparison;
+use crate::plan::{Expression, Operator, Slot, Step};
+
+/// Putting a node into a table takes about as long as so many ticks of a scan.
+const NODE_TICKS: u64 = 16;
+
+/// What a node takes in a table, and while that is built.
+const NODE_BYTES: usize = 40;
+
+/// A table takes this part at most of the memory that its query has left.
+const MEMORY_PART: usize = 4;
+
+/// The joins of an execution, by the address of the steps behind their scans; none for a scan that is none.
+#[derive(Default)]
+pub(crate) struct HashJoins {
+    by_scan: HashMap<usize, Option<Box<HashJoin>>, foldhash::fast::RandomState>,
+}
+
+impl HashJoins {
+    /// What their tables were charged.
+    pub(super) fn bytes(&self) -> usize {
+        self.by_scan
+            .values()
+            .flatten()
+            .map(|join| join.charged)
+            .sum()
+    }
+}
+
+/// What the filters behind a scan demand.
+#[derive(Default)]
+struct Conditions {
+    /// Those that read nothing but the node.
+    filters: Vec<Expression>,
+    /// Of each comparison, the side that reads the node alone and the side that does not read it.
+    of_node: Vec<Side>,
+    of_row: Vec<Side>,
+    hasher: foldhash::fast::RandomState,
+}
+
+struct Side {
+    value: Expression,
+    /// Whether the sides have to be equal. Others are computed only to know that they raise no error.
+    is_key: bool,
+}
+
+struct HashJoin {
+    conditions: Conditions,
+    table: Option<Table>,
+    /// The ticks of the scans since there was a table.
+    spent: u64,
+    charged: usize,
+}
+
+struct Table {
+    /// Each with the hash of its keys.
+    nodes: BTreeSet<(u64, NodeId)>,
+    watch: NodeWatch,
+    /// Whether some may be gone, or without the label.
+    has_changed: bool,
+}
+
+/// Runs a scan for the rows of a batch: as a join, if it is one and that pays.
+pub(super) fn scan(
+    scan: &NodeScan<'_>,
+    batch: &Batch,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    if batch.columns.iter().all(|column| column.is_absent()) {
+        return scan.draw(batch, context, rest);
+    }
+    let address = rest.steps().as_ptr().addr();
+    let kept = context.joins.by_scan.remove(&address);
+    let mut join = kept.unwrap_or_else(|| HashJoin::of(scan.node, rest.steps()));
+    let flow = draw_rows(&mut join, scan, batch, context, rest);
+    context.joins.by_scan.insert(address, join);
+    flow
+}
+
+fn draw_rows(
+    join: &mut Option<Box<HashJoin>>,
+    scan: &NodeScan<'_>,
+    batch: &Batch,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    if let Some(unfit) = join.as_mut()
+        && !unfit.prepare(scan, context)?
+    {
+        unfit.forget(context);
+        *join = None;
+    }
+    let Some(own) = join else {
+        return scan.draw(batch, context, rest);
+    };
+    if let Some(table) = &own.table
+        && let Some(hashes) = own
+            .conditions
+            .hashes(&own.conditions.of_row, batch, context)?
+    {
+        return table.draw(&hashes, scan, batch, context, rest);
+    }
+    if batch.rows == 1 {
+        let before = context.ticks();
+        let flow = scan.draw(batch, context, rest);
+        own.spent += context.ticks().saturating_sub(before);
+        return flow;
+    }
+    // Down to the row that is scanned for: the next one, or the one whose value is an error.
+    let (middle, end) = (batch.rows as u32 / 2, batch.rows as u32);
+    for half in [0..middle, middle..end] {
+        let half = batch.gather_all(&Vec::from_iter(half));
+        if draw_rows(join, scan, &half, context, rest)? == Flow::Stop {
+            return Ok(Flow::Stop);
+        }
+    }
+    Ok(Flow::More)
+}
+
+impl Conditions {
+    /// Takes a filter in; false if it is of neither kind.
+    fn add(&mut self, node: Slot, test: &Expression) -> bool {
+        let is_of_node = |part: &Expression| used(part) == [node] && all_parts(part, &is_local);
+        let is_of_row = |part: &Expression| !used(part).contains(&node);
+        match test {
+            _ if !is_steady(test) => return false,
+            _ if is_of_node(test) => self.filters.push(test.clone()),
+            Expression::Compare(comparison, left, right) => {
+                let mut ways = [(left, right), (right, left)].into_iter();
+                let Some((own, other)) =
+                    ways.find(|(own, other)| is_of_node(own) && is_of_row(other))
+                else {
+                    return false;
+                };
+                let side = |value: &Expression| Side {
+                    value: value.clone(),
+                    is_key: *comparison == Comparison::Equal,
+                };
+                self.of_node.push(side(own));
+                self.of_row.push(side(other));
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// The hash of the keys of each row, unless a value cannot be computed. A row with null equals nothing, and has none.
+    fn hashes(
+        &self,
+        sides: &[Side],
+        batch: &Batch,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<Option<u64>>>, QueryError> {
+        let mut keys = Vec::new();
+        for side in sides {
+            let Some(values) = known(eval(&side.value, batch, context))? else {
+                return Ok(None);
+            };
+            keys.extend(side.is_key.then_some(values));
+        }
+        let hash = |row| {
+            let mut state = self.hasher.build_hasher();
+            for key in &keys {
+                let value = Some(key.value(row)).filter(|value| !value.is_null())?;
+                value.hash_equivalent(&mut state);
+            }
+            Some(state.finish())
+        };
+        Ok(Some((0..batch.rows).map(hash).collect()))
+    }
+
+    /// What a table has of some nodes, unless a value cannot be computed.
+    fn entries(
+        &self,
+        slot: Slot,
+        nodes: Vec<NodeId>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<(u64, NodeId)>>, QueryError> {
+        context.tick(nodes.len())?;
+        let Some(nodes) = passing(slot, nodes, &self.filters, context)? else {
+            return Ok(None);
+        };
+        if nodes.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
+        let hashes = self.hashes(&self.of_node, &batch_of(slot, &nodes, context), context)?;
+        let entries = hashes.map(|hashes| hashes.into_iter().zip(nodes));
+        Ok(entries.map(|all| all.filter_map(|(hash, id)| Some((hash?, id))).collect()))
+    }
+}
+
+impl HashJoin {
+    /// None unless the first steps behind a scan compare its node with the row for equality.
+    fn of(node: Slot, steps: &[Step]) -> Option<Box<Self>> {
+        let mut conditions = Conditions::default();
+        for step in steps {
+            if !matches!(&step.operator, Operator::Filter(test) if conditions.add(node, test)) {
+                break;
+            }
+        }
+        let has_key = conditions.of_node.iter().any(|side| side.is_key);
+        has_key.then(|| {
+            Box::new(Self {
+                conditions,
+                table: None,
+                spent: 0,
+                charged: 0,
+            })
+        })
+    }
+
+    /// Brings the table up to the view, or builds it if it is time. False if there can be none.
+    fn prepare(
+        &mut self,
+        scan: &NodeScan<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<bool, QueryError> {
+        let Some(table) = &mut self.table else {
+            let cost = NODE_TICKS * context.read().estimate_nodes(scan.label);
+            return Ok(self.spent <= cost || self.build(scan, context)?);
+        };
+        let Some(changed) = table.watch.advance(context.read()) else {
+            self.forget(context);
+            return Ok(true);
+        };
+        let mut nodes = Vec::new();
+        for id in changed {
+            table.has_changed = true;
+            nodes.extend(is_scanned(id, scan.label, context)?.then_some(id));
+        }
+        let Some(entries) = self.conditions.entries(scan.node, nodes, context)? else {
+            return Ok(false);
+        };
+        let added = entries
+            .into_iter()
+            .filter(|entry| table.nodes.insert(*entry))
+            .count();
+        Ok(added == 0 || self.charge(added, context))
+    }
+
+    fn build(
+        &mut self,
+        scan: &NodeScan<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<bool, QueryError> {
+        let (mut cursor, mut all) = (ScanCursor::default(), Vec::new());
+        while !cursor.is_done() {
+            let (read, mut nodes) = (context.read(), Vec::new());
+            match scan.label {
+                Some(label) => read.scan_label(label, &mut cursor, BATCH_ROWS_MAX, &mut nodes)?,
+                None => read.scan_nodes(&mut cursor, BATCH_ROWS_MAX, &mut nodes)?,
+            }
+            match self.conditions.entries(scan.node, nodes, context)? {
+                Some(entries) if self.charge(entries.len(), context) => all.extend(entries),
+                _ => return Ok(false),
+            }
+        }
+        self.table = Some(Table {
+            nodes: all.into_iter().collect(),
+            watch: context.read().watch_nodes(),
+            has_changed: false,
+        });
+        Ok(true)
+    }
+
+    /// Takes memory for so many more nodes; false if there is too little.
+    fn charge(&mut self, nodes: usize, context: &mut Context<'_>) -> bool {
+        self.charged += nodes * NODE_BYTES;
+        context.charge("HashJoin", nodes * NODE_BYTES).is_ok()
+            && self.charged <= context.memory_left() / MEMORY_PART
+    }
+
+    fn forget(&mut self, context: &mut Context<'_>) {
+        context.release(self.charged);
+        (self.table, self.spent, self.charged) = (None, 0, 0);
+    }
+}
+
+impl Table {
+    /// Pushes on each row with the nodes of its hash.
+    fn draw(
+        &self,
+        hashes: &[Option<u64>],
+        scan: &NodeScan<'_>,
+        batch: &Batch,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        let mut expander = node_expander(scan.node, batch, scan.live, context);
+        for (row, hash) in (0..)
+            .zip(hashes)
+            .filter_map(|(row, hash)| Some((row, (*hash)?)))
+        {
+            let from_first = self.nodes.range((hash, NodeId(0))..);
+            for (_, id) in from_first.take_while(|(found, _)| *found == hash) {
+                context.tick(1)?;
+                if !self.has_changed || is_scanned(*id, scan.label, context)? {
+                    expander.add_node(row, *id);
+                }
+                if expander.flush_full(context, rest)? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
+            }
+        }
+        expander.flush(context, rest)
+    }
+}
+
+/// Whether a scan of a label, or of all nodes, finds a node.
+fn is_scanned(
+    id: NodeId,
+    label: Option<LabelId>,
+    context: &Context<'_>,
+) -> Result<bool, QueryError> {
+    Ok(match label {
+        Some(label) => context.read().has_label(id, label)?,
+        None => context.read().node_exists(id)?,
+    })
+}
