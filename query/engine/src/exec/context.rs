@@ -25,6 +25,7 @@ use retrograph_graph::{CommitInfo, Committed, Graph, GraphRead, Isolation, Seque
 use super::account::Account;
 use super::hash_join::HashJoins;
 use super::inner::Planner;
+use super::membership::Memberships;
 use super::moment::Moment;
 use super::pipeline::State;
 use super::profiler::Profiler;
@@ -132,6 +133,8 @@ pub(crate) struct Context<'a> {
     pub(crate) subqueries: Subqueries,
     /// The hash joins that are not at work.
     pub(super) joins: HashJoins,
+    /// The lists of IN, hashed.
+    pub(super) memberships: Memberships,
     /// The number of slots of a row.
     pub(crate) width: usize,
     /// The files that LOAD CSV may read.
@@ -274,6 +277,7 @@ impl<'a> Context<'a> {
             counters: Counters::default(),
             deleted: None,
             joins: HashJoins::default(),
+            memberships: Memberships::default(),
             subqueries: Subqueries::default(),
             width,
             csv: None,
@@ -340,6 +344,7 @@ impl<'a> Context<'a> {
             counters: Counters::default(),
             deleted: None,
             joins: HashJoins::default(),
+            memberships: Memberships::default(),
             subqueries: std::mem::take(&mut self.subqueries),
             width: self.width,
             csv: self.csv.clone(),
@@ -369,7 +374,9 @@ impl<'a> Context<'a> {
         let subqueries = std::mem::take(&mut self.subqueries);
         let profiler = self.profiler.take();
         let joins = std::mem::take(&mut self.joins);
+        let memberships = std::mem::take(&mut self.memberships);
         let ran = run(self);
+        self.memberships = memberships;
         let joins = std::mem::replace(&mut self.joins, joins);
         self.release(joins.bytes());
         self.width = width;

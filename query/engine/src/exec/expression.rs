@@ -86,7 +86,11 @@ pub(crate) fn eval<'b>(
         Expression::In(item, list) => {
             let item = eval(item, batch, context)?;
             let list = eval(list, batch, context)?;
-            Cow::Owned(kernels::is_in(&item, &list, batch.rows)?)
+            Cow::Owned(
+                context
+                    .memberships
+                    .test(expression, &item, &list, batch.rows)?,
+            )
         }
         Expression::StringTest(test, left, right) => {
             let left = eval(left, batch, context)?;

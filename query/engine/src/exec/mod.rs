@@ -13,7 +13,7 @@
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
-//! | `expression`, `kernels`, `elements`, `lists`, `subquery` | expressions over batches |
+//! | `expression`, `kernels`, `elements`, `lists`, `membership`, `subquery` | expressions over batches |
 //! | `liveness`, `purity` | which slots a step still needs; what else a value depends on |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
@@ -44,6 +44,7 @@ mod kernels;
 mod key_table;
 mod lists;
 mod liveness;
+mod membership;
 mod merge;
 mod moment;
 mod morsels;
