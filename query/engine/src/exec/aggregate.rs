@@ -441,23 +441,18 @@ fn take(
             seen,
         } => {
             let mut bytes = 0;
-            for row in 0..rows {
-                let value = argument.get(row);
-                if value.is_null() && second.is_none() {
-                    continue;
+            let of_rows =
+                Vector::ints((0..rows).map(|row| group_of(numbers, row) as i64).collect());
+            let columns: SmallVec<[&Vector; 3]> =
+                [&of_rows, argument].into_iter().chain(second).collect();
+            let found = seen.numbers(&columns, rows).enumerate();
+            for (row, _) in found.filter(|(_, (_, is_new))| *is_new) {
+                let value = argument.value(row);
+                if keeps_values(*aggregator) {
+                    bytes += value_bytes(&value);
                 }
                 let second = second.map(|second| second.get(row));
-                let group = group_of(numbers, row);
-                let mut key: SmallVec<[Value; 3]> = SmallVec::new();
-                key.push(Value::Int(group as i64));
-                key.push(value.clone());
-                key.extend(second.clone());
-                if seen.number(&key).1 {
-                    if keeps_values(*aggregator) {
-                        bytes += value_bytes(&value);
-                    }
-                    groups[group].push(&value, second.as_ref())?;
-                }
+                groups[group_of(numbers, row)].push(&value, second.as_ref())?;
             }
             Ok(bytes)
         }

@@ -69,14 +69,8 @@ impl DistinctState {
             slots => {
                 let columns: SmallVec<[&Vector; 8]> =
                     slots.iter().map(|slot| batch.column(*slot)).collect();
-                let mut key: SmallVec<[Value; 8]> = SmallVec::new();
-                for (row, number) in rows {
-                    key.clear();
-                    key.extend(columns.iter().map(|column| column.get(row)));
-                    if self.keys.number(&key).1 {
-                        kept.push(number);
-                    }
-                }
+                let numbers = (0..).zip(self.keys.numbers(&columns, batch.rows));
+                kept.extend(numbers.filter_map(|(row, (_, is_new))| is_new.then_some(row)));
             }
         }
         let bytes = self.nodes.bytes() + self.keys.bytes();

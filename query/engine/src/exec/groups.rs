@@ -40,20 +40,13 @@ pub(super) struct Groups {
     by_code: Vec<u32>,
     /// That dictionary.
     dictionary: Arc<[Value]>,
-    /// All others.
+    /// All others. A key of several values has its number there as its group.
     keys: KeyTable,
-    /// For each key of `keys` its group.
+    /// For each single key of `keys` its group.
     by_key: Vec<u32>,
-    /// The key of each group.
-    order: Vec<GroupKey>,
+    /// The single key of each group.
+    order: Vec<Value>,
     width: usize,
-}
-
-enum GroupKey {
-    /// A single key.
-    Single(Value),
-    /// The key with this number in the table.
-    Key(u32),
 }
 
 impl Groups {
@@ -79,7 +72,8 @@ impl Groups {
     pub(super) fn count(&self) -> usize {
         match self.width {
             0 => 1,
-            _ => self.order.len(),
+            1 => self.order.len(),
+            _ => self.keys.len() as usize,
         }
     }
 
@@ -97,9 +91,9 @@ impl Groups {
 
     /// The value at a place of the key of a group.
     pub(super) fn key(&self, group: usize, place: usize) -> &Value {
-        match &self.order[group] {
-            GroupKey::Single(value) => value,
-            GroupKey::Key(number) => self.keys.value(*number, place),
+        match self.width {
+            1 => &self.order[group],
+            _ => self.keys.value(group as u32, place),
         }
     }
 
@@ -110,7 +104,7 @@ impl Groups {
             [vector] => match &**vector {
                 Vector::Nodes { ids, view } => rows
                     .map(|row| match ids[row].0 {
-                        NULL_ID => self.of_key(&[Value::Null]),
+                        NULL_ID => self.of_other(&Value::Null),
                         _ => self.of_node(NodeRef {
                             id: ids[row],
                             view: *view,
@@ -136,15 +130,11 @@ impl Groups {
                 }
                 vector => rows.map(|row| self.of_single(&vector.get(row))).collect(),
             },
-            vectors => {
-                let mut key: SmallVec<[Value; 4]> = SmallVec::new();
-                rows.map(|row| {
-                    key.clear();
-                    key.extend(vectors.iter().map(|vector| vector.get(row)));
-                    self.of_key(&key)
-                })
-                .collect()
-            }
+            vectors => self
+                .keys
+                .numbers(vectors, rows.len())
+                .map(|(number, _)| number)
+                .collect(),
         }
     }
 
@@ -155,7 +145,7 @@ impl Groups {
             1 => self.of_single(others.key(group, 0)),
             width => {
                 let key = (0..width).map(|place| others.key(group, place).clone());
-                self.of_key(&key.collect::<SmallVec<[Value; 4]>>())
+                self.keys.number(&key.collect::<SmallVec<[Value; 4]>>()).0
             }
         };
         (0..others.count()).map(group).collect()
@@ -180,7 +170,7 @@ impl Groups {
             None => *self.by_node.entry(node.id.0).or_insert(new),
         };
         if group == new {
-            self.order.push(GroupKey::Single(Value::Node(node)));
+            self.order.push(Value::Node(node));
             if self.by_node.len() >= HASHED_NODES_MIN && self.order.len().is_power_of_two() {
                 self.list_nodes();
             }
@@ -203,7 +193,7 @@ impl Groups {
     fn of_int(&mut self, int: i64, value: impl FnOnce() -> Value) -> u32 {
         let order = &mut self.order;
         *self.by_int.entry(int).or_insert_with(|| {
-            order.push(GroupKey::Single(value()));
+            order.push(value());
             (order.len() - 1) as u32
         })
     }
@@ -213,8 +203,7 @@ impl Groups {
             return *group;
         }
         let group = self.order.len() as u32;
-        self.order
-            .push(GroupKey::Single(Value::String(Arc::clone(text))));
+        self.order.push(Value::String(Arc::clone(text)));
         self.by_string.insert(Arc::clone(text), group);
         self.string_bytes += text.len() + size_of::<Value>();
         group
@@ -227,9 +216,9 @@ impl Groups {
             Value::Int(int) => self.of_int(*int, || value.clone()),
             Value::Float(float) => match exact_int(*float) {
                 Some(int) => self.of_int(int, || value.clone()),
-                None => self.of_key(slice::from_ref(value)),
+                None => self.of_other(value),
             },
-            _ => self.of_key(slice::from_ref(value)),
+            _ => self.of_other(value),
         }
     }
 
@@ -315,7 +304,7 @@ impl Groups {
 
     fn of_code(&mut self, code: u32, values: &[Value]) -> u32 {
         if code == NULL_CODE {
-            return self.of_key(&[Value::Null]);
+            return self.of_other(&Value::Null);
         }
         let code = code as usize;
         if self.by_code[code] == NO_GROUP {
@@ -324,11 +313,11 @@ impl Groups {
         self.by_code[code]
     }
 
-    fn of_key(&mut self, key: &[Value]) -> u32 {
-        let (number, is_new) = self.keys.number(key);
+    fn of_other(&mut self, key: &Value) -> u32 {
+        let (number, is_new) = self.keys.number(slice::from_ref(key));
         if is_new {
             self.by_key.push(self.order.len() as u32);
-            self.order.push(GroupKey::Key(number));
+            self.order.push(key.clone());
         }
         self.by_key[number as usize]
     }

@@ -1,11 +1,14 @@
 //! Hashing of rows of values by equivalence.
 
+use std::borrow::Cow;
 use std::hash::{BuildHasher, Hasher};
+use std::ops::Deref;
+use std::sync::Arc;
 
 use hashbrown::HashTable;
 use retrograph_graph::value::Value;
 
-use super::vector::value_bytes;
+use super::vector::{Vector, value_bytes};
 
 /// Numbers distinct keys 0, 1, 2 … in the order in which they first appear. A key is a fixed number
 /// of values; two keys are the same if their values are equivalent.
@@ -15,8 +18,9 @@ pub(crate) struct KeyTable {
     count: u32,
     /// The values of all keys, one key after the other.
     keys: Vec<Value>,
-    table: HashTable<u32>,
-    hasher: foldhash::fast::RandomState,
+    /// The hash and the number of each key: the table grows without a look at the values.
+    table: HashTable<(u32, u32)>,
+    hasher: foldhash::quality::RandomState,
     bytes: usize,
 }
 
@@ -31,28 +35,69 @@ impl KeyTable {
 
     /// The number of a key, and whether it is new.
     pub(crate) fn number(&mut self, key: &[Value]) -> (u32, bool) {
-        let Self {
-            width,
-            keys,
-            table,
-            hasher,
-            ..
-        } = self;
-        let stored = |number: u32| &keys[number as usize * *width..][..*width];
-        let hash = hash_key(hasher, key);
-        let same = |number: &u32| {
-            stored(*number)
-                .iter()
-                .zip(key)
-                .all(|(left, right)| left.equivalent(right))
+        let hash = key
+            .iter()
+            .fold(0, |before, value| joined(before, self.hash(value)));
+        self.find_or_add(hash, |place| Cow::Borrowed(&key[place]))
+    }
+
+    /// The same for each row of some columns, which are hashed one after the other.
+    pub(crate) fn numbers<'v>(
+        &'v mut self,
+        columns: &'v [impl Deref<Target = Vector>],
+        rows: usize,
+    ) -> impl Iterator<Item = (u32, bool)> {
+        let mut hashes = vec![0; rows];
+        for column in columns {
+            match &**column {
+                Vector::Dictionary { codes, values } if values.len() < rows => {
+                    let known = Vec::from_iter(
+                        values
+                            .iter()
+                            .chain([&Value::Null])
+                            .map(|value| self.hash(value)),
+                    );
+                    for (hash, code) in hashes.iter_mut().zip(codes) {
+                        *hash = joined(*hash, known[values.len().min(*code as usize)]);
+                    }
+                }
+                column => {
+                    for (row, hash) in hashes.iter_mut().enumerate() {
+                        *hash = joined(*hash, self.hash(&column.value(row)));
+                    }
+                }
+            }
+        }
+        let hashes = hashes.into_iter().enumerate();
+        hashes.map(move |(row, hash)| self.find_or_add(hash, |place| columns[place].value(row)))
+    }
+
+    fn hash(&self, value: &Value) -> u32 {
+        let mut state = self.hasher.build_hasher();
+        value.hash_equivalent(&mut state);
+        state.finish() as u32
+    }
+
+    #[inline]
+    fn find_or_add<'v>(
+        &mut self,
+        hash: u32,
+        value: impl Fn(usize) -> Cow<'v, Value>,
+    ) -> (u32, bool) {
+        let is_same = |(found, number): &(u32, u32)| {
+            *found == hash
+                && (0..self.width)
+                    .all(|place| are_equivalent(self.value(*number, place), &value(place)))
         };
-        if let Some(number) = table.find(hash, same) {
+        if let Some((_, number)) = self.table.find(widened(hash), is_same) {
             return (*number, false);
         }
-        let number = self.count;
-        table.insert_unique(hash, number, |number| hash_key(hasher, stored(*number)));
-        self.bytes += 16 + key.iter().map(value_bytes).sum::<usize>();
-        self.keys.extend_from_slice(key);
+        let (number, first) = (self.count, self.keys.len());
+        self.table
+            .insert_unique(widened(hash), (hash, number), |(hash, _)| widened(*hash));
+        self.keys
+            .extend((0..self.width).map(|place| value(place).into_owned()));
+        self.bytes += 16 + self.keys[first..].iter().map(value_bytes).sum::<usize>();
         self.count += 1;
         (number, true)
     }
@@ -86,16 +131,50 @@ impl KeyTable {
     }
 }
 
-fn hash_key(hasher: &foldhash::fast::RandomState, key: &[Value]) -> u64 {
-    let mut state = hasher.build_hasher();
-    key.iter()
-        .for_each(|value| value.hash_equivalent(&mut state));
-    state.finish()
+/// The hash of some values and one more.
+const fn joined(before: u32, next: u32) -> u32 {
+    (before.rotate_left(13) ^ next).wrapping_mul(0x9e37_79b1)
+}
+
+/// A hash as the table takes it, which looks at its lowest and its highest bits.
+const fn widened(hash: u32) -> u64 {
+    hash as u64 * (1 << 32 | 1)
+}
+
+/// The strings of a column often share their memory.
+#[inline]
+fn are_equivalent(left: &Value, right: &Value) -> bool {
+    matches!((left, right), (Value::String(left), Value::String(right)) if Arc::ptr_eq(left, right))
+        || left.equivalent(right)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rows_of_columns_have_the_numbers_of_their_values() {
+        let dictionary = Vector::Dictionary {
+            codes: (0..60)
+                .map(|row| [0, 1, 2, retrograph_graph::NULL_CODE][row % 4])
+                .collect(),
+            values: [Value::string("a"), Value::Null, Value::Float(1.0)].into(),
+        };
+        let ints = Vector::ints((0..60).map(|row| row % 3).collect());
+        let (mut together, mut alone) = (KeyTable::new(2), KeyTable::new(2));
+        for columns in [
+            [&dictionary, &ints],
+            [&ints, &dictionary],
+            [&ints, &Vector::Absent],
+        ] {
+            let found = Vec::from_iter(together.numbers(&columns, 60));
+            for (row, found) in found.into_iter().enumerate() {
+                let key = columns.map(|column| column.get(row));
+                assert_eq!(found, alone.number(&key));
+                assert_eq!(together.number(&key), (found.0, false));
+            }
+        }
+    }
 
     #[test]
     fn equivalent_keys_have_one_number() {
