@@ -19,7 +19,7 @@ use super::context::Context;
 use super::liveness::expression_slots;
 use super::scan::known;
 use super::vector::Vector;
-use super::{elements, kernels, lists, subquery};
+use super::{elements, kernels, lists, names, subquery};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::types::is_of_type;
 use crate::functions::{Function, operators, property};
@@ -641,17 +641,27 @@ fn call(
         batch.rows
     };
     let deleted = context.deleted.is_some();
-    per_row(rows, |row| {
-        let values: SmallVec<[Value; 4]> =
-            arguments.iter().map(|argument| argument.get(row)).collect();
+    let value = |values: &[Value]| {
         if function.null_propagates && values.iter().any(Value::is_null) {
             return Ok(Value::Null);
         }
-        if deleted && let Some(known) = elements::of_deleted(function.name, &values, context)? {
+        if deleted && let Some(known) = elements::of_deleted(function.name, values, context)? {
             return Ok(known);
         }
-        context.call(|call| (function.body)(call, &values))
-    })
+        context.call(|call| (function.body)(call, values))
+    };
+    match &arguments[..] {
+        [only] if function.is_deterministic && !deleted => {
+            match names::of(function.name, only, rows, context)? {
+                Some(names) => Ok(names),
+                None => map_rows(only, rows, |only| value(std::slice::from_ref(only))),
+            }
+        }
+        all => per_row(rows, |row| {
+            let values: SmallVec<[Value; 4]> = all.iter().map(|one| one.get(row)).collect();
+            value(&values)
+        }),
+    }
 }
 
 /// The error for a value that should be a boolean.

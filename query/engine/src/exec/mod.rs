@@ -13,7 +13,7 @@
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
-//! | `expression`, `kernels`, `elements`, `lists`, `membership`, `subquery` | expressions over batches |
+//! | `expression`, `kernels`, `elements`, `names`, `lists`, `membership`, `subquery` | expressions over batches |
 //! | `liveness`, `purity` | which slots a step still needs; what else a value depends on |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
@@ -48,6 +48,7 @@ mod membership;
 mod merge;
 mod moment;
 mod morsels;
+mod names;
 mod nested;
 mod path;
 pub(crate) mod pipeline;

@@ -369,6 +369,29 @@ impl GraphRead {
         }
     }
 
+    /// The type of each of some relationships; `None` if one does not exist.
+    pub fn types_of(&self, ids: &[RelationshipId]) -> Result<Option<Vec<TypeId>>> {
+        let mut types = Vec::with_capacity(ids.len());
+        for run in ids.chunk_by(|id, next| id.0 / BLOCK_IDS == next.0 / BLOCK_IDS) {
+            let page = || self.replica.images.ends(run[0].0 / BLOCK_IDS, self.rows);
+            let page = self
+                .is_plain_at(Space::Relationships, run[0].0)
+                .then(page)
+                .flatten();
+            if page.is_some() {
+                self.note_ids(IdFact::RelationshipRecord, run.iter().map(|id| id.0));
+            }
+            for id in run {
+                let ends = match &page {
+                    Some(found) => found.page.get(id.0 % BLOCK_IDS, self.rows.0),
+                    None => self.ends(*id)?,
+                };
+                types.extend(ends.map(|(type_id, ..)| type_id));
+            }
+        }
+        Ok((types.len() == ids.len()).then_some(types))
+    }
+
     /// The versions between which the version of an element that is seen lasts: the first, and the
     /// first in which it is replaced or gone, if there is one yet. `None` if it does not exist or
     /// was created by the transaction itself.

@@ -1,0 +1,74 @@
+//! `type()` and `labels()` of many elements, as a dictionary: they have few distinct values.
+
+use std::hash::Hash;
+
+use hashbrown::HashMap;
+use retrograph_graph::ids::{NodeId, RelationshipId};
+use retrograph_graph::value::Value;
+
+use super::context::Context;
+use super::vector::{NULL_ID, Vector};
+use crate::base::error::QueryError;
+
+/// The values of a function; none unless it is one of the two and each row has an element that exists.
+pub(super) fn of(
+    function: &str,
+    argument: &Vector,
+    rows: usize,
+    context: &Context<'_>,
+) -> Result<Option<Vector>, QueryError> {
+    match (function, argument) {
+        ("type", Vector::Relationships { ids, view })
+            if !ids.contains(&RelationshipId(NULL_ID)) =>
+        {
+            let read = context.read_in(*view);
+            let (Some(types), catalog) = (read.types_of(ids)?, read.catalog()) else {
+                return Ok(None);
+            };
+            dictionary(
+                &types,
+                |id| Ok(Some(id)),
+                |id| catalog.type_name(*id).map_or(Value::Null, Value::String),
+            )
+        }
+        ("labels", Vector::Nodes { ids, view }) if !ids.contains(&NodeId(NULL_ID)) => {
+            let read = context.read_in(*view);
+            let catalog = read.catalog();
+            let name = |label: &_| catalog.label_name(*label).map(Value::String);
+            dictionary(
+                ids,
+                |id| Ok(read.labels_of(id)?),
+                |labels| Value::List(labels.iter().filter_map(name).collect()),
+            )
+        }
+        ("labels", Vector::NodeRange { first, view }) => of(
+            function,
+            &Vector::listed(*first, rows, *view),
+            rows,
+            context,
+        ),
+        _ => Ok(None),
+    }
+}
+
+/// The value of the key of each row, unless one has no key. Keys are asked once for each run of rows, values once for each key.
+fn dictionary<R: Copy + Eq, K: Eq + Hash>(
+    rows: &[R],
+    key: impl Fn(R) -> Result<Option<K>, QueryError>,
+    value: impl Fn(&K) -> Value,
+) -> Result<Option<Vector>, QueryError> {
+    let mut known = HashMap::<K, u32, foldhash::fast::RandomState>::default();
+    let (mut codes, mut values) = (Vec::with_capacity(rows.len()), Vec::new());
+    for run in rows.chunk_by(R::eq) {
+        let Some(key) = key(run[0])? else {
+            return Ok(None);
+        };
+        let code = known.entry(key).or_insert_with_key(|key| {
+            values.push(value(key));
+            values.len() as u32 - 1
+        });
+        codes.resize(codes.len() + run.len(), *code);
+    }
+    let values = values.into();
+    Ok(Some(Vector::Dictionary { codes, values }))
+}
