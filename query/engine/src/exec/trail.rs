@@ -6,15 +6,16 @@
 //! shortest walk is a trail, so every node within `max` steps is the end of one. The start itself is
 //! an end only if a closed trail leads back to it, which for undirected patterns is a question of
 //! cycles: see [`Reach`]. With a least length above 1 this argument fails and the trails are
-//! enumerated.
+//! enumerated. Where their end is bound, its [`Distances`] tell which steps are in vain.
 
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
-use retrograph_graph::ids::{NodeId, RelationshipId, TypeId};
+use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
+use super::distances::Distances;
 use super::expand::{Exclusions, node_of};
 use super::expression::{eval, used};
 use super::id_set::IdSet;
@@ -88,7 +89,20 @@ impl<'q> Neighbours<'q> {
         &self,
         node: NodeId,
         row: usize,
-        direction: Option<retrograph_graph::ids::Direction>,
+        direction: Option<Direction>,
+        steps: &mut Vec<Step>,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        self.between(node, None, row, direction, steps, context)
+    }
+
+    /// The same to one node only, if that is given.
+    fn between(
+        &self,
+        node: NodeId,
+        other: Option<NodeId>,
+        row: usize,
+        direction: Option<Direction>,
         steps: &mut Vec<Step>,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
@@ -98,13 +112,17 @@ impl<'q> Neighbours<'q> {
         let before = steps.len();
         let excluded = self.exclusions.of(row);
         let excluded = excluded.as_slice();
-        context
-            .read()
-            .expand(node, direction, types, |neighbour, id, _| {
-                if !excluded.contains(&id) {
-                    steps.push((neighbour, id));
-                }
-            })?;
+        let add = |neighbour, id, _| {
+            if !excluded.contains(&id) {
+                steps.push((neighbour, id));
+            }
+        };
+        match other {
+            Some(other) => context
+                .read()
+                .expand_into(node, direction, types, other, add)?,
+            None => context.read().expand(node, direction, types, add)?,
+        }
         context.tick(1 + steps.len() - before)?;
         for (each, slots) in &self.each {
             if steps.len() == before {
@@ -317,6 +335,9 @@ impl Found<'_, '_, '_> {
     }
 }
 
+/// Looking for the relationships of a node takes about as long as so many steps.
+const LOOKUP_STEPS: usize = 8;
+
 /// Enumerates trails depth first. The steps still to be tried at each depth lie one after the other
 /// in one vector.
 #[derive(Default)]
@@ -325,6 +346,7 @@ struct DepthFirst {
     /// For each depth the place in `steps` of the next step to try.
     frames: Vec<usize>,
     path: Vec<RelationshipId>,
+    distances: Distances,
 }
 
 impl DepthFirst {
@@ -347,19 +369,29 @@ impl DepthFirst {
         if max == 0 || min > max {
             return Ok(Flow::More);
         }
-        let mut node = start;
+        if let Some(target) = found.target {
+            self.distances.aim_at(target);
+        }
+        let (mut node, direction) = (start, trails.walk.direction);
         loop {
             let begin = self.steps.len();
             self.frames.push(begin);
-            neighbours.of(node, row, trails.walk.direction, &mut self.steps, context)?;
+            let is_last = self.path.len() + 1 >= max as usize;
+            let only = found.target.filter(|_| is_last);
+            neighbours.between(node, only, row, direction, &mut self.steps, context)?;
+            if let (Some(_), Some(types)) = (found.target, &neighbours.types) {
+                let steps = LOOKUP_STEPS + self.steps.len() - begin;
+                self.distances
+                    .grow(steps, max - 1, direction, types, context)?;
+            }
             context.charge_at_least("ExpandVariable", self.steps.len() * size_of::<Step>())?;
-            if self.path.len() + 1 < max as usize {
+            if !is_last {
                 // Steps are taken from the end, and are to keep the store's order.
                 self.steps[begin..].reverse();
             } else if self.last_steps(begin, found, context)? == Flow::Stop {
                 return Ok(Flow::Stop);
             }
-            let Some(step) = self.next_step() else {
+            let Some(step) = self.next_step(found.target.map(|_| max)) else {
                 return Ok(Flow::More);
             };
             node = step.0;
@@ -391,8 +423,8 @@ impl DepthFirst {
         flow
     }
 
-    /// The next step to try; the path is taken back to where it begins.
-    fn next_step(&mut self) -> Option<Step> {
+    /// The next step to try; the path is taken back to where it begins. `length_max` is that of trails whose end is bound.
+    fn next_step(&mut self, length_max: Option<u32>) -> Option<Step> {
         loop {
             if self.steps.len() == *self.frames.last()? {
                 self.frames.pop();
@@ -400,7 +432,10 @@ impl DepthFirst {
                 continue;
             }
             let step = self.steps.pop()?;
-            if !self.path.contains(&step.1) {
+            let left = length_max.map(|max| max - 1 - self.path.len() as u32);
+            if left.is_none_or(|left| self.distances.may_reach(step.0, left))
+                && !self.path.contains(&step.1)
+            {
                 return Some(step);
             }
         }
