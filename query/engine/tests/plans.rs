@@ -144,3 +144,34 @@ fn a_sample_passes_what_was_deleted_once() {
     let rows = Reads::of_thread().rows - before;
     assert!(rows < 32, "fewer than one for each place: {rows}");
 }
+
+#[test]
+fn a_profile_counts_each_row_for_the_step_that_it_leaves() {
+    let runner = Runner::new();
+    // Behind the first two steps, in the order of their ids: a step, then those within it.
+    for (text, expected) in [
+        (
+            "CALL (i) { UNWIND [i, i] AS j RETURN j } RETURN j",
+            &[6, 3, 6][..],
+        ),
+        (
+            "OPTIONAL CALL (i) { UNWIND range(2, i) AS j RETURN j } RETURN j",
+            &[4, 3, 3],
+        ),
+        ("RETURN COUNT { UNWIND [i, i] AS j RETURN j }", &[3, 3, 6]),
+        ("MERGE (n:New) RETURN n", &[3, 3, 2]),
+    ] {
+        let text = format!("PROFILE UNWIND [1, 2, 3] AS i {text}");
+        let (none, options) = (Parameters::new(), RunOptions::default());
+        let run = runner.engine.run(
+            &runner.graph,
+            &text,
+            &none,
+            &options,
+            &mut Collected::default(),
+        );
+        let run = run.unwrap();
+        let rows = Vec::from_iter(run.profile.unwrap().iter().map(|step| step.rows));
+        assert_eq!(rows[2..5], *expected, "{}", run.plan.unwrap());
+    }
+}

@@ -24,9 +24,9 @@ use crate::base::summary::{Consistency, Counters, StepProfile, Summary};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
 use crate::exec::pipeline::{Flow, Sink, run_nested};
+use crate::exec::resolve_view;
 use crate::exec::transactions::{check_commit, within_transaction};
 use crate::exec::vector::value_bytes;
-use crate::exec::{count_steps, resolve_view};
 use crate::plan::{Access, explain};
 
 /// The longest that others wait for an attempt of a statement that lost before.
@@ -334,7 +334,7 @@ impl Run<'_> {
             context.write_to(transaction, statement, reservation);
         }
         if prepared.mode == Some(StatementMode::Profile) {
-            context.profile(count_steps(&plan.pipeline));
+            context.profile(plan.step_count.into());
         }
         let only_reads = prepared.repeats != Repeats::Never && !context.read().is_noting();
         context.help = (only_reads && prepared.mode.is_none()).then_some(Help {

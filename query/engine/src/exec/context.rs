@@ -478,11 +478,11 @@ impl<'a> Context<'a> {
         self.release(self.memory_bytes.saturating_sub(standing.memory_bytes));
     }
 
-    /// Counts rows that leave the running step.
+    /// Counts rows that leave the step with an id.
     #[inline]
-    pub(crate) fn count_rows(&mut self, rows: usize) {
-        if let Some(profiler) = &mut self.profiler {
-            profiler.count_rows(rows);
+    pub(crate) fn count_rows(&mut self, step: Option<u16>, rows: usize) {
+        if let (Some(profiler), Some(step)) = (&mut self.profiler, step) {
+            profiler.count_rows(step.into(), rows);
         }
     }
 

@@ -76,25 +76,3 @@ mod versions;
 mod write;
 
 pub(crate) use moment::resolve as resolve_view;
-
-use crate::plan::{Operator, Pipeline};
-
-/// One more than the greatest number of a step of a plan.
-pub(crate) fn count_steps(pipeline: &Pipeline) -> usize {
-    let of_step = |operator: &Operator| match operator {
-        Operator::Optional { inner, .. } | Operator::Apply { inner, .. } => count_steps(inner),
-        Operator::InTransactions(call) => count_steps(&call.inner),
-        Operator::Union(branches) | Operator::Fork(branches) => {
-            branches.iter().map(count_steps).max().unwrap_or(0)
-        }
-        Operator::Merge { find, .. } => count_steps(find),
-        Operator::Foreach { body, .. } => count_steps(body),
-        _ => 0,
-    };
-    pipeline
-        .steps
-        .iter()
-        .map(|step| of_step(&step.operator).max(usize::from(step.id) + 1))
-        .max()
-        .unwrap_or(0)
-}

@@ -82,6 +82,8 @@ pub(crate) enum Kind {
 
 /// The steps behind a step.
 pub(crate) struct Rest<'r> {
+    /// The id of that step, for which the rows are counted.
+    source: Option<u16>,
     steps: &'r [Step],
     states: &'r mut [State],
     out: &'r mut Sink<'r>,
@@ -90,7 +92,12 @@ pub(crate) struct Rest<'r> {
 impl<'r> Rest<'r> {
     /// Some steps with their states, and what takes the rows that leave the last.
     pub(crate) fn new(steps: &'r [Step], states: &'r mut [State], out: &'r mut Sink<'r>) -> Self {
-        Self { steps, states, out }
+        Self {
+            source: None,
+            steps,
+            states,
+            out,
+        }
     }
 
     /// The steps behind the running one.
@@ -105,12 +112,14 @@ impl<'r> Rest<'r> {
         context: &mut Context<'_>,
         batch: Batch,
     ) -> Result<Flow, QueryError> {
+        context.count_rows(self.source, batch.rows);
         push(self.steps, self.states, context, batch, self.out)
     }
 
     /// Has `work` push rows that are known to pass the first step, a filter.
     pub(crate) fn past_filter<T>(&mut self, work: impl FnOnce(&mut Rest<'_>) -> T) -> T {
         work(&mut Rest {
+            source: self.source,
             steps: &[],
             states: &mut [],
             // Its rows are counted by then.
@@ -136,9 +145,9 @@ impl<'r> Rest<'r> {
         context: &mut Context<'_>,
         batch: Batch,
     ) -> Result<Flow, QueryError> {
-        let mut own = None;
+        let (mut own, mut source) = (None, self.source);
         for (step, rows) in self.steps.iter().zip(entered) {
-            context.count_rows(*rows);
+            context.count_rows(source.replace(step.id), *rows);
             context.tick(*rows)?;
             own.get_or_insert(context.enter(step, false));
         }
@@ -146,6 +155,7 @@ impl<'r> Rest<'r> {
             &self.steps[entered.len()..],
             &mut self.states[entered.len()..],
         );
+        context.count_rows(source, batch.rows);
         let flow = push(steps, states, context, batch, self.out)?;
         if let Some(own) = own {
             context.leave(&own);
@@ -352,7 +362,6 @@ fn push_on(
     batch: Batch,
     out: &mut Sink<'_>,
 ) -> Result<Flow, QueryError> {
-    context.count_rows(batch.rows);
     if batch.rows == 0 {
         return Ok(Flow::More);
     }
@@ -363,7 +372,12 @@ fn push_on(
     };
     context.tick(batch.rows)?;
     let saved = context.enter(step, is_updating(&step.operator));
-    let mut rest = Rest { steps, states, out };
+    let mut rest = Rest {
+        source: Some(step.id),
+        steps,
+        states,
+        out,
+    };
     let flow = operate(step, state, context, batch, &mut rest)?;
     context.leave(&saved);
     Ok(flow)
@@ -396,6 +410,7 @@ pub(crate) fn finish(
         }
         let saved = context.enter(&steps[at], false);
         let mut rest = Rest {
+            source: Some(steps[at].id),
             steps: &steps[at + 1..],
             states,
             out,

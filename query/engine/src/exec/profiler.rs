@@ -51,9 +51,9 @@ impl Profiler {
         std::mem::replace(&mut self.current, to)
     }
 
-    /// Counts rows that leave the running step.
-    pub(super) fn count_rows(&mut self, rows: usize) {
-        if let Some(step) = self.steps.get_mut(self.current) {
+    /// Counts rows that leave a step.
+    pub(super) fn count_rows(&mut self, step: usize, rows: usize) {
+        if let Some(step) = self.steps.get_mut(step) {
             step.done.rows += rows as u64;
         }
     }
