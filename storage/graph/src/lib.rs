@@ -88,7 +88,7 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, NodeWatch, Noted,
+    Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, NodeWatch, Noted, OrderedSeek,
     RelationshipData, RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex,
     TextSearch,
 };

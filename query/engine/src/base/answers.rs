@@ -32,8 +32,10 @@ pub enum Edition {
     Greedy = 0,
     /// Other orders are weighed, too. Trails end at the labels of their relationships, and what steps and labels keep has a
     /// lower bound.
-    #[default]
     Orders = 1,
+    /// Indexes serve OR and the first rows of an order, and a hash join is taken before a range with one end.
+    #[default]
+    Seeks = 2,
 }
 
 /// An index with how many different values it had.
@@ -192,6 +194,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
     match reader.u8(what)? {
         0 => Ok(Edition::Greedy),
         1 => Ok(Edition::Orders),
+        2 => Ok(Edition::Seeks),
         found => Err(DecodeError::Unknown {
             what,
             found,

@@ -16,12 +16,13 @@ use super::scope::{Scope, Variable};
 use super::syntax::{contains_aggregate, is_simple, mentions, mentions_beside_aggregate};
 use super::typing::check;
 use super::{Aggregates, Binder, Bound, Steps, Substitution, Typed};
+use crate::base::answers::Edition;
 use crate::base::types::Type;
-use crate::plan::cost;
 use crate::plan::expression::Arithmetic;
 use crate::plan::operator::SortKey;
 use crate::plan::slots::{SlotSet, expression_reads};
 use crate::plan::{Expression, Operator, Slot};
+use crate::plan::{cost, top};
 
 /// A column of a projection.
 #[derive(Clone, Debug)]
@@ -436,6 +437,9 @@ impl Binder<'_> {
                 ),
                 None => limit.clone(),
             });
+            if self.schema.edition() >= Edition::Seeks {
+                top::seek_in_place_of_scan(&mut steps.steps, self.schema);
+            }
         }
         if let Some(skip) = skip {
             steps.push(Operator::Skip(skip), self.clause);

@@ -5,7 +5,7 @@
 //! | `vector`, `trail_list`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
-//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `hash_join`, `seek_rows`, `expand`, `bound`, `trail`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `hash_join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `held` | operators that hold rows back |
 //! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
@@ -63,6 +63,7 @@ mod schema;
 mod schema_errors;
 mod seek;
 mod seek_rows;
+mod seek_top;
 mod shortest;
 mod sort;
 mod stated;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::{IndexId, NodeId};
 use retrograph_graph::value::Value;
-use retrograph_graph::{GraphError, GraphRead, ScanCursor};
+use retrograph_graph::{GraphError, GraphRead, NextProperty, RowsSought, ScanCursor};
 use smallvec::SmallVec;
 
 use super::batch::{BATCH_ROWS_FIRST, Batch};
@@ -19,10 +19,11 @@ use super::expression::eval;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::RowExpander;
 use super::scan::{Computed, draw_label, draw_nodes, known, node_expander};
+use super::seek_top;
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::expression::{Comparison, KeyToken, LabelToken};
-use crate::plan::operator::{Operator, Seek, Step};
+use crate::plan::operator::{Found, Operator, Seek, Step};
 use crate::plan::{Expression, Slot};
 
 /// So many nodes are sought once for rows that all look for the same.
@@ -250,6 +251,17 @@ enum Entry {
 }
 
 impl Entry {
+    /// Its rows, if they are a range of values.
+    fn range(&self) -> Option<RowsSought<'_>> {
+        let next = match self {
+            Self::Values(_) => return None,
+            Self::Range(Bound::Unbounded, Bound::Unbounded) => NextProperty::Any,
+            Self::Range(lower, upper) => NextProperty::Range(lower.as_ref(), upper.as_ref()),
+            Self::Prefix(prefix) => NextProperty::Prefix(prefix),
+        };
+        Some(RowsSought::Values(&[], next))
+    }
+
     fn equal_to(value: Value) -> Option<Self> {
         is_findable(&value).then(|| Self::Values([value].into()))
     }
@@ -322,6 +334,17 @@ fn seek_row(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
+    if let Some(rows) = entry.range()
+        && let Some(flow) = seek_top::draw(
+            (sought.index, &rows),
+            Found::Node(sought.node),
+            (expander, row),
+            context,
+            rest,
+        )?
+    {
+        return Ok(flow);
+    }
     match entry {
         Entry::Values(values) => {
             for value in values {

@@ -18,6 +18,7 @@ use super::row_expander::{Added, RowExpander};
 use super::scan::{draw_label, known};
 use super::scan_relationships::draw_relationships;
 use super::seek::{bound, is_bound, is_findable};
+use super::seek_top;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::boxes::{boxes_around, boxes_between};
 use crate::plan::expression::{Expression, Slot, StringTest};
@@ -282,44 +283,33 @@ impl Drawing<'_, '_> {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Option<Flow>, QueryError> {
+        let (index, found) = (self.operator.seek.index, self.operator.found);
+        if let Some(flow) = seek_top::draw(
+            (index, sought),
+            found,
+            (self.expander, self.row),
+            context,
+            rest,
+        )? {
+            return Ok(Some(flow));
+        }
         let mut cursor = ScanCursor::default();
         while !cursor.is_done() {
             let is_untouched = is_first && cursor == ScanCursor::default();
             let limit = self.expander.wanted();
             self.page.clear();
-            let index = self.operator.seek.index;
             let read = context.read();
             match read.seek_rows(index, sought, &mut cursor, limit, &mut self.page) {
                 Err(GraphError::IndexNotCovering { .. }) if is_untouched => return Ok(None),
                 found => found?,
             }
             context.tick(self.page.len().max(1))?;
-            if self.add_page(context, rest)? == Flow::Stop {
+            add_found(&self.page, found, self.expander, self.row, context)?;
+            if self.expander.flush_full(context, rest)? == Flow::Stop {
                 return Ok(Some(Flow::Stop));
             }
         }
         Ok(Some(Flow::More))
-    }
-
-    /// Adds the elements of the page to the expander.
-    fn add_page(
-        &mut self,
-        context: &mut Context<'_>,
-        rest: &mut Rest<'_>,
-    ) -> Result<Flow, QueryError> {
-        for element in std::mem::take(&mut self.page) {
-            match element {
-                ElementId::Node(node) => self.expander.add_node(self.row, node),
-                ElementId::Relationship(id) => {
-                    if let Some((_, start, end)) = context.read().ends(id)? {
-                        let is_directed = self.operator.found.is_directed();
-                        self.expander
-                            .add_relationship(self.row, id, [start, end], is_directed);
-                    }
-                }
-            }
-        }
-        self.expander.flush_full(context, rest)
     }
 
     /// Draws all elements of the label or type.
@@ -352,4 +342,25 @@ impl Drawing<'_, '_> {
             (RowsOf::Label(_), Found::Relationship(_)) => Ok(Flow::More),
         }
     }
+}
+
+/// Adds elements that a seek has found for a row.
+pub(super) fn add_found(
+    elements: &[ElementId],
+    found: Found,
+    expander: &mut RowExpander<'_>,
+    row: u32,
+    context: &Context<'_>,
+) -> Result<(), QueryError> {
+    for element in elements {
+        match *element {
+            ElementId::Node(node) => expander.add_node(row, node),
+            ElementId::Relationship(id) => {
+                if let Some((_, start, end)) = context.read().ends(id)? {
+                    expander.add_relationship(row, id, [start, end], found.is_directed());
+                }
+            }
+        }
+    }
+    Ok(())
 }

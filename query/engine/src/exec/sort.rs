@@ -132,6 +132,20 @@ impl SortState {
         Ok(())
     }
 
+    /// A value of the first key behind which no row will be within the limit, once there are so many rows.
+    pub(super) fn last_within_limit(
+        &mut self,
+        keys: &[SortKey],
+        live: &[Slot],
+        context: &mut Context<'_>,
+    ) -> Option<&Value> {
+        let limit = self.limit?;
+        if self.last_kept.is_none() && self.rows.rows >= limit {
+            self.prune(keys, limit, live, context);
+        }
+        self.last_kept.as_ref()
+    }
+
     /// The rows of a batch that may come to be within the limit, by the values of their first key.
     fn within_limit(
         &self,

@@ -430,6 +430,7 @@ impl Table<'_> {
             Seek::Equal(value) => format!("{key} = {}", self.texts.expression(value)),
             Seek::In(list) => format!("{key} IN {}", self.texts.expression(list)),
             Seek::Prefix(prefix) => format!("{key} STARTS WITH {}", self.texts.expression(prefix)),
+            Seek::Range(Bound::Unbounded, Bound::Unbounded) => format!("{key} IS NOT NULL"),
             Seek::Range(lower, upper) => {
                 let ends = [(lower, ">", ">="), (upper, "<", "<=")];
                 let tests: Vec<String> = ends

@@ -26,6 +26,7 @@ mod single_rows;
 pub(crate) mod slots;
 pub(crate) mod solve;
 mod text;
+pub(crate) mod top;
 pub(crate) mod versions;
 pub(crate) mod visit;
 mod whole_path;

@@ -51,7 +51,7 @@ type Ranges = Vec<(Key, Key)>;
 
 impl RowsSought<'_> {
     /// The ranges of rows to look at, ascending and disjoint.
-    fn ranges(&self, rule: &RuleDefinition) -> Ranges {
+    pub(super) fn ranges(&self, rule: &RuleDefinition) -> Ranges {
         let of_prefix = |prefix: &[u8]| (Key::from_slice(prefix), prefix_end(prefix));
         match self {
             Self::Values(equal, next) => {
@@ -172,7 +172,7 @@ impl GraphRead {
 
     /// At most `limit` rows of a range, without what they have in common; moves the cursor behind
     /// them.
-    fn seek_range_of(
+    pub(super) fn seek_range_of(
         &self,
         rule: &RuleDefinition,
         sought: &RowsSought<'_>,

@@ -1,0 +1,58 @@
+//! Seeks whose rows go to ORDER BY the property of the index with a LIMIT: they end where no row can be within it any more.
+//!
+//! The sort stays, and gets ties in the order in which it always would. So the rows are those of a seek to the end.
+
+use retrograph_graph::RowsSought;
+use retrograph_graph::ids::IndexId;
+
+use super::context::Context;
+use super::pipeline::{Flow, Kind, Rest, State};
+use super::row_expander::RowExpander;
+use super::seek_rows::add_found;
+use crate::base::error::QueryError;
+use crate::plan::operator::Found;
+use crate::plan::{Operator, top};
+
+/// Draws what an index has for a row; none if no such sort follows, or the index cannot serve it.
+pub(super) fn draw(
+    (index, sought): (IndexId, &RowsSought<'_>),
+    found: Found,
+    (expander, row): (&mut RowExpander<'_>, u32),
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Option<Flow>, QueryError> {
+    let element = match found {
+        Found::Node(node) => node,
+        Found::Relationship(found) => found.relationship,
+    };
+    let Some(top) = top::behind(element, rest.steps()) else {
+        return Ok(None);
+    };
+    let begin = |key| {
+        context
+            .read()
+            .seek_ordered(index, sought, key, top.is_descending)
+    };
+    let Some(mut seek) = context.key(top.key).and_then(begin) else {
+        return Ok(None);
+    };
+    let step = &rest.steps()[top.place];
+    while !seek.is_done() {
+        let page = seek.next_page(context.read(), expander.wanted())?;
+        context.tick(page.len().max(1))?;
+        add_found(&page, found, expander, row, context)?;
+        if expander.flush(context, rest)? == Flow::Stop {
+            return Ok(Some(Flow::Stop));
+        }
+        if let State {
+            kind: Kind::Sort(sort),
+            live,
+        } = &mut rest.states()[top.place]
+            && let Operator::Sort { keys, .. } = &step.operator
+            && let Some(last) = sort.last_within_limit(keys, live, context)
+        {
+            seek.end_at(last);
+        }
+    }
+    Ok(Some(Flow::More))
+}
