@@ -18,10 +18,10 @@ use super::context::Context;
 use super::expression::{eval, used};
 use super::kept::{batch_of, passing};
 use super::pipeline::{Flow, Rest};
-use super::purity::{all_parts, is_local, is_steady};
 use super::scan::{NodeScan, known, node_expander};
 use crate::base::error::QueryError;
 use crate::plan::expression::Comparison;
+use crate::plan::purity::{all_parts, is_local, is_steady};
 use crate::plan::{Expression, Operator, Slot, Step};
 
 /// Putting a node into a table takes about as long as so many ticks of a scan.

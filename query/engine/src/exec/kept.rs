@@ -11,10 +11,10 @@ use super::context::Context;
 use super::expression::{eval, used};
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
-use super::purity::is_steady;
 use super::row_expander::{Added, RowExpander, node_vector};
 use super::scan::{draw_page_of, known};
 use crate::base::error::QueryError;
+use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Operator, Slot, Step};
 
 /// How many nodes are kept at most.

@@ -14,7 +14,7 @@
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
 //! | `expression`, `kernels`, `elements`, `names`, `lists`, `membership`, `subquery` | expressions over batches |
-//! | `liveness`, `purity` | which slots a step still needs; what else a value depends on |
+//! | `liveness` | which slots a step still needs |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
 //! [`context::Context::enter`] sets; a batch that is pushed on has at least one row; whoever loops over
@@ -54,7 +54,6 @@ mod nested;
 mod path;
 pub(crate) mod pipeline;
 mod profiler;
-mod purity;
 mod pushdown;
 mod row_expander;
 mod scan;

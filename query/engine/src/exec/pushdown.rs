@@ -15,13 +15,13 @@ use super::context::Context;
 use super::expression::{eval_single, used};
 use super::morsels::Part;
 use super::pipeline::{Flow, Kind, Rest};
-use super::purity::is_steady;
 use super::row_expander::{RowExpander, node_vector, relationship_vector};
 use super::scan::known;
 use super::scan_relationships::RelationshipScan;
 use crate::base::error::QueryError;
 use crate::functions::Aggregator;
 use crate::plan::expression::Comparison;
+use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Operator, Slot};
 
 /// The filters behind a scan, as far as it can apply them.

@@ -18,6 +18,7 @@ mod liveness;
 pub mod operator;
 pub(crate) mod path;
 mod privileges;
+pub(crate) mod purity;
 pub(crate) mod repeats;
 pub mod rewrite;
 pub mod rows;

@@ -20,6 +20,7 @@ use super::slots::{SlotSet, expression_reads};
 use super::whole_path;
 use crate::base::answers::Edition;
 
+mod finding;
 mod orders;
 mod walks;
 
@@ -169,7 +170,7 @@ impl<'a> Solver<'a> {
             if !self.is_bound(node.slot)
                 && ends.any(|(near, far)| self.is_bound(near) && far == node.slot)
             {
-                let access = access::best(self.setting.schema, node, &self.candidates());
+                let access = self.access(node);
                 if access.is_unique {
                     self.find(place, access);
                 }
@@ -369,7 +370,7 @@ impl<'a> Solver<'a> {
             if self.is_bound(node.slot) {
                 continue;
             }
-            let access = access::best(self.setting.schema, node, &self.candidates());
+            let access = self.access(node);
             if access.is_seek && self.setting.choose_order {
                 let found = access.rows * (1.0 + self.connecting(node.slot));
                 let cost = self.rows * (1.0 + found);
@@ -428,7 +429,7 @@ impl<'a> Solver<'a> {
         let mut starts = Vec::new();
         for (place, node) in self.graph.nodes.iter().enumerate() {
             if !self.is_bound(node.slot) {
-                let access = access::best(self.setting.schema, node, &self.candidates());
+                let access = self.access(node);
                 starts.push(Move::Find(place, Box::new(access)));
             }
         }

@@ -14,9 +14,9 @@ use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::expression::eval;
 use crate::exec::key_table::KeyTable;
-use crate::exec::purity::{all_parts, is_local};
 use crate::exec::vector::Vector;
 use crate::plan::operator::{CreatedType, Update};
+use crate::plan::purity::{all_parts, is_local};
 use crate::plan::{Expression, Operator, Slot};
 
 /// The one element of a pattern.

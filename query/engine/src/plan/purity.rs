@@ -1,9 +1,9 @@
 //! What the value of an expression depends on beside its row.
 
-use crate::plan::{Expression, visit};
+use super::{Expression, visit};
 
 /// Whether an expression has the same value whenever it is computed for the same row.
-pub(super) fn is_steady(expression: &Expression) -> bool {
+pub fn is_steady(expression: &Expression) -> bool {
     all_parts(expression, &|part| match part {
         Expression::Call(function, _) => function.is_deterministic,
         Expression::Subquery(..) => false,
@@ -12,7 +12,7 @@ pub(super) fn is_steady(expression: &Expression) -> bool {
 }
 
 /// Whether it reads no elements but those that it is given, and their ends. Some functions of APOC follow relationships.
-pub(super) fn is_local(part: &Expression) -> bool {
+pub fn is_local(part: &Expression) -> bool {
     match part {
         Expression::Subquery(..) => false,
         Expression::Call(function, _) => !function.name.contains('.'),
@@ -21,7 +21,7 @@ pub(super) fn is_local(part: &Expression) -> bool {
 }
 
 /// Whether an expression and all within it pass a test.
-pub(super) fn all_parts(expression: &Expression, test: &dyn Fn(&Expression) -> bool) -> bool {
+pub fn all_parts(expression: &Expression, test: &dyn Fn(&Expression) -> bool) -> bool {
     let mut all = test(expression);
     visit::children(expression, &mut |part| all &= all_parts(part, test));
     all

@@ -1,0 +1,172 @@
+//! The choice of a way to find a node, beyond one scan or seek: a union for the arms of an OR, and a hash join.
+
+use std::ops::Bound;
+
+use retrograph_graph::value::Value;
+
+use super::Solver;
+use crate::base::answers::Edition;
+use crate::plan::access::{self, Access, Candidates};
+use crate::plan::expression::{Comparison, Expression, Slot};
+use crate::plan::graph::{PatternNode, QueryGraph};
+use crate::plan::operator::{Operator, Pipeline, Seek, Step};
+use crate::plan::purity::is_steady;
+use crate::plan::slots::expression_reads;
+
+/// An OR of more arms is left to a filter: each branch of a union tests all arms before its own.
+const ARMS_MAX: usize = 32;
+
+/// What a node costs in a union, against one in a scan.
+const UNION_COST: f64 = 4.0;
+
+/// For fewer rows a hash join is mostly scans.
+const JOINED_ROWS_MIN: f64 = 100.0;
+
+impl Solver<'_> {
+    /// The cheapest way to find a node.
+    pub(super) fn access(&self, node: &PatternNode) -> Access {
+        let schema = self.setting.schema;
+        let mut best = access::best(schema, node, &self.candidates());
+        if !self.setting.choose_order || schema.edition() < Edition::Seeks {
+            return best;
+        }
+        let is_joined = self.is_joined(node.slot);
+        if is_joined && self.rows >= JOINED_ROWS_MIN && is_open_range_of_row(&best.operator) {
+            let mut placed = self.placed.clone();
+            best.narrowed.iter().for_each(|place| placed[*place] = true);
+            let others = Candidates {
+                placed: &placed,
+                ..self.candidates()
+            };
+            best = access::best(schema, node, &others);
+        }
+        for place in self.testing(node.slot) {
+            // A scan within a union does not see the filter that would make it a join.
+            let union = self
+                .union(node, place)
+                .filter(|union| union.is_seek || !is_joined);
+            best = union.filter(|union| union.cost < best.cost).unwrap_or(best);
+        }
+        best
+    }
+
+    /// The open predicates that wait for nothing but a node.
+    fn testing(&self, node: Slot) -> impl Iterator<Item = usize> {
+        let waits = move |place: usize| {
+            self.graph.predicates[place]
+                .reads
+                .difference(&self.bound)
+                .eq([&node])
+        };
+        (0..self.placed.len()).filter(move |place| !self.placed[*place] && waits(*place))
+    }
+
+    /// Whether something of a node has to equal something of the row.
+    fn is_joined(&self, node: Slot) -> bool {
+        self.testing(node).any(|place| {
+            let Expression::Compare(Comparison::Equal, left, right) =
+                &self.graph.predicates[place].expression
+            else {
+                return false;
+            };
+            let (left, right) = (expression_reads(left), expression_reads(right));
+            let mut ways = [(&left, &right), (&right, &left)].into_iter();
+            ways.any(|(own, other)| {
+                own.iter().eq([&node]) && !other.is_empty() && !other.contains(&node)
+            })
+        })
+    }
+
+    /// A branch for each arm of a predicate, if that is an OR which no other one has to guard.
+    fn union(&self, node: &PatternNode, place: usize) -> Option<Access> {
+        let predicate = &self.graph.predicates[place];
+        let Expression::Or(arms) = &predicate.expression else {
+            return None;
+        };
+        let is_guarded = predicate.may_raise && self.placed[..place].contains(&false);
+        if is_guarded || arms.len() > ARMS_MAX || !is_steady(&predicate.expression) {
+            return None;
+        }
+        let ways = Vec::from_iter(arms.iter().map(|arm| self.access_by(node, arm)));
+        let branches = ways
+            .iter()
+            .enumerate()
+            .map(|(at, way)| self.branch(node, way, &arms[..at], &arms[at]));
+        Some(Access {
+            operator: Operator::Union(branches.collect()),
+            rows: ways.iter().map(|way| way.rows).sum(),
+            cost: ways.iter().map(|way| UNION_COST * way.cost).sum(),
+            label: node.labels.first().cloned(),
+            solved: vec![place],
+            narrowed: Vec::new(),
+            is_seek: ways.iter().all(|way| way.is_seek),
+            is_unique: false,
+        })
+    }
+
+    /// The cheapest scan or seek for a node that also meets one arm.
+    fn access_by(&self, node: &PatternNode, arm: &Expression) -> Access {
+        let open = self
+            .testing(node.slot)
+            .map(|place| &self.graph.predicates[place]);
+        let open = open.filter(|predicate| !matches!(predicate.expression, Expression::Or(_)));
+        let mut graph = QueryGraph {
+            nodes: vec![node.clone()],
+            predicates: open.cloned().collect(),
+            ..QueryGraph::default()
+        };
+        graph.demand(arm.clone(), true);
+        let candidates = Candidates {
+            predicates: &graph.predicates,
+            placed: &vec![false; graph.predicates.len()],
+            bound: &self.bound,
+        };
+        access::best(self.setting.schema, &graph.nodes[0], &candidates)
+    }
+
+    /// Finds the nodes for which an arm is the first that holds. So each comes once, and no arm is asked that OR would not ask.
+    fn branch(
+        &self,
+        node: &PatternNode,
+        way: &Access,
+        earlier: &[Expression],
+        arm: &Expression,
+    ) -> Pipeline {
+        let mut labels = node.labels.clone();
+        labels.retain(|label| Some(label) != way.label.as_ref());
+        let labels = (!labels.is_empty())
+            .then(|| Expression::HasLabels(Box::new(Expression::Slot(node.slot)), labels));
+        let is_first = (!earlier.is_empty()).then(|| {
+            let known = vec![
+                Expression::Or(earlier.to_vec()),
+                Expression::Literal(Value::Bool(false)),
+            ];
+            Expression::Not(Box::new(Expression::Coalesce(known)))
+        });
+        let step = |operator, rows: f64| Step {
+            operator,
+            clause: self.setting.clause,
+            id: 0,
+            rows_estimated: self.rows * rows,
+        };
+        let mut steps = vec![
+            step(Operator::Argument, 1.0),
+            step(way.operator.clone(), way.rows),
+        ];
+        let tests = labels.into_iter().chain(is_first).chain([arm.clone()]);
+        steps.extend(tests.map(|test| step(Operator::Filter(test), way.rows)));
+        Pipeline { steps }
+    }
+}
+
+/// Whether it seeks all values beyond one of the row, as for `a.id < b.id`.
+fn is_open_range_of_row(operator: &Operator) -> bool {
+    let Operator::SeekNodes {
+        seek: Seek::Range(end, Bound::Unbounded) | Seek::Range(Bound::Unbounded, end),
+        ..
+    } = operator
+    else {
+        return false;
+    };
+    matches!(end, Bound::Included(value) | Bound::Excluded(value) if !expression_reads(value).is_empty())
+}
