@@ -243,6 +243,11 @@ fn check_joined(
     context: &Context<'_>,
 ) -> Result<(), QueryError> {
     let bytes = joinable_bytes(left, rows).saturating_add(joinable_bytes(right, rows));
+    check_joined_bytes(bytes, context)
+}
+
+/// The same for so many bytes.
+pub(super) fn check_joined_bytes(bytes: usize, context: &Context<'_>) -> Result<(), QueryError> {
     if bytes <= JOINED_BYTES_FREE {
         return Ok(());
     }

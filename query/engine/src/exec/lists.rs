@@ -9,12 +9,12 @@ use retrograph_graph::value::Value;
 
 use super::batch::Batch;
 use super::context::Context;
-use super::expression::{eval, per_row, used};
+use super::expression::{check_joined_bytes, eval, per_row, used};
 use super::kernels::{self, Selected};
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::out_of_range;
-use crate::plan::expression::Quantifier;
+use crate::plan::expression::{Arithmetic, Quantifier};
 use crate::plan::{Expression, Slot};
 
 /// The items of the lists of a batch.
@@ -243,6 +243,48 @@ pub(crate) struct Reduction<'p> {
     pub(crate) predicate: Option<&'p Expression>,
 }
 
+impl Reduction<'_> {
+    /// What is added, if the body is `accumulator + …` and nothing else reads the accumulator.
+    fn addend(&self) -> Option<&Expression> {
+        let (Expression::Arithmetic(Arithmetic::Add, left, right), None) =
+            (self.body, self.predicate)
+        else {
+            return None;
+        };
+        let is_own = matches!(**left, Expression::Slot(slot) if slot == self.accumulator);
+        (is_own && !used(right).contains(&self.accumulator)).then_some(right)
+    }
+}
+
+/// A list to which a value is added for each item. It grows in place, where `+` would copy it each time.
+fn appended(
+    first: &[Value],
+    addend: &Expression,
+    (slot, items): (Slot, &[Value]),
+    mut row: Batch,
+    context: &mut Context<'_>,
+) -> Result<Value, QueryError> {
+    let (mut list, mut is_null) = (first.to_vec(), false);
+    for item in items {
+        context.tick(1)?;
+        row.set(slot, Vector::Constant(item.clone()));
+        match eval(addend, &row, context)?.get(0) {
+            Value::Null => is_null = true,
+            _ if is_null => {}
+            Value::List(more) => list.extend_from_slice(&more),
+            one => list.push(one),
+        }
+        check_joined_bytes(size_of_val(&list[..]), context)?;
+    }
+    let value = if is_null {
+        Value::Null
+    } else {
+        Value::list(list)
+    };
+    check_depth(&value)?;
+    Ok(value)
+}
+
 /// `reduce(accumulator = initial, item IN list | body)`: the last value of the accumulator. With a
 /// predicate, whether each value meets it: false as soon as one does not, null if it is unknown of one.
 pub(crate) fn reduce(
@@ -252,6 +294,7 @@ pub(crate) fn reduce(
 ) -> Result<Vector, QueryError> {
     let initial = eval(of.initial, batch, context)?.into_owned();
     let lists = eval(of.list, batch, context)?.into_owned();
+    let addend = of.addend();
     let mut slots = used(of.body);
     slots.extend(of.predicate.iter().flat_map(|predicate| used(predicate)));
     per_row(batch.rows, |row| {
@@ -262,6 +305,9 @@ pub(crate) fn reduce(
         };
         let mut inner = batch.row(row, &slots);
         let mut value = initial.get(row);
+        if let (Some(addend), Value::List(first)) = (addend, &value) {
+            return appended(first, addend, (of.item, &items), inner, context);
+        }
         let mut holds = Value::Bool(true);
         for (next, number) in items.iter().zip(1_usize..) {
             context.tick(1)?;
