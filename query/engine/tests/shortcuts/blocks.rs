@@ -1,0 +1,76 @@
+//! Whole blocks and parts of indexes in a transaction: it sees its own writes, and is certified against what it read.
+
+use retrograph_engine::{Collected, Parameters, RunOptions};
+
+use super::{Rows, Runner};
+
+const GRAPH: [&str; 3] = [
+    "CREATE INDEX FOR (n:N) ON (n.i)",
+    "UNWIND range(0, 12999) AS i CREATE (n:N {i: i, x: i % 10})-[:R {x: i % 10}]->(n)",
+    "CREATE (a:Other {x: 9})-[:S {x: 9}]->(a)",
+];
+
+const FILTER: &str = "MATCH (n:N) WHERE n.x > 5 RETURN count(*)";
+const SUM: &str = "MATCH (n:N) RETURN sum(n.x)";
+const LINKS: &str = "MATCH ()-[r:R]->() WHERE r.x > 5 RETURN count(*)";
+const ENDS: &str = "MATCH ()-[r:R]->(n) RETURN type(r), n:N, count(*)";
+const LAST: &str = "MATCH (n:N) WHERE n.i > 0 RETURN n.i ORDER BY n.i DESC LIMIT 3";
+const JOIN: &str = "UNWIND range(20, 60) AS x MATCH (n:N {x: x}) RETURN count(*)";
+
+/// The rows of a read behind a write in one transaction, and whether that commits behind another's statement.
+fn in_transaction(runner: &Runner, write: &str, read: &str, other: &str) -> (Rows, bool) {
+    let (engine, options) = (&runner.engine, RunOptions::default());
+    runner.graph.warm().unwrap();
+    let transaction = engine.begin(&runner.graph, options.clone()).unwrap();
+    let [_, rows] = [write, read].map(|text| {
+        let mut found = Collected::default();
+        engine
+            .run_in(&transaction, text, &Parameters::new(), &options, &mut found)
+            .expect(text);
+        found.rows
+    });
+    runner.rows(other);
+    (rows, transaction.commit().is_ok())
+}
+
+#[test]
+fn a_transaction_reads_what_it_will_have_committed() {
+    let (runner, mut at) = (Runner::new(&GRAPH), 0);
+    for write in [
+        "SET n.x = 50, r.x = 50",
+        "DETACH DELETE n",
+        "REMOVE n:N",
+        "CREATE (n)-[:R {x: 50}]->(:N {i: n.i + 20000, x: 50})",
+        "CREATE (n)-[:R {x: 50}]->(m:Other {x: 50}) SET m:N",
+    ] {
+        for read in [FILTER, SUM, LINKS, ENDS, LAST, JOIN] {
+            at = (at + 4_099) % 13_000;
+            let write = format!("MATCH (n:N {{i: {at}}})-[r]->(n) {write}");
+            let found = in_transaction(&runner, &write, read, "RETURN 1");
+            assert_eq!(found, (runner.rows(read), true), "{write} {read}");
+        }
+    }
+}
+
+#[test]
+fn a_transaction_conflicts_with_changes_of_what_it_read_and_no_others() {
+    let (runner, mut at) = (Runner::new(&GRAPH), 5_000);
+    for (change, disturbed) in [
+        ("SET n.x = 50", &[FILTER, SUM, JOIN][..]),
+        ("SET r.x = 50", &[LINKS, ENDS]),
+        ("DELETE r", &[LINKS, ENDS]),
+        ("CREATE (n)-[:R]->(n)", &[LINKS, ENDS]),
+        ("REMOVE n:N", &[FILTER, SUM, ENDS, JOIN]),
+        ("CREATE (:N {i: n.i + 20000})", &[FILTER, SUM, LAST, JOIN]),
+        ("CREATE (n)-[:S]->(:Other)", &[]),
+    ] {
+        for read in [FILTER, SUM, LINKS, ENDS, LAST, JOIN] {
+            at += 1;
+            let change = format!("MATCH (n:N {{i: {at}}})-[r]->(n) {change}");
+            // With the same first statement it would count as the next attempt of one that lost, and be waited for.
+            let write = format!("CREATE (:Other {{x: {at}}})");
+            let (_, commits) = in_transaction(&runner, &write, read, &change);
+            assert_eq!(commits, !disturbed.contains(&read), "{change} {read}");
+        }
+    }
+}

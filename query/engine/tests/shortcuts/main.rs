@@ -1,0 +1,69 @@
+//! What the engine does in place of going through everything gives the same answers, for less work.
+//!
+//! Each test asks a question twice: as people write it, and in words that leave no shortcut.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod blocks;
+mod joins;
+mod seeks;
+mod trails;
+mod values;
+
+use std::sync::Arc;
+
+use retrograph_engine::{
+    Collected, Engine, EngineSettings, Output, Parameters, QueryError, RunOptions, Summary,
+};
+use retrograph_graph::Graph;
+
+type Rows = Vec<Vec<Output>>;
+
+struct Runner {
+    engine: Engine,
+    graph: Arc<Graph>,
+}
+
+impl Runner {
+    fn new(statements: &[&str]) -> Self {
+        let runner = Self {
+            engine: Engine::new(EngineSettings::default()),
+            graph: Graph::in_memory().unwrap(),
+        };
+        for statement in statements {
+            runner.rows(statement);
+        }
+        runner.graph.warm().unwrap();
+        runner
+    }
+
+    fn run(&self, text: &str, options: &RunOptions) -> Result<(Rows, Summary), QueryError> {
+        let mut found = Collected::default();
+        let summary =
+            self.engine
+                .run(&self.graph, text, &Parameters::new(), options, &mut found)?;
+        Ok((found.rows, summary))
+    }
+
+    fn rows(&self, text: &str) -> Rows {
+        self.run(text, &RunOptions::default()).expect(text).0
+    }
+
+    /// The rows of a query, and the most that left one of its steps.
+    fn profile(&self, text: &str) -> (Rows, u64) {
+        let (rows, summary) = self
+            .run(&format!("PROFILE {text}"), &RunOptions::default())
+            .expect(text);
+        (rows, most_rows(&summary))
+    }
+}
+
+fn most_rows(summary: &Summary) -> u64 {
+    summary
+        .profile
+        .iter()
+        .flatten()
+        .map(|step| step.rows)
+        .max()
+        .unwrap()
+}

@@ -1,0 +1,107 @@
+//! Indexes for the first rows of an order, and for OR.
+
+use std::sync::Arc;
+
+use retrograph_engine::{Answers, Edition, RunOptions};
+
+use super::{Runner, most_rows};
+
+/// The first version with all nodes is 6.
+const HISTORY: [&str; 9] = [
+    "CREATE INDEX FOR (n:N) ON (n.x)",
+    "CREATE INDEX FOR (n:N) ON (n.s)",
+    "CREATE INDEX FOR (n:M) ON (n.x)",
+    "CREATE INDEX FOR (n:M) ON (n.part, n.y)",
+    "CREATE INDEX FOR ()-[r:R]-() ON (r.x)",
+    "UNWIND range(0, 2999) AS i WITH i, i * 7919 % 500 AS x
+     CREATE (:N {i: i, x: x, s: 'v' + i % 700})-[:R {i: i, x: x}]->(:M {i: i, x: x, y: x, part: i % 2})",
+    "MATCH (n:N) WHERE n.i % 7 = 0 DETACH DELETE n",
+    "MATCH (n:N) WHERE n.i % 5 = 0 SET n.x = n.x + 3.0, n:M",
+    "UNWIND ['text', [1], true, 0.0 / 0.0, date('2026-01-10'), null] AS x CREATE (:N {i: -1, x: x, s: 'v7'})",
+];
+
+#[test]
+fn a_seek_ends_with_the_first_rows_of_the_whole_order() {
+    let runner = Runner::new(&HISTORY);
+    let own = "MATCH (n:N) WHERE n.x IN [4, 5, 498] SET n.x = 502 - n.x WITH count(*) AS changed";
+    for before in ["", "AS OF VERSION 6", own] {
+        for query in [
+            "MATCH (n:N) WHERE n.x > 3 RETURN n.i ORDER BY n.x",
+            "MATCH (n:N) WHERE 3 <= n.x < 499 AND n.i % 3 > 0 RETURN n.i, n.x AS x ORDER BY x",
+            "MATCH (n:N) WHERE n.x IS NOT NULL RETURN id(n) ORDER BY n.x",
+            "MATCH (n:N) WHERE n.s STARTS WITH 'v' MATCH (n)-->(m) RETURN m.i ORDER BY n.s",
+            "MATCH (n:M) WHERE n.part IN [0, 1] AND n.y > 3 RETURN n.i ORDER BY n.y",
+            "MATCH ()-[n:R]->() WHERE n.x > 3 RETURN n.i ORDER BY n.x",
+            "UNWIND [9, 3] AS least MATCH (n:N) WHERE n.x > least RETURN least, n.i ORDER BY n.x",
+        ] {
+            for order in ["", "DESC", "DESC, n.i DESC"] {
+                for (skip, limit) in [(0, 1), (29, 4), (0, 700)] {
+                    let (first, most) = runner.profile(&format!(
+                        "{before} {query} {order} SKIP {skip} LIMIT {limit}"
+                    ));
+                    // What was an own write is committed by now.
+                    let view = if before == own { "" } else { before };
+                    let whole = runner.rows(&format!("{view} {query} {order}"));
+                    assert_eq!(first, whole[skip..][..limit], "{before} {query} {order}");
+                    assert!(
+                        limit > 4 || most < 1_000,
+                        "{before} {query} {order}: {most}"
+                    );
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn the_arms_of_an_or_are_sought_and_find_each_node_once() {
+    let runner = Runner::new(&HISTORY);
+    for (node, condition, is_sought) in [
+        ("n:N", "n.x = 7 OR n.x = 7.0 OR n.x = null OR n.x = 8", true),
+        ("n:N", "n.x = row.x OR n.s = row.s", true),
+        (
+            "n:N:M",
+            "n.x IN [8, 13] AND n.i > 900 OR n.s = 'v5' OR id(n) = 10",
+            true,
+        ),
+        ("n", "(n:N OR n:M) AND n.x = row.x", true),
+        ("n", "n:N AND n.s = 'v5' OR n:M AND n.x = 98", true),
+        ("n:N", "n.x = 7 OR n.i = 8", false),
+        (
+            "n:N",
+            "n.i > 0 AND (n.s = 'v7' AND n.x / 2 > 0 OR n.x = 8)",
+            false,
+        ),
+    ] {
+        let [sought, scanned] = [condition.to_owned(), format!("coalesce({condition}, false)")].map(|condition| {
+            runner.profile(&format!(
+                "UNWIND [{{x: 98, s: 'v5'}}, {{s: 'v7'}}, {{}}] AS row OPTIONAL MATCH ({node}) WHERE {condition}
+                 RETURN row, id(n) AS id ORDER BY row, id"
+            ))
+        });
+        assert_eq!(sought.0, scanned.0, "{condition}");
+        assert!(sought.0.len() > 3, "{condition}");
+        assert_eq!(sought.1 < 200, is_sought, "{condition}");
+    }
+}
+
+#[test]
+fn receipts_of_the_edition_before_keep_their_scans() {
+    let runner = Runner::new(&HISTORY);
+    for text in [
+        "PROFILE MATCH (n:N) WHERE n.x = 8 OR n.x = 7 RETURN collect(n.i)",
+        "PROFILE MATCH (n:N) WHERE n.x IS NOT NULL RETURN n.i ORDER BY n.x LIMIT 1",
+    ] {
+        let (_, now) = runner.run(text, &RunOptions::default()).unwrap();
+        for (edition, scans) in [(Edition::Orders, true), (Edition::Seeks, false)] {
+            let mut bytes = now.answers.as_ref().unwrap().encode();
+            *bytes.last_mut().unwrap() = edition as u8;
+            let options = RunOptions {
+                answers: Some(Arc::new(Answers::decode(&bytes).unwrap())),
+                ..RunOptions::default()
+            };
+            let (_, again) = runner.run(text, &options).unwrap();
+            assert_eq!(most_rows(&again) > 2_000, scans, "{text}");
+        }
+    }
+}

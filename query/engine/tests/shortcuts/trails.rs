@@ -1,0 +1,38 @@
+//! Trails between two bound nodes.
+
+use retrograph_graph::Reads;
+
+use super::Runner;
+
+#[test]
+fn trails_to_a_bound_node_are_those_of_all_that_end_there() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 199) AS i CREATE (:N {i: i})",
+        // With loops and parallel relationships; nothing leads to the last nodes.
+        "MATCH (a:N) UNWIND [1, 2, 5, 7] AS k MATCH (b:N {i: (a.i * a.i * k + a.i * 3 + k - 1) % 197})
+         CREATE (a)-[:R {k: k}]->(b), (b)-[:S {k: k}]->(a)",
+    ]);
+    let mut looks = [0, 0];
+    for walk in [
+        "-[r:R*1..6]->",
+        "<-[r:R*0..5]-",
+        "-[r:R*2..4]-",
+        "-[r*3]-",
+        "-[r*..9 {k: 2}]->",
+        "-[:R]->()-[r:R*..4]->",
+    ] {
+        let found = [(0, "(b)"), (1, "(c) WHERE c.i + 0 = b.i")].map(|(way, end)| {
+            let before = Reads::of_thread().pages;
+            let (rows, _) = runner.profile(&format!(
+                "UNWIND [[0, 0], [3, 50], [8, 50], [50, 3], [4, 199], [199, 4]] AS pair
+                 MATCH (a:N {{i: pair[0]}}), (b:N {{i: pair[1]}})
+                 MATCH (a){walk}{end} RETURN pair, [step IN r | id(step)]"
+            ));
+            looks[way] += Reads::of_thread().pages - before;
+            rows
+        });
+        assert!(!found[0].is_empty(), "{walk}");
+        assert_eq!(found[0], found[1], "{walk}");
+    }
+    assert!(looks[0] * 2 < looks[1], "{looks:?}");
+}

@@ -1,0 +1,37 @@
+//! Expressions that are not computed row by row.
+
+use super::Runner;
+
+#[test]
+fn types_and_labels_of_a_batch_are_those_of_its_rows() {
+    let runner = Runner::new(&[
+        "UNWIND range(1, 50) AS i CREATE (a:A {i: i})-[:R]->(:A:B)-[:S]->(), (a)-[:S]->(a)",
+    ]);
+    for found in [
+        "MATCH (n)-[r]-()",
+        "MATCH (n:A) OPTIONAL MATCH (n)-[r:R]->()",
+        "MATCH (a {i: 7}) SET a:C CREATE (a)-[:T]->(:D) WITH a MATCH (n)-[r]->()",
+        "AS OF VERSION 1 MATCH (n)-[r]->()",
+    ] {
+        let alone = "CALL (n, r) { WITH n, r LIMIT 1 RETURN [labels(n), type(r)] AS alone }";
+        let rows = runner.rows(&format!(
+            "{found} WITH n, r, [labels(n), type(r)] AS together {alone} RETURN together, alone"
+        ));
+        assert!(
+            rows.len() >= 100 && rows.iter().all(|row| row[0] == row[1]),
+            "{found}"
+        );
+    }
+}
+
+#[test]
+fn a_list_grows_in_place_as_it_would_by_copies() {
+    let runner = Runner::new(&[]);
+    let [in_place, copied] = ["sum", "[sum][0]"].map(|sum| {
+        runner.rows(&format!(
+            "UNWIND [[], [0], 0, null] AS first UNWIND [[], [1, [2, [3]], [], 'x'], [1, null, 2], [[null]], null] AS items
+             RETURN reduce(sum = first, item IN items | {sum} + item), reduce(sum = [], item IN items | {sum} + size(sum))"
+        ))
+    });
+    assert_eq!(in_place, copied);
+}
