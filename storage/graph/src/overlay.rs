@@ -7,14 +7,14 @@
 //! is one truth and rolling back a statement is popping states.
 
 use std::collections::hash_map::Entry;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::iter::successors;
 use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 
-use crate::blocks::BLOCK_IDS;
+use crate::blocks::Space;
 use crate::encoding::record::ElementState;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::provenance::Provenance;
@@ -148,10 +148,8 @@ pub(crate) struct Overlay {
     pub unfinished: BTreeSet<ElementId>,
     /// No read is bound by a sequence between the two.
     pub settled: (Sequence, Sequence),
-    /// For each space the blocks in which an element was written at some time.
-    pub blocks: [BTreeSet<u64>; 2],
-    /// Nodes created.
-    pub nodes: BTreeSet<NodeId>,
+    /// For each space a bit for each id that was written at some time, by the id over 64.
+    ids: [BTreeMap<u64, u64>; 2],
     /// The adjacency rows of relationships created, from when they are first asked for: most transactions never do.
     adjacency: OnceLock<BTreeSet<AdjacencyKey>>,
     /// Nodes that got a label at some time.
@@ -252,6 +250,15 @@ impl Overlay {
             .map(|(element, written)| (*element, written))
     }
 
+    /// The ids from one on that were written at some time, ascending.
+    pub fn ids_from(&self, space: Space, first: u64) -> impl Iterator<Item = u64> {
+        let words = self.ids[space as usize].range(first / 64..);
+        words.flat_map(move |(word, bits)| {
+            let ids = (0..64).map(move |bit| word * 64 + bit);
+            ids.filter(move |id| *id >= first && bits >> (id % 64) & 1 == 1)
+        })
+    }
+
     /// The elements written since the last check, each once; at the end also those that were unfinished.
     pub fn unchecked(&self, is_end: bool) -> Vec<ElementId> {
         let mut elements = self.journal[self.checked.min(self.journal.len())..].to_vec();
@@ -282,13 +289,6 @@ impl Overlay {
         }
     }
 
-    /// Notes a node that is created.
-    pub fn note_node(&mut self, node: NodeId) {
-        if self.nodes.insert(node) {
-            self.memory += size_of::<NodeId>() + CANDIDATE_MEMORY;
-        }
-    }
-
     /// Notes a property row that comes to be.
     pub fn note_value(&mut self, row: Key) {
         let bytes = size_of::<Key>() + CANDIDATE_MEMORY + if row.spilled() { row.len() } else { 0 };
@@ -306,7 +306,7 @@ impl Overlay {
         self.note_base(element, None);
         self.tell_watches(element, sequence);
         let (space, id) = place(element);
-        self.blocks[space as usize].insert(id / BLOCK_IDS);
+        *self.ids[space as usize].entry(id / 64).or_default() |= 1 << (id % 64);
         let mut own = OwnState {
             sequence,
             noted: self.journal.len(),

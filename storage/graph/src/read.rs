@@ -34,7 +34,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use crate::blocks::Space;
+use crate::blocks::{BLOCK_IDS, Space};
 use crate::catalog::ReadCatalog;
 use crate::encoding::record::ElementState;
 use crate::error::GraphError;
@@ -179,13 +179,8 @@ impl GraphRead {
     /// Whether the view may see own writes in a block from one to another.
     fn is_written_within(&self, space: Space, first: u64, last: u64) -> bool {
         self.written_in(space).is_some_and(|own| {
-            let next = own.with(|overlay, _| {
-                overlay.blocks[space as usize]
-                    .range(first..)
-                    .next()
-                    .copied()
-            });
-            next.is_some_and(|next| next <= last)
+            let next = own.with(|overlay, _| overlay.ids_from(space, first * BLOCK_IDS).next());
+            next.is_some_and(|next| next / BLOCK_IDS <= last)
         })
     }
 

@@ -74,3 +74,18 @@ fn a_transaction_conflicts_with_changes_of_what_it_read_and_no_others() {
         }
     }
 }
+
+#[test]
+fn elements_that_the_transaction_changed_are_passed_once() {
+    let runner = Runner::new(&GRAPH);
+    let text = "PROFILE MATCH (n:N) SET n.x = 1 WITH count(*) AS all MATCH (n:N) WHERE n.i >= 0 RETURN sum(n.x) - max(all)";
+    let (rows, summary) = runner.run(text, &RunOptions::default()).unwrap();
+    assert_eq!(rows, runner.rows("RETURN 0"));
+    let reads = summary
+        .profile
+        .unwrap()
+        .iter()
+        .map(|step| step.store_reads)
+        .max();
+    assert!((13_000..26_000).contains(&reads.unwrap()), "{reads:?}");
+}

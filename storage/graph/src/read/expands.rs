@@ -192,7 +192,9 @@ impl GraphRead {
     ) -> Result<()> {
         let mut caught = Caught::default();
         let mut visit = |type_id: TypeId, neighbour: NodeId, id: RelationshipId| {
-            if other.is_none_or(|other| other == neighbour) && caught.ok(self.is_connecting(id)) {
+            if other.is_none_or(|other| other == neighbour)
+                && caught.ok(self.is_scanned(id.into(), |_| true))
+            {
                 f(type_id, neighbour, id);
             }
         };
@@ -223,17 +225,6 @@ impl GraphRead {
             });
         }
         self.late_adjacency(node, direction, types, other, f)
-    }
-
-    /// Whether a relationship of which there is a row holds. One that the transaction created comes by itself.
-    fn is_connecting(&self, id: RelationshipId) -> Result<bool> {
-        if let Some(own) = self.written()
-            && let Seen::Own(state) = own.see(id.into())
-            && let Some(state) = self.own_state(own, state)
-        {
-            return Ok(state.is_some());
-        }
-        self.is_given(id.into(), |_| true)
     }
 
     /// Visits the relationships of a node that were told of later.

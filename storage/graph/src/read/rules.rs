@@ -201,8 +201,8 @@ impl GraphRead {
                 stopped = Some(Key::from_slice(rest));
             }
             let element = rule.element_of(rest)?;
-            let is_given =
-                is_sought(rest) && self.is_given(element, |state| has_row(element, rest, state))?;
+            let is_given = is_sought(rest)
+                && self.is_scanned(element, |state| has_row(element, rest, state))?;
             Ok(proceed(!is_given || base.push(Key::from_slice(rest))))
         };
         self.stored().scan_set(&set, lower, Some(upper), visit)?;

@@ -107,22 +107,12 @@ impl GraphRead {
         let mut base = Batch::new(limit);
         let mut caught = Caught::default();
         self.each_node(first, |id| {
-            !caught.ok(self.is_given(id.into(), |_| true)) || base.push(id)
+            !caught.ok(self.is_scanned(id.into(), |_| true)) || base.push(id)
         })?;
         caught.end()?;
         let mut extra = Batch::new(limit);
-        if let Some(own) = self.written() {
-            own.with(|overlay, below| {
-                let candidates = overlay.elements().filter_map(|(element, _)| match element {
-                    ElementId::Node(id) if id >= first => match overlay.see(element, below) {
-                        Seen::Own(state) => self.own_state(own, state).flatten().map(|_| id),
-                        Seen::AsStored => None,
-                    },
-                    _ => None,
-                });
-                extra.push_least(candidates);
-            });
-        }
+        let last = base.last_if_cut().map(|id| id.0);
+        self.each_own(first.into(), last, |id, _| extra.push(NodeId(id)));
         let mut late = Batch::new(limit);
         self.late_nodes(first, |id, _| late.push(id))?;
         let (ids, done) = base.merged(extra).merged(late).end();
@@ -165,17 +155,18 @@ impl GraphRead {
         }
         let first = NodeId(cursor.next_id());
         let mut base = Batch::new(limit);
+        let is_labelled = |state: &ElementState| state.labels().contains(&label);
         if let Some(found) = self.replica.images.label(label, self.rows) {
             let mut caught = Caught::default();
             found.page.scan(first, self.rows.0, |id| {
-                !caught.ok(self.is_given(id.into(), |_| true)) || base.push(id)
+                !caught.ok(self.is_scanned(id.into(), is_labelled)) || base.push(id)
             });
             caught.end()?;
         } else {
             self.stored().scan_set(&set, &lower, None, &mut |rest| {
                 let id = read_trailing_node(rest)?;
                 Ok(proceed(
-                    !self.is_given(id.into(), |_| true)? || base.push(id),
+                    !self.is_scanned(id.into(), is_labelled)? || base.push(id),
                 ))
             })?;
         }
@@ -190,7 +181,7 @@ impl GraphRead {
                         Seen::Own(state) => self
                             .own_state(own, state)
                             .flatten()
-                            .is_some_and(|state| state.labels().contains(&label)),
+                            .is_some_and(|state| is_labelled(&state)),
                         Seen::AsStored => false,
                     };
                     if has_label && !extra.push(*id) {
@@ -200,9 +191,7 @@ impl GraphRead {
             });
         }
         let mut late = Batch::new(limit);
-        self.late_nodes(first, |id, state| {
-            !state.labels().contains(&label) || late.push(id)
-        })?;
+        self.late_nodes(first, |id, state| !is_labelled(state) || late.push(id))?;
         let (ids, done) = base.merged(extra).merged(late).end();
         let last = ids.last().map(|id| id.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
@@ -265,6 +254,50 @@ impl GraphRead {
         for type_id in types {
             self.note_range(|| fact::relationships(Some(*type_id)));
         }
+    }
+
+    /// Visits the elements of a kind to which the transaction has given a state, ascending from one on and up to an id, until
+    /// `visit` returns false.
+    fn each_own(
+        &self,
+        first: ElementId,
+        last: Option<u64>,
+        mut visit: impl FnMut(u64, &ElementState) -> bool,
+    ) {
+        let (Some(own), (space, first)) = (self.written(), place(first)) else {
+            return;
+        };
+        own.with(|overlay, below| {
+            let ids = overlay.ids_from(space, first);
+            for id in ids.take_while(|id| last.is_none_or(|last| *id <= last)) {
+                let element = match space {
+                    Space::Nodes => NodeId(id).into(),
+                    Space::Relationships => RelationshipId(id).into(),
+                };
+                if let Seen::Own(state) = overlay.see(element, below)
+                    && let Some(state) = self.own_state(own, state).flatten()
+                    && !visit(id, &state)
+                {
+                    break;
+                }
+            }
+        });
+    }
+
+    /// Whether a scan or seek takes a stored element. One that the transaction has changed is taken in its place, if it `is_found`
+    /// as it is now: else each batch would pass all such elements in search of others.
+    pub(super) fn is_scanned(
+        &self,
+        element: ElementId,
+        is_found: impl FnOnce(&ElementState) -> bool,
+    ) -> Result<bool> {
+        if let Some(own) = self.written()
+            && let Seen::Own(state) = own.see(element)
+            && let Some(state) = self.own_state(own, state)
+        {
+            return Ok(state.is_some_and(|state| is_found(&state)));
+        }
+        self.is_given(element, is_found)
     }
 
     /// Visits the nodes from `first` on as stored, ascending, until `visit` returns false: block by
@@ -341,7 +374,7 @@ impl GraphRead {
         let mut base = Batch::new(limit);
         let mut caught = Caught::default();
         self.each_relationship(first, types, |row| {
-            !caught.ok(self.is_given(row.0.into(), |_| true)) || base.push(row)
+            !caught.ok(self.is_scanned(row.0.into(), |_| true)) || base.push(row)
         })?;
         caught.end()?;
         let row_of = |id: RelationshipId, state: &ElementState| {
@@ -350,22 +383,10 @@ impl GraphRead {
                 .map(|(t, start, end)| (id, t, start, end))
         };
         let mut extra = Batch::new(limit);
-        if let Some(own) = self.written() {
-            own.with(|overlay, below| {
-                let candidates = overlay.elements().filter_map(|(element, _)| match element {
-                    ElementId::Relationship(id) if id >= first => {
-                        match overlay.see(element, below) {
-                            Seen::Own(state) => {
-                                row_of(id, self.own_state(own, state).flatten()?.as_ref())
-                            }
-                            Seen::AsStored => None,
-                        }
-                    }
-                    _ => None,
-                });
-                extra.push_least(candidates);
-            });
-        }
+        let last = base.last_if_cut().map(|row| row.0.0);
+        self.each_own(first.into(), last, |id, state| {
+            row_of(RelationshipId(id), state).is_none_or(|row| extra.push(row))
+        });
         let mut late = Batch::new(limit);
         self.late_relationships(first, |id, state| {
             row_of(id, state).is_none_or(|row| late.push(row))
@@ -498,15 +519,9 @@ impl<T: Ord> Batch<T> {
         (self.rows, !self.is_cut)
     }
 
-    /// Takes in the least of rows that come in any order.
-    fn push_least(&mut self, rows: impl Iterator<Item = T>) {
-        let mut all: Vec<T> = rows.collect();
-        all.sort_unstable();
-        for row in all {
-            if !self.push(row) {
-                break;
-            }
-        }
+    /// The row behind which no other source need look, if there is one.
+    fn last_if_cut(&self) -> Option<&T> {
+        self.rows.last().filter(|_| self.is_cut)
     }
 }
 
@@ -516,7 +531,7 @@ mod tests {
 
     fn batch(rows: &[u32], limit: usize) -> Batch<u32> {
         let mut batch = Batch::new(limit);
-        batch.push_least(rows.iter().copied());
+        let _ = rows.iter().all(|row| batch.push(*row));
         batch
     }
 

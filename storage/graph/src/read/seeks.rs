@@ -247,7 +247,7 @@ impl GraphRead {
             rows.iter().any(|found| found[set.prefix.len()..] == *row)
         };
         let is_given =
-            |id: NodeId, row: &[u8]| self.is_given(id.into(), |state| has_row(id, row, state));
+            |id: NodeId, row: &[u8]| self.is_scanned(id.into(), |state| has_row(id, row, state));
         let page = match sought.is_value && self.has_all_values(Space::Nodes) {
             true => self.replica.images.index(&definition, self.rows),
             false => None,

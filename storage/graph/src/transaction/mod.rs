@@ -405,7 +405,6 @@ impl Transaction {
         let owner: crate::blocks::Owner = labels.iter().map(|label| label.0).collect();
         let id = NodeId(self.leader()?.allocate(Space::Nodes, &owner)?);
         let mut overlay = self.state.overlay.write();
-        overlay.note_node(id);
         overlay.note_base(id.into(), None);
         let state = self.created(ElementState::Node { labels, properties }, writing.valid);
         self.put(&mut overlay, id.into(), &writing, Some(state))?;
@@ -467,9 +466,6 @@ impl Transaction {
         // Of two transactions that bring it back, one has to see the other.
         self.state.footprint.lock().point(&fact::element(element));
         let mut overlay = self.state.overlay.write();
-        if let ElementId::Node(node) = element {
-            overlay.note_node(node);
-        }
         self.put(&mut overlay, element, &sequence.into(), Some(state))
     }
 

@@ -143,9 +143,6 @@ impl Transaction {
         // Of two transactions that speak of one that is gone, one has to see the other.
         self.state.footprint.lock().point(&fact::element(element));
         let mut overlay = self.state.overlay.write();
-        if let ElementId::Node(node) = element {
-            overlay.note_node(node);
-        }
         self.put(&mut overlay, element, writing, state)
     }
 
