@@ -90,7 +90,7 @@ pub use provenance::Provenance;
 pub use read::{
     Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, NodeWatch, Noted, OrderedSeek,
     RelationshipData, RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex,
-    TextSearch,
+    TextSearch, ViewStamp,
 };
 pub use reads::Reads;
 pub use rule::{

@@ -156,6 +156,8 @@ pub(crate) struct Overlay {
     pub labels: BTreeSet<(LabelId, NodeId)>,
     /// Property rows that came to be at some time.
     pub values: BTreeSet<Key>,
+    /// How often an element was given a state, or had one taken back.
+    pub changes: u64,
     /// Those who are told of each write to a node.
     watches: Vec<Weak<NodeWrites>>,
     /// Roughly the bytes of the effects.
@@ -304,7 +306,7 @@ impl Overlay {
         }
         let sequence = writing.sequence;
         self.note_base(element, None);
-        self.tell_watches(element, sequence);
+        self.note_change(element, sequence);
         let (space, id) = place(element);
         *self.ids[space as usize].entry(id / 64).or_default() |= 1 << (id % 64);
         let mut own = OwnState {
@@ -394,7 +396,8 @@ impl Overlay {
         writes
     }
 
-    fn tell_watches(&self, element: ElementId, sequence: Sequence) {
+    fn note_change(&mut self, element: ElementId, sequence: Sequence) {
+        self.changes += 1;
         if let ElementId::Node(node) = element {
             for writes in self.watches.iter().filter_map(Weak::upgrade) {
                 writes.lock().insert((sequence.0, node));
@@ -414,7 +417,7 @@ impl Overlay {
             let Some(element) = self.journal.pop() else {
                 break;
             };
-            self.tell_watches(element, Sequence(0));
+            self.note_change(element, Sequence(0));
             let Some(written) = self.elements.get_mut(&element) else {
                 continue;
             };

@@ -64,7 +64,7 @@ pub use selection::Selection;
 pub use since::Life;
 pub use valid::Holding;
 pub(crate) use valid::{LateElements, Moment};
-pub use watch::NodeWatch;
+pub use watch::{NodeWatch, ViewStamp};
 
 type Result<T> = std::result::Result<T, GraphError>;
 

@@ -23,9 +23,8 @@ use retrograph_graph::value::{Value, ViewNumber};
 use retrograph_graph::{CommitInfo, Committed, Graph, GraphRead, Isolation, Sequence, Transaction};
 
 use super::account::Account;
-use super::hash_join::HashJoins;
 use super::inner::Planner;
-use super::membership::Memberships;
+use super::memo::Memo;
 use super::moment::Moment;
 use super::pipeline::State;
 use super::profiler::Profiler;
@@ -131,10 +130,8 @@ pub(crate) struct Context<'a> {
     pub(crate) deleted: Option<Box<Deleted>>,
     /// States that are not in use.
     pub(crate) subqueries: Subqueries,
-    /// The hash joins that are not at work.
-    pub(super) joins: HashJoins,
-    /// The lists of IN, hashed.
-    pub(super) memberships: Memberships,
+    /// None until something is kept.
+    memo: Option<Box<Memo>>,
     /// The number of slots of a row.
     pub(crate) width: usize,
     /// The files that LOAD CSV may read.
@@ -276,8 +273,7 @@ impl<'a> Context<'a> {
             parameters,
             counters: Counters::default(),
             deleted: None,
-            joins: HashJoins::default(),
-            memberships: Memberships::default(),
+            memo: None,
             subqueries: Subqueries::default(),
             width,
             csv: None,
@@ -343,8 +339,7 @@ impl<'a> Context<'a> {
             parameters: self.parameters,
             counters: Counters::default(),
             deleted: None,
-            joins: HashJoins::default(),
-            memberships: Memberships::default(),
+            memo: None,
             subqueries: std::mem::take(&mut self.subqueries),
             width: self.width,
             csv: self.csv.clone(),
@@ -373,12 +368,10 @@ impl<'a> Context<'a> {
         let width = std::mem::replace(&mut self.width, width);
         let subqueries = std::mem::take(&mut self.subqueries);
         let profiler = self.profiler.take();
-        let joins = std::mem::take(&mut self.joins);
-        let memberships = std::mem::take(&mut self.memberships);
+        let memo = self.memo.take();
         let ran = run(self);
-        self.memberships = memberships;
-        let joins = std::mem::replace(&mut self.joins, joins);
-        self.release(joins.bytes());
+        self.release(self.memo_bytes());
+        self.memo = memo;
         self.width = width;
         self.subqueries = subqueries;
         self.profiler = profiler;
@@ -460,7 +453,7 @@ impl<'a> Context<'a> {
             seen: self.writer.as_ref().map(|writer| writer.seen),
             turn: self.turn(),
             profiled: self.profiler.as_ref().map(|profiler| profiler.current()),
-            memory_bytes: self.memory_bytes,
+            memory_bytes: self.memory_bytes.saturating_sub(self.memo_bytes()),
         }
     }
 
@@ -475,7 +468,8 @@ impl<'a> Context<'a> {
         if let (Some(profiler), Some(step)) = (&mut self.profiler, standing.profiled) {
             profiler.switch(step);
         }
-        self.release(self.memory_bytes.saturating_sub(standing.memory_bytes));
+        let kept = standing.memory_bytes + self.memo_bytes();
+        self.release(self.memory_bytes.saturating_sub(kept));
     }
 
     /// Counts rows that leave the step with an id.

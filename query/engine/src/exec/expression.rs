@@ -19,7 +19,7 @@ use super::context::Context;
 use super::liveness::expression_slots;
 use super::scan::known;
 use super::vector::Vector;
-use super::{elements, kernels, lists, names, subquery};
+use super::{elements, kernels, lists, membership, names, subquery};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::types::is_of_type;
 use crate::functions::{Function, operators, property};
@@ -86,11 +86,9 @@ pub(crate) fn eval<'b>(
         Expression::In(item, list) => {
             let item = eval(item, batch, context)?;
             let list = eval(list, batch, context)?;
-            Cow::Owned(
-                context
-                    .memberships
-                    .test(expression, &item, &list, batch.rows)?,
-            )
+            Cow::Owned(membership::test(
+                expression, &item, &list, batch.rows, context,
+            )?)
         }
         Expression::StringTest(test, left, right) => {
             let left = eval(left, batch, context)?;

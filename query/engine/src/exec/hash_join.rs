@@ -9,7 +9,6 @@
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, Hasher};
 
-use hashbrown::HashMap;
 use retrograph_graph::ids::{LabelId, NodeId};
 use retrograph_graph::{NodeWatch, ScanCursor};
 
@@ -17,6 +16,7 @@ use super::batch::{BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::expression::{eval, used};
 use super::kept::{batch_of, passing};
+use super::memo::address;
 use super::pipeline::{Flow, Rest};
 use super::scan::{NodeScan, known, node_expander};
 use crate::base::error::QueryError;
@@ -29,26 +29,6 @@ const NODE_TICKS: u64 = 16;
 
 /// What a node takes in a table, and while that is built.
 const NODE_BYTES: usize = 40;
-
-/// A table takes this part at most of the memory that its query has left.
-const MEMORY_PART: usize = 4;
-
-/// The joins of an execution, by the address of the steps behind their scans; none for a scan that is none.
-#[derive(Default)]
-pub(crate) struct HashJoins {
-    by_scan: HashMap<usize, Option<Box<HashJoin>>, foldhash::fast::RandomState>,
-}
-
-impl HashJoins {
-    /// What their tables were charged.
-    pub(super) fn bytes(&self) -> usize {
-        self.by_scan
-            .values()
-            .flatten()
-            .map(|join| join.charged)
-            .sum()
-    }
-}
 
 /// What the filters behind a scan demand.
 #[derive(Default)]
@@ -67,7 +47,8 @@ struct Side {
     is_key: bool,
 }
 
-struct HashJoin {
+/// The join of one scan.
+pub(super) struct HashJoin {
     conditions: Conditions,
     table: Option<Table>,
     /// The ticks of the scans since there was a table.
@@ -93,11 +74,11 @@ pub(super) fn scan(
     if batch.columns.iter().all(|column| column.is_absent()) {
         return scan.draw(batch, context, rest);
     }
-    let address = rest.steps().as_ptr().addr();
-    let kept = context.joins.by_scan.remove(&address);
+    let address = address(rest.steps());
+    let kept = context.memo().joins.remove(&address);
     let mut join = kept.unwrap_or_else(|| HashJoin::of(scan.node, rest.steps()));
     let flow = draw_rows(&mut join, scan, batch, context, rest);
-    context.joins.by_scan.insert(address, join);
+    context.memo().joins.insert(address, join);
     flow
 }
 
@@ -289,14 +270,13 @@ impl HashJoin {
 
     /// Takes memory for so many more nodes; false if there is too little.
     fn charge(&mut self, nodes: usize, context: &mut Context<'_>) -> bool {
-        self.charged += nodes * NODE_BYTES;
-        context.charge("HashJoin", nodes * NODE_BYTES).is_ok()
-            && self.charged <= context.memory_left() / MEMORY_PART
+        let bytes = self.charged + nodes * NODE_BYTES;
+        context.resize_memo(&mut self.charged, bytes)
     }
 
     fn forget(&mut self, context: &mut Context<'_>) {
-        context.release(self.charged);
-        (self.table, self.spent, self.charged) = (None, 0, 0);
+        context.resize_memo(&mut self.charged, 0);
+        (self.table, self.spent) = (None, 0);
     }
 }
 

@@ -3,11 +3,13 @@
 use std::hash::{BuildHasher, Hasher};
 use std::sync::Arc;
 
-use hashbrown::{HashMap, HashTable};
+use hashbrown::HashTable;
 use retrograph_graph::value::Value;
 
+use super::context::Context;
 use super::expression::map_pairs;
 use super::kernels;
+use super::memo::address;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::functions::operators;
@@ -19,12 +21,9 @@ const ITEMS_MIN: usize = 16;
 /// So many searches of a list take about as long as hashing it.
 const SEARCHES_MAX: usize = 8;
 
-/// For each IN of an execution, by its address, the list that it had last.
+/// The list that an IN had last.
 #[derive(Default)]
-pub(super) struct Memberships(HashMap<usize, Membership, foldhash::fast::RandomState>);
-
-#[derive(Default)]
-struct Membership {
+pub(super) struct Membership {
     items: Arc<[Value]>,
     searches: usize,
     /// The places of the items that equal themselves.
@@ -34,27 +33,22 @@ struct Membership {
     hasher: foldhash::fast::RandomState,
 }
 
-impl Memberships {
-    /// The values of the expression `item IN list`.
-    pub(super) fn test(
-        &mut self,
-        expression: &Expression,
-        item: &Vector,
-        list: &Vector,
-        rows: usize,
-    ) -> Result<Vector, QueryError> {
-        if matches!(list, Vector::Constant(Value::List(items)) if items.len() < ITEMS_MIN) {
-            return kernels::is_in(item, list, rows);
-        }
-        let last = self
-            .0
-            .entry(std::ptr::from_ref(expression).addr())
-            .or_default();
-        map_pairs(item, list, rows, |item, list| {
-            last.find(item, list)
-                .map_or_else(|| operators::is_in(item, list), Ok)
-        })
+/// The values of the expression `item IN list`.
+pub(super) fn test(
+    expression: &Expression,
+    item: &Vector,
+    list: &Vector,
+    rows: usize,
+    context: &mut Context<'_>,
+) -> Result<Vector, QueryError> {
+    if matches!(list, Vector::Constant(Value::List(items)) if items.len() < ITEMS_MIN) {
+        return kernels::is_in(item, list, rows);
     }
+    let last = context.memo().lists.entry(address(expression)).or_default();
+    map_pairs(item, list, rows, |item, list| {
+        last.find(item, list)
+            .map_or_else(|| operators::is_in(item, list), Ok)
+    })
 }
 
 fn is_definite(value: &Value) -> bool {

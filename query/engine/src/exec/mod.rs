@@ -7,6 +7,7 @@
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
 //! | `scan`, `scan_relationships`, `pushdown`, `kept`, `hash_join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `held` | operators that hold rows back |
+//! | `memo` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
 //! | `nested`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
@@ -46,6 +47,7 @@ mod key_table;
 mod lists;
 mod liveness;
 mod membership;
+mod memo;
 mod merge;
 mod moment;
 mod morsels;

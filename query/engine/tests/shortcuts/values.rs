@@ -35,3 +35,37 @@ fn a_list_grows_in_place_as_it_would_by_copies() {
     });
     assert_eq!(in_place, copied);
 }
+
+#[test]
+fn a_subquery_that_reads_nothing_of_its_row_runs_once_for_each_view() {
+    let runner = Runner::new(&["UNWIND range(1, 100) AS i CREATE (:N {i: i})"]);
+    let count = "COUNT { (m:N WHERE m.i > 0) }";
+    for (text, values, runs_once) in [
+        (format!("RETURN DISTINCT {count}"), 1, true),
+        (
+            "WHERE n.i IN COLLECT { MATCH (m:N) RETURN m.i * 2 } RETURN n".to_owned(),
+            50,
+            true,
+        ),
+        (
+            "RETURN DISTINCT COLLECT { MATCH (:N) RETURN rand() }".to_owned(),
+            100,
+            false,
+        ),
+        (
+            format!(
+                "CALL () {{ CREATE (:N {{i: 1}}) RETURN {count} AS count }} RETURN DISTINCT count"
+            ),
+            100,
+            false,
+        ),
+        (
+            format!("MERGE (new:N {{i: 1000 + {count}}}) RETURN DISTINCT new"),
+            200,
+            false,
+        ),
+    ] {
+        let (rows, most) = runner.profile(&format!("MATCH (n:N) {text}"));
+        assert_eq!((rows.len(), most <= 100), (values, runs_once), "{text}");
+    }
+}

@@ -1,9 +1,9 @@
-//! Which nodes a transaction changes, for those who keep something that they have made of its view.
+//! Whether a view has changed, and in which nodes: for those who keep something that they have made of it.
 
 use std::sync::Arc;
 
 use super::GraphRead;
-use crate::ids::NodeId;
+use crate::ids::{NodeId, SystemTime, Version};
 use crate::overlay::NodeWrites;
 
 /// Follows a view as it comes to see more of the writes of its transaction.
@@ -13,7 +13,27 @@ pub struct NodeWatch {
     writes: Arc<NodeWrites>,
 }
 
+/// Views of one transaction, or of none, show the same if their stamps are equal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ViewStamp {
+    version: Version,
+    instant: Option<SystemTime>,
+    /// If own writes are seen: below which sequence, and how many there have been.
+    writes: Option<(u64, u64)>,
+}
+
 impl GraphRead {
+    /// Its stamp.
+    #[must_use]
+    pub fn stamp(&self) -> ViewStamp {
+        let own = self.written();
+        ViewStamp {
+            version: self.version,
+            instant: self.valid_instant(),
+            writes: own.map(|own| own.with(|overlay, below| (below, overlay.changes))),
+        }
+    }
+
     /// Begins to follow the view.
     #[must_use]
     pub fn watch_nodes(&self) -> NodeWatch {

@@ -7,6 +7,9 @@ use retrograph_admission::{Cores, Loan};
 use super::{Context, Limits, Times};
 use crate::exec::account::Account;
 
+/// A memo of this size is built in about the time that starting a thread takes.
+const MEMO_BYTES_MAX: usize = 32 << 10;
+
 /// The cores that an execution may ask for.
 #[derive(Clone, Copy)]
 pub(crate) struct Help<'a> {
@@ -16,9 +19,9 @@ pub(crate) struct Help<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// The cores that are free for it now. None once it has the table of a join, which each would have to build again.
+    /// The cores that are free for it now. None once it has a large memo, which each would have to build again.
     pub(crate) fn borrow_cores(&self) -> impl Iterator<Item = Loan<'a>> + use<'a> {
-        let help = self.help.filter(|_| self.joins.bytes() == 0);
+        let help = self.help.filter(|_| self.memo_bytes() <= MEMO_BYTES_MAX);
         let ticket = self.limits.account.ticket().cloned();
         std::iter::from_fn(move || help?.cores.lend(ticket.as_ref()))
     }

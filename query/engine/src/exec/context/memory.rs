@@ -4,8 +4,37 @@ use retrograph_admission::Reservation;
 
 use super::Context;
 use crate::base::error::QueryError;
+use crate::exec::memo::Memo;
+
+/// The memo takes this part at most of the memory that the query has left.
+const MEMO_PART: usize = 4;
 
 impl Context<'_> {
+    /// What is kept for later rows.
+    pub(in crate::exec) fn memo(&mut self) -> &mut Memo {
+        self.memo.get_or_insert_default()
+    }
+
+    /// What that is charged.
+    pub(super) fn memo_bytes(&self) -> usize {
+        self.memo.as_ref().map_or(0, |memo| memo.bytes)
+    }
+
+    /// Has a part of the memo be charged so many bytes in place of those that it is; false, and as before, if there is no room.
+    pub(in crate::exec) fn resize_memo(&mut self, charged: &mut usize, bytes: usize) -> bool {
+        let all = self.memo_bytes() - *charged + bytes;
+        if bytes <= *charged {
+            self.release(*charged - bytes);
+        } else if all > self.memory_left() / MEMO_PART {
+            return false;
+        } else if self.charge("Memo", bytes - *charged).is_err() {
+            self.release(bytes - *charged);
+            return false;
+        }
+        (self.memo().bytes, *charged) = (all, bytes);
+        true
+    }
+
     /// Takes memory for an operator.
     pub(crate) fn charge(
         &mut self,

@@ -1,0 +1,26 @@
+//! What steps and expressions keep for the rest of an execution, to spare later rows work. Any of it can be made again.
+
+use hashbrown::HashMap;
+
+use super::hash_join::HashJoin;
+use super::membership::Membership;
+use super::subquery::Uncorrelated;
+
+/// By the [`address`] of a part of the plan.
+type ByAddress<T> = HashMap<usize, T, foldhash::fast::RandomState>;
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Memo {
+    /// For the steps behind a scan; none if it is no join.
+    pub(super) joins: ByAddress<Option<Box<HashJoin>>>,
+    pub(super) lists: ByAddress<Membership>,
+    pub(super) subqueries: ByAddress<Uncorrelated>,
+    /// What all of it is charged.
+    pub(super) bytes: usize,
+}
+
+/// What names a part of a plan, which outlives the execution and stays in its place.
+pub(super) fn address<T: ?Sized>(part: &T) -> usize {
+    std::ptr::from_ref(part).addr()
+}
