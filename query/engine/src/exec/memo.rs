@@ -2,6 +2,7 @@
 
 use hashbrown::HashMap;
 
+use super::distances::Distances;
 use super::hash_join::HashJoin;
 use super::membership::Membership;
 use super::subquery::Uncorrelated;
@@ -14,6 +15,7 @@ type ByAddress<T> = HashMap<usize, T, foldhash::fast::RandomState>;
 pub(super) struct Memo {
     /// For the steps behind a scan; none if it is no join.
     pub(super) joins: ByAddress<Option<Box<HashJoin>>>,
+    pub(super) distances: ByAddress<Distances>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) subqueries: ByAddress<Uncorrelated>,
     /// What all of it is charged.

@@ -15,7 +15,7 @@ use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
-use super::distances::Distances;
+use super::distances::{Distances, Steps};
 use super::expand::{Exclusions, node_of};
 use super::expression::{eval, used};
 use super::id_set::IdSet;
@@ -185,20 +185,24 @@ pub(crate) fn expand(
             .added
             .push(Added::Trails(slot, TrailList::default()));
     }
-    let walked = walk_rows(
-        trails,
-        relationships.is_none(),
-        batch,
-        &mut expander,
-        context,
-        rest,
-    );
+    let walked = Distances::lend(walk, context, |distances, context| {
+        walk_rows(
+            trails,
+            relationships.is_none(),
+            distances,
+            batch,
+            &mut expander,
+            context,
+            rest,
+        )
+    });
     expander.end(walked, context, rest)
 }
 
 fn walk_rows(
     trails: &Trails<'_>,
     are_ends_enough: bool,
+    mut distances: Option<&mut Distances>,
     batch: &Batch,
     expander: &mut RowExpander<'_>,
     context: &mut Context<'_>,
@@ -210,6 +214,11 @@ fn walk_rows(
     // Whether one node is reached from another is then the same for all rows.
     let is_of_ends_alone = by_reach && trails.each.is_empty() && walk.distinct_from.is_empty();
     let mut reached = HashMap::<_, _, foldhash::fast::RandomState>::default();
+    let steps = neighbours.types.as_ref().map(|types| Steps {
+        direction: walk.direction,
+        types,
+        max: trails.range.max,
+    });
     let mut reach = Reach::default();
     let mut search = DepthFirst::default();
     for (row, number) in (0..batch.rows).zip(0u32..) {
@@ -224,10 +233,14 @@ fn walk_rows(
         } else {
             None
         };
+        let guide = distances.as_deref_mut().zip(steps);
         if let Some(target) = target.filter(|_| is_of_ends_alone) {
-            let is_reached = match reached.entry((start, target)) {
-                Entry::Occupied(known) => *known.get(),
-                Entry::Vacant(unknown) => {
+            let is_reached = match (reached.entry((start, target)), guide) {
+                (Entry::Occupied(known), _) => *known.get(),
+                (Entry::Vacant(unknown), Some((distances, steps))) if start != target => {
+                    *unknown.insert(distances.connect(start, target, steps, context)?)
+                }
+                (Entry::Vacant(unknown), _) => {
                     let look = &mut |node, _: &mut Context<'_>| match node == target {
                         true => Ok(Flow::Stop),
                         false => Ok(Flow::More),
@@ -250,6 +263,7 @@ fn walk_rows(
             rest,
             number,
             target,
+            guide,
             is_reversed: trails.is_reversed,
         };
         let flow = match by_reach {
@@ -281,12 +295,21 @@ struct Found<'f, 'b, 'r> {
     number: u32,
     /// The node at which trails have to end, if it is bound.
     target: Option<NodeId>,
+    /// The distances to it, and by which steps.
+    guide: Option<(&'f mut Distances, Steps<'f>)>,
     is_reversed: bool,
 }
 
 impl Found<'_, '_, '_> {
     fn is_wanted(&self, end: NodeId) -> bool {
         self.target.is_none_or(|target| target == end)
+    }
+
+    /// Whether a trail that has come to a node by so many steps may still be wanted.
+    fn may_go_on(&self, node: NodeId, length: usize) -> bool {
+        self.guide
+            .as_ref()
+            .is_none_or(|(distances, steps)| distances.may_reach(node, steps.max - length as u32))
     }
 
     /// The end of a trail that has no relationships, or whose relationships are not needed.
@@ -335,9 +358,6 @@ impl Found<'_, '_, '_> {
     }
 }
 
-/// Looking for the relationships of a node takes about as long as so many steps.
-const LOOKUP_STEPS: usize = 8;
-
 /// Enumerates trails depth first. The steps still to be tried at each depth lie one after the other
 /// in one vector.
 #[derive(Default)]
@@ -346,7 +366,6 @@ struct DepthFirst {
     /// For each depth the place in `steps` of the next step to try.
     frames: Vec<usize>,
     path: Vec<RelationshipId>,
-    distances: Distances,
 }
 
 impl DepthFirst {
@@ -369,8 +388,8 @@ impl DepthFirst {
         if max == 0 || min > max {
             return Ok(Flow::More);
         }
-        if let Some(target) = found.target {
-            self.distances.aim_at(target);
+        if let (Some(target), Some((distances, steps))) = (found.target, &mut found.guide) {
+            distances.aim_at(target, *steps, context);
         }
         let (mut node, direction) = (start, trails.walk.direction);
         loop {
@@ -379,10 +398,8 @@ impl DepthFirst {
             let is_last = self.path.len() + 1 >= max as usize;
             let only = found.target.filter(|_| is_last);
             neighbours.between(node, only, row, direction, &mut self.steps, context)?;
-            if let (Some(_), Some(types)) = (found.target, &neighbours.types) {
-                let steps = LOOKUP_STEPS + self.steps.len() - begin;
-                self.distances
-                    .grow(steps, max - 1, direction, types, context)?;
+            if let Some((distances, steps)) = &mut found.guide {
+                distances.grow(self.steps.len() - begin, *steps, context)?;
             }
             context.charge_at_least("ExpandVariable", self.steps.len() * size_of::<Step>())?;
             if !is_last {
@@ -391,7 +408,7 @@ impl DepthFirst {
             } else if self.last_steps(begin, found, context)? == Flow::Stop {
                 return Ok(Flow::Stop);
             }
-            let Some(step) = self.next_step(found.target.map(|_| max)) else {
+            let Some(step) = self.next_step(found) else {
                 return Ok(Flow::More);
             };
             node = step.0;
@@ -423,8 +440,8 @@ impl DepthFirst {
         flow
     }
 
-    /// The next step to try; the path is taken back to where it begins. `length_max` is that of trails whose end is bound.
-    fn next_step(&mut self, length_max: Option<u32>) -> Option<Step> {
+    /// The next step to try; the path is taken back to where it begins.
+    fn next_step(&mut self, found: &Found<'_, '_, '_>) -> Option<Step> {
         loop {
             if self.steps.len() == *self.frames.last()? {
                 self.frames.pop();
@@ -432,10 +449,7 @@ impl DepthFirst {
                 continue;
             }
             let step = self.steps.pop()?;
-            let left = length_max.map(|max| max - 1 - self.path.len() as u32);
-            if left.is_none_or(|left| self.distances.may_reach(step.0, left))
-                && !self.path.contains(&step.1)
-            {
+            if found.may_go_on(step.0, self.path.len() + 1) && !self.path.contains(&step.1) {
                 return Some(step);
             }
         }

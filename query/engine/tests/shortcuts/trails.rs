@@ -4,20 +4,26 @@ use retrograph_graph::Reads;
 
 use super::Runner;
 
-#[test]
-fn trails_to_a_bound_node_are_those_of_all_that_end_there() {
-    let runner = Runner::new(&[
+fn graph() -> Runner {
+    Runner::new(&[
         "UNWIND range(0, 199) AS i CREATE (:N {i: i})",
         // With loops and parallel relationships; nothing leads to the last nodes.
         "MATCH (a:N) UNWIND [1, 2, 5, 7] AS k MATCH (b:N {i: (a.i * a.i * k + a.i * 3 + k - 1) % 197})
          CREATE (a)-[:R {k: k}]->(b), (b)-[:S {k: k}]->(a)",
-    ]);
+    ])
+}
+
+#[test]
+fn trails_to_a_bound_node_are_those_of_all_that_end_there() {
+    let runner = graph();
     let mut looks = [0, 0];
     for walk in [
         "-[r:R*1..6]->",
         "<-[r:R*0..5]-",
         "-[r:R*2..4]-",
         "-[r*3]-",
+        "((x)-[r:R]->(y) WHERE x.i <> y.i){1,6}",
+        "(()-[r:R]->()<-[:S]-()){1,2}",
         "-[r*..9 {k: 2}]->",
         "-[:R]->()-[r:R*..4]->",
     ] {
@@ -35,4 +41,40 @@ fn trails_to_a_bound_node_are_those_of_all_that_end_there() {
         assert_eq!(found[0], found[1], "{walk}");
     }
     assert!(looks[0] * 2 < looks[1], "{looks:?}");
+}
+
+#[test]
+fn a_bound_node_is_reached_if_it_is_among_all_that_are() {
+    let runner = graph();
+    for walk in [
+        "-[:R*1..3]->",
+        "<-[:R*0..2]-",
+        "-[:R*..2]-",
+        "-[:R*]->",
+        "-[:None*0..]->",
+    ] {
+        for pairs in [
+            "(a:N WHERE a.i % 99 = 0) MATCH (b:N)",
+            "(b:N WHERE b.i % 99 = 0) MATCH (a:N)",
+        ] {
+            let rows = runner.rows(&format!(
+                "MATCH {pairs} RETURN DISTINCT EXISTS {{ (a){walk}(b) }}, b IN COLLECT {{ MATCH (a){walk}(c) RETURN DISTINCT c }}"
+            ));
+            assert!(
+                rows.len() == 2 && rows.iter().all(|row| row[0] == row[1]),
+                "{pairs} {walk}"
+            );
+        }
+    }
+}
+
+#[test]
+fn distances_are_not_kept_beyond_a_write() {
+    let rows = graph().rows(
+        "MATCH (b:N {i: 199}) MATCH (a:N WHERE a.i < 20) CALL (a, b) {
+           FOREACH (once IN CASE a.i WHEN 19 THEN [1] ELSE [] END | CREATE (a)-[:R]->()-[:R]->(b))
+           RETURN EXISTS { (a)-[:R*]->(b) } AS is
+         } WITH a WHERE is RETURN a",
+    );
+    assert_eq!(rows.len(), 1);
 }

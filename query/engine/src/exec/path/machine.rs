@@ -6,6 +6,8 @@
 //! junctures are decided here, so every walk through the product graph from the first state to the last
 //! meets them.
 
+use std::collections::BTreeSet;
+
 use retrograph_graph::ids::{Direction, NodeId, TypeId};
 use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
@@ -13,6 +15,7 @@ use smallvec::SmallVec;
 use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
+use crate::exec::distances::Steps;
 use crate::exec::expand::Exclusions;
 use crate::exec::expression::{eval, used};
 use crate::exec::kernels::{self, Selected};
@@ -117,6 +120,36 @@ impl<'q> Machine<'q> {
             exclusions: Exclusions::new(walk, batch),
             batch,
             may_repeat: program.restriction == Restriction::Walk,
+        }
+    }
+
+    /// The types of all hops; empty if one takes any.
+    pub(super) fn types(&self) -> Vec<TypeId> {
+        let hops = self.lines.iter().flat_map(|line| &line.hops);
+        let types = hops.filter_map(|hop| hop.types.as_ref());
+        if types.clone().any(Vec::is_empty) {
+            return Vec::new();
+        }
+        Vec::from_iter(types.flatten().copied().collect::<BTreeSet<_>>())
+    }
+
+    /// Steps over these types, among which are those of each match.
+    pub(super) fn widest<'t>(&self, types: &'t [TypeId]) -> Steps<'t> {
+        let directions = self
+            .lines
+            .iter()
+            .flat_map(|line| &line.hops)
+            .map(|hop| hop.direction);
+        let lengths = self
+            .lines
+            .iter()
+            .map(|line| line.max.saturating_mul(line.hops.len() as u32));
+        Steps {
+            direction: directions
+                .reduce(|all, next| all.filter(|_| all == next))
+                .flatten(),
+            types,
+            max: lengths.fold(0, u32::saturating_add),
         }
     }
 

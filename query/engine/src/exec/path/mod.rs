@@ -15,6 +15,7 @@ use self::machine::{Edge, Iteration, Machine};
 use self::search::{Task, Visited, Visitor};
 use super::batch::Batch;
 use super::context::Context;
+use super::distances::Distances;
 use super::expand::node_of;
 use super::expression::{eval, used};
 use super::kernels::{self, Selected};
@@ -157,14 +158,17 @@ fn walk_rows<'q>(
             })
         };
         let stopped = match (backward, end) {
-            _ if program.takes_all() => every(
-                machine,
-                program.restriction,
-                start,
-                row,
-                context,
-                &mut visit,
-            )?,
+            _ if program.takes_all() => Distances::lend(walk, context, |distances, context| {
+                every(
+                    machine,
+                    program.restriction,
+                    start,
+                    end.zip(distances),
+                    row,
+                    context,
+                    &mut visit,
+                )
+            })?,
             (Some(backward), Some(end)) if start != end => {
                 let sides = Sides {
                     forward: machine,
@@ -201,16 +205,22 @@ fn walk_rows<'q>(
     Ok(Flow::More)
 }
 
-/// Enumerates all matches from a node depth first; gives whether no more rows are wanted.
+/// Enumerates all matches from a node depth first, but for those that cannot come to a bound end; gives whether no more rows are wanted.
 fn every(
     machine: &Machine<'_>,
     restriction: Restriction,
     start: NodeId,
+    end: Option<(NodeId, &mut Distances)>,
     row: usize,
     context: &mut Context<'_>,
     visit: &mut Visitor<'_>,
 ) -> Result<bool, QueryError> {
-    let last = machine.last();
+    let types = end.as_ref().map(|_| machine.types()).unwrap_or_default();
+    let (last, widest) = (machine.last(), machine.widest(&types));
+    let mut distances = end.map(|(end, distances)| {
+        distances.aim_at(end, widest, context);
+        distances
+    });
     // The edges still to be followed, those of each node passed behind a mark of where they begin.
     let mut open: Vec<Edge> = Vec::new();
     let mut begins: Vec<usize> = vec![0];
@@ -231,7 +241,14 @@ fn every(
         let Some(edge) = open.pop() else {
             break;
         };
-        if !may_follow(restriction, start, &path, &edge.steps) {
+        let left = widest
+            .max
+            .saturating_sub((path.len() + edge.steps.len()) as u32);
+        if distances
+            .as_ref()
+            .is_some_and(|distances| !distances.may_reach(edge.node, left))
+            || !may_follow(restriction, start, &path, &edge.steps)
+        {
             context.tick(1)?;
             continue;
         }
@@ -261,6 +278,9 @@ fn every(
         let begin = open.len();
         machine.edges(edge.node, edge.state, row, &mut open, context)?;
         open[begin..].reverse();
+        if let Some(distances) = &mut distances {
+            distances.grow(open.len() - begin, widest, context)?;
+        }
         let bytes = open.len() * size_of::<Edge>() + path.len() * 2 * size_of::<Step>();
         context.charge_at_least("ExpandPath", bytes)?;
     }
