@@ -410,7 +410,10 @@ pub(super) fn id_in(value: &Value, prefix: &str) -> Option<u64> {
 }
 
 fn node_id(value: &Value) -> Option<NodeId> {
-    id_in(value, "n:").map(NodeId)
+    match value {
+        Value::Node(node) => Some(node.id),
+        id => id_in(id, "n:").map(NodeId),
+    }
 }
 
 /// A count as the store keeps it.

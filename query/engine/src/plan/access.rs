@@ -17,6 +17,9 @@ use crate::functions::internal;
 /// What share of the nodes is expected to have a label whose name is computed.
 const COMPUTED_LABEL_SHARE: f64 = 0.1;
 
+/// How many ids a list is taken to have.
+pub(super) const IDS_ESTIMATED: f64 = 10.0;
+
 /// One way to find a node.
 #[derive(Clone, Debug)]
 pub struct Access {
@@ -130,23 +133,11 @@ fn seeks(schema: &dyn Schema, node: &PatternNode, candidates: &Candidates<'_>) -
         }
         if let Some(ids) = ids_of(&predicate.expression, node.slot, candidates.bound) {
             let rows = if matches!(predicate.expression, Expression::In(..)) {
-                10.0
+                IDS_ESTIMATED
             } else {
                 1.0
             };
-            found.push(Access {
-                operator: Operator::SeekNodeIds {
-                    node: node.slot,
-                    ids,
-                },
-                rows,
-                cost: rows,
-                label: None,
-                solved: Vec::new(),
-                narrowed: vec![place],
-                is_seek: true,
-                is_unique: false,
-            });
+            found.push(by_ids(node.slot, ids, rows, place));
         }
         for label in &node.labels {
             found.extend(index_seek(schema, node.slot, label, place, candidates));
@@ -171,6 +162,20 @@ fn seeks(schema: &dyn Schema, node: &PatternNode, candidates: &Candidates<'_>) -
         }
     }
     found
+}
+
+/// The seek for so many ids or nodes, which the predicate at a place names.
+pub(super) fn by_ids(node: Slot, ids: Expression, rows: f64, place: usize) -> Access {
+    Access {
+        operator: Operator::SeekNodeIds { node, ids },
+        rows,
+        cost: rows,
+        label: None,
+        solved: Vec::new(),
+        narrowed: vec![place],
+        is_seek: true,
+        is_unique: false,
+    }
 }
 
 /// Reads a predicate as a demand on the labels of a node by names that are known before it.

@@ -429,7 +429,7 @@ impl<'a> Solver<'a> {
         let mut starts = Vec::new();
         for (place, node) in self.graph.nodes.iter().enumerate() {
             if !self.is_bound(node.slot) {
-                let access = self.access(node);
+                let access = self.start(node);
                 starts.push(Move::Find(place, Box::new(access)));
             }
         }

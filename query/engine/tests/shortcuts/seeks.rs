@@ -105,3 +105,16 @@ fn receipts_of_the_edition_before_keep_their_scans() {
         }
     }
 }
+
+#[test]
+fn a_pattern_begins_at_the_nodes_of_a_list() {
+    let runner = Runner::new(&HISTORY);
+    let [sought, scanned] = ["a IN some", "coalesce(a IN some)"].map(|condition| {
+        runner.profile(&format!(
+            "MATCH (n:N {{x: 7}}) WITH collect(n) + collect(n) + [null, 1] AS some
+             MATCH (a)-->(b) WHERE {condition} RETURN b.i ORDER BY b.i"
+        ))
+    });
+    assert_eq!(sought.0, scanned.0);
+    assert!(!sought.0.is_empty() && sought.1 < 20);
+}

@@ -50,6 +50,27 @@ impl Solver<'_> {
         best
     }
 
+    /// The same where a pattern begins. There `node IN list` serves too: however long the list is, it beats a scan.
+    pub(super) fn start(&self, node: &PatternNode) -> Access {
+        let best = self.access(node);
+        if best.is_seek
+            || !self.setting.choose_order
+            || self.setting.schema.edition() < Edition::Seeks
+        {
+            return best;
+        }
+        let listed = self.testing(node.slot).find_map(|place| {
+            let Expression::In(item, list) = &self.graph.predicates[place].expression else {
+                return None;
+            };
+            let is_own = matches!(**item, Expression::Slot(slot) if slot == node.slot);
+            let is_known = is_steady(list) && !expression_reads(list).contains(&node.slot);
+            (is_own && is_known)
+                .then(|| access::by_ids(node.slot, (**list).clone(), access::IDS_ESTIMATED, place))
+        });
+        listed.unwrap_or(best)
+    }
+
     /// The open predicates that wait for nothing but a node.
     fn testing(&self, node: Slot) -> impl Iterator<Item = usize> {
         let waits = move |place: usize| {
