@@ -2,13 +2,14 @@
 
 use std::borrow::Cow;
 use std::hash::{BuildHasher, Hasher};
+use std::iter::repeat_n;
 use std::ops::Deref;
 use std::sync::Arc;
 
 use hashbrown::HashTable;
 use retrograph_graph::value::Value;
 
-use super::vector::{Vector, value_bytes};
+use super::vector::{Vector, are_shared, value_bytes};
 
 /// Numbers distinct keys 0, 1, 2 … in the order in which they first appear. A key is a fixed number
 /// of values; two keys are the same if their values are equivalent.
@@ -61,6 +62,20 @@ impl KeyTable {
                         *hash = joined(*hash, known[values.len().min(*code as usize)]);
                     }
                 }
+                Vector::Constant(value) => {
+                    let next = self.hash(value);
+                    hashes
+                        .iter_mut()
+                        .for_each(|hash| *hash = joined(*hash, next));
+                }
+                Vector::Any(values) => {
+                    let runs = values
+                        .chunk_by(are_shared)
+                        .flat_map(|run| repeat_n(self.hash(&run[0]), run.len()));
+                    for (hash, next) in hashes.iter_mut().zip(runs) {
+                        *hash = joined(*hash, next);
+                    }
+                }
                 column => {
                     for (row, hash) in hashes.iter_mut().enumerate() {
                         *hash = joined(*hash, self.hash(&column.value(row)));
@@ -97,7 +112,11 @@ impl KeyTable {
             .insert_unique(widened(hash), (hash, number), |(hash, _)| widened(*hash));
         self.keys
             .extend((0..self.width).map(|place| value(place).into_owned()));
-        self.bytes += 16 + self.keys[first..].iter().map(value_bytes).sum::<usize>();
+        let bytes = (first..self.keys.len()).map(|at| match at.checked_sub(self.width) {
+            Some(above) if are_shared(&self.keys[above], &self.keys[at]) => size_of::<Value>(),
+            _ => value_bytes(&self.keys[at]),
+        });
+        self.bytes += 16 + bytes.sum::<usize>();
         self.count += 1;
         (number, true)
     }
@@ -145,6 +164,7 @@ const fn widened(hash: u32) -> u64 {
 #[inline]
 fn are_equivalent(left: &Value, right: &Value) -> bool {
     matches!((left, right), (Value::String(left), Value::String(right)) if Arc::ptr_eq(left, right))
+        || are_shared(left, right)
         || left.equivalent(right)
 }
 

@@ -565,8 +565,22 @@ impl Vector {
             Self::Trails { trails, .. } => {
                 16 * rows + size_of::<Value>() * (rows + trails.relationships())
             }
-            Self::Any(values) => values.iter().map(value_bytes).sum(),
+            Self::Any(values) => {
+                let runs = values.chunk_by(are_shared);
+                runs.map(|run| value_bytes(&run[0]) + size_of_val(&run[1..]))
+                    .sum()
+            }
         }
+    }
+}
+
+/// Whether two values are one list or map in memory, as in the rows that were made of one.
+#[inline]
+pub(crate) fn are_shared(left: &Value, right: &Value) -> bool {
+    match (left, right) {
+        (Value::List(left), Value::List(right)) => Arc::ptr_eq(left, right),
+        (Value::Map(left), Value::Map(right)) => Arc::ptr_eq(left, right),
+        _ => false,
     }
 }
 

@@ -1,5 +1,7 @@
 //! Expressions that are not computed row by row.
 
+use retrograph_engine::RunOptions;
+
 use super::Runner;
 
 #[test]
@@ -67,5 +69,26 @@ fn a_subquery_that_reads_nothing_of_its_row_runs_once_for_each_view() {
     ] {
         let (rows, most) = runner.profile(&format!("MATCH (n:N) {text}"));
         assert_eq!((rows.len(), most <= 100), (values, runs_once), "{text}");
+    }
+}
+
+#[test]
+fn a_list_that_rows_share_is_not_charged_to_each() {
+    let options = RunOptions {
+        memory_bytes_max: Some(8 << 20),
+        ..RunOptions::default()
+    };
+    for step in [
+        "i, list, count(*) AS count",
+        "DISTINCT i, list",
+        "i, list ORDER BY i",
+    ] {
+        let text = format!(
+            "UNWIND [range(1, 2000), range(2, 2001)] AS list UNWIND list AS i WITH {step} RETURN size(list)"
+        );
+        assert_eq!(
+            Runner::new(&[]).run(&text, &options).unwrap().0.len(),
+            4_000
+        );
     }
 }
