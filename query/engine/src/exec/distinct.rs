@@ -54,6 +54,18 @@ impl DistinctState {
                         }
                     }
                 }
+                Vector::Dictionary { codes, values } => {
+                    // Null has the last place.
+                    let mut is_first = vec![true; values.len() + 1];
+                    for (row, number) in rows {
+                        let code = values.len().min(codes[row] as usize);
+                        if std::mem::take(&mut is_first[code])
+                            && self.keys.number(&[batch.get(*slot, row)]).1
+                        {
+                            kept.push(number);
+                        }
+                    }
+                }
                 column => {
                     for (row, number) in rows {
                         let is_new = match column.get(row) {

@@ -1,5 +1,6 @@
 //! Typed loops over flat vectors, each equal to the operator applied row by row.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use retrograph_graph::value::Value;
@@ -156,6 +157,16 @@ pub(crate) fn compare(
                 nulls: nulls.clone(),
             };
         }
+        (Vector::Float { .. }, Vector::Constant(Value::Int(right)))
+            if right.unsigned_abs() <= 1 << f64::MANTISSA_DIGITS =>
+        {
+            return compare(
+                comparison,
+                left,
+                &Vector::Constant(Value::Float(*right as f64)),
+                rows,
+            );
+        }
         (Vector::Float { values, nulls }, Vector::Constant(Value::Float(right))) => {
             let values = compare_slices(comparison, values, |_| *right);
             return Vector::Bool {
@@ -283,59 +294,80 @@ pub(crate) fn is_in(item: &Vector, list: &Vector, rows: usize) -> Result<Vector,
     map_pairs(item, list, rows, operators::is_in)
 }
 
-/// Integer arithmetic that is checked; `None` where it overflows or is not total, so that the
-/// operator itself says what is wrong.
+/// Integer arithmetic that is checked; `None` where it fails, so that the operator itself says what is wrong.
 fn int_loop(
     left: &[i64],
-    right: impl Fn(usize) -> i64,
+    right: &[i64],
     nulls: &Nulls,
-    operate: impl Fn(i64, i64) -> (i64, bool),
+    operate: impl Fn(i64, i64) -> Option<i64>,
 ) -> Option<Vec<i64>> {
-    let mut overflowed = false;
+    let mut has_failed = false;
     let values = left
         .iter()
+        .zip(right)
         .enumerate()
-        .map(|(row, &left)| {
-            let (value, overflow) = operate(left, right(row));
-            // A null row holds an arbitrary number, which may overflow without harm.
-            overflowed |= overflow && !nulls.as_ref().is_some_and(|nulls| nulls[row]);
-            value
-        })
-        .collect();
-    (!overflowed).then_some(values)
+        .map(|(row, (left, right))| {
+            let value = operate(*left, *right);
+            // A null row holds an arbitrary number, which may fail without harm.
+            has_failed |= value.is_none() && !nulls.as_ref().is_some_and(|nulls| nulls[row]);
+            value.unwrap_or(0)
+        });
+    let values = values.collect();
+    (!has_failed).then_some(values)
 }
 
-fn int_arithmetic(
-    operator: Arithmetic,
-    left: &[i64],
-    right: impl Fn(usize) -> i64,
-    nulls: &Nulls,
-) -> Option<Vec<i64>> {
-    match operator {
-        Arithmetic::Add => int_loop(left, right, nulls, i64::overflowing_add),
-        Arithmetic::Subtract => int_loop(left, right, nulls, i64::overflowing_sub),
-        Arithmetic::Multiply => int_loop(left, right, nulls, i64::overflowing_mul),
-        Arithmetic::Divide | Arithmetic::Modulo | Arithmetic::Power => None,
+/// The integers of a vector that has nothing else but nulls.
+fn ints(vector: &Vector, rows: usize) -> Option<(Cow<'_, [i64]>, &Nulls)> {
+    match vector {
+        Vector::Int { values, nulls } => Some((values.into(), nulls)),
+        Vector::Constant(Value::Int(value)) => Some((vec![*value; rows].into(), &None)),
+        _ => None,
     }
 }
 
-fn float_arithmetic(
+/// The same for numbers, as floats.
+fn floats(vector: &Vector, rows: usize) -> Option<(Cow<'_, [f64]>, &Nulls)> {
+    match vector {
+        Vector::Float { values, nulls } => Some((values.into(), nulls)),
+        Vector::Constant(Value::Float(value)) => Some((vec![*value; rows].into(), &None)),
+        _ => ints(vector, rows)
+            .map(|(values, nulls)| (values.iter().map(|value| *value as f64).collect(), nulls)),
+    }
+}
+
+/// Arithmetic of numbers that lie flat, unless it fails.
+fn flat_arithmetic(
     operator: Arithmetic,
-    left: &[f64],
-    right: impl Fn(usize) -> f64,
-) -> Option<Vec<f64>> {
-    let operate: fn(f64, f64) -> f64 = match operator {
-        Arithmetic::Add => |left, right| left + right,
-        Arithmetic::Subtract => |left, right| left - right,
-        Arithmetic::Multiply => |left, right| left * right,
-        Arithmetic::Divide | Arithmetic::Modulo | Arithmetic::Power => return None,
+    left: &Vector,
+    right: &Vector,
+    rows: usize,
+) -> Option<Vector> {
+    if matches!((left, right), (Vector::Constant(_), Vector::Constant(_))) {
+        return None;
+    }
+    if let Some(((left, nulls), (right, others))) = ints(left, rows).zip(ints(right, rows)) {
+        let nulls = merge_nulls(nulls, others);
+        let values = match operator {
+            Arithmetic::Add => int_loop(&left, &right, &nulls, i64::checked_add),
+            Arithmetic::Subtract => int_loop(&left, &right, &nulls, i64::checked_sub),
+            Arithmetic::Multiply => int_loop(&left, &right, &nulls, i64::checked_mul),
+            Arithmetic::Divide => int_loop(&left, &right, &nulls, i64::checked_div),
+            Arithmetic::Modulo => int_loop(&left, &right, &nulls, i64::checked_rem),
+            Arithmetic::Power => None,
+        }?;
+        return Some(Vector::Int { values, nulls });
+    }
+    let ((left, nulls), (right, others)) = (floats(left, rows)?, floats(right, rows)?);
+    let pairs = left.iter().zip(right.iter());
+    let values = match operator {
+        Arithmetic::Add => pairs.map(|(left, right)| left + right).collect(),
+        Arithmetic::Subtract => pairs.map(|(left, right)| left - right).collect(),
+        Arithmetic::Multiply => pairs.map(|(left, right)| left * right).collect(),
+        Arithmetic::Divide => pairs.map(|(left, right)| left / right).collect(),
+        Arithmetic::Modulo | Arithmetic::Power => return None,
     };
-    Some(
-        left.iter()
-            .enumerate()
-            .map(|(row, &left)| operate(left, right(row)))
-            .collect(),
-    )
+    let nulls = merge_nulls(nulls, others);
+    Some(Vector::Float { values, nulls })
 }
 
 /// Arithmetic.
@@ -345,43 +377,7 @@ pub(crate) fn arithmetic(
     right: &Vector,
     rows: usize,
 ) -> Result<Vector, QueryError> {
-    let flat = match (left, right) {
-        (Vector::Int { values, nulls }, Vector::Constant(Value::Int(right))) => {
-            int_arithmetic(operator, values, |_| *right, nulls).map(|values| Vector::Int {
-                values,
-                nulls: nulls.clone(),
-            })
-        }
-        (
-            Vector::Int { values, nulls },
-            Vector::Int {
-                values: others,
-                nulls: other_nulls,
-            },
-        ) => {
-            let nulls = merge_nulls(nulls, other_nulls);
-            int_arithmetic(operator, values, |row| others[row], &nulls)
-                .map(|values| Vector::Int { values, nulls })
-        }
-        (Vector::Float { values, nulls }, Vector::Constant(Value::Float(right))) => {
-            float_arithmetic(operator, values, |_| *right).map(|values| Vector::Float {
-                values,
-                nulls: nulls.clone(),
-            })
-        }
-        (
-            Vector::Float { values, nulls },
-            Vector::Float {
-                values: others,
-                nulls: other_nulls,
-            },
-        ) => float_arithmetic(operator, values, |row| others[row]).map(|values| Vector::Float {
-            values,
-            nulls: merge_nulls(nulls, other_nulls),
-        }),
-        _ => None,
-    };
-    match flat {
+    match flat_arithmetic(operator, left, right, rows) {
         Some(vector) => Ok(vector),
         None => map_pairs(left, right, rows, |left, right| {
             operators::arithmetic(operator, left, right)

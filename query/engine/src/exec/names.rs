@@ -1,4 +1,4 @@
-//! `type()` and `labels()` of many elements, as a dictionary: they have few distinct values.
+//! `id()`, `type()` and `labels()` of many elements. The last two have few distinct values, and come as a dictionary.
 
 use std::hash::Hash;
 
@@ -10,7 +10,7 @@ use super::context::Context;
 use super::vector::{NULL_ID, Vector};
 use crate::base::error::QueryError;
 
-/// The values of a function; none unless it is one of the two and each row has an element that exists.
+/// The values of a function; none unless it is one of these and each row has an element that exists.
 pub(super) fn of(
     function: &str,
     argument: &Vector,
@@ -18,6 +18,9 @@ pub(super) fn of(
     context: &Context<'_>,
 ) -> Result<Option<Vector>, QueryError> {
     match (function, argument) {
+        ("id", Vector::Nodes { ids, .. }) if !ids.contains(&NodeId(NULL_ID)) => Ok(Some(
+            Vector::ints(ids.iter().map(|id| id.0.cast_signed()).collect()),
+        )),
         ("type", Vector::Relationships { ids, view })
             if !ids.contains(&RelationshipId(NULL_ID)) =>
         {
@@ -41,7 +44,7 @@ pub(super) fn of(
                 |labels| Value::List(labels.iter().filter_map(name).collect()),
             )
         }
-        ("labels", Vector::NodeRange { first, view }) => of(
+        ("id" | "labels", Vector::NodeRange { first, view }) => of(
             function,
             &Vector::listed(*first, rows, *view),
             rows,

@@ -15,9 +15,9 @@ fn types_and_labels_of_a_batch_are_those_of_its_rows() {
         "MATCH (a {i: 7}) SET a:C CREATE (a)-[:T]->(:D) WITH a MATCH (n)-[r]->()",
         "AS OF VERSION 1 MATCH (n)-[r]->()",
     ] {
-        let alone = "CALL (n, r) { WITH n, r LIMIT 1 RETURN [labels(n), type(r)] AS alone }";
+        let alone = "CALL (n, r) { WITH n, r LIMIT 1 RETURN [id(n), labels(n), type(r)] AS alone }";
         let rows = runner.rows(&format!(
-            "{found} WITH n, r, [labels(n), type(r)] AS together {alone} RETURN together, alone"
+            "{found} WITH n, r, [id(n), labels(n), type(r)] AS together {alone} RETURN together, alone"
         ));
         assert!(
             rows.len() >= 100 && rows.iter().all(|row| row[0] == row[1]),
