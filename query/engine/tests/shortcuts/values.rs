@@ -92,3 +92,15 @@ fn a_list_that_rows_share_is_not_charged_to_each() {
         );
     }
 }
+
+/// By comparing each item with each, this would take 10¹¹ steps and more.
+#[test]
+fn long_lists_serve_as_sets() {
+    let runner = Runner::new(&[]);
+    let sizes = runner.rows(
+        "WITH range(1, 300000) AS one, range(200001, 600000) AS other
+         RETURN [set IN [apoc.coll.intersection(one, other), apoc.coll.subtract(one, other), apoc.coll.removeAll(one, other),
+           apoc.coll.disjunction(one, other), apoc.convert.toSet(one + other)] | size(set) / 100000], apoc.coll.containsAll(one, one)",
+    );
+    assert_eq!(sizes, runner.rows("RETURN [1, 2, 2, 5, 6], true"));
+}

@@ -13,8 +13,9 @@ use crate::base::types::Type;
 use crate::functions::exact_sum::Deviation;
 use crate::functions::procedures::with_arguments;
 use crate::functions::{Function, Procedure, overflow};
+pub(super) use shared::distinct;
 use shared::{
-    combinations, contains_all, counted, distinct, extreme, flattened, has, numbers, pairs,
+    among, combinations, contains_all, counted, extreme, flattened, has, numbers, pairs,
     pairs_with_offset, partitions, random_place, running_total, shuffled, sort_by_key, sorted,
     sorted_by, spliced, sum, with_counts, zipped,
 };
@@ -119,9 +120,10 @@ pub(super) fn functions() -> Vec<Function> {
                 let (Some(left), right) = (items(a, 0)?, items(a, 1)?.unwrap_or_default()) else {
                     return Ok(a.get(1).cloned().unwrap_or_default());
                 };
-                let alone = left.iter().filter(|item| !has(right, item));
+                let (in_left, in_right) = (among(left), among(right));
+                let alone = left.iter().filter(|item| !in_right(item));
                 Ok(distinct(
-                    alone.chain(right.iter().filter(|item| !has(left, item))),
+                    alone.chain(right.iter().filter(|item| !in_left(item))),
                 ))
             },
         ),
@@ -274,7 +276,8 @@ pub(super) fn functions() -> Vec<Function> {
                 let (Some(left), Some(right)) = (items(a, 0)?, items(a, 1)?) else {
                     return Ok(list_of([]));
                 };
-                Ok(distinct(left.iter().filter(|item| has(right, item))))
+                let in_right = among(right);
+                Ok(distinct(left.iter().filter(|item| in_right(item))))
             },
         ),
         entry(
@@ -431,10 +434,8 @@ pub(super) fn functions() -> Vec<Function> {
                 let Some(left) = items(a, 0)? else {
                     return Ok(Value::Null);
                 };
-                let right = items(a, 1)?.unwrap_or_default();
-                Ok(list_of(
-                    left.iter().filter(|item| !has(right, item)).cloned(),
-                ))
+                let in_right = among(items(a, 1)?.unwrap_or_default());
+                Ok(list_of(left.iter().filter(|item| !in_right(item)).cloned()))
             },
         ),
         entry(
@@ -566,8 +567,8 @@ pub(super) fn functions() -> Vec<Function> {
                 let Some(left) = items(a, 0)? else {
                     return Ok(Value::Null);
                 };
-                let right = items(a, 1)?.unwrap_or_default();
-                Ok(distinct(left.iter().filter(|item| !has(right, item))))
+                let in_right = among(items(a, 1)?.unwrap_or_default());
+                Ok(distinct(left.iter().filter(|item| !in_right(item))))
             },
         ),
         entry(

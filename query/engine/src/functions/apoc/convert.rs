@@ -222,13 +222,7 @@ pub(super) fn functions() -> Vec<Function> {
                 let Value::List(items) = to_list(&a[0]) else {
                     return Ok(Value::Null);
                 };
-                let mut kept: Vec<Value> = Vec::new();
-                for item in items.iter() {
-                    if !kept.iter().any(|one| one.equivalent(item)) {
-                        kept.push(item.clone());
-                    }
-                }
-                Ok(list_of(kept))
+                Ok(super::coll::distinct(items.iter()))
             },
         ),
         entry(

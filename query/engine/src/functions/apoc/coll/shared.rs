@@ -45,9 +45,15 @@ pub(super) fn counted(items: &[Value]) -> Vec<(&Value, usize)> {
     counts
 }
 
-pub(super) fn distinct<'v>(items: impl Iterator<Item = &'v Value>) -> Value {
+pub(crate) fn distinct<'v>(items: impl Iterator<Item = &'v Value>) -> Value {
     let mut seen = hashbrown::HashSet::new();
     list_of(items.filter(|&item| seen.insert(Item(item))).cloned())
+}
+
+/// Tells of many values whether a list has them.
+pub(super) fn among(items: &[Value]) -> impl Fn(&Value) -> bool {
+    let set: hashbrown::HashSet<_> = items.iter().map(Item).collect();
+    move |item| set.contains(&Item(item))
 }
 
 pub(super) fn has(items: &[Value], item: &Value) -> bool {
@@ -235,7 +241,7 @@ pub(super) fn contains_all(_: &mut CallContext<'_>, arguments: &[Value]) -> Outc
     let (Some(left), Some(right)) = (items(arguments, 0)?, items(arguments, 1)?) else {
         return Ok(Value::Bool(false));
     };
-    Ok(Value::Bool(right.iter().all(|item| has(left, item))))
+    Ok(Value::Bool(right.iter().all(among(left))))
 }
 
 pub(super) fn running_total(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
