@@ -3,30 +3,24 @@
 //!
 //! The store keeps no such statistics by version, so they are computed by a scan of the view. With
 //! `sample: n`, the APOC procedures look at the properties of every n-th element only, once they
-//! have seen [`LOOKED_AT_MIN`] of its kind; what `db.schema.nodeTypeProperties` says is of all.
+//! have seen a thousand of its kind; what `db.schema.nodeTypeProperties` says is of all.
 
 mod counts;
 mod observed;
+mod scan;
 mod sketch;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use retrograph_graph::ids::{KeyId, LabelId, NodeId};
+use retrograph_graph::GraphRead;
 use retrograph_graph::value::{Map, Value};
-use retrograph_graph::{GraphRead, ScanCursor};
 
 use super::procedures::{Sink, procedure, with_arguments};
 use super::{CallContext, Procedure, list, text};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::schema_items::{constraint_items, index_items, quoted};
 use crate::base::types::Type;
-
-/// How many elements are read at a time.
-const BATCH: usize = 1024;
-
-/// How many elements of a kind are looked at before sampling begins.
-const LOOKED_AT_MIN: u64 = 1_000;
 
 /// The properties of a group of elements.
 #[derive(Clone, Debug, Default)]
@@ -114,20 +108,6 @@ fn apoc_name(kind: &str) -> &'static str {
 }
 
 impl Group {
-    /// Counts one more element; whether its properties are to be looked at.
-    fn count(&mut self, step: u64) -> bool {
-        self.elements += 1;
-        self.elements <= LOOKED_AT_MIN || self.elements.is_multiple_of(step)
-    }
-
-    fn add(&mut self, read: &Names<'_>, properties: Vec<(KeyId, Value)>) {
-        for (key, value) in properties {
-            let (count, types) = self.properties.entry(read.key(key)).or_default();
-            *count += 1;
-            types.insert(type_of(&value));
-        }
-    }
-
     fn merge(&mut self, other: &Self) {
         self.elements += other.elements;
         for (key, (count, types)) in &other.properties {
@@ -138,65 +118,7 @@ impl Group {
     }
 }
 
-/// Names by number, in a view.
-struct Names<'r>(&'r retrograph_graph::ReadCatalog);
-
-impl Names<'_> {
-    fn key(&self, key: KeyId) -> Arc<str> {
-        self.0.key_name(key).unwrap_or_default()
-    }
-
-    fn labels(&self, labels: &[LabelId]) -> Vec<Arc<str>> {
-        let mut names: Vec<Arc<str>> = labels
-            .iter()
-            .filter_map(|label| self.0.label_name(*label))
-            .collect();
-        names.sort();
-        names
-    }
-}
-
 impl Shape {
-    /// Looks at a view; see the module for `step`.
-    fn of(read: &GraphRead, step: u64) -> Result<Self, QueryError> {
-        let mut shape = Self::default();
-        let catalog = read.catalog();
-        let names = Names(&catalog);
-        let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
-        while !cursor.is_done() {
-            found.clear();
-            read.scan_nodes(&mut cursor, BATCH, &mut found)?;
-            for id in &found {
-                if let Some(node) = read.node(*id)? {
-                    let group = shape.nodes.entry(names.labels(&node.labels())).or_default();
-                    if group.count(step) {
-                        group.add(&names, node.properties()?);
-                    }
-                }
-            }
-        }
-        let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
-        while !cursor.is_done() {
-            found.clear();
-            read.scan_relationships(&[], &mut cursor, BATCH, &mut found)?;
-            for (id, type_id, start, end) in &found {
-                let type_name = catalog.type_name(*type_id).unwrap_or_default();
-                if let Some(relationship) = read.relationship(*id)? {
-                    let group = shape.relationships.entry(type_name.clone()).or_default();
-                    if group.count(step) {
-                        group.add(&names, relationship.properties()?);
-                    }
-                }
-                let labels = |node: NodeId| -> Result<Vec<Arc<str>>, QueryError> {
-                    Ok(names.labels(&read.labels_of(node)?.unwrap_or_default()))
-                };
-                let key = (labels(*start)?, type_name, labels(*end)?);
-                *shape.between.entry(key).or_default() += 1;
-            }
-        }
-        Ok(shape)
-    }
-
     /// Leaves out the labels and types that a call does not ask for.
     fn only(mut self, config: Option<&Map>) -> Result<Self, QueryError> {
         let Some(config) = config else {
@@ -539,7 +461,7 @@ fn property_rows(
 }
 
 fn node_type_properties(context: &mut CallContext<'_>, sink: Sink<'_>) -> Result<(), QueryError> {
-    for (labels, group) in Shape::of(context.read, 1)?.nodes {
+    for (labels, group) in Shape::of_nodes(context, 1)?.nodes {
         let quoted: Vec<String> = labels
             .iter()
             .map(|label| format!(":{}", quoted(label)))
@@ -560,7 +482,7 @@ fn node_type_properties(context: &mut CallContext<'_>, sink: Sink<'_>) -> Result
 }
 
 fn rel_type_properties(context: &mut CallContext<'_>, sink: Sink<'_>) -> Result<(), QueryError> {
-    for (type_name, group) in Shape::of(context.read, 1)?.relationships {
+    for (type_name, group) in Shape::of(context, 1)?.relationships {
         let rel_type = text(format!(":{}", quoted(&type_name)));
         property_rows(&group, |key, types, mandatory| {
             sink(vec![rel_type.clone(), key, types, mandatory])
@@ -598,7 +520,7 @@ fn meta_data(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context.read, step_of(arguments)?)?.only(config_of(arguments))?;
+    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
     let ruled = Ruled::of(context.read);
     let groups = shape
         .by_label()
@@ -685,7 +607,7 @@ fn meta_schema(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context.read, step_of(arguments)?)?.only(config_of(arguments))?;
+    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
     let ruled = Ruled::of(context.read);
     let properties = |is_relationship: bool, name: &Arc<str>, group: &Group| {
         map(group.properties.iter().map(|(key, (_, types))| {

@@ -5,35 +5,22 @@ use std::sync::Arc;
 
 use retrograph_cypher::ast::ConstraintSort;
 use retrograph_graph::value::{Map, Value};
-use retrograph_graph::{GraphRead, ScanCursor};
 
-use super::{BATCH, Names, Sink, map, whole};
+use super::{Shape, Sink, map, whole};
 use crate::base::error::QueryError;
 use crate::base::schema_items::index_items;
 use crate::functions::{CallContext, in_use, list, text};
 
 /// How many relationships there are by type, by type and label of the start, and by type and label of the end.
-fn patterns(read: &GraphRead) -> Result<BTreeMap<String, u64>, QueryError> {
-    let catalog = read.catalog();
-    let names = Names(&catalog);
+fn patterns(context: &CallContext<'_>) -> Result<BTreeMap<String, u64>, QueryError> {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-    let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
-    while !cursor.is_done() {
-        found.clear();
-        read.scan_relationships(&[], &mut cursor, BATCH, &mut found)?;
-        for (_, type_id, start, end) in &found {
-            let name = catalog.type_name(*type_id).unwrap_or_default();
-            *counts.entry(format!("()-[:{name}]->()")).or_default() += 1;
-            for label in names.labels(&read.labels_of(*start)?.unwrap_or_default()) {
-                *counts
-                    .entry(format!("(:{label})-[:{name}]->()"))
-                    .or_default() += 1;
-            }
-            for label in names.labels(&read.labels_of(*end)?.unwrap_or_default()) {
-                *counts
-                    .entry(format!("()-[:{name}]->(:{label})"))
-                    .or_default() += 1;
-            }
+    for ((starts, name, ends), count) in Shape::of(context, u64::MAX)?.between {
+        let starts = starts
+            .iter()
+            .map(|label| format!("(:{label})-[:{name}]->()"));
+        let ends = ends.iter().map(|label| format!("()-[:{name}]->(:{label})"));
+        for pattern in starts.chain(ends).chain([format!("()-[:{name}]->()")]) {
+            *counts.entry(pattern).or_default() += count;
         }
     }
     Ok(counts)
@@ -50,7 +37,7 @@ pub(super) fn meta_stats(context: &mut CallContext<'_>, sink: Sink<'_>) -> Resul
     for (id, name) in &types {
         by_type.insert(name.clone(), whole(read.count_relationships(Some(*id))?));
     }
-    let patterns = map(patterns(read)?
+    let patterns = map(patterns(context)?
         .into_iter()
         .map(|(pattern, count)| (pattern.into(), whole(count))));
     let (by_label, by_type) = (

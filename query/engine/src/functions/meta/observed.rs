@@ -41,7 +41,7 @@ pub(super) fn nodes(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context.read, step_of(arguments)?)?.only(config_of(arguments))?;
+    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
     for (labels, group) in &shape.nodes {
         let name: String = labels
             .iter()
@@ -58,7 +58,7 @@ pub(super) fn relationships(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context.read, step_of(arguments)?)?.only(config_of(arguments))?;
+    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
     for (type_name, group) in &shape.relationships {
         let (mut sources, mut targets) = (BTreeSet::new(), BTreeSet::new());
         for (starts, between, ends) in shape.between.keys() {
