@@ -1,7 +1,8 @@
 """Asks Retrograph and Neo4j the queries of LDBC SNB Interactive v1 about one network, and prints a table in Markdown.
 
-The queries stand in snb/: complex reads (IC), short reads (IS) and inserts (INS). Both get the same texts and the same
-parameters through the same driver, one after the other, and all their answers are compared.
+The queries stand in snb/: complex reads (IC), short reads (IS) and inserts (INS). Those in everyday/ are of kinds
+that this benchmark lacks. Both get the same texts and the same parameters through the same driver, one after the other,
+and all their answers are compared.
 
     REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py --binary PROGRAM
 """

@@ -37,10 +37,14 @@ class Found:
 
 
 def queries() -> dict[str, str]:
-    """The texts of all queries by name: complex reads, short reads, inserts."""
-    texts = {file.stem: file.read_text() for file in (Path(__file__).parent / "snb").glob("*.cypher")}
-    kinds = {"IC": 14, "IS": 7, "INS": 8}
-    return {name: texts[name] for kind, count in kinds.items() for name in (f"{kind}{n + 1}" for n in range(count))}
+    """The texts of all queries by name: complex reads, short reads, everyday questions, inserts."""
+    here = Path(__file__).parent
+
+    def numbered(kind: str, count: int) -> list[Path]:
+        return [here / "snb" / f"{kind}{n + 1}.cypher" for n in range(count)]
+
+    files = numbered("IC", 14) + numbered("IS", 7) + sorted(here.glob("everyday/*.cypher")) + numbered("INS", 8)
+    return {file.stem: file.read_text() for file in files}
 
 
 def needed(text: str, values: Values) -> Values:
