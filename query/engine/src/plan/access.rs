@@ -41,6 +41,21 @@ pub struct Access {
     pub is_unique: bool,
 }
 
+impl Access {
+    /// Whether it seeks the items of a list that is not written out.
+    pub(super) fn is_of_unknown_list(&self) -> bool {
+        let list = match &self.operator {
+            Operator::SeekNodes {
+                seek: Seek::In(list),
+                ..
+            } => list,
+            Operator::SeekNodeIds { ids, .. } if self.rows > 1.0 => ids,
+            _ => return false,
+        };
+        !matches!(list, Expression::List(_))
+    }
+}
+
 /// Which predicates may serve a seek.
 pub struct Candidates<'a> {
     /// All predicates of the pattern.

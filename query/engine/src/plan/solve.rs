@@ -82,6 +82,8 @@ struct Solver<'a> {
     ordered: SlotSet,
     /// Whether shortest paths wait for what conditions on them read.
     is_patient: bool,
+    /// Whether a node was sought by a list of unknown length.
+    has_sought_list: bool,
 }
 
 /// What to do next.
@@ -118,6 +120,7 @@ impl<'a> Solver<'a> {
             steps: Vec::new(),
             ordered: SlotSet::new(),
             is_patient: true,
+            has_sought_list: false,
         }
     }
 
@@ -371,7 +374,8 @@ impl<'a> Solver<'a> {
                 continue;
             }
             let access = self.access(node);
-            if access.is_seek && self.setting.choose_order {
+            if access.is_seek && self.setting.choose_order && !self.pairs_lists(node.slot, &access)
+            {
                 let found = access.rows * (1.0 + self.connecting(node.slot));
                 let cost = self.rows * (1.0 + found);
                 offer(cost, Move::Find(place, Box::new(access)));
@@ -512,6 +516,7 @@ impl<'a> Solver<'a> {
         self.cost += self.rows * access.cost.max(access.rows);
         self.rows *= access.rows;
         self.bound.insert(node.slot);
+        self.has_sought_list |= access.is_of_unknown_list();
         if !access.is_seek {
             self.ordered.insert(node.slot);
         }

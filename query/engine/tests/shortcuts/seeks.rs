@@ -118,3 +118,23 @@ fn a_pattern_begins_at_the_nodes_of_a_list() {
     assert_eq!(sought.0, scanned.0);
     assert!(!sought.0.is_empty() && sought.1 < 20);
 }
+
+#[test]
+fn the_nodes_of_two_lists_are_not_paired() {
+    let runner = Runner::new(&[
+        "CREATE CONSTRAINT FOR (n:N) REQUIRE n.i IS UNIQUE",
+        "UNWIND range(0, 299) AS i CREATE (:N {i: i})",
+        "MATCH (a:N) UNWIND range(1, 30) AS k MATCH (b:N {i: (a.i + k) % 300}) CREATE (a)-[:R]->(b)",
+    ]);
+    for of in ["#.i", "id(#)", "elementId(#)", "#"] {
+        let [n, a, b] = ["n", "a", "b"].map(|node| of.replace('#', node));
+        let text = format!(
+            "MATCH (n:N) WITH collect({n}) AS some MATCH (a:N)-->(b:N) WHERE {a} IN some AND {b} IN some RETURN count(*)"
+        );
+        assert_eq!(
+            runner.profile(&text),
+            (runner.rows("RETURN 9000"), 9_000),
+            "{of}"
+        );
+    }
+}

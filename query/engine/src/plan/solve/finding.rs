@@ -71,6 +71,15 @@ impl Solver<'_> {
         listed.unwrap_or(best)
     }
 
+    /// Whether a seek would pair each node of one list with each of another, where one step leads there. No estimate says how
+    /// long the lists are, and that walk takes no more than the relationships of the first.
+    pub(super) fn pairs_lists(&self, node: Slot, access: &Access) -> bool {
+        self.setting.schema.edition() >= Edition::Seeks
+            && access.is_of_unknown_list()
+            && self.has_sought_list
+            && self.connecting(node) <= 1.0
+    }
+
     /// The open predicates that wait for nothing but a node.
     fn testing(&self, node: Slot) -> impl Iterator<Item = usize> {
         let waits = move |place: usize| {
