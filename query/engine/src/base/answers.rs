@@ -33,8 +33,8 @@ pub enum Edition {
     /// Other orders are weighed, too. Trails end at the labels of their relationships, and what steps and labels keep has a
     /// lower bound.
     Orders = 1,
-    /// Indexes serve OR and the first rows of an order, a pattern may begin at a list of nodes, and a hash join is taken
-    /// before a range with one end.
+    /// Indexes serve OR and the first rows of an order. A pattern may begin at a list of nodes, and pairs no two lists. A hash
+    /// join is taken before a range with one end. Walks within OPTIONAL MATCH, CALL and unread paths may give each end once.
     #[default]
     Seeks = 2,
 }

@@ -159,7 +159,7 @@ fn compile_in(
         step_count: 0,
         slot_names: binder.slots,
     };
-    rewrite::finish(&mut plan, binder.rewrites);
+    rewrite::finish(&mut plan, binder.rewrites, binder.schema.edition());
     Ok(Compiled {
         plan,
         warnings: binder.warnings,

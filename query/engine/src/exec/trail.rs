@@ -23,6 +23,7 @@ use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
 use super::trail_list::TrailList;
+use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::Slot;
 use crate::plan::operator::{Each, Walk};
@@ -219,7 +220,13 @@ fn walk_rows(
         types,
         max: trails.range.max,
     });
-    let mut reach = Reach::default();
+    let is_same = |slot: &Slot| matches!(batch.column(*slot), Vector::Absent | Vector::Constant(_));
+    let are_rows_alike =
+        batch.rows > 1 && batch.tags.is_none() && expander.live().iter().all(is_same);
+    let mut reach = Reach {
+        covered: (is_of_ends_alone && !walk.into && are_rows_alike).then(HashMap::default),
+        ..Reach::default()
+    };
     let mut search = DepthFirst::default();
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let Some(start) = node_of(batch.column(walk.from), row)? else {
@@ -233,7 +240,7 @@ fn walk_rows(
         } else {
             None
         };
-        let guide = distances.as_deref_mut().zip(steps);
+        let mut guide = distances.as_deref_mut().zip(steps);
         if let Some(target) = target.filter(|_| is_of_ends_alone) {
             let is_reached = match (reached.entry((start, target)), guide) {
                 (Entry::Occupied(known), _) => *known.get(),
@@ -256,6 +263,12 @@ fn walk_rows(
             }
         }
         if !neighbours.admits(start, row, context)? {
+            continue;
+        }
+        if let (true, Some(target), Some((distances, steps))) = (by_reach, target, &mut guide)
+            && trails.each.is_empty()
+            && !distances.connect(start, target, *steps, context)?
+        {
             continue;
         }
         let mut found = Found {
@@ -471,6 +484,8 @@ struct Reach {
     steps: Vec<Step>,
     /// For undirected walks: depth and branch by node.
     branches: HashMap<NodeId, (u32, RelationshipId), foldhash::fast::RandomState>,
+    /// Where it does not matter for which row an end is found: up to how many steps from a node earlier rows have found all.
+    covered: Option<HashMap<NodeId, u32, foldhash::fast::RandomState>>,
 }
 
 impl Reach {
@@ -495,12 +510,23 @@ impl Reach {
         if min == 0 && emit(start, context)? == Flow::Stop {
             return Ok(Flow::Stop);
         }
-        let mut depth = 0;
+        let (mut depth, mut passed) = (0, Vec::new());
         while depth < max && !self.frontier.is_empty() {
             depth += 1;
             self.next.clear();
             for at in 0..self.frontier.len() {
                 let node = self.frontier[at];
+                if let Some(covered) = &self.covered {
+                    let left = if max == u32::MAX {
+                        max
+                    } else {
+                        max - (depth - 1)
+                    };
+                    if covered.get(&node).is_some_and(|steps| *steps >= left) {
+                        continue;
+                    }
+                    passed.push((node, depth - 1, left));
+                }
                 self.steps.clear();
                 neighbours.of(node, row, direction, &mut self.steps, context)?;
                 for step in 0..self.steps.len() {
@@ -525,6 +551,19 @@ impl Reach {
                 }
             }
             std::mem::swap(&mut self.frontier, &mut self.next);
+        }
+        if let Some(covered) = &mut self.covered {
+            for (node, distance, left) in passed {
+                // The start is no end yet, and others may come to it.
+                let misses_start = !returned && (direction.is_none() || distance == 0);
+                let steps = if misses_start {
+                    left.min(distance.saturating_sub(1))
+                } else {
+                    left
+                };
+                let known = covered.entry(node).or_default();
+                *known = steps.max(*known);
+            }
         }
         Ok(Flow::More)
     }

@@ -9,8 +9,9 @@ use std::sync::Arc;
 use super::expression::{Expression, Slot, SubqueryResult};
 use super::liveness;
 use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
-use super::slots::{SlotSet, expression_reads};
+use super::slots::{SlotSet, Uses, expression_reads};
 use super::{Plan, fold, late, single_rows, visit};
+use crate::base::answers::Edition;
 use crate::functions::Aggregator;
 
 /// Which rewrites are made.
@@ -71,7 +72,7 @@ impl Rewrites {
 }
 
 /// Completes a plan: makes the rewrites, finds what blocking steps keep, numbers the steps.
-pub fn finish(plan: &mut Plan, rewrites: Rewrites) {
+pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
     plan.width = plan.slot_names.len();
     if rewrites.fold_constants {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| fold::pipeline(pipeline));
@@ -91,14 +92,33 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites) {
         each_pipeline(&mut plan.pipeline, &mut count_rows);
     }
     let columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
+    if rewrites.drop_unused && edition >= Edition::Seeks {
+        unused_paths(&mut plan.pipeline, &columns);
+    }
     liveness::mark(&mut plan.pipeline, columns, rewrites.drop_unused);
     if rewrites.ends_only {
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| ends_only(pipeline));
+        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
+            ends_only(pipeline, false, edition)
+        });
         exists_ends_only(&mut plan.pipeline);
     }
     let mut next = 0;
     number(&mut plan.pipeline, &mut next);
     plan.step_count = next;
+}
+
+/// Builds no path that is named and never read, so that its relationships are not needed either.
+fn unused_paths(pipeline: &mut Pipeline, columns: &SlotSet) {
+    let mut uses = Uses::default();
+    uses.pipeline(pipeline);
+    let is_unused = |(slot, value): &(Slot, Expression)| {
+        matches!(value, Expression::Path(_))
+            && !uses.reads.contains(slot)
+            && !columns.contains(slot)
+    };
+    each_pipeline(pipeline, &mut |pipeline| {
+        pipeline.steps.retain(|step| !matches!(&step.operator, Operator::Project(items) if !items.is_empty() && items.iter().all(is_unused)));
+    });
 }
 
 /// Has rows counted where a scan has given each an element that is counted, which then need not be carried along.
@@ -243,9 +263,14 @@ fn counts_rows(call: &AggregateCall, found: &[Slot]) -> bool {
 
 /// Marks the variable-length walks whose duplicates a later step drops: between the two stand only
 /// steps that treat equal rows alike, and nothing reads the relationships.
-fn ends_only(pipeline: &mut Pipeline) {
-    let mut drops_duplicates = false;
+fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, edition: Edition) {
     for step in pipeline.steps.iter_mut().rev() {
+        if let Operator::Optional { inner, .. } | Operator::Apply { inner, .. } = &mut step.operator
+            && drops_duplicates
+            && edition >= Edition::Seeks
+        {
+            ends_only(inner, true, edition);
+        }
         mark_ends_only(&mut step.operator, drops_duplicates);
         drops_duplicates = match &step.operator {
             Operator::Distinct(_) => true,

@@ -1,5 +1,6 @@
 //! Trails between two bound nodes.
 
+use rand::prelude::*;
 use retrograph_graph::Reads;
 
 use super::Runner;
@@ -77,4 +78,57 @@ fn distances_are_not_kept_beyond_a_write() {
          } WITH a WHERE is RETURN a",
     );
     assert_eq!(rows.len(), 1);
+}
+
+#[test]
+fn distinct_ends_are_found_without_all_trails() {
+    let runner = graph();
+    for found in [
+        "MATCH p = (a)-[:R*..7]->(b)",
+        "OPTIONAL MATCH (a)-[:R*..7]->(b)",
+        "CALL (a) { MATCH (a)-[:R*..7]->(b) RETURN b }",
+    ] {
+        let [ends, all] = ["DISTINCT b", "b, count(*) AS trails"].map(|kept| {
+            runner.profile(&format!(
+                "MATCH (a:N {{i: 3}}) {found} WITH {kept} RETURN b.i ORDER BY b.i"
+            ))
+        });
+        assert_eq!(ends.0, all.0, "{found}");
+        assert!(ends.1 <= 200 && all.1 > 2_000, "{found}");
+    }
+}
+
+#[test]
+fn many_starts_reach_together_what_each_does_and_in_that_order() {
+    let (mut random, mut work) = (StdRng::seed_from_u64(16), [0, 0]);
+    for links in 10..70 {
+        // From a forest, where no start is its own end, to a graph with many cycles.
+        let pairs =
+            Vec::from_iter((0..links).map(|_| [(); 2].map(|()| random.random_range(0..30))));
+        let runner = Runner::new(&[
+            "UNWIND range(0, 29) AS i CREATE (:N {i: i})",
+            &format!(
+                "UNWIND {pairs:?} AS pair MATCH (a {{i: pair[0]}}), (b {{i: pair[1]}}) CREATE (a)-[:R]->(b)"
+            ),
+        ]);
+        for walk in [
+            "-[*]->",
+            "-[*]-",
+            "<-[*..3]-",
+            "-[*..2]-",
+            "-[*..3]-",
+            "-[*..5]-",
+            "-[*0..2]-",
+        ] {
+            let found = [(0, "b.i"), (1, "b.i + 0 * a.i")].map(|(way, end)| {
+                let (rows, most) = runner.profile(&format!(
+                    "MATCH (a:N WHERE a.i < 12) MATCH (a){walk}(b) RETURN DISTINCT {end}"
+                ));
+                work[way] += most;
+                rows
+            });
+            assert_eq!(found[0], found[1], "{walk} {pairs:?}");
+        }
+    }
+    assert!(work[0] * 3 < work[1] * 2, "{work:?}");
 }
