@@ -158,27 +158,27 @@ pub(crate) fn eval<'b>(
             list,
             filter,
             map,
-        } => Cow::Owned(lists::comprehension(
-            *item,
-            list,
-            filter.as_deref(),
-            map.as_deref(),
-            batch,
-            context,
-        )?),
+        } => {
+            let (of, filter, map) = (
+                eval(list, batch, context)?,
+                filter.as_deref(),
+                map.as_deref(),
+            );
+            Cow::Owned(lists::in_parts(&of, batch, &mut |of, part| {
+                lists::comprehension(*item, of, filter, map, part, context)
+            })?)
+        }
         Expression::Quantified {
             quantifier,
             item,
             list,
             predicate,
-        } => Cow::Owned(lists::quantified(
-            *quantifier,
-            *item,
-            list,
-            predicate,
-            batch,
-            context,
-        )?),
+        } => {
+            let of = eval(list, batch, context)?;
+            Cow::Owned(lists::in_parts(&of, batch, &mut |of, part| {
+                lists::quantified(*quantifier, *item, of, predicate, part, context)
+            })?)
+        }
         Expression::Reduce {
             accumulator,
             initial,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use retrograph_graph::value::Value;
 
-use super::batch::Batch;
+use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::expression::{check_joined_bytes, eval, per_row, used};
 use super::kernels::{self, Selected};
@@ -29,14 +29,40 @@ fn not_a_list(value: &Value) -> QueryError {
     RuntimeError::type_error(format!("a list is needed here, not {}", value.type_name())).into()
 }
 
+/// The lists of several rows are unfolded together if they have no more items than this.
+const ITEMS_MAX: usize = 1 << 14;
+
+/// Has `work` compute a value for each row from its list, for so few rows at a time that their items take little memory.
+pub(super) fn in_parts(
+    lists: &Vector,
+    batch: &Batch,
+    work: &mut dyn FnMut(&Vector, &Batch) -> Result<Vector, QueryError>,
+) -> Result<Vector, QueryError> {
+    let length = |row| match lists {
+        Vector::Trails { trails, .. } => trails.get(row).len(),
+        _ => match &*lists.value(row) {
+            Value::List(items) => items.len(),
+            _ => 0,
+        },
+    };
+    if batch.rows == 1 || (0..batch.rows).map(length).sum::<usize>() <= ITEMS_MAX {
+        return work(lists, batch);
+    }
+    let mut values = Vector::Absent;
+    for half in all_rows(batch.rows).chunks(batch.rows.div_ceil(2)) {
+        let more = in_parts(&lists.gather(half), &batch.gather_all(half), work)?;
+        values.append(half[0] as usize, &more, half.len());
+    }
+    Ok(values)
+}
+
 fn unfold(
-    list: &Expression,
+    lists: &Vector,
     item: Slot,
     bodies: &[&Expression],
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Items, QueryError> {
-    let lists = eval(list, batch, context)?;
     let mut counts = Vec::with_capacity(batch.rows);
     let mut origins: Vec<u32> = Vec::new();
     let mut items: Vec<Value> = Vec::new();
@@ -73,14 +99,14 @@ fn unfold(
 /// `[item IN list WHERE filter | map]`.
 pub(crate) fn comprehension(
     item: Slot,
-    list: &Expression,
+    lists: &Vector,
     filter: Option<&Expression>,
     map: Option<&Expression>,
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
     let bodies: Vec<&Expression> = filter.iter().chain(&map).copied().collect();
-    let mut items = unfold(list, item, &bodies, batch, context)?;
+    let mut items = unfold(lists, item, &bodies, batch, context)?;
     if let Some(filter) = filter
         && items.batch.rows > 0
     {
@@ -116,12 +142,12 @@ pub(crate) fn comprehension(
 pub(crate) fn quantified(
     quantifier: Quantifier,
     item: Slot,
-    list: &Expression,
+    lists: &Vector,
     predicate: &Expression,
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
-    let items = unfold(list, item, &[predicate], batch, context)?;
+    let items = unfold(lists, item, &[predicate], batch, context)?;
     let truths = if items.batch.rows > 0 {
         match eval(predicate, &items.batch, context) {
             Ok(truths) => truths.into_owned(),

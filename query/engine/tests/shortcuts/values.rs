@@ -104,3 +104,13 @@ fn long_lists_serve_as_sets() {
     );
     assert_eq!(sizes, runner.rows("RETURN [1, 2, 2, 5, 6], true"));
 }
+
+#[test]
+fn long_lists_of_many_rows_keep_to_their_rows() {
+    let rows = Runner::new(&[]).rows(
+        "UNWIND range(1, 60) AS i WITH i, CASE WHEN i % 7 > 0 THEN range(1, i * 300) END AS list
+         RETURN [[x IN list WHERE x = i | -x], any(x IN list WHERE x > 9000)],
+           CASE WHEN i % 7 > 0 THEN [[-i], i > 30] ELSE [null, null] END",
+    );
+    assert!(rows.len() == 60 && rows.iter().all(|row| row[0] == row[1]));
+}
