@@ -255,7 +255,7 @@ mod tests {
         for end in 0..bytes.len() {
             assert!(Answers::decode(&bytes[..end]).is_err());
         }
-        let of_a_later_planner = [&bytes[..bytes.len() - 1], &[2]].concat();
+        let of_a_later_planner = [&bytes[..bytes.len() - 1], &[3]].concat();
         assert!(Answers::decode(&of_a_later_planner).is_err());
 
         // As they were before.
