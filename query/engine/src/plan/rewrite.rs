@@ -117,7 +117,10 @@ fn unused_paths(pipeline: &mut Pipeline, columns: &SlotSet) {
             && !columns.contains(slot)
     };
     each_pipeline(pipeline, &mut |pipeline| {
-        pipeline.steps.retain(|step| !matches!(&step.operator, Operator::Project(items) if !items.is_empty() && items.iter().all(is_unused)));
+        pipeline.steps.retain(|step| match &step.operator {
+            Operator::Project(items) => items.is_empty() || !items.iter().all(is_unused),
+            _ => true,
+        });
     });
 }
 
