@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use crate::plan::expression::{PathPart, Projection, SubqueryResult};
-use crate::plan::operator::{Creation, Seek, Update, Walk};
+use crate::plan::operator::{Creation, Ids, Seek, Update, Walk};
 use crate::plan::{Expression, Operator, Pipeline, Slot, Step};
 
 /// A set of slots.
@@ -192,9 +192,15 @@ fn operator_slots(operator: &Operator, slots: &mut Slots) {
         Operator::SeekRows(seek) => {
             seek.seek.expressions(&mut |of| expression_slots(of, slots));
         }
-        Operator::SeekNodeIds { ids: of, .. }
+        Operator::SeekNodeIds {
+            ids: Ids { value: of, .. },
+            ..
+        }
         | Operator::ScanLabels { names: of, .. }
-        | Operator::SeekRelationshipIds { ids: of, .. }
+        | Operator::SeekRelationshipIds {
+            ids: Ids { value: of, .. },
+            ..
+        }
         | Operator::Filter(of)
         | Operator::Skip(of)
         | Operator::Limit(of)

@@ -20,7 +20,7 @@ use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::functions::internal::names_of;
 use crate::plan::expression::LabelToken;
-use crate::plan::operator::StoredCount;
+use crate::plan::operator::{Ids, StoredCount};
 use crate::plan::{Expression, Slot};
 
 /// Draws pages of nodes from `page` and adds them to the expander as rows that extend `row`;
@@ -362,27 +362,21 @@ fn draw_labels(
 /// The nodes with these ids.
 pub(crate) fn by_id(
     node: Slot,
-    ids: &Expression,
+    ids: &Ids,
     batch: &Batch,
     live: &[Slot],
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let ids = Computed::of(ids, batch, context)?;
+    let values = Computed::of(&ids.value, batch, context)?;
     let mut expander = node_expander(node, batch, live, context);
     for (row, number) in (0..batch.rows).zip(0u32..) {
-        let mut wanted: Vec<NodeId> = match ids.get(row) {
-            Some(Value::List(items)) => items.iter().filter_map(node_id).collect(),
-            Some(value) => node_id(&value).into_iter().collect(),
-            None => {
-                if draw_every_node(&mut expander, number, context, rest)? == Flow::Stop {
-                    return Ok(Flow::Stop);
-                }
-                continue;
+        let Some(wanted) = wanted_ids(ids, values.get(row), node_id) else {
+            if draw_every_node(&mut expander, number, context, rest)? == Flow::Stop {
+                return Ok(Flow::Stop);
             }
+            continue;
         };
-        wanted.sort_unstable();
-        wanted.dedup();
         for id in wanted {
             if !context.read().node_exists(id)? {
                 continue;
@@ -394,6 +388,22 @@ pub(crate) fn by_id(
         }
     }
     expander.flush(context, rest)
+}
+
+/// The ids in what was computed for a row, ascending. None if the predicate fails on it, and is to be asked as in a scan.
+pub(super) fn wanted_ids<Id: Ord>(
+    ids: &Ids,
+    computed: Option<Value>,
+    id_of: fn(&Value) -> Option<Id>,
+) -> Option<Vec<Id>> {
+    let mut wanted = match computed? {
+        Value::List(items) => items.iter().filter_map(id_of).collect(),
+        value if ids.is_list && !value.is_null() => return None,
+        value => Vec::from_iter(id_of(&value)),
+    };
+    wanted.sort_unstable();
+    wanted.dedup();
+    Some(wanted)
 }
 
 /// Reads an id, given as a number or, with this prefix, as text.

@@ -10,10 +10,11 @@ use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
-use super::scan::{Computed, id_in};
+use super::scan::{Computed, id_in, wanted_ids};
 use crate::base::error::QueryError;
+use crate::plan::Slot;
 use crate::plan::expression::TypeToken;
-use crate::plan::{Expression, Slot};
+use crate::plan::operator::Ids;
 
 /// Where the relationships of a scan go.
 pub(crate) struct RelationshipScan {
@@ -153,7 +154,7 @@ fn add_other_way(ids: &mut Vec<RelationshipId>, starts: &mut Vec<NodeId>, ends: 
 /// The relationships with these ids.
 pub(crate) fn relationships_by_id(
     scan: &RelationshipScan,
-    ids: &Expression,
+    ids: &Ids,
     types: &[TypeToken],
     batch: &Batch,
     live: &[Slot],
@@ -163,7 +164,7 @@ pub(crate) fn relationships_by_id(
     let Some(types): Option<Vec<TypeId>> = context.types(types) else {
         return Ok(Flow::More);
     };
-    let ids = Computed::of(ids, batch, context)?;
+    let values = Computed::of(&ids.value, batch, context)?;
     let added = vec![
         Added::Relationships(scan.relationship, Vec::new()),
         Added::Nodes(scan.start, Vec::new()),
@@ -171,26 +172,20 @@ pub(crate) fn relationships_by_id(
     ];
     let mut expander = RowExpander::new(batch, live, context.view, added);
     for (row, number) in (0..batch.rows).zip(0u32..) {
-        let mut wanted: Vec<RelationshipId> = match ids.get(row) {
-            Some(Value::List(items)) => items.iter().filter_map(relationship_id).collect(),
-            Some(value) => relationship_id(&value).into_iter().collect(),
-            None => {
-                let drawn = draw_relationships(
-                    &mut expander,
-                    number,
-                    &types,
-                    scan.is_directed,
-                    context,
-                    rest,
-                );
-                if drawn? == Flow::Stop {
-                    return Ok(Flow::Stop);
-                }
-                continue;
+        let Some(wanted) = wanted_ids(ids, values.get(row), relationship_id) else {
+            if draw_relationships(
+                &mut expander,
+                number,
+                &types,
+                scan.is_directed,
+                context,
+                rest,
+            )? == Flow::Stop
+            {
+                return Ok(Flow::Stop);
             }
+            continue;
         };
-        wanted.sort_unstable();
-        wanted.dedup();
         for id in wanted {
             let Some((type_id, start, end)) = context.read().ends(id)? else {
                 continue;

@@ -8,7 +8,7 @@ use retrograph_graph::value::Value;
 use super::cost;
 use super::expression::{Comparison, Expression, KeyToken, LabelToken, Slot, StringTest};
 use super::graph::{PatternNode, Predicate};
-use super::operator::{Found, Operator, Seek, SeekRows};
+use super::operator::{Found, Ids, Operator, Seek, SeekRows};
 use super::rows::{self, RowsOf};
 use super::schema::{IndexInfo, Schema};
 use super::slots::SlotSet;
@@ -18,7 +18,7 @@ use crate::functions::internal;
 const COMPUTED_LABEL_SHARE: f64 = 0.1;
 
 /// How many ids a list is taken to have.
-pub(super) const IDS_ESTIMATED: f64 = 10.0;
+const IDS_ESTIMATED: f64 = 10.0;
 
 /// One way to find a node.
 #[derive(Clone, Debug)]
@@ -49,7 +49,7 @@ impl Access {
                 seek: Seek::In(list),
                 ..
             } => list,
-            Operator::SeekNodeIds { ids, .. } if self.rows > 1.0 => ids,
+            Operator::SeekNodeIds { ids, .. } if ids.is_list => &ids.value,
             _ => return false,
         };
         !matches!(list, Expression::List(_))
@@ -147,12 +147,7 @@ fn seeks(schema: &dyn Schema, node: &PatternNode, candidates: &Candidates<'_>) -
             });
         }
         if let Some(ids) = ids_of(&predicate.expression, node.slot, candidates.bound) {
-            let rows = if matches!(predicate.expression, Expression::In(..)) {
-                IDS_ESTIMATED
-            } else {
-                1.0
-            };
-            found.push(by_ids(node.slot, ids, rows, place));
+            found.push(by_ids(node.slot, ids, place));
         }
         for label in &node.labels {
             found.extend(index_seek(schema, node.slot, label, place, candidates));
@@ -179,8 +174,9 @@ fn seeks(schema: &dyn Schema, node: &PatternNode, candidates: &Candidates<'_>) -
     found
 }
 
-/// The seek for so many ids or nodes, which the predicate at a place names.
-pub(super) fn by_ids(node: Slot, ids: Expression, rows: f64, place: usize) -> Access {
+/// The seek for the ids or nodes that the predicate at a place names.
+pub(super) fn by_ids(node: Slot, ids: Ids, place: usize) -> Access {
+    let rows = if ids.is_list { IDS_ESTIMATED } else { 1.0 };
     Access {
         operator: Operator::SeekNodeIds { node, ids },
         rows,
@@ -374,7 +370,7 @@ fn mirrored(comparison: Comparison) -> Comparison {
 }
 
 /// Reads a predicate as a demand on the id of a node or a relationship.
-pub fn ids_of(predicate: &Expression, element: Slot, bound: &SlotSet) -> Option<Expression> {
+pub fn ids_of(predicate: &Expression, element: Slot, bound: &SlotSet) -> Option<Ids> {
     let is_id = |expression: &Expression| {
         matches!(expression, Expression::Call(function, arguments)
             if matches!(function.name, "id" | "elementId")
@@ -387,5 +383,8 @@ pub fn ids_of(predicate: &Expression, element: Slot, bound: &SlotSet) -> Option<
         _ => return None,
     };
     let is_known = super::slots::expression_reads(value).is_subset(bound);
-    is_known.then(|| (**value).clone())
+    is_known.then(|| Ids {
+        value: (**value).clone(),
+        is_list: matches!(predicate, Expression::In(..)),
+    })
 }

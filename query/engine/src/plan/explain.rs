@@ -189,7 +189,7 @@ impl Table<'_> {
                 ("ScanLabels", format!("({node}:${any}({names}))"))
             }
             Operator::SeekNodeIds { node, ids } => {
-                let ids = texts.expression(ids);
+                let ids = texts.expression(&ids.value);
                 (
                     "SeekNodeIds",
                     format!("({}) WITH id {ids}", texts.slot(*node)),
@@ -225,7 +225,7 @@ impl Table<'_> {
                 let arrow = if *directed { "->" } else { "-" };
                 let relationship = self.relationship(Some(*relationship), types, "");
                 let (start, end) = (texts.slot(*start), texts.slot(*end));
-                let ids = texts.expression(ids);
+                let ids = texts.expression(&ids.value);
                 (
                     "SeekRelationshipIds",
                     format!("({start})-{relationship}{arrow}({end}) WITH id {ids}"),

@@ -80,6 +80,15 @@ pub enum Seek {
     Prefix(Expression),
 }
 
+/// What a predicate demands of the id of an element.
+#[derive(Clone, Debug)]
+pub struct Ids {
+    /// An integer, an element id (a string) or an element; or a list of them.
+    pub value: Expression,
+    /// Whether it stands behind IN, where anything but a list or null is an error.
+    pub is_list: bool,
+}
+
 /// Where the relationships that a scan or seek finds go.
 #[derive(Clone, Copy, Debug)]
 pub struct FoundRelationship {
@@ -486,13 +495,12 @@ pub enum Operator {
     },
     /// The elements that the rows of an index or constraint find, for each row. May find too much.
     SeekRows(Box<SeekRows>),
-    /// The nodes with these ids, for each row: an integer, an element id (a string) or a list of
-    /// either, each node once. What is no id finds nothing; a predicate that follows judges what was found.
+    /// The nodes with these ids, for each row, each once. What is no id finds nothing; a predicate that follows judges what was found.
     SeekNodeIds {
         /// The node found.
         node: Slot,
         /// The ids.
-        ids: Expression,
+        ids: Ids,
     },
     /// A count as the store keeps it, for each row: the same as scanning and counting.
     CountStore {
@@ -519,7 +527,7 @@ pub enum Operator {
     /// for each row, and as often as scanning gives them.
     SeekRelationshipIds {
         /// The ids.
-        ids: Expression,
+        ids: Ids,
         /// The relationship found.
         relationship: Slot,
         /// Its start.

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::expression::{Expression, PathPart, Slot, SubqueryResult};
-use super::operator::{Creation, Each, Found, Operator, Pipeline, Seek, Update, Walk};
+use super::operator::{Creation, Each, Found, Ids, Operator, Pipeline, Seek, Update, Walk};
 use super::visit::{children, updated};
 
 /// A set of slots, in order so that plans are deterministic.
@@ -144,7 +144,10 @@ impl Uses {
                 }
                 seek.seek.expressions(&mut |value| self.expression(value));
             }
-            Operator::SeekNodeIds { node, ids }
+            Operator::SeekNodeIds {
+                node,
+                ids: Ids { value: ids, .. },
+            }
             | Operator::ScanLabels {
                 node, names: ids, ..
             } => {
@@ -167,7 +170,7 @@ impl Uses {
                 end,
                 ..
             } => {
-                self.expression(ids);
+                self.expression(&ids.value);
                 self.fills.extend([*relationship, *start, *end]);
             }
             Operator::Degree { walk, slot, .. } => {
@@ -395,9 +398,15 @@ pub fn operator_expressions<'o>(operator: &'o Operator, f: &mut dyn FnMut(&'o Ex
         Operator::SeekRows(seek) => seek.seek.expressions(f),
         Operator::InTransactions(call) => call.expressions().for_each(f),
         Operator::LoadCsv(load) => f(&load.url),
-        Operator::SeekNodeIds { ids, .. }
+        Operator::SeekNodeIds {
+            ids: Ids { value: ids, .. },
+            ..
+        }
         | Operator::ScanLabels { names: ids, .. }
-        | Operator::SeekRelationshipIds { ids, .. } => f(ids),
+        | Operator::SeekRelationshipIds {
+            ids: Ids { value: ids, .. },
+            ..
+        } => f(ids),
         Operator::ExpandVariable { each, .. } => {
             each.iter().for_each(|each| f(&each.test));
         }

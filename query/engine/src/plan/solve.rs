@@ -13,7 +13,7 @@ use super::access::{self, Access, Candidates};
 use super::cost;
 use super::expression::{Expression, LabelToken, Slot};
 use super::graph::{Length, PatternRelationship, QueryGraph};
-use super::operator::{Found, FoundRelationship, Operator, SeekRows, Step, Walk};
+use super::operator::{Found, FoundRelationship, Ids, Operator, SeekRows, Step, Walk};
 use super::rows::{self, RowAccess, RowsOf};
 use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
@@ -101,7 +101,7 @@ enum Move {
 #[derive(Clone)]
 enum RelationshipSeek {
     /// By ids that a predicate demands.
-    Ids(Box<Expression>),
+    Ids(Box<Ids>),
     /// By the rows of an index or constraint.
     Rows(Box<RowAccess>),
 }
@@ -470,7 +470,7 @@ impl<'a> Solver<'a> {
     }
 
     /// The ids that a predicate demands of a relationship.
-    fn relationship_ids(&self, slot: Slot) -> Option<Expression> {
+    fn relationship_ids(&self, slot: Slot) -> Option<Ids> {
         let open = self.graph.predicates.iter().zip(&self.placed);
         open.filter(|(predicate, placed)| !**placed && predicate.reads.contains(&slot))
             .find_map(|(predicate, _)| access::ids_of(&predicate.expression, slot, &self.bound))

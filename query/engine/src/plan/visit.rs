@@ -3,7 +3,7 @@
 use std::ops::Bound;
 
 use super::expression::{Expression, Projection, SubqueryResult};
-use super::operator::{CreateRelationship, Creation, Operator, Pipeline, Seek, Update};
+use super::operator::{CreateRelationship, Creation, Ids, Operator, Pipeline, Seek, Update};
 
 /// Calls `f` for each pipeline that stands directly within an operator, those of expressions left out.
 pub fn nested(operator: &mut Operator, f: &mut dyn FnMut(&mut Pipeline)) {
@@ -56,9 +56,15 @@ fn roots(operator: &mut Operator, f: &mut dyn FnMut(&mut Expression)) {
         Operator::SeekRows(seek) => seek.seek.expressions_mut(f),
         Operator::InTransactions(call) => call.expressions_mut().for_each(f),
         Operator::LoadCsv(load) => f(&mut load.url),
-        Operator::SeekNodeIds { ids, .. }
+        Operator::SeekNodeIds {
+            ids: Ids { value: ids, .. },
+            ..
+        }
         | Operator::ScanLabels { names: ids, .. }
-        | Operator::SeekRelationshipIds { ids, .. } => f(ids),
+        | Operator::SeekRelationshipIds {
+            ids: Ids { value: ids, .. },
+            ..
+        } => f(ids),
         Operator::ExpandVariable { each, .. } => {
             each.iter_mut().for_each(|each| f(&mut each.test));
         }

@@ -138,3 +138,26 @@ fn the_nodes_of_two_lists_are_not_paired() {
         );
     }
 }
+
+#[test]
+fn what_is_no_list_fails_behind_in_as_it_does_in_a_scan() {
+    let runner = Runner::new(&["CREATE (:N)-[:R]->(:N)"]);
+    for sought in ["a", "id(a)", "elementId(a)", "r", "id(r)", "elementId(r)"] {
+        for (value, is_answered) in [
+            ("'x'", false),
+            ("999999", false),
+            ("{}", false),
+            ("null", true),
+            ("['x']", true),
+        ] {
+            let text = format!(
+                "WITH {{some: {value}}} AS given MATCH (a)-[r]->() WHERE {sought} IN given.some RETURN a"
+            );
+            assert_eq!(
+                runner.run(&text, &RunOptions::default()).is_ok(),
+                is_answered,
+                "{text}"
+            );
+        }
+    }
+}

@@ -9,7 +9,7 @@ use crate::base::answers::Edition;
 use crate::plan::access::{self, Access, Candidates};
 use crate::plan::expression::{Comparison, Expression, Slot};
 use crate::plan::graph::{PatternNode, QueryGraph};
-use crate::plan::operator::{Operator, Pipeline, Seek, Step};
+use crate::plan::operator::{Ids, Operator, Pipeline, Seek, Step};
 use crate::plan::purity::is_steady;
 use crate::plan::slots::expression_reads;
 
@@ -59,16 +59,28 @@ impl Solver<'_> {
         {
             return best;
         }
-        let listed = self.testing(node.slot).find_map(|place| {
+        self.listed(node.slot)
+            .map_or(best, |(ids, place)| access::by_ids(node.slot, ids, place))
+    }
+
+    /// The list of a predicate `element IN list`, and the place of that.
+    pub(super) fn listed(&self, element: Slot) -> Option<(Ids, usize)> {
+        self.testing(element).find_map(|place| {
             let Expression::In(item, list) = &self.graph.predicates[place].expression else {
                 return None;
             };
-            let is_own = matches!(**item, Expression::Slot(slot) if slot == node.slot);
-            let is_known = is_steady(list) && !expression_reads(list).contains(&node.slot);
-            (is_own && is_known)
-                .then(|| access::by_ids(node.slot, (**list).clone(), access::IDS_ESTIMATED, place))
-        });
-        listed.unwrap_or(best)
+            let is_own = matches!(**item, Expression::Slot(slot) if slot == element);
+            let is_known = is_steady(list) && !expression_reads(list).contains(&element);
+            (is_own && is_known).then(|| {
+                (
+                    Ids {
+                        value: (**list).clone(),
+                        is_list: true,
+                    },
+                    place,
+                )
+            })
+        })
     }
 
     /// Whether a seek would pair each node of one list with each of another, where one step leads there. No estimate says how
