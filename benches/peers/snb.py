@@ -26,7 +26,8 @@ Results = dict[str, dict[str, Found]]
 
 LEGEND = (
     "Rows: in an answer, on average; an insert has one, which tells how much it made. "
-    "Bound: one read of memory for each row that scans, seeks and expands found; Retrograph's operators take so many times as long. "
+    "Bound: one read of memory for each row that scans, seeks and expands found, and each relationship that a search passed; "
+    "Retrograph's operators take so many times as long. "
     "Ratio: how many times Retrograph's median the other one is. *: fewer calls than asked for, as time ran out."
 )
 

@@ -82,8 +82,7 @@ def profile(asked: Session, text: str, questions: Iterable[Values], found: Found
         for operator in operators:
             operators += operator.get("children", [])
             found.nanoseconds += operator["args"].get("Time", 0)
-            if operator["operatorType"].startswith(("Scan", "Seek", "Expand", "Degree")):
-                found.touched += operator["rows"]
+            found.touched += operator["dbHits"]
 
 
 @dataclass

@@ -105,6 +105,8 @@ pub struct StepProfile {
     pub page_hits: u64,
     /// How often it read a row of the store.
     pub store_reads: u64,
+    /// The relationships that it looked at in a search for paths.
+    pub passed: u64,
 }
 
 /// A remark on the text of a query.

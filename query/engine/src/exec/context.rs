@@ -578,6 +578,15 @@ impl<'a> Context<'a> {
         }
     }
 
+    /// The same for a node in a search for paths, with so many relationships.
+    #[inline]
+    pub(crate) fn pass(&mut self, relationships: usize) -> Result<(), QueryError> {
+        if let Some(profiler) = &mut self.profiler {
+            profiler.count_passed(relationships);
+        }
+        self.tick(1 + relationships)
+    }
+
     #[cold]
     fn check(&mut self) -> Result<(), QueryError> {
         self.note_work();

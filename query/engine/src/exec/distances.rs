@@ -126,7 +126,7 @@ impl Distances {
                         open.push_back((next, left - 1));
                     }
                 })?;
-            context.tick(1 + passed)?;
+            context.pass(passed)?;
             self.grow(passed, steps, context)?;
         }
         Ok(is_found)
@@ -172,7 +172,7 @@ impl Distances {
                 })?;
             self.open.pop_front();
             (self.credit, self.price) = (credit, 0);
-            context.tick(degree as usize)?;
+            context.pass(degree as usize)?;
         }
         Ok(())
     }

@@ -58,6 +58,13 @@ impl Profiler {
         }
     }
 
+    /// Counts relationships that the running step looks at in a search.
+    pub(super) fn count_passed(&mut self, relationships: usize) {
+        if let Some(step) = self.steps.get_mut(self.current) {
+            step.done.passed += relationships as u64;
+        }
+    }
+
     /// Changes what the running step holds.
     pub(super) fn hold(&mut self, change: impl FnOnce(usize) -> usize) {
         if let Some(step) = self.steps.get_mut(self.current) {

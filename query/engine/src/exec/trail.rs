@@ -124,7 +124,7 @@ impl<'q> Neighbours<'q> {
                 .expand_into(node, direction, types, other, add)?,
             None => context.read().expand(node, direction, types, add)?,
         }
-        context.tick(1 + steps.len() - before)?;
+        context.pass(steps.len() - before)?;
         for (each, slots) in &self.each {
             if steps.len() == before {
                 break;

@@ -75,6 +75,7 @@ struct Line {
     memory: String,
     pages: String,
     reads: String,
+    passed: String,
 }
 
 /// A title, the cell of a line, and whether it holds numbers.
@@ -107,6 +108,7 @@ impl Table<'_> {
             memory: count(|done| done.memory_bytes).unwrap_or_default(),
             pages: count(|done| done.page_hits).unwrap_or_default(),
             reads: count(|done| done.store_reads).unwrap_or_default(),
+            passed: count(|done| done.passed).unwrap_or_default(),
             time: done.map_or(String::new(), |done| {
                 format!("{:.3}", done.time.as_secs_f64() * 1e3)
             }),
@@ -630,6 +632,12 @@ impl Table<'_> {
             columns.push(("bytes", |line| &line.memory, true));
             columns.push(("pages", |line| &line.pages, true));
             columns.push(("reads", |line| &line.reads, true));
+        }
+        if self
+            .profile
+            .is_some_and(|steps| steps.iter().any(|done| done.passed > 0))
+        {
+            columns.push(("passed", |line| &line.passed, true));
         }
         let cells: Vec<Vec<String>> = std::iter::once(
             columns

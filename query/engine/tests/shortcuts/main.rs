@@ -56,6 +56,22 @@ impl Runner {
             .expect(text);
         (rows, most_rows(&summary))
     }
+
+    /// The rows of a query, and how many relationships its searches passed.
+    fn search(&self, text: &str) -> (Rows, u64) {
+        let (rows, summary) = self
+            .run(&format!("PROFILE {text}"), &RunOptions::default())
+            .expect(text);
+        (
+            rows,
+            summary
+                .profile
+                .iter()
+                .flatten()
+                .map(|step| step.passed)
+                .sum(),
+        )
+    }
 }
 
 fn most_rows(summary: &Summary) -> u64 {

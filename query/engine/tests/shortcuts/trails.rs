@@ -132,3 +132,21 @@ fn many_starts_reach_together_what_each_does_and_in_that_order() {
     }
     assert!(work[0] * 3 < work[1] * 2, "{work:?}");
 }
+
+#[test]
+fn a_profile_tells_what_a_search_passed() {
+    let runner = Runner::new(&["CREATE (:A)-[:R]->()-[:R]->()-[:R]->(:B)"]);
+    for path in [
+        "shortestPath((a)-[*]->(b))",
+        "ANY SHORTEST (a)-->+(b)",
+        "(a)-[*]->()",
+    ] {
+        assert_eq!(
+            runner
+                .search(&format!("MATCH (a:A), (b:B) MATCH p = {path} RETURN p"))
+                .1,
+            3,
+            "{path}"
+        );
+    }
+}

@@ -45,6 +45,8 @@ struct Step {
     milliseconds: Option<f64>,
     /// The memory that it held, the pages that it found, and the rows of the store that it read.
     used: [i64; 3],
+    /// The relationships that it looked at in a search for paths.
+    passed: Option<i64>,
 }
 
 /// The plan of a result, and the key under which it is told; nothing if none was asked for.
@@ -111,6 +113,7 @@ fn read(text: &str) -> Vec<Step> {
                 estimated: estimated.and_then(|number| number.parse().ok()),
                 rows: number(rows_end).and_then(|number| number.parse().ok()),
                 milliseconds: number(time_end).and_then(|number| number.parse().ok()),
+                passed: number(end("passed")).and_then(|number| number.parse().ok()),
                 used: ["bytes", "pages", "reads"].map(|title| {
                     number(end(title))
                         .and_then(|it| it.parse().ok())
@@ -158,7 +161,11 @@ fn operator(step: Step, children: Vec<Value>, is_profiled: bool) -> Map {
         put("EstimatedRows", Value::Float(estimated));
     }
     let rows = step.rows.unwrap_or_default();
-    let hits = if reads { rows } else { 0 };
+    let hits = if reads {
+        rows.max(step.passed.unwrap_or_default())
+    } else {
+        0
+    };
     let nanoseconds = (step.milliseconds.unwrap_or_default() * 1e6) as i64;
     let [memory, pages, store_reads] = step.used.map(Value::Int);
     if is_profiled {
@@ -243,6 +250,16 @@ Return       ö, x AS y
         assert_eq!(filter["time"], Value::Int(15_000));
         assert_eq!(filter["pageCacheHits"], Value::Int(7));
         assert_eq!(filter["pageCacheMisses"], Value::Int(40));
+    }
+
+    #[test]
+    fn the_hits_of_a_search_are_the_relationships_that_it_passed() {
+        let table = "\
+operator      details      estimated  rows     ms  bytes  pages  reads  passed
+ShortestPath  (a)-[*]-(b)          1     1  0.120      0      7      0     512
+";
+        let tree = pipeline(&mut read(table).into_iter().peekable(), 0, true).expect("a tree");
+        assert_eq!(tree["dbHits"], Value::Int(512));
     }
 
     #[test]

@@ -277,7 +277,7 @@ impl<'q> Machine<'q> {
                 }
             })?;
         context.charge_at_least("ExpandPath", found.len() * size_of::<Step>())?;
-        context.tick(1 + found.len())?;
+        context.pass(found.len())?;
         if hop.tests.is_empty() || found.is_empty() {
             return Ok(());
         }
