@@ -6,6 +6,7 @@
 //! shortestPath() is.
 
 mod machine;
+mod product;
 mod search;
 
 use retrograph_graph::ids::{NodeId, RelationshipId};
@@ -18,6 +19,7 @@ use super::context::Context;
 use super::distances::Distances;
 use super::expand::node_of;
 use super::expression::{eval, used};
+use super::kept::filters_on;
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
@@ -119,6 +121,7 @@ fn walk_rows<'q>(
 ) -> Result<Flow, QueryError> {
     let Paths { walk, program, .. } = paths;
     let mut bidirectional = BidirectionalSearch::default();
+    let filters = filters_on(walk.to, rest.steps());
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let Some(start) = node_of(batch.column(walk.from), row)? else {
             continue;
@@ -157,7 +160,7 @@ fn walk_rows<'q>(
                 Visited::Counts
             })
         };
-        let stopped = match (backward, end) {
+        let flow = match (backward, end) {
             _ if program.takes_all() => Distances::lend(walk, context, |distances, context| {
                 every(
                     machine,
@@ -190,22 +193,28 @@ fn walk_rows<'q>(
                     machine,
                     row,
                     start,
-                    end,
                     select: program.select,
                     restriction: program.restriction,
                     counts_every_path: program.whole.is_empty(),
                 };
-                search::search(&task, context, &mut visit)?
+                Distances::lend(walk, context, |distances, context| {
+                    match end.zip(distances) {
+                        Some((end, distances)) => {
+                            search::to_one(&task, end, distances, context, &mut visit)
+                        }
+                        None => search::to_all(&task, (walk.to, &filters), context, &mut visit),
+                    }
+                })?
             }
         };
-        if stopped {
+        if flow == Flow::Stop {
             return Ok(Flow::Stop);
         }
     }
     Ok(Flow::More)
 }
 
-/// Enumerates all matches from a node depth first, but for those that cannot come to a bound end; gives whether no more rows are wanted.
+/// Enumerates all matches from a node depth first, but for those that cannot come to a bound end.
 fn every(
     machine: &Machine<'_>,
     restriction: Restriction,
@@ -214,7 +223,7 @@ fn every(
     row: usize,
     context: &mut Context<'_>,
     visit: &mut Visitor<'_>,
-) -> Result<bool, QueryError> {
+) -> Result<Flow, QueryError> {
     let types = end.as_ref().map(|_| machine.types()).unwrap_or_default();
     let (last, widest) = (machine.last(), machine.widest(&types));
     let mut distances = end.map(|(end, distances)| {
@@ -271,7 +280,7 @@ fn every(
                 passed: &passed,
             };
             if visit(found, context)? == Visited::Stop {
-                return Ok(true);
+                return Ok(Flow::Stop);
             }
             continue;
         }
@@ -284,7 +293,7 @@ fn every(
         let bytes = open.len() * size_of::<Edge>() + path.len() * 2 * size_of::<Step>();
         context.charge_at_least("ExpandPath", bytes)?;
     }
-    Ok(false)
+    Ok(Flow::More)
 }
 
 /// A program of one repeated relationship, from both of its ends.
@@ -319,7 +328,7 @@ fn both_sides(
     bidirectional: &mut BidirectionalSearch,
     context: &mut Context<'_>,
     visit: &mut Visitor<'_>,
-) -> Result<bool, QueryError> {
+) -> Result<Flow, QueryError> {
     let max = paths
         .program
         .segments
@@ -342,10 +351,10 @@ fn both_sides(
             passed: &passed,
         };
         if visit(found, context)? == Visited::Stop {
-            return Ok(true);
+            return Ok(Flow::Stop);
         }
     }
-    Ok(false)
+    Ok(Flow::More)
 }
 
 /// The nodes that a line of relationships leads to.

@@ -1,0 +1,86 @@
+//! Searches for the shortest paths, and for one path to each end.
+
+use rand::prelude::*;
+
+use super::Runner;
+
+/// Nodes between which relationships of two types are drawn, loops and parallel ones too.
+fn random_graph(nodes: u32, links: u64) -> Runner {
+    let mut random = StdRng::seed_from_u64(links);
+    let links = Vec::from_iter(
+        (0..links).map(|_| [nodes, nodes, 2].map(|end| random.random_range(0..end))),
+    );
+    Runner::new(&[
+        &format!("UNWIND range(0, {nodes} - 1) AS i CREATE (:N {{i: i}})"),
+        &format!(
+            "UNWIND {links:?} AS link MATCH (a {{i: link[0]}}), (b {{i: link[1]}}) CREATE (a)-[:$(['R', 'S'][link[2]])]->(b)"
+        ),
+    ])
+}
+
+#[test]
+fn the_shortest_paths_are_the_first_of_all() {
+    for links in 8..24 {
+        let runner = random_graph(12, links);
+        for walk in [
+            "--{1,5}",
+            "--{2,5}",
+            "-->{0,7}",
+            "(()--()-->()){1,2}()--{0,1}",
+        ] {
+            let lengths = |found: &str, kept: &str| {
+                runner.rows(&format!(
+                    "{found} WITH a, b, length(p) AS n ORDER BY n
+                     WITH a, b, collect(n) AS lengths, collect(DISTINCT n) AS kinds RETURN a.i, b.i, {kept} ORDER BY a.i, b.i"
+                ))
+            };
+            for (search, kept) in [
+                ("ANY SHORTEST", "lengths[..1]"),
+                ("SHORTEST 4", "lengths[..4]"),
+                ("ALL SHORTEST", "[n IN lengths WHERE n = kinds[0]]"),
+                ("SHORTEST 3 GROUPS", "[n IN lengths WHERE n IN kinds[..3]]"),
+            ] {
+                let expected = lengths(&format!("MATCH p = (a){walk}(b)"), kept);
+                let found = ["(a)", "(a), (b)"].map(|bound| {
+                    let found = format!("MATCH {bound} MATCH p = {search} (a){walk}(b)");
+                    assert_eq!(lengths(&found, "lengths"), expected, "{links}: {found}");
+                    runner.rows(&format!(
+                        "{found} RETURN a.i, b.i, collect(p) ORDER BY a.i, b.i"
+                    ))
+                });
+                // What a search to one end leaves out does not change its choice.
+                assert!(
+                    search.starts_with('A') || found[0] == found[1],
+                    "{links}: {search} {walk}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_group_is_whole_where_shorter_paths_do_not_count() {
+    let runner = Runner::new(&[
+        "CREATE (a:A)-[:R]->(b:B), (a)-[:R]->()-[:R]->(y)-[:R]->(b), (a)-[:R]->(y), (a)-[:R]->()-[:R]->()-[:R]->(b)",
+    ]);
+    for search in ["ALL SHORTEST", "SHORTEST 2 GROUPS", "SHORTEST 9"] {
+        let text = format!(
+            "MATCH (a:A), (b:B) MATCH p = {search} ((a)-[r]->+(b) WHERE size(r) > 2) RETURN p"
+        );
+        assert_eq!(runner.rows(&text).len(), 2, "{search}");
+    }
+}
+
+#[test]
+fn a_search_passes_no_more_of_the_graph_than_it_needs() {
+    let runner = random_graph(2_000, 20_000);
+    for rest in [
+        "MATCH (b:N {i: 2}) MATCH p = SHORTEST 3 (a)-->+(b) RETURN p",
+        "MATCH (b:N {i: 2}) MATCH p = ALL SHORTEST (a)-[:R]->()-->+(b) RETURN p",
+        "MATCH p = ANY SHORTEST (a)--+(a) RETURN p",
+        "MATCH p = ALL SHORTEST (a)-->+(b) RETURN p LIMIT 5",
+    ] {
+        let (rows, passed) = runner.search(&format!("MATCH (a:N {{i: 1}}) {rest}"));
+        assert!(!rows.is_empty() && passed < 8_000, "{rest}: {passed}");
+    }
+}
