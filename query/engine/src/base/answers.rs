@@ -35,8 +35,11 @@ pub enum Edition {
     Orders = 1,
     /// Indexes serve OR and the first rows of an order. A pattern may begin at a list of nodes, and pairs no two lists. A hash
     /// join is taken before a range with one end. Walks within OPTIONAL MATCH, CALL and unread paths may give each end once.
-    #[default]
     Seeks = 2,
+    /// Quantified patterns, walks of two relationships or more, and those of which the least length is wanted may give each end
+    /// once. A pattern may begin at a list of relationships.
+    #[default]
+    Ends = 3,
 }
 
 /// An index with how many different values it had.
@@ -196,6 +199,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         0 => Ok(Edition::Greedy),
         1 => Ok(Edition::Orders),
         2 => Ok(Edition::Seeks),
+        3 => Ok(Edition::Ends),
         found => Err(DecodeError::Unknown {
             what,
             found,
@@ -255,7 +259,8 @@ mod tests {
         for end in 0..bytes.len() {
             assert!(Answers::decode(&bytes[..end]).is_err());
         }
-        let of_a_later_planner = [&bytes[..bytes.len() - 1], &[3]].concat();
+        let of_a_later_planner =
+            [&bytes[..bytes.len() - 1], &[Edition::default() as u8 + 1]].concat();
         assert!(Answers::decode(&of_a_later_planner).is_err());
 
         // As they were before.

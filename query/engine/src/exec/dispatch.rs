@@ -208,8 +208,10 @@ pub(super) fn operate(
             program,
             relationships,
             reversed,
+            ends_only,
         } => {
             let paths = path::Paths {
+                only_ends: *ends_only,
                 walk,
                 program,
                 relationships: *relationships,

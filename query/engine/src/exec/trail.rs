@@ -18,6 +18,7 @@ use super::context::Context;
 use super::distances::{Distances, Steps};
 use super::expand::{Exclusions, node_of};
 use super::expression::{eval, used};
+use super::first_trails::{FirstTrails, Search};
 use super::id_set::IdSet;
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
@@ -227,7 +228,7 @@ fn walk_rows(
         covered: (is_of_ends_alone && !walk.into && are_rows_alike).then(HashMap::default),
         ..Reach::default()
     };
-    let mut search = DepthFirst::default();
+    let (mut search, mut first) = (DepthFirst::default(), FirstTrails::default());
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let Some(start) = node_of(batch.column(walk.from), row)? else {
             continue;
@@ -288,6 +289,23 @@ fn walk_rows(
                 context,
                 &mut |node, context| found.end(node, context),
             )?,
+            false if trails.only_ends && trails.range.min <= 1 => {
+                let aim = target.zip(found.guide.take());
+                let search = Search {
+                    start,
+                    aim: aim.map(|(end, (distances, steps))| (end, distances, steps)),
+                    range: trails.range,
+                    hops: 1,
+                    is_directed: walk.direction.is_some(),
+                    wants_trails: true,
+                    repeat: &|node, steps, context| {
+                        neighbours.of(node, row, walk.direction, steps, context)
+                    },
+                };
+                first.run(search, context, &mut |end, trail, context| {
+                    found.trail(end, trail, context)
+                })?
+            }
             false => search.run(start, row, trails, &neighbours, context, &mut found)?,
         };
         if flow == Flow::Stop {
@@ -339,6 +357,20 @@ impl Found<'_, '_, '_> {
             }
         }
         self.expander.flush_full(context, self.rest)
+    }
+
+    /// One trail.
+    fn trail(
+        &mut self,
+        end: NodeId,
+        steps: &[Step],
+        context: &mut Context<'_>,
+    ) -> Result<Flow, QueryError> {
+        let Some((last, before)) = steps.split_last() else {
+            return self.end(end, context);
+        };
+        let path: SmallVec<[_; 8]> = before.iter().map(|(_, id)| *id).collect();
+        self.trails(&path, &[*last], context)
     }
 
     /// The trails that go on from a path by one of some steps, whose ends are wanted.

@@ -9,6 +9,7 @@
 mod access;
 pub(crate) mod answers;
 pub(crate) mod cost;
+mod distinct_ends;
 pub mod explain;
 pub mod expression;
 mod fold;

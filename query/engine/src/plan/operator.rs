@@ -570,7 +570,7 @@ pub enum Operator {
         max: Option<u32>,
         /// What each relationship and each node must meet.
         each: Vec<Each>,
-        /// Only the distinct ends matter: a later step makes the rows distinct on them.
+        /// Whether a shortest trail to each end is enough: a later step drops the others.
         ends_only: bool,
     },
     /// A relationship that is bound already: checks type and direction and binds the ends that are
@@ -624,6 +624,8 @@ pub enum Operator {
         relationships: Option<Slot>,
         /// Whether it walks from the last node of the program to its first.
         reversed: bool,
+        /// Whether a shortest match to each end is enough, unless its groups are read.
+        ends_only: bool,
     },
 
     /// Finds out which versions a range of time has.

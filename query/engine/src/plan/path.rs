@@ -9,6 +9,8 @@
 //! read that node only, in a segment if they read the elements of one repetition only. What remains is
 //! tested on whole paths.
 
+use std::collections::BTreeSet;
+
 use retrograph_graph::ids::Direction;
 
 use super::cost;
@@ -198,6 +200,48 @@ impl PathProgram {
     /// Whether each match is a matter of its own, so that it may be handed on as it is found.
     pub fn takes_all(&self) -> bool {
         self.select == Select::All
+    }
+
+    /// Whether it takes all trails, and a shortest walk to another node is always one of them.
+    ///
+    /// So it is where a relationship can be passed by one hop only, and no test ties that hop to others: what lies between two
+    /// passes can then be left out.
+    pub fn is_reached_by_shortest_walks(&self) -> bool {
+        let [
+            Segment {
+                nodes,
+                hops,
+                tests,
+                repeat: Some((0 | 1, _)),
+                ..
+            },
+        ] = &self.segments[..]
+        else {
+            return false;
+        };
+        let names = Vec::from_iter(
+            hops.iter()
+                .flat_map(|hop| &hop.types)
+                .map(|token| &token.name),
+        );
+        let are_apart = hops
+            .iter()
+            .all(|hop| hop.direction.is_some() && !hop.types.is_empty())
+            && BTreeSet::from_iter(&names).len() == names.len();
+        let own = self.fills();
+        let is_of_one_hop = |test| {
+            let reads = &expression_reads(test) & &own;
+            let mut hops = hops.iter().zip(nodes.windows(2));
+            hops.any(|(hop, ends)| {
+                reads
+                    .iter()
+                    .all(|slot| *slot == hop.relationship || ends.contains(slot))
+            })
+        };
+        self.takes_all()
+            && self.restriction == Restriction::Trail
+            && self.whole.is_empty()
+            && (hops.len() == 1 || are_apart && tests.iter().all(is_of_one_hop))
     }
 
     /// All types that its relationships may have; empty for any.

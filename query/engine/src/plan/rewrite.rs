@@ -6,11 +6,11 @@
 
 use std::sync::Arc;
 
-use super::expression::{Expression, Slot, SubqueryResult};
+use super::expression::{Expression, Slot};
 use super::liveness;
 use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
 use super::slots::{SlotSet, Uses, expression_reads};
-use super::{Plan, fold, late, single_rows, visit};
+use super::{Plan, distinct_ends, fold, late, single_rows, visit};
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
 
@@ -97,10 +97,7 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
     }
     liveness::mark(&mut plan.pipeline, columns, rewrites.drop_unused);
     if rewrites.ends_only {
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
-            ends_only(pipeline, false, edition)
-        });
-        exists_ends_only(&mut plan.pipeline);
+        distinct_ends::mark(plan, edition);
     }
     let mut next = 0;
     number(&mut plan.pipeline, &mut next);
@@ -262,81 +259,6 @@ fn counts_rows(call: &AggregateCall, found: &[Slot]) -> bool {
         (Aggregator::Count, [Expression::Slot(slot)]) => found.contains(slot),
         _ => false,
     }
-}
-
-/// Marks the variable-length walks whose duplicates a later step drops: between the two stand only
-/// steps that treat equal rows alike, and nothing reads the relationships.
-fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, edition: Edition) {
-    for step in pipeline.steps.iter_mut().rev() {
-        if let Operator::Optional { inner, .. } | Operator::Apply { inner, .. } = &mut step.operator
-            && drops_duplicates
-            && edition >= Edition::Seeks
-        {
-            ends_only(inner, true, edition);
-        }
-        mark_ends_only(&mut step.operator, drops_duplicates);
-        drops_duplicates = match &step.operator {
-            Operator::Distinct(_) => true,
-            Operator::Aggregate { aggregates, .. } => aggregates.iter().all(ignores_duplicates),
-            operator => drops_duplicates && treats_rows_alike(operator),
-        };
-    }
-}
-
-/// The pipeline of an EXISTS needs each end only once.
-fn exists_ends_only(pipeline: &mut Pipeline) {
-    visit::all_expressions(pipeline, &mut |expression| {
-        if let Expression::Subquery(inner, SubqueryResult::Exists) = expression {
-            let mut drops_duplicates = true;
-            for step in inner.steps.iter_mut().rev() {
-                mark_ends_only(&mut step.operator, drops_duplicates);
-                drops_duplicates = match &step.operator {
-                    Operator::Distinct(_) => true,
-                    operator => drops_duplicates && treats_rows_alike(operator),
-                };
-            }
-        }
-    });
-}
-
-fn mark_ends_only(operator: &mut Operator, drops_duplicates: bool) {
-    if let Operator::ExpandVariable {
-        relationships: None,
-        ends_only,
-        ..
-    } = operator
-    {
-        *ends_only |= drops_duplicates;
-    }
-}
-
-fn ignores_duplicates(call: &AggregateCall) -> bool {
-    call.distinct || matches!(call.aggregator, Aggregator::Min | Aggregator::Max)
-}
-
-/// Whether a step makes the same rows of equal rows, however many, so that dropping duplicates before
-/// it or after it comes to the same.
-fn treats_rows_alike(operator: &Operator) -> bool {
-    matches!(
-        operator,
-        Operator::Filter(_)
-            | Operator::Project(_)
-            | Operator::ScanNodes { .. }
-            | Operator::SeekNodes { .. }
-            | Operator::SeekRows(_)
-            | Operator::SeekNodeIds { .. }
-            | Operator::ScanLabels { .. }
-            | Operator::ScanRelationships { .. }
-            | Operator::SeekRelationshipIds { .. }
-            | Operator::Expand { .. }
-            | Operator::ExpandVariable { .. }
-            | Operator::ExpandPath { .. }
-            | Operator::BindEnds { .. }
-            | Operator::BindWalk { .. }
-            | Operator::Optional { .. }
-            | Operator::Unwind { .. }
-            | Operator::Sort { limit: None, .. }
-    )
 }
 
 /// Runs a pass over a pipeline and every pipeline within it, inner ones first.

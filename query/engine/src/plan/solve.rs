@@ -736,6 +736,7 @@ impl<'a> Solver<'a> {
                     program: program.clone(),
                     relationships: Some(part.slot),
                     reversed: backwards,
+                    ends_only: false,
                 }
             }
         };

@@ -14,7 +14,8 @@ mod values;
 use std::sync::Arc;
 
 use retrograph_engine::{
-    Collected, Engine, EngineSettings, Output, Parameters, QueryError, RunOptions, Summary,
+    Answers, Collected, Edition, Engine, EngineSettings, Output, Parameters, QueryError,
+    RunOptions, Summary,
 };
 use retrograph_graph::Graph;
 
@@ -56,6 +57,19 @@ impl Runner {
             .run(&format!("PROFILE {text}"), &RunOptions::default())
             .expect(text);
         (rows, most_rows(&summary))
+    }
+
+    /// The most rows that leave a step of a query, as an edition of the planner has it.
+    fn most_rows_by(&self, edition: Edition, text: &str) -> u64 {
+        let text = &format!("PROFILE {text}");
+        let (_, now) = self.run(text, &RunOptions::default()).expect(text);
+        let mut bytes = now.answers.as_ref().unwrap().encode();
+        *bytes.last_mut().unwrap() = edition as u8;
+        let options = RunOptions {
+            answers: Some(Arc::new(Answers::decode(&bytes).unwrap())),
+            ..RunOptions::default()
+        };
+        most_rows(&self.run(text, &options).unwrap().1)
     }
 
     /// The rows of a query, and how many relationships its searches passed.

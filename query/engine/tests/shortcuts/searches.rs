@@ -1,6 +1,7 @@
 //! Searches for the shortest paths, and for one path to each end.
 
 use rand::prelude::*;
+use retrograph_engine::Edition;
 
 use super::Runner;
 
@@ -82,5 +83,74 @@ fn a_search_passes_no_more_of_the_graph_than_it_needs() {
     ] {
         let (rows, passed) = runner.search(&format!("MATCH (a:N {{i: 1}}) {rest}"));
         assert!(!rows.is_empty() && passed < 8_000, "{rest}: {passed}");
+    }
+}
+
+/// Of these the ends are found breadth first.
+const WALKS: [&str; 5] = [
+    "-[*0..5]-",
+    "-[*..5]-",
+    "((x)--(y) WHERE x.i < y.i + 4){1,5}",
+    "((x)-->(y) WHERE y.i <> 3){0,7}",
+    "((x)-[:R]->(y)<-[:S]-() WHERE x.i <> y.i){1,4}",
+];
+
+/// A query by which duplicates are dropped, and the same where they are counted as well. With SKIP they name their planner.
+fn spellings(found: &str, value: &str) -> [String; 2] {
+    ["", ", count(*) AS trails"].map(|counted| {
+        format!(
+            "{found} WITH a, b, {value} AS value{counted} RETURN a.i, b.i, value ORDER BY a.i, b.i SKIP 0"
+        )
+    })
+}
+
+#[test]
+fn one_trail_to_each_end_answers_as_all_do() {
+    let others = [
+        "-[*2..4]-",
+        "<-[*3..6]-",
+        "(()--()--()){1,2}",
+        "((x)-[:R]->()-[:S]->(y) WHERE (x.i + y.i) % 3 > 0){1,3}",
+    ];
+    for links in 6..30 {
+        let runner = random_graph(12, links);
+        for walk in WALKS.iter().chain(&others) {
+            for before in [
+                "MATCH p = (a)",
+                "MATCH (a), (b) OPTIONAL MATCH p = (a)",
+                "MATCH (b) MATCH p = (a)-[:R]->()",
+            ] {
+                for value in [
+                    "min(b.i)",
+                    "min(length(p))",
+                    "[min(length(p)), max(length(p))]",
+                ] {
+                    let [one, all] = spellings(&format!("{before}{walk}(b)"), value);
+                    assert_eq!(runner.rows(&one), runner.rows(&all), "{links}: {one}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn one_trail_to_each_end_is_less_work_but_for_receipts_of_the_edition_before() {
+    let runner = random_graph(20, 120);
+    let lengths = WALKS.map(|walk| (walk, "min(length(p))"));
+    for (walk, value) in lengths
+        .into_iter()
+        .chain([WALKS[3], "-[*2..7]->"].map(|walk| (walk, "min(b.i)")))
+    {
+        let texts = spellings(
+            &format!("MATCH (a:N {{i: 11}}) MATCH p = (a){walk}(b)"),
+            value,
+        );
+        let [one, all] = texts.each_ref().map(|text| runner.profile(text).1);
+        assert!(one * 5 < all, "{walk}: {one} and {all}");
+        assert_eq!(
+            runner.most_rows_by(Edition::Seeks, &texts[0]),
+            all,
+            "{walk}"
+        );
     }
 }

@@ -1,10 +1,8 @@
 //! Indexes for the first rows of an order, and for OR.
 
-use std::sync::Arc;
+use retrograph_engine::{Edition, RunOptions};
 
-use retrograph_engine::{Answers, Edition, RunOptions};
-
-use super::{Runner, most_rows};
+use super::Runner;
 
 /// The first version with all nodes is 6.
 const HISTORY: [&str; 9] = [
@@ -89,20 +87,11 @@ fn the_arms_of_an_or_are_sought_and_find_each_node_once() {
 fn receipts_of_the_edition_before_keep_their_scans() {
     let runner = Runner::new(&HISTORY);
     for text in [
-        "PROFILE MATCH (n:N) WHERE n.x = 8 OR n.x = 7 RETURN collect(n.i)",
-        "PROFILE MATCH (n:N) WHERE n.x IS NOT NULL RETURN n.i ORDER BY n.x LIMIT 1",
+        "MATCH (n:N) WHERE n.x = 8 OR n.x = 7 RETURN collect(n.i)",
+        "MATCH (n:N) WHERE n.x IS NOT NULL RETURN n.i ORDER BY n.x LIMIT 1",
     ] {
-        let (_, now) = runner.run(text, &RunOptions::default()).unwrap();
-        for (edition, scans) in [(Edition::Orders, true), (Edition::Seeks, false)] {
-            let mut bytes = now.answers.as_ref().unwrap().encode();
-            *bytes.last_mut().unwrap() = edition as u8;
-            let options = RunOptions {
-                answers: Some(Arc::new(Answers::decode(&bytes).unwrap())),
-                ..RunOptions::default()
-            };
-            let (_, again) = runner.run(text, &options).unwrap();
-            assert_eq!(most_rows(&again) > 2_000, scans, "{text}");
-        }
+        assert!(runner.most_rows_by(Edition::Orders, text) > 2_000, "{text}");
+        assert!(runner.most_rows_by(Edition::Seeks, text) <= 2_000, "{text}");
     }
 }
 

@@ -19,7 +19,7 @@ use crate::exec::distances::Steps;
 use crate::exec::expand::Exclusions;
 use crate::exec::expression::{eval, used};
 use crate::exec::kernels::{self, Selected};
-use crate::exec::trail::Step;
+use crate::exec::trail::{Range, Step};
 use crate::exec::vector::Vector;
 use crate::plan::operator::Walk;
 use crate::plan::path::{PathProgram, Restriction, Segment};
@@ -151,6 +151,14 @@ impl<'q> Machine<'q> {
             types,
             max: lengths.fold(0, u32::saturating_add),
         }
+    }
+
+    /// How often the first segment is repeated, and how many hops it has.
+    pub(super) fn repetitions(&self) -> (Range, usize) {
+        let Line {
+            min, max, ref hops, ..
+        } = self.lines[0];
+        (Range { min, max }, hops.len())
     }
 
     /// Where a match begins.
@@ -343,7 +351,7 @@ impl<'q> Machine<'q> {
         Ok(true)
     }
 
-    /// The steps of one hop, for a program that is nothing but repetitions of one relationship.
+    /// Appends the steps of each repetition from a node, for a program of one segment.
     pub(super) fn steps(
         &self,
         node: NodeId,
@@ -354,6 +362,16 @@ impl<'q> Machine<'q> {
         let Some(line) = self.lines.first() else {
             return Ok(());
         };
+        if line.hops.len() > 1 {
+            let mut emit = |more: &[Step], context: &mut Context<'_>| {
+                steps.extend_from_slice(more);
+                match (steps.len() / more.len()).is_multiple_of(EDGES_BETWEEN_LOOKS) {
+                    true => context.charge_at_least("ExpandPath", size_of_val(&steps[..])),
+                    false => Ok(()),
+                }
+            };
+            return self.hop(line, node, row, &mut Iteration::new(), &mut emit, context);
+        }
         let mut found = SmallVec::new();
         self.neighbours(line, node, row, &Iteration::new(), &mut found, context)?;
         steps.extend(found);

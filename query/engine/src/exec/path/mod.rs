@@ -19,6 +19,7 @@ use super::context::Context;
 use super::distances::Distances;
 use super::expand::node_of;
 use super::expression::{eval, used};
+use super::first_trails::{FirstTrails, Search};
 use super::kept::filters_on;
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
@@ -37,6 +38,7 @@ pub(crate) struct Paths<'p> {
     pub(crate) program: &'p PathProgram,
     pub(crate) relationships: Option<Slot>,
     pub(crate) is_reversed: bool,
+    pub(crate) only_ends: bool,
 }
 
 /// An edge of the product graph that a match passes.
@@ -121,6 +123,11 @@ fn walk_rows<'q>(
 ) -> Result<Flow, QueryError> {
     let Paths { walk, program, .. } = paths;
     let mut bidirectional = BidirectionalSearch::default();
+    let mut first = FirstTrails::default();
+    let are_ends_enough = paths.only_ends
+        && outputs
+            .iter()
+            .all(|(_, output)| matches!(output, Output::Relationships));
     let filters = filters_on(walk.to, rest.steps());
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let Some(start) = node_of(batch.column(walk.from), row)? else {
@@ -160,18 +167,16 @@ fn walk_rows<'q>(
                 Visited::Counts
             })
         };
+        let task = Task {
+            machine,
+            row,
+            start,
+            select: program.select,
+            restriction: program.restriction,
+            counts_every_path: program.whole.is_empty(),
+        };
+        let visit = &mut visit;
         let flow = match (backward, end) {
-            _ if program.takes_all() => Distances::lend(walk, context, |distances, context| {
-                every(
-                    machine,
-                    program.restriction,
-                    start,
-                    end.zip(distances),
-                    row,
-                    context,
-                    &mut visit,
-                )
-            })?,
             (Some(backward), Some(end)) if start != end => {
                 let sides = Sides {
                     forward: machine,
@@ -185,27 +190,19 @@ fn walk_rows<'q>(
                     end,
                     &mut bidirectional,
                     context,
-                    &mut visit,
+                    visit,
                 )?
             }
-            _ => {
-                let task = Task {
-                    machine,
-                    row,
-                    start,
-                    select: program.select,
-                    restriction: program.restriction,
-                    counts_every_path: program.whole.is_empty(),
-                };
-                Distances::lend(walk, context, |distances, context| {
-                    match end.zip(distances) {
-                        Some((end, distances)) => {
-                            search::to_one(&task, end, distances, context, &mut visit)
-                        }
-                        None => search::to_all(&task, (walk.to, &filters), context, &mut visit),
+            _ => Distances::lend(walk, context, |distances, context| {
+                match end.zip(distances) {
+                    end if are_ends_enough => {
+                        each_end(&task, end, !outputs.is_empty(), &mut first, context, visit)
                     }
-                })?
-            }
+                    end if program.takes_all() => every(&task, end, context, visit),
+                    Some((end, distances)) => search::to_one(&task, end, distances, context, visit),
+                    None => search::to_all(&task, (walk.to, &filters), context, visit),
+                }
+            })?,
         };
         if flow == Flow::Stop {
             return Ok(Flow::Stop);
@@ -214,16 +211,55 @@ fn walk_rows<'q>(
     Ok(Flow::More)
 }
 
-/// Enumerates all matches from a node depth first, but for those that cannot come to a bound end.
-fn every(
-    machine: &Machine<'_>,
-    restriction: Restriction,
-    start: NodeId,
+/// Finds a shortest match to each end, or to the one that is bound.
+fn each_end(
+    task: &Task<'_, '_>,
     end: Option<(NodeId, &mut Distances)>,
-    row: usize,
+    wants_trails: bool,
+    first: &mut FirstTrails,
     context: &mut Context<'_>,
     visit: &mut Visitor<'_>,
 ) -> Result<Flow, QueryError> {
+    let Task {
+        machine,
+        row,
+        start,
+        ..
+    } = *task;
+    let (types, (range, hops)) = (machine.types(), machine.repetitions());
+    let widest = machine.widest(&types);
+    let search = Search {
+        start,
+        aim: end.map(|(end, distances)| (end, distances, widest)),
+        range,
+        hops,
+        is_directed: hops > 1 || widest.direction.is_some(),
+        wants_trails,
+        repeat: &|node, steps, context| machine.steps(node, row, steps, context),
+    };
+    first.run(search, context, &mut |end, steps, context| {
+        let passed = &[Passed { segment: 0, steps }];
+        Ok(match visit(Found { start, end, passed }, context)? {
+            Visited::Stop => Flow::Stop,
+            Visited::Counts | Visited::Fails => Flow::More,
+        })
+    })
+}
+
+/// Enumerates all matches from a node depth first, but for those that cannot come to a bound end.
+fn every(
+    task: &Task<'_, '_>,
+    end: Option<(NodeId, &mut Distances)>,
+    context: &mut Context<'_>,
+    visit: &mut Visitor<'_>,
+) -> Result<Flow, QueryError> {
+    let Task {
+        machine,
+        row,
+        start,
+        restriction,
+        ..
+    } = *task;
     let types = end.as_ref().map(|_| machine.types()).unwrap_or_default();
     let (last, widest) = (machine.last(), machine.widest(&types));
     let mut distances = end.map(|(end, distances)| {
