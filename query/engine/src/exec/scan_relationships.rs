@@ -204,7 +204,10 @@ pub(crate) fn relationships_by_id(
 }
 
 fn relationship_id(value: &Value) -> Option<RelationshipId> {
-    id_in(value, "r:").map(RelationshipId)
+    match value {
+        Value::Relationship(relationship) => Some(relationship.id),
+        id => id_in(id, "r:").map(RelationshipId),
+    }
 }
 
 /// Draws the relationships of these types, all if there are none, into an expander of relationships and ends.

@@ -474,6 +474,13 @@ impl<'a> Solver<'a> {
         let open = self.graph.predicates.iter().zip(&self.placed);
         open.filter(|(predicate, placed)| !**placed && predicate.reads.contains(&slot))
             .find_map(|(predicate, _)| access::ids_of(&predicate.expression, slot, &self.bound))
+            .or_else(|| {
+                let takes_lists =
+                    self.setting.choose_order && self.setting.schema.edition() >= Edition::Ends;
+                self.listed(slot)
+                    .filter(|_| takes_lists)
+                    .map(|(ids, _)| ids)
+            })
     }
 
     /// Plays each start through to where walking from it ends and takes the cheapest.

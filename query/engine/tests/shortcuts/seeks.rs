@@ -150,3 +150,16 @@ fn what_is_no_list_fails_behind_in_as_it_does_in_a_scan() {
         }
     }
 }
+
+#[test]
+fn a_pattern_begins_at_the_relationships_of_a_list() {
+    let runner = Runner::new(&HISTORY);
+    let [sought, scanned] = ["r IN some", "coalesce(r IN some)"].map(|condition| {
+        runner.profile(&format!(
+            "MATCH (:N {{x: 7}})-[r]->() WITH collect(r) + collect(r) + [null, 1] AS some
+             MATCH (a)-[r]-(b) WHERE {condition} RETURN a.i, b.i ORDER BY a.i, b.i"
+        ))
+    });
+    assert_eq!(sought.0, scanned.0);
+    assert!(!sought.0.is_empty() && sought.1 < 40);
+}
