@@ -8,6 +8,7 @@
 mod helpers;
 mod memory;
 mod turns;
+mod work;
 
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
@@ -151,6 +152,8 @@ pub(crate) struct Context<'a> {
     /// What the execution's own changes take.
     changes_bytes: usize,
     ticks: u32,
+    /// Behind so much work an attempt is cancelled.
+    ticks_max: u64,
     statement_time_us: i64,
     transaction_time_us: i64,
     clock: &'a (dyn Fn() -> i64 + Sync),
@@ -207,9 +210,6 @@ pub(crate) struct Standing {
 
 /// Who runs a statement whose caller is not known.
 static NOBODY: LazyLock<Caller> = LazyLock::new(Caller::default);
-
-/// How many units of work pass between two looks at the clock and the cancel token.
-const TICKS: u32 = 4096;
 
 impl Limits {
     /// What ends another query with this one.
@@ -286,6 +286,7 @@ impl<'a> Context<'a> {
             memory_bytes: 0,
             changes_bytes: 0,
             ticks: 0,
+            ticks_max: u64::MAX,
             statement_time_us: times.statement_us,
             transaction_time_us: times.transaction_us,
             clock: times.clock,
@@ -353,6 +354,7 @@ impl<'a> Context<'a> {
             memory_bytes: self.memory_bytes,
             changes_bytes: 0,
             ticks: self.ticks,
+            ticks_max: self.ticks_max,
             statement_time_us: self.statement_time_us,
             transaction_time_us: self.transaction_time_us,
             clock: self.clock,
@@ -563,45 +565,6 @@ impl<'a> Context<'a> {
         self.views.reads.push(view);
         ViewNumber::try_from(number)
             .map_err(|_| RuntimeError::argument("a query cannot read so many versions").into())
-    }
-
-    /// Counts work done; looks at the clock and the cancel token once in a while.
-    #[inline]
-    pub(crate) fn tick(&mut self, work: usize) -> Result<(), QueryError> {
-        self.ticks = self
-            .ticks
-            .saturating_add(u32::try_from(work).unwrap_or(u32::MAX));
-        if self.ticks < TICKS {
-            Ok(())
-        } else {
-            self.check()
-        }
-    }
-
-    /// The same for a node in a search for paths, with so many relationships.
-    #[inline]
-    pub(crate) fn pass(&mut self, relationships: usize) -> Result<(), QueryError> {
-        if let Some(profiler) = &mut self.profiler {
-            profiler.count_passed(relationships);
-        }
-        self.tick(1 + relationships)
-    }
-
-    #[cold]
-    fn check(&mut self) -> Result<(), QueryError> {
-        self.note_work();
-        self.limits.check()
-    }
-
-    /// The work so far.
-    pub(super) fn ticks(&self) -> u64 {
-        self.limits.account.usage().scanned + u64::from(self.ticks)
-    }
-
-    /// Notes the work since the last time.
-    pub(crate) fn note_work(&mut self) {
-        let ticks = std::mem::take(&mut self.ticks);
-        self.limits.account.scanned(u64::from(ticks));
     }
 
     /// Waits for something that needs no slot: a commit, or others' commits.

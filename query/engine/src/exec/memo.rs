@@ -3,7 +3,8 @@
 use hashbrown::HashMap;
 
 use super::distances::Distances;
-use super::hash_join::HashJoin;
+use super::join::nodes::NodeJoin;
+use super::join::patterns::PatternJoin;
 use super::membership::Membership;
 use super::subquery::Uncorrelated;
 
@@ -14,7 +15,9 @@ type ByAddress<T> = HashMap<usize, T, foldhash::fast::RandomState>;
 #[derive(Default)]
 pub(super) struct Memo {
     /// For the steps behind a scan; none if it is no join.
-    pub(super) joins: ByAddress<Option<Box<HashJoin>>>,
+    pub(super) node_joins: ByAddress<Option<Box<NodeJoin>>>,
+    /// For the first step of a pattern or subquery.
+    pub(super) pattern_joins: ByAddress<Option<Box<PatternJoin>>>,
     pub(super) distances: ByAddress<Distances>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) subqueries: ByAddress<Uncorrelated>,

@@ -5,7 +5,7 @@
 //! | `vector`, `trail_list`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
-//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `hash_join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `held` | operators that hold rows back |
 //! | `memo` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
@@ -38,10 +38,10 @@ mod expression;
 mod first_trails;
 mod fork;
 mod groups;
-mod hash_join;
 mod held;
 mod id_set;
 mod inner;
+mod join;
 mod kept;
 mod kernels;
 mod key_table;

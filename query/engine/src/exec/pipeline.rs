@@ -24,6 +24,7 @@ use super::distinct::DistinctState;
 use super::expression::eval_single;
 use super::fork::ForkState;
 use super::held::Held;
+use super::join::patterns;
 use super::liveness::live_after;
 use super::nested::Mode;
 use super::sort::SortState;
@@ -378,7 +379,10 @@ fn push_on(
         states,
         out,
     };
-    let flow = operate(step, state, context, batch, &mut rest)?;
+    let flow = match patterns::may_begin(step, &batch, context) {
+        true => patterns::run(step, state, context, batch, &mut rest)?,
+        false => operate(step, state, context, batch, &mut rest)?,
+    };
     context.leave(&saved);
     Ok(flow)
 }

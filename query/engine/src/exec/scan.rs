@@ -10,7 +10,7 @@ use retrograph_graph::{GraphRead, ScanCursor};
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
-use super::hash_join;
+use super::join;
 use super::kept::{KeptScan, filters_on};
 use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
@@ -232,7 +232,7 @@ pub(crate) fn nodes(
             None => return Ok(Flow::More),
         },
     };
-    hash_join::scan(&NodeScan { node, label, live }, batch, context, rest)
+    join::nodes::scan(&NodeScan { node, label, live }, batch, context, rest)
 }
 
 /// A scan of the nodes of a label, or of all.

@@ -116,3 +116,135 @@ fn duplicates_are_joined_though_an_index_has_their_order() {
     assert_eq!(rows.len(), 150);
     assert!(most < 5_000, "{most}");
 }
+
+/// With two relationships for each node.
+fn linked() -> Runner {
+    let links = "MATCH (a:N) UNWIND [1, 7] AS step MATCH (b:N {i: (a.i * step + 5) % 300}) CREATE (a)-[:R {k: a.k, step: step}]->(b)";
+    Runner::new(&[
+        NODES[0],
+        NODES[1],
+        links,
+        NODES[2],
+        "CREATE INDEX FOR (n:N) ON (n.i)",
+    ])
+}
+
+#[test]
+fn patterns_and_subqueries_are_joined_with_the_same_rows_in_the_same_order() {
+    let runner = linked();
+    for rest in [
+        "MATCH (b)-[r]->() WHERE <<r.k = a.k>> RETURN id(own), id(r), b.i",
+        "MATCH (b)-[r]-() WHERE <<r.k = a.k AND NOT r = own AND b.i < a.i>> RETURN id(own), id(r)",
+        "OPTIONAL MATCH ()-[r]->() WHERE <<r.k = a.i>> RETURN id(own), id(r)",
+        "RETURN COUNT { ()-[r]->() WHERE <<r.k = a.i>> }",
+        "MATCH (b:N WHERE b.i IN [1, 2, 3])-[*..5]->(c) WHERE <<c.s = a.s>> RETURN id(own), b.i, c.i",
+        "CALL () { MATCH (b:N) RETURN b.s AS s, collect(b) AS all } WITH * WHERE <<s = a.s>> RETURN id(own), all",
+    ] {
+        let texts = spellings(&format!("MATCH (a:N)-[own]-() WITH a, own SKIP 0 {rest}"));
+        let [joined, walked] = texts.map(|text| runner.profile(&text));
+        assert_eq!(joined.0, walked.0, "{rest}");
+        assert!(
+            !joined.0.is_empty() && joined.1 * 4 < walked.1,
+            "{rest}: {} and {}",
+            joined.1,
+            walked.1
+        );
+    }
+}
+
+#[test]
+fn joined_patterns_of_one_match_share_no_relationship() {
+    let runner = linked();
+    let [joined, walked] = spellings(
+        "MATCH (a:N)--()--()--()--(x), (b:N)--()--()--()--(y) WHERE a.i IN [1, 2, 3, 4] AND b.i IN [1, 2, 6, 7] AND <<x.k = y.k>>
+         RETURN a.i, b.i, count(*), sum(x.i * y.i) ORDER BY a.i, b.i",
+    ).map(|text| runner.profile(&text));
+    assert_eq!(joined.0, walked.0);
+    assert!(joined.1 * 3 < walked.1, "{} and {}", joined.1, walked.1);
+}
+
+#[test]
+fn a_subquery_that_reads_nothing_of_its_row_is_kept_unless_it_may_answer_otherwise() {
+    let runner = linked();
+    for (subquery, values, is_kept) in [
+        ("() { MATCH (b:N) RETURN sum(b.i) AS value }", 1, true),
+        (
+            "() { AS OF VERSION 1 MATCH (b:N) RETURN b AS value ORDER BY b.s LIMIT 2 }",
+            2,
+            true,
+        ),
+        (
+            "() { MATCH (b:N) WITH rand() AS drawn RETURN sum(drawn) AS value }",
+            300,
+            false,
+        ),
+        (
+            "(i) { MATCH (b:N) RETURN sum(b.i) + i AS value }",
+            300,
+            false,
+        ),
+        (
+            "() { CALL () { MATCH (b:N) RETURN sum(b.i) AS value } CREATE (:N {i: 1}) RETURN value }",
+            300,
+            false,
+        ),
+    ] {
+        let (rows, most) = runner.profile(&format!(
+            "UNWIND range(1, 300) AS i CALL {subquery} RETURN DISTINCT value"
+        ));
+        assert_eq!((rows.len(), most < 9_000), (values, is_kept), "{subquery}");
+    }
+}
+
+#[test]
+fn a_joined_pattern_fails_writes_and_does_without_memory_as_a_walked_one() {
+    for (rest, memory_bytes_max, is_answered) in [
+        (
+            "MATCH ()-[r]->() WHERE <<r.k = 400 / (400 - i)>> RETURN id(r)",
+            None,
+            false,
+        ),
+        (
+            "MATCH ()-[r]->() WHERE <<r.k = 400 / (400 - i)>> RETURN id(r) LIMIT 1500",
+            None,
+            true,
+        ),
+        (
+            "MATCH ()-[r]->() WHERE <<r.k = 20 + i AND 1 / r.k = 0>> RETURN id(r)",
+            None,
+            true,
+        ),
+        (
+            "MATCH ()-[r]->() WHERE <<r.k = i % 100>> RETURN count(*)",
+            Some(8_000),
+            true,
+        ),
+        (
+            "MATCH ()-[r]->() WHERE <<r.k = i % 100>> SET r.k = i % 7 RETURN id(r)",
+            None,
+            true,
+        ),
+        (
+            "CALL (i) { MATCH ()-[r]->() WHERE <<r.k = i % 100>> SET r.k = (id(r) + i) % 100 RETURN r } RETURN id(r)",
+            None,
+            true,
+        ),
+    ] {
+        let options = RunOptions {
+            memory_bytes_max,
+            ..RunOptions::default()
+        };
+        let texts = spellings(&format!("UNWIND range(0, 499) AS i {rest}"));
+        let [joined, walked] =
+            texts.map(|text| linked().run(&text, &options).ok().map(|(rows, _)| rows));
+        assert_eq!(joined, walked, "{rest}");
+        assert_eq!(joined.is_some(), is_answered, "{rest}");
+    }
+}
+
+#[test]
+fn a_table_is_given_up_that_would_take_for_ever() {
+    // No row lets the walk begin, and no trail would come to the table.
+    let rows = linked().rows("UNWIND range(1, 5000) AS i MATCH (b:N {i: 1}) WHERE b.k < -i MATCH (b)-[*]-(c {s: 'none'}) WHERE c.k = i RETURN c");
+    assert!(rows.is_empty());
+}

@@ -20,12 +20,17 @@ impl Context<'_> {
         self.memo.as_ref().map_or(0, |memo| memo.bytes)
     }
 
+    /// By how much it may grow.
+    pub(in crate::exec) fn memo_room(&self) -> usize {
+        (self.memory_left() / MEMO_PART).saturating_sub(self.memo_bytes())
+    }
+
     /// Has a part of the memo be charged so many bytes in place of those that it is; false, and as before, if there is no room.
     pub(in crate::exec) fn resize_memo(&mut self, charged: &mut usize, bytes: usize) -> bool {
         let all = self.memo_bytes() - *charged + bytes;
         if bytes <= *charged {
             self.release(*charged - bytes);
-        } else if all > self.memory_left() / MEMO_PART {
+        } else if bytes - *charged > self.memo_room() {
             return false;
         } else if self.charge("Memo", bytes - *charged).is_err() {
             self.release(bytes - *charged);

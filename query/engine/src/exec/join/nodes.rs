@@ -1,4 +1,4 @@
-//! Hash joins: a scan of nodes that many rows ask for, each for those with another value.
+//! The join of a scan of nodes, which follows the writes of its transaction.
 //!
 //! Such a scan runs as usual until it has cost as much as a table of its nodes by their values would. From then on a row gets
 //! the nodes that the table has for it, in the order of their ids. The filters behind the scan still judge them, so plan,
@@ -7,48 +7,27 @@
 //! Nodes that the transaction writes meanwhile are added with their new values, so MERGE is served too.
 
 use std::collections::BTreeSet;
-use std::hash::{BuildHasher, Hasher};
 
 use retrograph_graph::ids::{LabelId, NodeId};
 use retrograph_graph::{NodeWatch, ScanCursor};
 
-use super::batch::{BATCH_ROWS_MAX, Batch};
-use super::context::Context;
-use super::expression::{eval, used};
-use super::kept::{batch_of, passing};
-use super::memo::address;
-use super::pipeline::{Flow, Rest};
-use super::scan::{NodeScan, known, node_expander};
+use super::conditions::Conditions;
+use super::{ROW_TICKS, in_halves};
 use crate::base::error::QueryError;
-use crate::plan::expression::Comparison;
-use crate::plan::purity::{all_parts, is_local, is_steady};
-use crate::plan::{Expression, Operator, Slot, Step};
-
-/// Putting a node into a table takes about as long as so many ticks of a scan.
-const NODE_TICKS: u64 = 16;
+use crate::exec::batch::{BATCH_ROWS_MAX, Batch};
+use crate::exec::context::Context;
+use crate::exec::kept::{batch_of, passing};
+use crate::exec::memo::address;
+use crate::exec::pipeline::{Flow, Rest};
+use crate::exec::scan::{NodeScan, node_expander};
+use crate::plan::slots::SlotSet;
+use crate::plan::{Operator, Slot, Step};
 
 /// What a node takes in a table, and while that is built.
 const NODE_BYTES: usize = 40;
 
-/// What the filters behind a scan demand.
-#[derive(Default)]
-struct Conditions {
-    /// Those that read nothing but the node.
-    filters: Vec<Expression>,
-    /// Of each comparison, the side that reads the node alone and the side that does not read it.
-    of_node: Vec<Side>,
-    of_row: Vec<Side>,
-    hasher: foldhash::fast::RandomState,
-}
-
-struct Side {
-    value: Expression,
-    /// Whether the sides have to be equal. Others are computed only to know that they raise no error.
-    is_key: bool,
-}
-
 /// The join of one scan.
-pub(super) struct HashJoin {
+pub(in crate::exec) struct NodeJoin {
     conditions: Conditions,
     table: Option<Table>,
     /// The ticks of the scans since there was a table.
@@ -65,7 +44,7 @@ struct Table {
 }
 
 /// Runs a scan for the rows of a batch: as a join, if it is one and that pays.
-pub(super) fn scan(
+pub(in crate::exec) fn scan(
     scan: &NodeScan<'_>,
     batch: &Batch,
     context: &mut Context<'_>,
@@ -75,15 +54,15 @@ pub(super) fn scan(
         return scan.draw(batch, context, rest);
     }
     let address = address(rest.steps());
-    let kept = context.memo().joins.remove(&address);
-    let mut join = kept.unwrap_or_else(|| HashJoin::of(scan.node, rest.steps()));
+    let kept = context.memo().node_joins.remove(&address);
+    let mut join = kept.unwrap_or_else(|| NodeJoin::of(scan.node, rest.steps()));
     let flow = draw_rows(&mut join, scan, batch, context, rest);
-    context.memo().joins.insert(address, join);
+    context.memo().node_joins.insert(address, join);
     flow
 }
 
 fn draw_rows(
-    join: &mut Option<Box<HashJoin>>,
+    join: &mut Option<Box<NodeJoin>>,
     scan: &NodeScan<'_>,
     batch: &Batch,
     context: &mut Context<'_>,
@@ -99,9 +78,7 @@ fn draw_rows(
         return scan.draw(batch, context, rest);
     };
     if let Some(table) = &own.table
-        && let Some(hashes) = own
-            .conditions
-            .hashes(&own.conditions.of_row, batch, context)?
+        && let Some(hashes) = own.conditions.row_hashes(batch, context)?
     {
         return table.draw(&hashes, scan, batch, context, rest);
     }
@@ -111,69 +88,10 @@ fn draw_rows(
         own.spent += context.ticks().saturating_sub(before);
         return flow;
     }
-    // Down to the row that is scanned for: the next one, or the one whose value is an error.
-    let (middle, end) = (batch.rows as u32 / 2, batch.rows as u32);
-    for half in [0..middle, middle..end] {
-        let half = batch.gather_all(&Vec::from_iter(half));
-        if draw_rows(join, scan, &half, context, rest)? == Flow::Stop {
-            return Ok(Flow::Stop);
-        }
-    }
-    Ok(Flow::More)
+    in_halves(batch, |half| draw_rows(join, scan, &half, context, rest))
 }
 
 impl Conditions {
-    /// Takes a filter in; false if it is of neither kind.
-    fn add(&mut self, node: Slot, test: &Expression) -> bool {
-        let is_of_node = |part: &Expression| used(part) == [node] && all_parts(part, &is_local);
-        let is_of_row = |part: &Expression| !used(part).contains(&node);
-        match test {
-            _ if !is_steady(test) => return false,
-            _ if is_of_node(test) => self.filters.push(test.clone()),
-            Expression::Compare(comparison, left, right) => {
-                let mut ways = [(left, right), (right, left)].into_iter();
-                let Some((own, other)) =
-                    ways.find(|(own, other)| is_of_node(own) && is_of_row(other))
-                else {
-                    return false;
-                };
-                let side = |value: &Expression| Side {
-                    value: value.clone(),
-                    is_key: *comparison == Comparison::Equal,
-                };
-                self.of_node.push(side(own));
-                self.of_row.push(side(other));
-            }
-            _ => return false,
-        }
-        true
-    }
-
-    /// The hash of the keys of each row, unless a value cannot be computed. A row with null equals nothing, and has none.
-    fn hashes(
-        &self,
-        sides: &[Side],
-        batch: &Batch,
-        context: &mut Context<'_>,
-    ) -> Result<Option<Vec<Option<u64>>>, QueryError> {
-        let mut keys = Vec::new();
-        for side in sides {
-            let Some(values) = known(eval(&side.value, batch, context))? else {
-                return Ok(None);
-            };
-            keys.extend(side.is_key.then_some(values));
-        }
-        let hash = |row| {
-            let mut state = self.hasher.build_hasher();
-            for key in &keys {
-                let value = Some(key.value(row)).filter(|value| !value.is_null())?;
-                value.hash_equivalent(&mut state);
-            }
-            Some(state.finish())
-        };
-        Ok(Some((0..batch.rows).map(hash).collect()))
-    }
-
     /// What a table has of some nodes, unless a value cannot be computed.
     fn entries(
         &self,
@@ -188,23 +106,22 @@ impl Conditions {
         if nodes.is_empty() {
             return Ok(Some(Vec::new()));
         }
-        let hashes = self.hashes(&self.of_node, &batch_of(slot, &nodes, context), context)?;
+        let hashes = self.own_hashes(&batch_of(slot, &nodes, context), context)?;
         let entries = hashes.map(|hashes| hashes.into_iter().zip(nodes));
         Ok(entries.map(|all| all.filter_map(|(hash, id)| Some((hash?, id))).collect()))
     }
 }
 
-impl HashJoin {
+impl NodeJoin {
     /// None unless the first steps behind a scan compare its node with the row for equality.
     fn of(node: Slot, steps: &[Step]) -> Option<Box<Self>> {
-        let mut conditions = Conditions::default();
+        let (own, mut conditions) = (SlotSet::from([node]), Conditions::default());
         for step in steps {
-            if !matches!(&step.operator, Operator::Filter(test) if conditions.add(node, test)) {
+            if !matches!(&step.operator, Operator::Filter(test) if conditions.add(&own, test)) {
                 break;
             }
         }
-        let has_key = conditions.of_node.iter().any(|side| side.is_key);
-        has_key.then(|| {
+        conditions.has_key().then(|| {
             Box::new(Self {
                 conditions,
                 table: None,
@@ -221,7 +138,7 @@ impl HashJoin {
         context: &mut Context<'_>,
     ) -> Result<bool, QueryError> {
         let Some(table) = &mut self.table else {
-            let cost = NODE_TICKS * context.read().estimate_nodes(scan.label);
+            let cost = ROW_TICKS * context.read().estimate_nodes(scan.label);
             return Ok(self.spent <= cost || self.build(scan, context)?);
         };
         let Some(changed) = table.watch.advance(context.read()) else {

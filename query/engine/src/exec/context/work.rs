@@ -1,0 +1,67 @@
+//! The work of an execution, counted in *ticks*: one for each row or element that a step looks at.
+
+use super::Context;
+use crate::base::error::QueryError;
+
+/// How many units of work pass between two looks at the clock and the cancel token.
+const TICKS: u32 = 4096;
+
+impl Context<'_> {
+    /// Counts work done; looks at the clock and the cancel token once in a while.
+    #[inline]
+    pub(crate) fn tick(&mut self, work: usize) -> Result<(), QueryError> {
+        self.ticks = self
+            .ticks
+            .saturating_add(u32::try_from(work).unwrap_or(u32::MAX));
+        if self.ticks < TICKS {
+            Ok(())
+        } else {
+            self.check()
+        }
+    }
+
+    /// The same for a node in a search for paths, with so many relationships.
+    #[inline]
+    pub(crate) fn pass(&mut self, relationships: usize) -> Result<(), QueryError> {
+        if let Some(profiler) = &mut self.profiler {
+            profiler.count_passed(relationships);
+        }
+        self.tick(1 + relationships)
+    }
+
+    #[cold]
+    fn check(&mut self) -> Result<(), QueryError> {
+        self.note_work();
+        if self.ticks() > self.ticks_max {
+            return Err(QueryError::Cancelled);
+        }
+        self.limits.check()
+    }
+
+    /// The work so far.
+    pub(crate) fn ticks(&self) -> u64 {
+        self.limits.account.usage().scanned + u64::from(self.ticks)
+    }
+
+    /// Notes the work since the last time.
+    pub(crate) fn note_work(&mut self) {
+        let ticks = std::mem::take(&mut self.ticks);
+        self.limits.account.scanned(u64::from(ticks));
+    }
+
+    /// Runs steps of its own that only read, [within](Self::within) this execution. They are cancelled after about so many ticks, and
+    /// the running step can go on whatever comes of them.
+    pub(crate) fn attempt<T>(
+        &mut self,
+        width: usize,
+        ticks: u64,
+        run: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let (standing, help, ticks_max) = (self.standing(), self.help.take(), self.ticks_max);
+        self.ticks_max = ticks_max.min(self.ticks() + ticks);
+        let ran = self.within(width, run);
+        (self.help, self.ticks_max) = (help, ticks_max);
+        self.return_to(&standing);
+        ran
+    }
+}
