@@ -1,6 +1,7 @@
 //! What steps and expressions keep for the rest of an execution, to spare later rows work. Any of it can be made again.
 
 use hashbrown::HashMap;
+use retrograph_graph::ids::LabelId;
 
 use super::distances::Distances;
 use super::join::nodes::NodeJoin;
@@ -9,13 +10,13 @@ use super::membership::Membership;
 use super::subquery::Uncorrelated;
 
 /// By the [`address`] of a part of the plan.
-type ByAddress<T> = HashMap<usize, T, foldhash::fast::RandomState>;
+type ByAddress<T, Key = usize> = HashMap<Key, T, foldhash::fast::RandomState>;
 
 /// See the module.
 #[derive(Default)]
 pub(super) struct Memo {
-    /// For the steps behind a scan; none if it is no join.
-    pub(super) node_joins: ByAddress<Option<Box<NodeJoin>>>,
+    /// For the steps behind a scan, and its label; none if it is no join.
+    pub(super) node_joins: ByAddress<Option<Box<NodeJoin>>, (usize, Option<LabelId>)>,
     /// For the first step of a pattern or subquery.
     pub(super) pattern_joins: ByAddress<Option<Box<PatternJoin>>>,
     pub(super) distances: ByAddress<Distances>,

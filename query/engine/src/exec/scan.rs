@@ -300,6 +300,16 @@ pub(crate) fn labelled(
                 .transpose()?
                 .flatten()
             {
+                Some(names) if names.len() == 1 => match (
+                    expander.flush(context, rest)?,
+                    context.read().catalog().label(&names[0]),
+                ) {
+                    (Flow::More, label @ Some(_)) => {
+                        let scan = NodeScan { node, label, live };
+                        join::nodes::scan(&scan, &batch.gather_all(&[number]), context, rest)?
+                    }
+                    (flow, _) => flow,
+                },
                 Some(names) => {
                     draw_labels(&mut expander, number, node, &names, any, context, rest)?
                 }

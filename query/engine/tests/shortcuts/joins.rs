@@ -248,3 +248,17 @@ fn a_table_is_given_up_that_would_take_for_ever() {
     let rows = linked().rows("UNWIND range(1, 5000) AS i MATCH (b:N {i: 1}) WHERE b.k < -i MATCH (b)-[*]-(c {s: 'none'}) WHERE c.k = i RETURN c");
     assert!(rows.is_empty());
 }
+
+#[test]
+fn nodes_of_computed_labels_are_joined_each_with_their_own() {
+    let runner = Runner::new(&NODES[..1]);
+    let (_, most) = runner
+        .profile("UNWIND range(0, 2999) AS i MERGE (n:$(['N', 'M', ['O']][i % 3]) {i: i % 500})");
+    assert!(most < 40_000, "{most}");
+    assert_eq!(
+        runner.rows(
+            "MATCH (n) RETURN labels(n)[0] AS label, count(*), count(DISTINCT n.i) ORDER BY label"
+        ),
+        runner.rows("UNWIND ['M', 'N', 'O'] AS label RETURN label, 500 AS nodes, 500 AS values")
+    );
+}

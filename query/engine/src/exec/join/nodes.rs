@@ -20,8 +20,9 @@ use crate::exec::kept::{batch_of, passing};
 use crate::exec::memo::address;
 use crate::exec::pipeline::{Flow, Rest};
 use crate::exec::scan::{NodeScan, node_expander};
+use crate::functions::internal::HAS_LABELS;
 use crate::plan::slots::SlotSet;
-use crate::plan::{Operator, Slot, Step};
+use crate::plan::{Expression, Operator, Slot, Step};
 
 /// What a node takes in a table, and while that is built.
 const NODE_BYTES: usize = 40;
@@ -53,11 +54,11 @@ pub(in crate::exec) fn scan(
     if batch.columns.iter().all(|column| column.is_absent()) {
         return scan.draw(batch, context, rest);
     }
-    let address = address(rest.steps());
-    let kept = context.memo().node_joins.remove(&address);
+    let key = (address(rest.steps()), scan.label);
+    let kept = context.memo().node_joins.remove(&key);
     let mut join = kept.unwrap_or_else(|| NodeJoin::of(scan.node, rest.steps()));
     let flow = draw_rows(&mut join, scan, batch, context, rest);
-    context.memo().node_joins.insert(address, join);
+    context.memo().node_joins.insert(key, join);
     flow
 }
 
@@ -117,7 +118,8 @@ impl NodeJoin {
     fn of(node: Slot, steps: &[Step]) -> Option<Box<Self>> {
         let (own, mut conditions) = (SlotSet::from([node]), Conditions::default());
         for step in steps {
-            if !matches!(&step.operator, Operator::Filter(test) if conditions.add(&own, test)) {
+            if !matches!(&step.operator, Operator::Filter(test) if is_label_test(test, node) || conditions.add(&own, test))
+            {
                 break;
             }
         }
@@ -225,6 +227,12 @@ impl Table {
         }
         expander.flush(context, rest)
     }
+}
+
+/// Whether it tests a node for computed labels. A table leaves that to the filter.
+fn is_label_test(test: &Expression, node: Slot) -> bool {
+    matches!(test, Expression::Call(function, arguments) if function.name == HAS_LABELS.name
+        && matches!(arguments.first(), Some(Expression::Slot(slot)) if *slot == node))
 }
 
 /// Whether a scan of a label, or of all nodes, finds a node.
