@@ -127,6 +127,10 @@ impl Distances {
                     }
                 })?;
             context.pass(passed)?;
+            context.charge_at_least(
+                "ExpandVariable",
+                self.seen.bytes() + open.len() * size_of::<(NodeId, u32)>(),
+            )?;
             self.grow(passed, steps, context)?;
         }
         Ok(is_found)

@@ -21,6 +21,9 @@ const ITEMS_MIN: usize = 16;
 /// So many searches of a list take about as long as hashing it.
 const SEARCHES_MAX: usize = 8;
 
+/// What an item takes in a table, at most.
+const ITEM_BYTES: usize = 21;
+
 /// The list that an IN had last.
 #[derive(Default)]
 pub(super) struct Membership {
@@ -31,6 +34,7 @@ pub(super) struct Membership {
     /// Those of the others, which are or hold null or NaN.
     others: Vec<usize>,
     hasher: foldhash::fast::RandomState,
+    charged: usize,
 }
 
 /// The values of the expression `item IN list`.
@@ -44,11 +48,18 @@ pub(super) fn test(
     if matches!(list, Vector::Constant(Value::List(items)) if items.len() < ITEMS_MIN) {
         return kernels::is_in(item, list, rows);
     }
-    let last = context.memo().lists.entry(address(expression)).or_default();
-    map_pairs(item, list, rows, |item, list| {
-        last.find(item, list)
+    let mut last = context
+        .memo()
+        .lists
+        .remove(&address(expression))
+        .unwrap_or_default();
+    let values = map_pairs(item, list, rows, |item, list| {
+        let resize = |charged: &mut usize, bytes| context.resize_memo(charged, bytes);
+        last.find(item, list, resize)
             .map_or_else(|| operators::is_in(item, list), Ok)
-    })
+    });
+    context.memo().lists.insert(address(expression), last);
+    values
 }
 
 fn is_definite(value: &Value) -> bool {
@@ -56,8 +67,13 @@ fn is_definite(value: &Value) -> bool {
 }
 
 impl Membership {
-    /// `item IN list`; none if the list has to be searched.
-    fn find(&mut self, item: &Value, list: &Value) -> Option<Value> {
+    /// `item IN list`; none if the list has to be searched. `resize` takes memory, if there is room.
+    fn find(
+        &mut self,
+        item: &Value,
+        list: &Value,
+        mut resize: impl FnMut(&mut usize, usize) -> bool,
+    ) -> Option<Value> {
         let items = match list {
             Value::List(items) if items.len() >= ITEMS_MIN => items,
             _ => return None,
@@ -68,11 +84,15 @@ impl Membership {
         if !Arc::ptr_eq(items, &self.items) {
             // A list such as that of range() is made anew for each batch.
             if !list.same(&Value::List(Arc::clone(&self.items))) {
+                resize(&mut self.charged, 0);
                 *self = Self::default();
             }
             self.items = Arc::clone(items);
         }
         self.searches += 1;
+        if self.searches == SEARCHES_MAX && !resize(&mut self.charged, items.len() * ITEM_BYTES) {
+            self.searches = 0;
+        }
         if self.searches < SEARCHES_MAX {
             return None;
         }
@@ -116,6 +136,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_list_is_searched_for_whose_table_there_is_no_room() {
+        let (mut last, list) = (
+            Membership::default(),
+            Value::List((0..100).map(Value::Int).collect()),
+        );
+        assert!((0..100).all(|item| last.find(&Value::Int(item), &list, |_, _| false).is_none()));
+    }
+
+    #[test]
     fn a_hashed_list_answers_as_a_searched_one() {
         let pair = |last| Value::list(vec![Value::Int(1), last]);
         let single = [
@@ -137,7 +166,7 @@ mod tests {
                 .chain((1..20).map(Value::Int));
             let list = Value::List(items.collect());
             for item in all.iter().cycle().take(3 * all.len()) {
-                if let Some(found) = last.find(item, &list) {
+                if let Some(found) = last.find(item, &list, |_, _| true) {
                     assert!(
                         found.same(&operators::is_in(item, &list).unwrap()),
                         "{item:?} IN {list:?}"

@@ -583,6 +583,7 @@ impl Reach {
                 }
             }
             std::mem::swap(&mut self.frontier, &mut self.next);
+            context.charge_at_least("ExpandVariable", self.bytes() + size_of_val(&passed[..]))?;
         }
         if let Some(covered) = &mut self.covered {
             for (node, distance, left) in passed {
@@ -598,6 +599,14 @@ impl Reach {
             }
         }
         Ok(Flow::More)
+    }
+
+    fn bytes(&self) -> usize {
+        let covered = self.covered.as_ref().map_or(0, HashMap::allocation_size);
+        self.visited.bytes()
+            + (self.frontier.len() + self.next.len()) * size_of::<NodeId>()
+            + self.branches.allocation_size()
+            + covered
     }
 
     /// Whether a step from a node of depth `depth - 1` closes a trail through the start that is not

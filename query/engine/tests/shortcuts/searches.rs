@@ -1,7 +1,7 @@
 //! Searches for the shortest paths, and for one path to each end.
 
 use rand::prelude::*;
-use retrograph_engine::Edition;
+use retrograph_engine::{Edition, QueryError, RunOptions};
 
 use super::Runner;
 
@@ -152,5 +152,21 @@ fn one_trail_to_each_end_is_less_work_but_for_receipts_of_the_edition_before() {
             all,
             "{walk}"
         );
+    }
+}
+
+#[test]
+fn what_a_search_has_reached_counts_as_memory() {
+    let runner = random_graph(2_000, 20_000);
+    let options = RunOptions {
+        memory_bytes_max: Some(8_000),
+        ..RunOptions::default()
+    };
+    for walk in ["-[*]->", WALKS[3]] {
+        let ran = runner.run(
+            &format!("MATCH (:N {{i: 1}}){walk}(b) RETURN max(b.i)"),
+            &options,
+        );
+        assert!(matches!(ran, Err(QueryError::OutOfMemory { .. })), "{walk}");
     }
 }
