@@ -262,3 +262,29 @@ fn nodes_of_computed_labels_are_joined_each_with_their_own() {
         runner.rows("UNWIND ['M', 'N', 'O'] AS label RETURN label, 500 AS nodes, 500 AS values")
     );
 }
+
+#[test]
+fn what_rows_find_from_the_same_node_or_in_the_same_list_is_joined() {
+    let runner = linked();
+    for (shared, found) in [
+        ("a", "MATCH (a)--()--()--()--()--(b)"),
+        ("a", "MATCH (a)-[*..7]->(b)"),
+        (
+            "a, COLLECT { MATCH (n:N) WHERE n.i > a.i RETURN n } AS all",
+            "UNWIND all AS b WITH *",
+        ),
+    ] {
+        let [joined, walked] = spellings(&format!(
+            "MATCH (a:N WHERE a.i IN [1, 2, 30]) CALL (a) {{
+               WITH {shared} UNWIND range(0, 999) AS i {found} WHERE <<b.k = i % 100>> RETURN i, b SKIP 0
+             }} RETURN a.i, i, b.i"
+        )).map(|text| runner.profile(&text));
+        assert_eq!(joined.0, walked.0, "{found}");
+        assert!(
+            !joined.0.is_empty() && joined.1 * 4 < walked.1,
+            "{found}: {} and {}",
+            joined.1,
+            walked.1
+        );
+    }
+}

@@ -5,16 +5,16 @@ use crate::base::repeats::Repeats;
 use crate::exec::batch::Batch;
 use crate::plan::operator::Walk;
 use crate::plan::slots::{SlotSet, Uses};
-use crate::plan::{Operator, Pipeline, Slot, Step, repeats};
+use crate::plan::{Expression, Operator, Pipeline, Slot, Step, repeats};
 
-/// A step that reads nothing of its row, the walks that go on from what it finds, and the filters among them.
+/// A step that reads nothing of its row but an [anchor], the walks that go on from what it finds, and the filters among them.
 #[derive(Default)]
 pub(super) struct Part {
     /// How many steps there are behind the first.
     pub(super) behind: usize,
     /// The same without what reads the row.
     pub(super) pipeline: Pipeline,
-    /// The slots that it fills, and how many a row has with them.
+    /// The anchor and the slots that it fills, and how many a row has with them.
     pub(super) own: SlotSet,
     pub(super) width: usize,
     pub(super) conditions: Conditions,
@@ -22,14 +22,29 @@ pub(super) struct Part {
     pub(super) distinct: Vec<(Walk, Slot)>,
 }
 
+/// The node that a step walks from, or the list that it unwinds. A table serves the rows that have the same.
+pub(super) fn anchor(step: &Step) -> Option<Slot> {
+    match &step.operator {
+        Operator::Expand { walk, .. } | Operator::ExpandVariable { walk, .. } if !walk.into => {
+            Some(walk.from)
+        }
+        Operator::Unwind {
+            list: Expression::Slot(list),
+            ..
+        } => Some(*list),
+        _ => None,
+    }
+}
+
 impl Part {
     /// None unless it is a subquery, or is compared with the row for equality. A mere scan of nodes has [a join of its own](super::nodes).
     pub(super) fn of(first: &Step, behind: &[Step], batch: &Batch, width: usize) -> Option<Self> {
         let mut part = Self {
             width,
+            own: SlotSet::from_iter(anchor(first)),
             ..Self::default()
         };
-        if !part.push(first.clone()) {
+        if !part.add(first) {
             return None;
         }
         let is_subquery = matches!(first.operator, Operator::Apply { .. });
@@ -44,10 +59,9 @@ impl Part {
                         .extend(part.conditions.filters.pop().map(|_| (*step).clone()));
                     is_taken
                 }
-                Operator::Expand { walk, relationship } if takes_walks(&part) => {
-                    part.push_expand(step, walk, *relationship)
+                Operator::Expand { .. } | Operator::ExpandVariable { .. } => {
+                    takes_walks(&part) && part.add(step)
                 }
-                Operator::ExpandVariable { .. } if takes_walks(&part) => part.push((*step).clone()),
                 _ => false,
             })
             .count();
@@ -56,7 +70,10 @@ impl Part {
             Operator::ScanNodes { .. } | Operator::ScanLabels { .. }
         ) && part.own.len() == 1;
         let is_joined = is_subquery || part.conditions.has_key() && !is_of_nodes;
-        let is_new = part.own.iter().all(|slot| batch.column(*slot).is_absent());
+        let is_new = part
+            .own
+            .iter()
+            .all(|slot| Some(*slot) == anchor(first) || batch.column(*slot).is_absent());
         (is_joined && is_new && repeats::of(&mut part.pipeline) != Repeats::Never).then_some(part)
     }
 
@@ -72,8 +89,11 @@ impl Part {
         is_own
     }
 
-    /// The same for an expand, whose relationship is kept if it has to differ from those of the row.
-    fn push_expand(&mut self, step: &Step, walk: &Walk, relationship: Option<Slot>) -> bool {
+    /// The same for a step of the plan. The relationship of an expand is kept if it has to differ from those of the row.
+    fn add(&mut self, step: &Step) -> bool {
+        let Operator::Expand { walk, relationship } = &step.operator else {
+            return self.push(step.clone());
+        };
         let mut own = walk.clone();
         own.distinct_from.retain(|slot| self.own.contains(slot));
         let spare = u16::try_from(self.width).ok().map(Slot);

@@ -3,10 +3,12 @@
 //! Nothing tells what its table costs: the row may have spared the steps most of their work. So building is tried with a part of
 //! the work that they have done, and tried again when that has doubled.
 
+use std::sync::Arc;
+
 use retrograph_graph::ViewStamp;
 use retrograph_graph::value::{Value, ViewNumber};
 
-use super::part::Part;
+use super::part::{Part, anchor};
 use super::{ROW_TICKS, in_halves};
 use crate::base::error::QueryError;
 use crate::exec::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
@@ -17,6 +19,7 @@ use crate::exec::expression::{eval, used};
 use crate::exec::kernels::{self, Selected};
 use crate::exec::memo::address;
 use crate::exec::pipeline::{Flow, Rest, State, run_nested, states_of};
+use crate::exec::vector::Vector;
 use crate::plan::slots::SlotSet;
 use crate::plan::{Operator, Slot, Step};
 
@@ -35,6 +38,8 @@ pub(in crate::exec) struct PatternJoin {
     /// The slots that are needed of the table, and of the row.
     own: Vec<Slot>,
     of_row: Vec<Slot>,
+    /// Where the rows have their anchor, and which the last ones had.
+    anchor: Option<(Slot, Value)>,
     table: Option<Table>,
     /// The ticks of the steps since there was a table, and at how many one is tried.
     spent: u64,
@@ -42,8 +47,18 @@ pub(in crate::exec) struct PatternJoin {
     charged: usize,
 }
 
+/// The view that steps read with its stamp, and the stamp of the query's own, of which an anchor may be.
+type View = (ViewNumber, [ViewStamp; 2]);
+
+fn view_of(context: &Context<'_>) -> View {
+    (
+        context.view,
+        [context.view, 0].map(|view| context.read_in(view).stamp()),
+    )
+}
+
 struct Table {
-    view: (ViewNumber, ViewStamp),
+    view: View,
     rows: Batch,
     /// The hashes of their keys with their numbers, ascending.
     hashes: Vec<(u64, u32)>,
@@ -52,18 +67,22 @@ struct Table {
 /// Whether it is worth a look if a step begins a join.
 #[inline]
 pub(in crate::exec) fn may_begin(step: &Step, batch: &Batch, context: &Context<'_>) -> bool {
-    let is_source = matches!(
-        step.operator,
+    let coming = batch.rows as u64 * RUN_TICKS;
+    match step.operator {
         Operator::ScanNodes { .. }
-            | Operator::ScanLabels { .. }
-            | Operator::SeekNodes { .. }
-            | Operator::SeekRows(_)
-            | Operator::SeekNodeIds { .. }
-            | Operator::ScanRelationships { .. }
-            | Operator::Union(_)
-            | Operator::Apply { .. }
-    );
-    is_source && (batch.rows > 1 || context.ticks() > TICKS_MIN)
+        | Operator::ScanLabels { .. }
+        | Operator::SeekNodes { .. }
+        | Operator::SeekRows(_)
+        | Operator::SeekNodeIds { .. }
+        | Operator::ScanRelationships { .. }
+        | Operator::Union(_)
+        | Operator::Apply { .. } => coming + context.ticks() > TICKS_MIN,
+        _ => {
+            coming > TICKS_MIN
+                && anchor(step)
+                    .is_some_and(|slot| matches!(batch.column(slot), Vector::Constant(_)))
+        }
+    }
 }
 
 /// Runs a step for the rows of a batch: as a join, if it begins one and that pays.
@@ -82,7 +101,7 @@ pub(in crate::exec) fn run(
         .or_insert_with(|| {
             let part = Part::of(step, rest.steps(), &batch, width)?;
             let live = rest.live_behind(part.behind).unwrap_or(&state.live);
-            Some(Box::new(PatternJoin::new(part, live)))
+            Some(Box::new(PatternJoin::new(part, anchor(step), live)))
         });
     let Some(mut join) = kept.take() else {
         return operate(step, state, context, batch, rest);
@@ -96,17 +115,20 @@ pub(in crate::exec) fn run(
 }
 
 impl PatternJoin {
-    fn new(part: Part, live: &[Slot]) -> Self {
+    fn new(part: Part, anchor: Option<Slot>, live: &[Slot]) -> Self {
         let mut needed = SlotSet::from_iter(part.conditions.comparisons.iter().flat_map(used));
         needed.extend(
             live.iter()
                 .chain(part.distinct.iter().map(|(_, slot)| slot)),
         );
-        let (own, of_row) = needed.into_iter().partition(|slot| part.own.contains(slot));
+        let (own, of_row) = needed
+            .into_iter()
+            .partition(|slot| part.own.contains(slot) && Some(*slot) != anchor);
         Self {
             part,
             own,
             of_row,
+            anchor: anchor.map(|slot| (slot, Value::Null)),
             table: None,
             spent: 0,
             due: TICKS_MIN,
@@ -122,7 +144,7 @@ impl PatternJoin {
         batch: Batch,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
-        self.prepare(context)?;
+        self.prepare(&batch, context)?;
         if let Some(table) = &self.table
             && let Some(hashes) = self.part.conditions.row_hashes(&batch, context)?
         {
@@ -137,15 +159,25 @@ impl PatternJoin {
         flow
     }
 
-    /// Drops a table of another view, and tries one if it is time.
-    fn prepare(&mut self, context: &mut Context<'_>) -> Result<(), QueryError> {
-        if self
-            .table
-            .take_if(|table| table.view != (context.view, context.read().stamp()))
-            .is_some()
+    /// Drops a table of another view or anchor, and tries one if it is time.
+    fn prepare(&mut self, batch: &Batch, context: &mut Context<'_>) -> Result<(), QueryError> {
+        let has_moved = self.anchor.as_mut().is_some_and(|(slot, anchor)| {
+            match (&std::mem::replace(anchor, batch.get(*slot, 0)), &*anchor) {
+                (Value::Node(before), Value::Node(now)) => {
+                    (before.id, before.view) != (now.id, now.view)
+                }
+                (Value::List(before), Value::List(now)) => !Arc::ptr_eq(before, now),
+                _ => true,
+            }
+        });
+        if has_moved
+            || self
+                .table
+                .as_ref()
+                .is_some_and(|table| table.view != view_of(context))
         {
             context.resize_memo(&mut self.charged, 0);
-            self.spent = 0;
+            (self.table, self.spent) = (None, 0);
         }
         if self.table.is_some() || self.spent < self.due {
             return Ok(());
@@ -179,13 +211,12 @@ impl PatternJoin {
             ..
         } = &self.part;
         let mut table = Table {
-            view: (context.view, context.read().stamp()),
+            view: view_of(context),
             rows: Batch::default(),
             hashes: Vec::new(),
         };
         let (mut bytes, mut is_whole) = (0, true);
-        let mut keep = |context: &mut Context<'_>, mut rows: Batch| {
-            rows.retain(&self.own);
+        let mut keep = |context: &mut Context<'_>, rows: Batch| {
             let first = table.rows.rows;
             if (first + rows.rows) as u64 > rows_max.min(u32::MAX.into()) {
                 return Err(QueryError::Cancelled);
@@ -211,12 +242,16 @@ impl PatternJoin {
             table.rows.append(&spread, &self.own);
             Ok(Flow::More)
         };
-        let states = &mut states_of(pipeline, &self.own);
+        let (mut entry, mut live) = (Batch::unit(*width), self.own.clone());
+        if let Some((slot, anchor)) = &self.anchor {
+            entry.set(*slot, Vector::Constant(anchor.clone()));
+            live.push(*slot);
+        }
         run_nested(
             &pipeline.steps,
-            states,
+            &mut states_of(pipeline, &live),
             context,
-            Batch::unit(*width),
+            entry,
             &mut keep,
         )?;
         Ok(is_whole.then(|| {
