@@ -37,7 +37,7 @@ pub enum Edition {
     /// join is taken before a range with one end. Walks within OPTIONAL MATCH, CALL and unread paths may give each end once.
     Seeks = 2,
     /// Quantified patterns, walks of two relationships or more, and those of which the least length is wanted may give each end
-    /// once. A pattern may begin at a list of relationships.
+    /// once. A pattern may begin at a list of relationships, and the choice of its first part weighs the next one.
     #[default]
     Ends = 3,
 }

@@ -497,7 +497,7 @@ impl<'a> Solver<'a> {
                 trial.make(next);
                 trial.place_predicates();
             }
-            let cost = trial.total();
+            let cost = trial.total() + trial.next_start_cost();
             if best.as_ref().is_none_or(|(least, _)| cost < *least) {
                 best = Some((cost, start));
             }

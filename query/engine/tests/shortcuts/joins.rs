@@ -288,3 +288,16 @@ fn what_rows_find_from_the_same_node_or_in_the_same_list_is_joined() {
         );
     }
 }
+
+#[test]
+fn nodes_that_are_not_connected_are_each_tested_before_the_next_is_scanned() {
+    let runner = Runner::new(&NODES[..1]);
+    for conditions in [
+        "a.i = row.a AND b.i = row.b",
+        "b.i = row.b AND a.i = row.a",
+        "a.i = row.a AND b.i = a.k + 1",
+    ] {
+        let (rows, most) = runner.profile(&format!("UNWIND [i IN range(1, 99) | {{a: i, b: i + 1}}] AS row MATCH (a:N), (b:N) WHERE {conditions} RETURN a"));
+        assert!(rows.len() == 99 && most < 9_000, "{conditions}: {most}");
+    }
+}

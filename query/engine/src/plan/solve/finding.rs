@@ -22,6 +22,9 @@ const UNION_COST: f64 = 4.0;
 /// For fewer rows a hash join is mostly scans.
 const JOINED_ROWS_MIN: f64 = 100.0;
 
+/// In a pattern of more nodes the next start is not weighed: the time for that grows with the cube of their number.
+const WEIGHED_NODES_MAX: usize = 16;
+
 impl Solver<'_> {
     /// The cheapest way to find a node.
     pub(super) fn access(&self, node: &PatternNode) -> Access {
@@ -61,6 +64,25 @@ impl Solver<'_> {
         }
         self.listed(node.slot)
             .map_or(best, |(ids, place)| access::by_ids(node.slot, ids, place))
+    }
+
+    /// What it costs at least to begin another part of the pattern for all rows, if one is left.
+    pub(super) fn next_start_cost(&self) -> f64 {
+        if self.setting.schema.edition() < Edition::Ends
+            || self.graph.nodes.len() > WEIGHED_NODES_MAX
+        {
+            return 0.0;
+        }
+        let left = self
+            .graph
+            .nodes
+            .iter()
+            .filter(|node| !self.is_bound(node.slot));
+        self.rows
+            * left
+                .map(|node| self.start(node).cost)
+                .reduce(f64::min)
+                .unwrap_or(0.0)
     }
 
     /// The list of a predicate `element IN list`, and the place of that.
