@@ -3,18 +3,24 @@
 //! They are found breadth first from that end, and only with a part of the work that searches have done: so little is lost
 //! where the end is the worse side to begin at. They are kept while rows have the same end. Conditions on steps are not asked,
 //! which makes no distance too long.
+//!
+//! Where the end is not bound but filtered, they are to the nearest node that passes. Those are scanned for, once searches have
+//! done more work than that.
 
 use std::collections::VecDeque;
 
 use hashbrown::HashMap;
-use retrograph_graph::ViewStamp;
 use retrograph_graph::ids::{Direction, NodeId, TypeId};
+use retrograph_graph::{ScanCursor, ViewStamp};
 
+use super::batch::BATCH_ROWS_MAX;
 use super::context::Context;
 use super::id_set::IdSet;
+use super::kept::passing;
 use super::memo::address;
 use crate::base::error::QueryError;
 use crate::plan::operator::Walk;
+use crate::plan::{Expression, Slot};
 
 /// A step from the end is taken for so many of a search.
 const STEP_PRICE: u64 = 4;
@@ -24,6 +30,9 @@ const LOOKUP_STEPS: u64 = 8;
 
 /// A search of fewer steps is left alone.
 const STEPS_MIN: u64 = 32;
+
+/// Filters that pass more than this part of the nodes leave out too little.
+const ENDS_PART_MAX: u64 = 8;
 
 /// What a node takes in table and queue.
 const NODE_BYTES: usize = 64;
@@ -42,7 +51,10 @@ pub(super) struct Steps<'t> {
 #[derive(Default)]
 pub(super) struct Distances {
     /// To which node they are, by steps in which direction, and in which view.
-    aim: Option<(NodeId, Option<Direction>, ViewStamp)>,
+    aim: Option<(Option<NodeId>, Option<Direction>, ViewStamp)>,
+    /// Where an end goes that is not bound, and what it must meet; and whether those that do are still unknown.
+    filters: Option<(Slot, Vec<Expression>)>,
+    lacks_ends: bool,
     known: HashMap<NodeId, u32, foldhash::fast::RandomState>,
     /// The nodes whose neighbours are not known yet, nearest first.
     open: VecDeque<(NodeId, u32)>,
@@ -56,39 +68,87 @@ pub(super) struct Distances {
 }
 
 impl Distances {
-    /// Lends those of a walk, if its end is bound.
+    /// Lends those of a walk, if its end is bound or has filters.
     pub(super) fn lend<'a, T>(
         walk: &Walk,
+        filters: &[&Expression],
         context: &mut Context<'a>,
         work: impl FnOnce(Option<&mut Self>, &mut Context<'a>) -> T,
     ) -> T {
-        if !walk.into {
+        if !walk.into && filters.is_empty() {
             return work(None, context);
         }
         let mut distances = context
             .memo()
             .distances
             .remove(&address(walk))
-            .unwrap_or_default();
+            .unwrap_or_else(|| Self {
+                filters: (!walk.into)
+                    .then(|| (walk.to, filters.iter().copied().cloned().collect())),
+                ..Self::default()
+            });
         let done = work(Some(&mut distances), context);
         context.memo().distances.insert(address(walk), distances);
         done
     }
 
-    /// Turns to an end.
-    pub(super) fn aim_at(&mut self, end: NodeId, steps: Steps<'_>, context: &mut Context<'_>) {
+    /// Turns to an end, or to those of the filters.
+    pub(super) fn aim_at(
+        &mut self,
+        end: Option<NodeId>,
+        steps: Steps<'_>,
+        context: &mut Context<'_>,
+    ) {
         let aim = Some((end, steps.direction, context.read().stamp()));
         if self.aim != aim {
             context.resize_memo(&mut self.charged, 0);
             (self.aim, self.credit, self.price) = (aim, 0, STEPS_MIN);
-            self.known = HashMap::from_iter([(end, 0)]);
-            self.open = VecDeque::from([(end, 0)]);
+            self.begin_at(end.as_slice());
+            self.lacks_ends = end.is_none();
         }
+    }
+
+    fn begin_at(&mut self, ends: &[NodeId]) {
+        self.open = ends.iter().map(|end| (*end, 0)).collect();
+        self.known = self.open.iter().copied().collect();
+    }
+
+    /// Scans for the nodes that pass the filters, if that is paid for. If they are too many, or one fails, there will be no distances.
+    fn find_ends(&mut self, context: &mut Context<'_>) -> Result<(), QueryError> {
+        let count = context.read().estimate_nodes(None);
+        self.price = count * STEP_PRICE;
+        let (Some(credit), Some((slot, filters))) =
+            (self.credit.checked_sub(self.price), &self.filters)
+        else {
+            return Ok(());
+        };
+        self.price = u64::MAX;
+        let (mut cursor, mut ends) = (ScanCursor::default(), Vec::new());
+        while !cursor.is_done() {
+            let mut nodes = Vec::new();
+            context
+                .read()
+                .scan_nodes(&mut cursor, BATCH_ROWS_MAX, &mut nodes)?;
+            context.tick(nodes.len())?;
+            match passing(*slot, nodes, filters, context)? {
+                Some(more) if (ends.len() + more.len()) as u64 <= count / ENDS_PART_MAX => {
+                    ends.extend(more)
+                }
+                _ => return Ok(()),
+            }
+        }
+        if context.resize_memo(&mut self.charged, ends.len() * NODE_BYTES) {
+            self.begin_at(&ends);
+            (self.lacks_ends, self.credit, self.price) = (false, credit, 0);
+        }
+        Ok(())
     }
 
     /// Whether the end may be reached from a node by so many steps.
     pub(super) fn may_reach(&self, node: NodeId, left: u32) -> bool {
-        self.open.front().is_some_and(|(_, radius)| *radius < left) || self.does_reach(node, left)
+        self.lacks_ends
+            || self.open.front().is_some_and(|(_, radius)| *radius < left)
+            || self.does_reach(node, left)
     }
 
     fn does_reach(&self, node: NodeId, left: u32) -> bool {
@@ -108,7 +168,7 @@ impl Distances {
         if self.last_start.replace(start) == Some(start) && self.known.get(&end) != Some(&0) {
             (start, end, steps.direction) = (end, start, steps.direction.map(Direction::reverse));
         }
-        self.aim_at(end, steps, context);
+        self.aim_at(Some(end), steps, context);
         self.seen.clear();
         let mut open = VecDeque::from([(start, steps.max)]);
         let mut is_found = self.does_reach(start, steps.max);
@@ -144,6 +204,9 @@ impl Distances {
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         self.credit += LOOKUP_STEPS + passed as u64;
+        if self.lacks_ends && self.credit >= self.price {
+            self.find_ends(context)?;
+        }
         let direction = steps.direction.map(Direction::reverse);
         while self.credit >= self.price
             && let Some(&(node, distance)) = self.open.front()

@@ -68,7 +68,7 @@ impl FirstTrails {
             start, range, hops, ..
         } = search;
         let only = search.aim.as_mut().map(|(end, distances, steps)| {
-            distances.aim_at(*end, *steps, context);
+            distances.aim_at(Some(*end), *steps, context);
             *end
         });
         let mut seeks_start = only.is_none_or(|end| end == start);

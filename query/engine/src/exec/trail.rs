@@ -6,7 +6,7 @@
 //! shortest walk is a trail, so every node within `max` steps is the end of one. The start itself is
 //! an end only if a closed trail leads back to it, which for undirected patterns is a question of
 //! cycles: see [`Reach`]. With a least length above 1 this argument fails and the trails are
-//! enumerated. Where their end is bound, its [`Distances`] tell which steps are in vain.
+//! enumerated. Where their end is bound or filtered, its [`Distances`] tell which steps are in vain.
 
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
@@ -20,6 +20,7 @@ use super::expand::{Exclusions, node_of};
 use super::expression::{eval, used};
 use super::first_trails::{FirstTrails, Search};
 use super::id_set::IdSet;
+use super::kept::filters_on;
 use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
@@ -187,7 +188,11 @@ pub(crate) fn expand(
             .added
             .push(Added::Trails(slot, TrailList::default()));
     }
-    let walked = Distances::lend(walk, context, |distances, context| {
+    let filters = match trails.only_ends && trails.range.min <= 1 {
+        true => Vec::new(),
+        false => filters_on(walk.to, rest.steps()),
+    };
+    let walked = Distances::lend(walk, &filters, context, |distances, context| {
         walk_rows(
             trails,
             relationships.is_none(),
@@ -326,7 +331,7 @@ struct Found<'f, 'b, 'r> {
     number: u32,
     /// The node at which trails have to end, if it is bound.
     target: Option<NodeId>,
-    /// The distances to it, and by which steps.
+    /// The distances to the ends, and by which steps.
     guide: Option<(&'f mut Distances, Steps<'f>)>,
     is_reversed: bool,
 }
@@ -433,8 +438,8 @@ impl DepthFirst {
         if max == 0 || min > max {
             return Ok(Flow::More);
         }
-        if let (Some(target), Some((distances, steps))) = (found.target, &mut found.guide) {
-            distances.aim_at(target, *steps, context);
+        if let Some((distances, steps)) = &mut found.guide {
+            distances.aim_at(found.target, *steps, context);
         }
         let (mut node, direction) = (start, trails.walk.direction);
         loop {

@@ -150,3 +150,33 @@ fn a_profile_tells_what_a_search_passed() {
         );
     }
 }
+
+#[test]
+fn trails_to_filtered_ends_are_those_of_all_that_pass() {
+    let runner = graph();
+    for walk in [
+        "-[r:R*0..7]->",
+        "<-[r:S*2..6]-",
+        "((x)-[r:R]->(y) WHERE x.i <> y.i){1,7}",
+    ] {
+        // A few ends, none, most nodes; and a filter that fails for a node to which no trail leads.
+        for (filter, saves) in [
+            ("b.i IN [3, 50]", true),
+            ("b.i < 0", true),
+            ("b.i > 30", false),
+            ("9 / (b.i - 199) = -3", false),
+        ] {
+            let [guided, all] = ["", "OR a IS NULL"].map(|hidden| {
+                runner.search(&format!("MATCH (a:N WHERE a.i < 6) MATCH (a){walk}(b) WHERE {filter} {hidden} RETURN b.i, id(r[0]), size(r)"))
+            });
+            assert_eq!(guided.0, all.0, "{walk} {filter}");
+            assert_eq!(
+                guided.1 * 2 < all.1,
+                saves,
+                "{walk} {filter}: {} and {}",
+                guided.1,
+                all.1
+            );
+        }
+    }
+}

@@ -193,12 +193,14 @@ fn walk_rows<'q>(
                     visit,
                 )?
             }
-            _ => Distances::lend(walk, context, |distances, context| {
+            _ => Distances::lend(walk, &filters, context, |distances, context| {
+                if program.takes_all() && !are_ends_enough {
+                    return every(&task, end, distances, context, visit);
+                }
                 match end.zip(distances) {
                     end if are_ends_enough => {
                         each_end(&task, end, !outputs.is_empty(), &mut first, context, visit)
                     }
-                    end if program.takes_all() => every(&task, end, context, visit),
                     Some((end, distances)) => search::to_one(&task, end, distances, context, visit),
                     None => search::to_all(&task, (walk.to, &filters), context, visit),
                 }
@@ -246,10 +248,11 @@ fn each_end(
     })
 }
 
-/// Enumerates all matches from a node depth first, but for those that cannot come to a bound end.
+/// Enumerates all matches from a node depth first, but for those that cannot come to an end that is wanted.
 fn every(
     task: &Task<'_, '_>,
-    end: Option<(NodeId, &mut Distances)>,
+    end: Option<NodeId>,
+    mut distances: Option<&mut Distances>,
     context: &mut Context<'_>,
     visit: &mut Visitor<'_>,
 ) -> Result<Flow, QueryError> {
@@ -260,12 +263,14 @@ fn every(
         restriction,
         ..
     } = *task;
-    let types = end.as_ref().map(|_| machine.types()).unwrap_or_default();
+    let types = distances
+        .as_ref()
+        .map(|_| machine.types())
+        .unwrap_or_default();
     let (last, widest) = (machine.last(), machine.widest(&types));
-    let mut distances = end.map(|(end, distances)| {
+    if let Some(distances) = &mut distances {
         distances.aim_at(end, widest, context);
-        distances
-    });
+    }
     // The edges still to be followed, those of each node passed behind a mark of where they begin.
     let mut open: Vec<Edge> = Vec::new();
     let mut begins: Vec<usize> = vec![0];

@@ -68,7 +68,7 @@ pub(super) fn to_one(
 ) -> Result<Flow, QueryError> {
     let types = task.machine.types();
     let steps = task.machine.widest(&types);
-    distances.aim_at(end, steps, context);
+    distances.aim_at(Some(end), steps, context);
     let edges_max = (context.read().relationship_ids_end() / EDGES_PART_MAX) as usize;
     let (mut choice, mut length_max) = (Choice::new(task), 1);
     loop {
