@@ -270,15 +270,44 @@ pub(crate) struct Reduction<'p> {
 }
 
 impl Reduction<'_> {
-    /// What is added, if the body is `accumulator + …` and nothing else reads the accumulator.
-    fn addend(&self) -> Option<&Expression> {
-        let (Expression::Arithmetic(Arithmetic::Add, left, right), None) =
-            (self.body, self.predicate)
-        else {
-            return None;
-        };
-        let is_own = matches!(**left, Expression::Slot(slot) if slot == self.accumulator);
-        (is_own && !used(right).contains(&self.accumulator)).then_some(right)
+    /// What is added, last first, if the body is `accumulator + … + …` and nothing else reads the accumulator.
+    fn addends(&self) -> Vec<&Expression> {
+        let (mut first, mut addends) = (self.body, Vec::new());
+        while let Expression::Arithmetic(Arithmetic::Add, left, right) = first
+            && !used(right).contains(&self.accumulator)
+        {
+            first = left;
+            addends.push(&**right);
+        }
+        match first {
+            Expression::Slot(slot) if *slot == self.accumulator && self.predicate.is_none() => {
+                addends
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Has a text grow in place by what such a body makes of an empty one; gives it with the items from which on that is no text.
+    fn concatenated<'i>(
+        &self,
+        first: &str,
+        mut items: &'i [Value],
+        row: &mut Batch,
+        context: &mut Context<'_>,
+    ) -> Result<(Value, &'i [Value]), QueryError> {
+        let mut text = first.to_owned();
+        row.set(self.accumulator, Vector::Constant(Value::string("")));
+        while let [item, others @ ..] = items {
+            context.tick(1)?;
+            row.set(self.item, Vector::Constant(item.clone()));
+            let Value::String(more) = eval(self.body, row, context)?.get(0) else {
+                break;
+            };
+            check_joined_bytes(text.len() + more.len(), context)?;
+            text.push_str(&more);
+            items = others;
+        }
+        Ok((Value::String(text.into()), items))
     }
 }
 
@@ -320,7 +349,7 @@ pub(crate) fn reduce(
 ) -> Result<Vector, QueryError> {
     let initial = eval(of.initial, batch, context)?.into_owned();
     let lists = eval(of.list, batch, context)?.into_owned();
-    let addend = of.addend();
+    let addends = of.addends();
     let mut slots = used(of.body);
     slots.extend(of.predicate.iter().flat_map(|predicate| used(predicate)));
     per_row(batch.rows, |row| {
@@ -331,8 +360,15 @@ pub(crate) fn reduce(
         };
         let mut inner = batch.row(row, &slots);
         let mut value = initial.get(row);
-        if let (Some(addend), Value::List(first)) = (addend, &value) {
-            return appended(first, addend, (of.item, &items), inner, context);
+        let mut items = &items[..];
+        match (&addends[..], &value) {
+            ([addend], Value::List(first)) => {
+                return appended(first, addend, (of.item, items), inner, context);
+            }
+            ([_, ..], Value::String(first)) => {
+                (value, items) = of.concatenated(first, items, &mut inner, context)?
+            }
+            _ => {}
         }
         let mut holds = Value::Bool(true);
         for (next, number) in items.iter().zip(1_usize..) {

@@ -114,3 +114,24 @@ fn long_lists_of_many_rows_keep_to_their_rows() {
     );
     assert!(rows.len() == 60 && rows.iter().all(|row| row[0] == row[1]));
 }
+
+#[test]
+fn a_text_grows_in_place_as_by_copies() {
+    let runner = Runner::new(&[]);
+    for items in [
+        "[]",
+        "['a', 1, 2.5, 'ö']",
+        "['a', null, 'b']",
+        "['a', ['b'], 'c']",
+        "['a', {}]",
+    ] {
+        for added in ["x", "x + 1 + ','", "x + size(all)"] {
+            let [grown, copied] = ["all", "coalesce(all)"].map(|first| {
+                let text = format!("UNWIND ['<', []] AS first RETURN reduce(all = first, x IN {items} | {first} + {added})");
+                runner.run(&text, &Default::default()).ok().map(|(rows, _)| rows)
+            });
+            assert_eq!(grown, copied, "{items} {added}");
+            assert_eq!(grown.is_none(), items.contains('{'), "{items} {added}");
+        }
+    }
+}
