@@ -175,9 +175,14 @@ pub(crate) fn eval<'b>(
             predicate,
         } => {
             let of = eval(list, batch, context)?;
-            Cow::Owned(lists::in_parts(&of, batch, &mut |of, part| {
-                lists::quantified(*quantifier, *item, of, predicate, part, context)
-            })?)
+            Cow::Owned(
+                match membership::quantified(*quantifier, *item, &of, predicate, batch, context)? {
+                    Some(found) => found,
+                    None => lists::in_parts(&of, batch, &mut |of, part| {
+                        lists::quantified(*quantifier, *item, of, predicate, part, context)
+                    })?,
+                },
+            )
         }
         Expression::Reduce {
             accumulator,

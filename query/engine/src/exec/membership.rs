@@ -6,14 +6,18 @@ use std::sync::Arc;
 use hashbrown::HashTable;
 use retrograph_graph::value::Value;
 
+use super::batch::Batch;
 use super::context::Context;
-use super::expression::map_pairs;
+use super::expression::{eval, map_pairs, used};
 use super::kernels;
 use super::memo::address;
+use super::scan::known;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::functions::operators;
-use crate::plan::Expression;
+use crate::plan::expression::{Comparison, Quantifier};
+use crate::plan::purity::is_steady;
+use crate::plan::{Expression, Slot};
 
 /// Shorter lists are searched.
 const ITEMS_MIN: usize = 16;
@@ -60,6 +64,36 @@ pub(super) fn test(
     });
     context.memo().lists.insert(address(expression), last);
     values
+}
+
+/// The values of `any(item IN list WHERE item = …)` or of `none(…)`, by IN. None for other predicates, and if a value cannot be computed.
+pub(super) fn quantified(
+    quantifier: Quantifier,
+    item: Slot,
+    list: &Vector,
+    predicate: &Expression,
+    batch: &Batch,
+    context: &mut Context<'_>,
+) -> Result<Option<Vector>, QueryError> {
+    let (Quantifier::Any | Quantifier::None, Expression::Compare(Comparison::Equal, left, right)) =
+        (quantifier, predicate)
+    else {
+        return Ok(None);
+    };
+    let mut ways = [(&**left, right), (&**right, left)].into_iter();
+    let Some((_, sought)) = ways.find(|(own, other)| {
+        matches!(own, Expression::Slot(slot) if *slot == item)
+            && is_steady(other)
+            && !used(other).contains(&item)
+    }) else {
+        return Ok(None);
+    };
+    let found = eval(sought, batch, context)
+        .and_then(|sought| test(predicate, &sought, list, batch.rows, context));
+    known(match quantifier {
+        Quantifier::Any => found,
+        _ => found.and_then(|found| kernels::not(&found, batch.rows)),
+    })
 }
 
 fn is_definite(value: &Value) -> bool {

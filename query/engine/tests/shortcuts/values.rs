@@ -135,3 +135,23 @@ fn a_text_grows_in_place_as_by_copies() {
         }
     }
 }
+
+#[test]
+fn an_item_that_equals_a_value_is_sought_as_by_asking_each() {
+    let runner = Runner::new(&[]);
+    for (list, sought) in [
+        ("range(1, 40)", "v"),
+        ("range(1, 40) + [null, [1]]", "v"),
+        ("[]", "1 / v"),
+        ("null", "v"),
+        ("[v, 2]", "v"),
+    ] {
+        let [hashed, asked] = ["x", "coalesce(x)"].map(|item| {
+            runner.rows(&format!(
+                "UNWIND range(0, 50) + [null, 2.0, 0.0 / 0.0, [1], [null]] AS v
+                 RETURN any(x IN {list} WHERE {item} = {sought}), none(x IN {list} WHERE {sought} = {item})"
+            ))
+        });
+        assert_eq!(hashed, asked, "{list}");
+    }
+}
