@@ -4,6 +4,7 @@ use retrograph_cypher::ast::{Clause, ExpressionKind, ProjectionItem, Statement, 
 
 use super::expression::{Expression, SubqueryResult};
 use super::operator::{Operator, Pipeline};
+use super::path::Select;
 use super::visit::{expressions, nested};
 use crate::base::repeats::Repeats;
 use crate::functions::Aggregator;
@@ -83,6 +84,9 @@ pub fn of(pipeline: &mut Pipeline) -> Repeats {
 fn of_operator(operator: &Operator) -> Repeats {
     match operator {
         Operator::Skip(_) | Operator::Limit(_) | Operator::ShortestPath { .. } => {
+            Repeats::WithSamePlan
+        }
+        Operator::ExpandPath { program, .. } if matches!(program.select, Select::Paths(_)) => {
             Repeats::WithSamePlan
         }
         Operator::Aggregate { aggregates, .. } => {

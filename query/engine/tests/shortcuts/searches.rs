@@ -170,3 +170,27 @@ fn what_a_search_has_reached_counts_as_memory() {
         assert!(matches!(ran, Err(QueryError::OutOfMemory { .. })), "{walk}");
     }
 }
+
+#[test]
+fn a_choice_among_paths_is_made_again_by_the_plan_that_a_receipt_names() {
+    for path in [
+        "ANY SHORTEST (a)-->+(b)",
+        "SHORTEST 2 (a)-->+(b)",
+        "ANY (a)-->+(b)",
+        "shortestPath((a)-[*]->(b))",
+    ] {
+        // From its end the search comes to other paths first.
+        let runner = Runner::new(&[
+            "CREATE (a:A), (b:B), (x), (y), (z), (u), (v), (w),
+             (a)-[:R]->(x)-[:R]->(w)-[:R]->(b), (a)-[:R]->(y)-[:R]->(v)-[:R]->(b), (a)-[:R]->(z)-[:R]->(u)-[:R]->(b)",
+        ]);
+        let text = format!("MATCH p = {path} WHERE a:A AND b:B RETURN p");
+        let (rows, summary) = runner.run(&text, &RunOptions::default()).unwrap();
+        runner.rows("UNWIND range(1, 5000) AS i CREATE (:A)");
+        let options = RunOptions {
+            answers: Some(summary.answers.expect(path)),
+            ..RunOptions::default()
+        };
+        assert_eq!(runner.run(&text, &options).unwrap().0, rows, "{path}");
+    }
+}
