@@ -19,6 +19,9 @@ DATA_DIR ?= ../shared/data
 export TCK_DIR DATA_DIR
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
+# With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
+GUIDED := $(filter 1,$(PGO))
+PROGRAMS := $(TARGET)/$(if $(GUIDED),$(shell rustc --print host-tuple)/)release
 
 .PHONY: help setup build packages demo cluster test test-rust tck differential drivers neo4j crash soak siege check-data bench lint fmt fuzz clean
 
@@ -130,22 +133,22 @@ bench: setup ## Micro-benchmarks, then the macro benchmark beside its limits
 
 .PHONY: plots
 plots: bench-programs ## Measure reads as the graph grows to SIZES, as memory shrinks and beside writes; draw docs/plots anew
-	$(TARGET)/release/retrograph-bench-scale --sizes $(SIZES) >docs/plots/scale.jsonl
+	$(PROGRAMS)/retrograph-bench-scale --sizes $(SIZES) >docs/plots/scale.jsonl
 	REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py docs/plots/scale.jsonl
 
 .PHONY: bench-programs
 bench-programs: setup
-	$(CARGO) build --release -p retrograph-cli -p retrograph-bench
+	$(if $(GUIDED),scripts/static.sh,$(CARGO) build --release -p retrograph-cli -p retrograph-bench)
 
 .PHONY: peers
 peers: bench-programs ## The present beside Neo4j, FalkorDB, Ladybug, DuckDB and SQLite, which it installs (takes a JDK and Maven)
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/present.py \
-		--binary $(TARGET)/release/retrograph --packages $(TARGET)/peers
+		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
 
 .PHONY: peers-snb
 peers-snb: bench-programs ## The queries of LDBC SNB Interactive beside Neo4j, which it installs (takes a JDK and Maven)
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py \
-		--binary $(TARGET)/release/retrograph --packages $(TARGET)/peers
+		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
 
 .PHONY: peers-past
 peers-past: build ## Reads of the past beside Raphtory and Grafeo, which it installs (takes Node.js)

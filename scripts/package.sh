@@ -2,7 +2,7 @@
 # Makes what people install who compile nothing, for Linux on this architecture: an archive with a program that needs
 # no libraries, and a Debian package of it.
 #
-#   scripts/package.sh DIRECTORY          # where both go
+#   scripts/package.sh DIRECTORY          # where both go; PGO=1 as for scripts/static.sh
 set -euo pipefail
 mkdir -p "$1"
 out=$(realpath "$1")
@@ -12,16 +12,7 @@ command -v dpkg-deb >/dev/null || { echo "package: dpkg-deb is missing (install 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-triple=$(rustc -vV | sed -n 's/^host: //p')
-# Flags that are given here replace those of .cargo/config.toml.
-flags='"-Ctarget-feature=+crt-static"'
-[ "${triple%%-*}" != x86_64 ] || flags+=', "-Ctarget-feature=+sse4.2,+pclmulqdq"'
-# RocksDB asks for the shared library of C++: in this folder there is only the other one.
-mkdir "$work/static"
-ln -s "$(g++ -print-file-name=libstdc++.a)" "$work/static/"
-cargo rustc --release --locked -p retrograph-cli --bin retrograph --target "$triple" \
-  --config "target.$triple.rustflags = [$flags]" -- -L "native=$work/static"
-program=${CARGO_TARGET_DIR:-target}/$triple/release/retrograph
+program=$(scripts/static.sh)/retrograph
 
 version=$("$program" --version | cut -d ' ' -f 2)
 architecture=$(dpkg --print-architecture)
