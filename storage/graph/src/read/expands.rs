@@ -65,8 +65,38 @@ impl GraphRead {
                 });
             return Ok(());
         }
-        let mut found: smallvec::SmallVec<[(TypeId, NodeId, RelationshipId); 32]> =
-            smallvec::SmallVec::new();
+        let mut found = smallvec::SmallVec::<[(TypeId, NodeId, RelationshipId); 32]>::new();
+        if direction.is_none()
+            && self.is_plain(Space::Relationships)
+            && let [Some(first), Some(second)] = Direction::ALL
+                .map(|direction| self.replica.images.adjacency(node, direction, self.rows))
+        {
+            for direction in Direction::ALL {
+                self.note_adjacency(node, direction, types, other);
+            }
+            let (local, version) = (node.0 % BLOCK_IDS, self.rows.0);
+            first
+                .page
+                .visit(local, types, other, version, |type_id, neighbour, id| {
+                    found.push((type_id, neighbour, id))
+                });
+            let mut found = found.iter().peekable();
+            second
+                .page
+                .visit(local, types, other, version, |type_id, neighbour, id| {
+                    while let Some(&(type_id, neighbour, id)) =
+                        found.next_if(|row| **row < (type_id, neighbour, id))
+                    {
+                        f(neighbour, id, type_id);
+                    }
+                    // A loop is in both.
+                    if neighbour != node {
+                        f(neighbour, id, type_id);
+                    }
+                });
+            found.for_each(|&(type_id, neighbour, id)| f(neighbour, id, type_id));
+            return Ok(());
+        }
         let directions: &[Direction] = match &direction {
             Some(direction) => std::slice::from_ref(direction),
             None => &Direction::ALL,
