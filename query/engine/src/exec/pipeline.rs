@@ -34,6 +34,10 @@ use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::apoc;
 use crate::plan::{Expression, Operator, Pipeline, Slot, Step};
 
+/// Each step calls the next, so a long plan takes much stack. With less than this left, a step goes on in a new one.
+const STACK_LEFT_MIN: usize = 1 << 20;
+const STACK_BYTES: usize = 8 << 20;
+
 /// Whether more rows are wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Flow {
@@ -351,7 +355,9 @@ pub(crate) fn push(
     out: &mut Sink<'_>,
 ) -> Result<Flow, QueryError> {
     context.failed_behind = false;
-    let pushed = push_on(steps, states, context, batch, out);
+    let pushed = stacker::maybe_grow(STACK_LEFT_MIN, STACK_BYTES, || {
+        push_on(steps, states, context, batch, out)
+    });
     context.failed_behind = pushed.is_err();
     pushed
 }

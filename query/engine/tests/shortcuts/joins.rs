@@ -301,3 +301,18 @@ fn nodes_that_are_not_connected_are_each_tested_before_the_next_is_scanned() {
         assert!(rows.len() == 99 && most < 9_000, "{conditions}: {most}");
     }
 }
+
+#[test]
+fn a_query_of_many_clauses_does_not_run_out_of_stack() {
+    let runner = Runner::new(&["CREATE (:N {i: 1})"]);
+    for clause in [
+        "CALL () { RETURN 1 AS x# }",
+        "OPTIONAL MATCH (x#:N {i: i})",
+        "CALL (i) { RETURN i AS x# UNION RETURN i AS x# }",
+    ] {
+        let clauses =
+            Vec::from_iter((0..300).map(|number| clause.replace('#', &number.to_string())));
+        let text = format!("UNWIND range(1, 100) AS i {} RETURN i", clauses.join(" "));
+        assert_eq!(runner.rows(&text).len(), 100, "{clause}");
+    }
+}
