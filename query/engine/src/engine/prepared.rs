@@ -21,6 +21,7 @@ use crate::base::repeats::Repeats;
 use crate::base::summary::Notification;
 use crate::bind::{compile_given, compile_with};
 use crate::exec::context::Subqueries;
+use crate::exec::live::Live;
 use crate::exec::pipeline::{State, states_of};
 use crate::functions::Procedures;
 use crate::functions::apoc::running::{self, May, Task};
@@ -179,7 +180,7 @@ impl Prepared {
     pub(crate) fn working(&self) -> Working {
         let idle = self.idle.lock().pop();
         idle.unwrap_or_else(|| Working {
-            states: states_of(&self.plan.pipeline, &self.slots),
+            states: states_of(&self.plan.pipeline, &Live::of(&self.slots)),
             subqueries: Subqueries::default(),
         })
     }

@@ -388,7 +388,7 @@ impl Run<'_> {
             Ok(flow)
         };
         let out: &mut Sink<'_> = &mut out;
-        let entry = Batch::unit(plan.width);
+        let entry = Batch::unit();
         let ran = measure(self.trace, Stage::Executing, || {
             run_nested(
                 &plan.pipeline.steps,

@@ -17,6 +17,7 @@ use super::expression::eval;
 use super::groups::Groups;
 use super::id_set::IdSet;
 use super::key_table::KeyTable;
+use super::live::Live;
 use super::pipeline::{Flow, Rest, push_in_parts};
 use super::vector::{Nulls, Vector, value_bytes};
 use crate::base::error::QueryError;
@@ -308,7 +309,7 @@ impl AggregateState {
         &mut self,
         keys: &[(Slot, Expression)],
         calls: &[AggregateCall],
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
@@ -316,17 +317,8 @@ impl AggregateState {
         if count == 0 {
             return Ok(Flow::More);
         }
-        let mut batch = Batch {
-            columns: vec![Vector::Absent; context.width],
-            rows: count,
-            tags: None,
-        };
-        for &slot in live {
-            let column = self.entry.column(slot);
-            if !column.is_absent() {
-                batch.set(slot, Vector::Constant(column.get(0)));
-            }
-        }
+        let mut batch = self.entry.row(0, live);
+        batch.rows = count;
         let vector = |mut values: Vec<Value>| match values.len() {
             1 => Vector::Constant(values.pop().unwrap_or_default()),
             _ => Vector::from_values(values),

@@ -2,6 +2,7 @@
 
 use retrograph_graph::value::Value;
 
+use super::live::Live;
 use super::vector::Vector;
 use crate::plan::Slot;
 
@@ -10,11 +11,38 @@ pub(crate) const BATCH_ROWS_MAX: usize = 2048;
 /// The number of rows of the first batch of a source, so that a LIMIT above it wastes little.
 pub(crate) const BATCH_ROWS_FIRST: usize = 32;
 
+/// Which columns of a batch are wanted.
+pub(crate) trait Wanted {
+    fn has(&self, slot: Slot) -> bool;
+}
+
+/// All columns.
+pub(crate) struct All;
+
+impl Wanted for All {
+    fn has(&self, _: Slot) -> bool {
+        true
+    }
+}
+
+impl Wanted for Live {
+    #[inline]
+    fn has(&self, slot: Slot) -> bool {
+        self.contains(&slot)
+    }
+}
+
+impl<T: AsRef<[Slot]> + ?Sized> Wanted for T {
+    fn has(&self, slot: Slot) -> bool {
+        self.as_ref().contains(&slot)
+    }
+}
+
 /// Rows on their way through a pipeline.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Batch {
-    /// The values by slot; slots beyond the end are absent.
-    pub(crate) columns: Vec<Vector>,
+    /// The slots that have values, ascending. So a step pays for the variables that it is given, not for all of its plan.
+    columns: Vec<(Slot, Vector)>,
     /// The number of rows.
     pub(crate) rows: usize,
     /// In a nested pipeline: for each row, the row of the enclosing step that it belongs to.
@@ -24,27 +52,52 @@ pub(crate) struct Batch {
 
 impl Batch {
     /// One row with no variables.
-    pub(crate) fn unit(width: usize) -> Self {
+    pub(crate) const fn unit() -> Self {
+        Self::of_rows(1)
+    }
+
+    /// So many rows with no variables.
+    pub(crate) const fn of_rows(rows: usize) -> Self {
         Self {
-            columns: absent(width),
-            rows: 1,
+            columns: Vec::new(),
+            rows,
             tags: None,
         }
     }
 
+    /// How many columns it has.
+    pub(crate) const fn width(&self) -> usize {
+        self.columns.len()
+    }
+
+    #[inline]
+    fn place(&self, slot: Slot) -> Result<usize, usize> {
+        self.columns.binary_search_by_key(&slot, |(own, _)| *own)
+    }
+
     /// The column of a slot.
+    #[inline]
     pub(crate) fn column(&self, slot: Slot) -> &Vector {
         static ABSENT: Vector = Vector::Absent;
-        self.columns.get(usize::from(slot.0)).unwrap_or(&ABSENT)
+        self.place(slot).map_or(&ABSENT, |at| &self.columns[at].1)
+    }
+
+    /// The wanted columns, by their slots.
+    pub(crate) fn columns(
+        &self,
+        wanted: &(impl Wanted + ?Sized),
+    ) -> impl Iterator<Item = &(Slot, Vector)> {
+        self.columns.iter().filter(|(slot, _)| wanted.has(*slot))
     }
 
     /// Replaces the column of a slot.
     pub(crate) fn set(&mut self, slot: Slot, vector: Vector) {
-        let at = usize::from(slot.0);
-        if at >= self.columns.len() {
-            self.columns.resize(at + 1, Vector::Absent);
+        match (self.place(slot), vector) {
+            (Ok(at), Vector::Absent) => _ = self.columns.remove(at),
+            (Err(_), Vector::Absent) => {}
+            (Ok(at), vector) => self.columns[at].1 = vector,
+            (Err(at), vector) => self.columns.insert(at, (slot, vector)),
         }
-        self.columns[at] = vector;
     }
 
     /// The value of a slot in a row.
@@ -52,69 +105,57 @@ impl Batch {
         self.column(slot).get(row)
     }
 
-    /// The batch of these rows in this order, with only the columns in `live`.
-    pub(crate) fn gather(&self, rows: &[u32], live: &[Slot]) -> Self {
-        let mut columns = absent(self.columns.len());
-        for &Slot(slot) in live {
-            if let Some(column) = self.columns.get(usize::from(slot)) {
-                columns[usize::from(slot)] = column.gather(rows);
-            }
-        }
-        let tags = self
-            .tags
-            .as_ref()
-            .map(|tags| rows.iter().map(|&r| tags[r as usize]).collect());
+    /// The batch of these rows in this order, with the wanted columns.
+    pub(crate) fn gather(&self, rows: &[u32], wanted: &(impl Wanted + ?Sized)) -> Self {
+        let columns = self
+            .columns(wanted)
+            .map(|(slot, column)| (*slot, column.gather(rows)));
+        let tags = self.tags.as_ref();
         Self {
-            columns,
+            columns: columns.collect(),
             rows: rows.len(),
-            tags,
+            tags: tags.map(|tags| rows.iter().map(|&r| tags[r as usize]).collect()),
         }
     }
 
     /// The batch of these rows with all columns.
     pub(crate) fn gather_all(&self, rows: &[u32]) -> Self {
-        Self {
-            columns: self
-                .columns
-                .iter()
-                .map(|column| column.gather(rows))
-                .collect(),
-            rows: rows.len(),
-            tags: self
-                .tags
-                .as_ref()
-                .map(|tags| rows.iter().map(|&r| tags[r as usize]).collect()),
-        }
+        self.gather(rows, &All)
     }
 
-    /// Forgets the columns that are not in `live`.
-    pub(crate) fn retain(&mut self, live: &[Slot]) {
-        for (at, column) in self.columns.iter_mut().enumerate() {
-            if !column.is_absent() && !live.iter().any(|slot| usize::from(slot.0) == at) {
-                *column = Vector::Absent;
-            }
-        }
+    /// Forgets the columns that are not wanted.
+    pub(crate) fn retain(&mut self, wanted: &impl Wanted) {
+        self.columns.retain(|(slot, _)| wanted.has(*slot));
     }
 
     /// Keeps the first rows.
     pub(crate) fn truncate(&mut self, rows: usize) {
-        self.columns
-            .iter_mut()
-            .for_each(|column| column.truncate(rows));
+        for (_, column) in &mut self.columns {
+            column.truncate(rows);
+        }
         if let Some(tags) = &mut self.tags {
             tags.truncate(rows);
         }
         self.rows = self.rows.min(rows);
     }
 
-    /// Appends the rows of `other`, in the columns of `live`.
-    pub(crate) fn append(&mut self, other: &Self, live: &[Slot]) {
-        for &slot in live {
-            let at = usize::from(slot.0);
-            if at >= self.columns.len() {
-                self.columns.resize(at + 1, Vector::Absent);
+    /// Appends the rows of `other`, in the wanted columns. A column that one of the two lacks is null in its rows.
+    pub(crate) fn append(&mut self, other: &Self, wanted: &impl Wanted) {
+        if self.rows == 0 {
+            self.columns.clear();
+        }
+        let own = self.columns.len();
+        for (slot, _) in other.columns(wanted) {
+            if self.columns[..own]
+                .binary_search_by_key(slot, |(own, _)| *own)
+                .is_err()
+            {
+                self.columns.push((*slot, Vector::Absent));
             }
-            self.columns[at].append(self.rows, other.column(slot), other.rows);
+        }
+        self.columns.sort_unstable_by_key(|(slot, _)| *slot);
+        for (slot, column) in &mut self.columns {
+            column.append(self.rows, other.column(*slot), other.rows);
         }
         if let Some(tags) = &other.tags {
             self.tags.get_or_insert_default().extend_from_slice(tags);
@@ -122,18 +163,21 @@ impl Batch {
         self.rows += other.rows;
     }
 
-    /// One row of a batch as a batch.
-    pub(crate) fn row(&self, row: usize, live: &[Slot]) -> Self {
-        let mut columns = absent(self.columns.len());
-        for &Slot(slot) in live {
-            if let Some(column) = self.columns.get(usize::from(slot))
-                && !column.is_absent()
-            {
-                columns[usize::from(slot)] = Vector::Constant(column.get(row));
-            }
+    /// The same with all columns. A single first row is taken as it is.
+    pub(crate) fn extend(&mut self, other: Self) {
+        match (self.rows, other.rows) {
+            (0, 1) => *self = other,
+            _ => self.append(&other, &All),
         }
+    }
+
+    /// One row of a batch as a batch.
+    pub(crate) fn row(&self, row: usize, wanted: &(impl Wanted + ?Sized)) -> Self {
+        let columns = self
+            .columns(wanted)
+            .map(|(slot, column)| (*slot, Vector::Constant(column.get(row))));
         Self {
-            columns,
+            columns: columns.collect(),
             rows: 1,
             tags: None,
         }
@@ -143,14 +187,9 @@ impl Batch {
     pub(crate) fn bytes(&self) -> usize {
         self.columns
             .iter()
-            .map(|column| column.bytes(self.rows))
+            .map(|(_, column)| column.bytes(self.rows))
             .sum()
     }
-}
-
-/// So many columns that are not bound; none is a copy of another, which would take longer.
-fn absent(width: usize) -> Vec<Vector> {
-    (0..width).map(|_| Vector::Absent).collect()
 }
 
 /// The rows `0..count` as indices.

@@ -6,6 +6,7 @@ use retrograph_graph::value::{RelationshipRef, Value};
 use super::batch::Batch;
 use super::context::Context;
 use super::expand::{Exclusions, node_of};
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
 use super::trail::Range;
@@ -32,7 +33,7 @@ pub(crate) fn bind_ends(
     walk: &Walk,
     from_bound: bool,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -107,7 +108,7 @@ pub(crate) fn bind_walk(
     walk: &Walk,
     range: Range,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

@@ -15,11 +15,11 @@ use retrograph_graph::value::{Map, Value};
 use super::batch::{BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::expression::eval;
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::vector::{Vector, value_bytes};
 use crate::base::csv::CsvFile;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
-use crate::plan::Slot;
 use crate::plan::operator::LoadCsv;
 
 /// How many bytes of fields end a batch.
@@ -32,7 +32,7 @@ const WRONG_LINES_TOLD: usize = 20;
 pub(crate) fn load(
     load: &LoadCsv,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

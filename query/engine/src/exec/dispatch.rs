@@ -233,15 +233,7 @@ pub(super) fn operate(
                 && batch.tags.is_none()
                 && let Some(rows) = kernels::count_selected(&keep)
             {
-                let columns = vec![Vector::Absent; batch.columns.len()];
-                return rest.push(
-                    context,
-                    Batch {
-                        columns,
-                        rows,
-                        tags: None,
-                    },
-                );
+                return rest.push(context, Batch::of_rows(rows));
             }
             match kernels::selected(&keep, batch.rows) {
                 Ok(Selected::All) => rest.push(context, batch),
@@ -326,7 +318,7 @@ pub(super) fn operate(
         Operator::Barrier { .. } => {
             if let Kind::Barrier(held) = kind {
                 batch.retain(live);
-                held.push("Barrier", &batch, live, context)?;
+                held.push("Barrier", batch, context)?;
             }
             Ok(Flow::More)
         }

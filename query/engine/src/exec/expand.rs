@@ -12,6 +12,7 @@ use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
 use super::vector::{NULL_ID, Vector};
@@ -109,7 +110,7 @@ pub(crate) fn expand(
     walk: &Walk,
     relationship: Option<Slot>,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -434,15 +435,7 @@ fn count_only(
         .degrees(&nodes, direction, types, &mut degrees)?;
     context.tick(batch.rows)?;
     let rows = usize::try_from(degrees.iter().sum::<u64>()).unwrap_or(usize::MAX);
-    let columns = vec![Vector::Absent; batch.columns.len()];
-    rest.push(
-        context,
-        Batch {
-            columns,
-            rows,
-            tags: None,
-        },
-    )
+    rest.push(context, Batch::of_rows(rows))
 }
 
 /// How many rows a walk makes of each row, where it excludes nothing.
@@ -476,7 +469,7 @@ pub(crate) fn degree(
     walk: &Walk,
     slot: Slot,
     mut batch: Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

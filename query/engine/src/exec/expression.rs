@@ -214,12 +214,7 @@ pub(crate) fn eval_single(
     expression: &Expression,
     context: &mut Context<'_>,
 ) -> Result<Value, QueryError> {
-    let batch = Batch {
-        columns: Vec::new(),
-        rows: 1,
-        tags: None,
-    };
-    Ok(eval(expression, &batch, context)?.get(0))
+    Ok(eval(expression, &Batch::unit(), context)?.get(0))
 }
 
 /// A vector from a function of the row; constant if there is one row.

@@ -5,28 +5,27 @@
 use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
 use super::held::Held;
-use super::liveness::{Slots, pipeline_slots};
+use super::live::Live;
+use super::liveness::pipeline_slots;
 use super::pipeline::{Flow, Rest, State, begin, finish, push, states_of};
 use crate::base::error::QueryError;
-use crate::plan::{Pipeline, Slot};
+use crate::plan::Pipeline;
 
 /// What the step keeps between batches.
 pub(crate) struct ForkState {
     held: Held,
     /// The slots that the rows keep.
-    keep: Vec<Slot>,
+    keep: Live,
     /// The row with which the run of the pipeline began.
     entry: Batch,
     branches: Vec<Vec<State>>,
 }
 
 impl ForkState {
-    pub(crate) fn new(branches: &[Pipeline], live: &[Slot]) -> Self {
-        let mut keep: Slots = branches.iter().flat_map(pipeline_slots).collect();
-        keep.extend(live);
+    pub(crate) fn new(branches: &[Pipeline], live: &Live) -> Self {
         Self {
             held: Held::default(),
-            keep: keep.into_iter().collect(),
+            keep: live.with(branches.iter().flat_map(pipeline_slots)),
             entry: Batch::default(),
             branches: branches
                 .iter()
@@ -47,7 +46,7 @@ impl ForkState {
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         batch.retain(&self.keep);
-        self.held.push("Fork", &batch, &self.keep, context)
+        self.held.push("Fork", batch, context)
     }
 
     /// Runs the branches.

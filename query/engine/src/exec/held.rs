@@ -3,7 +3,6 @@
 use super::batch::Batch;
 use super::context::Context;
 use crate::base::error::QueryError;
-use crate::plan::Slot;
 
 /// Rows held back. What was charged is what is to be released: rows that came one batch at a time may
 /// take another number of bytes together.
@@ -16,18 +15,17 @@ pub(crate) struct Held {
 }
 
 impl Held {
-    /// Holds the rows of a batch, in the columns of `live`, which has no others.
+    /// Holds the rows of a batch.
     pub(crate) fn push(
         &mut self,
         operator: &'static str,
-        batch: &Batch,
-        live: &[Slot],
+        batch: Batch,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         let bytes = batch.bytes();
         context.charge(operator, bytes)?;
         self.charged += bytes;
-        self.rows.append(batch, live);
+        self.rows.extend(batch);
         Ok(())
     }
 }

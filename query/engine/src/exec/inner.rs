@@ -6,6 +6,7 @@ use retrograph_graph::{ElementState, GraphRead, Holding};
 
 use super::batch::Batch;
 use super::context::Context;
+use super::live::Live;
 use super::pipeline::{Flow, run_nested, states_of};
 use super::write;
 use crate::base::access::Access;
@@ -27,14 +28,14 @@ impl Runner for Inner<'_, '_> {
         let plan = (context.planner)(task, context.read())?;
         let names: Vec<_> = plan.columns.iter().map(|(name, _)| name.clone()).collect();
         let slots: Vec<Slot> = plan.columns.iter().map(|(_, slot)| *slot).collect();
-        let mut states = states_of(&plan.pipeline, &slots);
+        let mut states = states_of(&plan.pipeline, &Live::of(&slots));
         context.within(plan.width, |context| {
             // It sees what the rows before it wrote.
             let mut turns = context.begin_turns();
             if task.may == May::Write {
                 context.next_turn(&mut turns);
             }
-            let entry = Batch::unit(plan.width);
+            let entry = Batch::unit();
             let run = run_nested(
                 &plan.pipeline.steps,
                 &mut states,

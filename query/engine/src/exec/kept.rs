@@ -31,7 +31,7 @@ pub(crate) fn filters_on(slot: Slot, steps: &[Step]) -> Vec<&Expression> {
 
 /// Rows that have nothing but a node each.
 pub(super) fn batch_of(slot: Slot, nodes: &[NodeId], context: &Context<'_>) -> Batch {
-    let mut batch = Batch::unit(context.width);
+    let mut batch = Batch::unit();
     batch.rows = nodes.len();
     batch.set(slot, node_vector(nodes.to_vec(), context.view));
     batch

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
+use super::live::Live;
 use crate::plan::expression::{PathPart, Projection, SubqueryResult};
 use crate::plan::operator::{Creation, Ids, Seek, Update, Walk};
 use crate::plan::{Expression, Operator, Pipeline, Slot, Step};
@@ -107,18 +108,27 @@ pub(crate) fn pipeline_slots(pipeline: &Pipeline) -> Slots {
 }
 
 /// For each step the slots that are needed behind it, given those needed at the end.
-pub(crate) fn live_after(steps: &[Step], end: &[Slot]) -> Vec<Vec<Slot>> {
-    let mut live: Slots = end.iter().copied().collect();
-    let mut result = vec![Vec::new(); steps.len()];
-    for (at, step) in steps.iter().enumerate().rev() {
-        result[at] = live.iter().copied().collect();
-        if matches!(step.operator, Operator::Aggregate { .. }) {
-            // What is neither key nor aggregate comes from the row that entered the pipeline.
-            live.clear();
-        }
-        operator_slots(&step.operator, &mut live);
+pub(crate) fn live_after(steps: &[Step], end: &Live) -> Vec<Live> {
+    let is_aggregate = |step: &Step| matches!(step.operator, Operator::Aggregate { .. });
+    let reads = |step: &Step| {
+        let mut slots = Slots::new();
+        operator_slots(&step.operator, &mut slots);
+        slots
+    };
+    let (mut sets, none) = (vec![end.clone()], Live::default());
+    for part in steps.split_inclusive(is_aggregate).rev() {
+        // What is neither key nor aggregate comes from the row that entered the pipeline.
+        let behind = if part.last().is_some_and(is_aggregate) {
+            &none
+        } else {
+            end
+        };
+        sets.extend(behind.growing(part.iter().rev().map(reads)));
     }
-    result
+    // The last is what the first step needs.
+    sets.pop();
+    sets.reverse();
+    sets
 }
 
 fn walk_slots(walk: &Walk, slots: &mut Slots) {

@@ -7,14 +7,15 @@ mod runs;
 
 use std::mem::{replace, take};
 
-use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
+use super::batch::{All, BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
 use super::create::{Maker, make};
+use super::live::Live;
 use super::pipeline::{Flow, Rest, State, run_nested};
 use super::write::update;
 use crate::base::error::QueryError;
+use crate::plan::Pipeline;
 use crate::plan::operator::{Creation, Update};
-use crate::plan::{Pipeline, Slot};
 
 /// A MERGE.
 pub(crate) struct Merge<'p> {
@@ -38,20 +39,20 @@ pub(crate) fn merge(
     states: &mut [State],
     clause: u16,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let all: Vec<Slot> = (0..batch.columns.len()).map(|at| Slot(at as u16)).collect();
     let mut done = Batch::default();
     for rows in runs::of(merge, batch, context) {
         let first = rows.start as usize;
         let run = match rows.len() {
-            1 => batch.row(first, &all),
-            count => Batch {
-                tags: Some(all_rows(count)),
-                ..batch.gather_all(&Vec::from_iter(rows))
-            },
+            1 => batch.row(first, &All),
+            count => {
+                let mut run = batch.gather_all(&Vec::from_iter(rows));
+                run.tags = Some(all_rows(count));
+                run
+            }
         };
         // What is made has the values that were looked for, also where a subquery computes them.
         let outer = replace(&mut context.sees_own_clause, true);
@@ -70,7 +71,8 @@ pub(crate) fn merge(
             let origins = merged.origins.iter().map(|row| first + *row as usize);
             let tags = batch.tags.as_ref();
             merged.rows.tags = tags.map(|tags| origins.map(|row| tags[row]).collect());
-            done.append(&merged.rows, live);
+            merged.rows.retain(live);
+            done.extend(merged.rows);
             Ok(())
         })?;
         if done.rows >= BATCH_ROWS_MAX && rest.push(context, take(&mut done))? == Flow::Stop {
@@ -94,8 +96,7 @@ fn find(
         if found.rows.rows == 0 {
             found.rows = rows;
         } else if rows.rows > 0 {
-            let all = Vec::from_iter((0..rows.columns.len()).map(|at| Slot(at as u16)));
-            found.rows.append(&rows, &all);
+            found.rows.append(&rows, &All);
         }
         Ok(Flow::More)
     };

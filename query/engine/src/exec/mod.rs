@@ -15,7 +15,7 @@
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
 //! | `expression`, `kernels`, `elements`, `names`, `lists`, `membership`, `subquery` | expressions over batches |
-//! | `liveness` | which slots a step still needs |
+//! | `liveness`, `live` | which slots a step still needs |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
 //! [`context::Context::enter`] sets; a batch that is pushed on has at least one row; whoever loops over
@@ -46,6 +46,7 @@ mod kept;
 mod kernels;
 mod key_table;
 mod lists;
+pub(crate) mod live;
 mod liveness;
 mod membership;
 mod memo;

@@ -17,9 +17,10 @@ use retrograph_admission::{CancelToken, Loan};
 use retrograph_graph::{BLOCK_IDS, GraphRead, ScanCursor};
 
 use super::context::{Context, Limits};
+use super::live::Live;
 use super::pipeline::{Flow, Kind, Rest, State, kind_of};
 use crate::base::error::QueryError;
-use crate::plan::{Operator, Slot, Step};
+use crate::plan::{Operator, Step};
 
 /// The stack of a helper: as much as the threads of a server have.
 const STACK_BYTES: usize = 8 << 20;
@@ -275,7 +276,7 @@ fn share(
     merge(morsels, done, steps.len(), context, rest, draw)
 }
 
-fn fresh_states(steps: &[Step], live: &[Vec<Slot>]) -> Vec<State> {
+fn fresh_states(steps: &[Step], live: &[Live]) -> Vec<State> {
     let states = steps.iter().zip(live).map(|(step, live)| State {
         kind: kind_of(&step.operator, live, false),
         live: live.clone(),

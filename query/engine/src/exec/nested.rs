@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use retrograph_graph::value::Value;
 
-use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch, all_rows};
+use super::batch::{All, BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
 use super::expression::eval;
 use super::inner::Inner;
+use super::live::Live;
 use super::pipeline::{Flow, Rest, State, push, run_nested};
 use super::vector::{Vector, value_bytes};
 use crate::base::error::{QueryError, RuntimeError};
@@ -28,20 +29,17 @@ fn outer_tags(tags: &[u32], outer: &Batch) -> Option<Vec<u32>> {
 }
 
 /// Puts the values of an outer row beside rows that came from it.
-pub(crate) fn attach(inner: &mut Batch, outer: &Batch, row: usize, live: &[Slot]) {
-    for &slot in live {
-        if inner.column(slot).is_absent() {
-            let column = outer.column(slot);
-            if !column.is_absent() {
-                inner.set(slot, Vector::Constant(column.get(row)));
-            }
+pub(crate) fn attach(inner: &mut Batch, outer: &Batch, row: usize, live: &Live) {
+    for (slot, column) in outer.columns(live) {
+        if inner.column(*slot).is_absent() {
+            inner.set(*slot, Vector::Constant(column.get(row)));
         }
     }
     inner.tags = outer.tags.as_ref().map(|tags| vec![tags[row]; inner.rows]);
 }
 
 /// The rows of a batch from `from` to before `to`, with nulls in some slots.
-fn unmatched(batch: &Batch, from: u32, to: u32, introduced: &[Slot], live: &[Slot]) -> Batch {
+fn unmatched(batch: &Batch, from: u32, to: u32, introduced: &[Slot], live: &Live) -> Batch {
     let rows: Vec<u32> = (from..to).collect();
     let mut part = batch.gather(&rows, live);
     for slot in introduced.iter().filter(|slot| live.contains(slot)) {
@@ -58,7 +56,7 @@ pub(crate) fn optional(
     mode: Mode,
     introduced: &[Slot],
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -112,11 +110,7 @@ pub(crate) fn optional(
                 return rest.push(context, found);
             }
             // Rows without a match come in their place among the others.
-            let mut merged = Batch {
-                columns: Vec::new(),
-                rows: 0,
-                tags: None,
-            };
+            let mut merged = Batch::default();
             let mut begin = 0;
             while begin < tags.len() {
                 if tags[begin] > next {
@@ -151,8 +145,7 @@ pub(crate) fn optional(
 
 /// One row of a batch as the entry of a pipeline.
 pub(crate) fn entry(batch: &Batch, row: u32) -> Batch {
-    let all: Vec<Slot> = (0..batch.columns.len()).map(|at| Slot(at as u16)).collect();
-    batch.row(row as usize, &all)
+    batch.row(row as usize, &All)
 }
 
 /// How the inner pipeline of a step is run for the rows that reach it.
@@ -174,7 +167,7 @@ pub(crate) fn apply(
     mode: Mode,
     view: Option<&ViewClause>,
     batch: Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -237,7 +230,7 @@ pub(crate) fn union(
     branches: &[Pipeline],
     states: &mut [Vec<State>],
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -295,7 +288,7 @@ pub(crate) fn call_procedure(
     call: &ProcedureCall<'_>,
     arguments: &[Vector],
     batch: Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -404,7 +397,7 @@ fn push_results(
     found: &[Vec<Value>],
     row: u32,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

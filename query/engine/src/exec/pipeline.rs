@@ -25,6 +25,7 @@ use super::expression::eval_single;
 use super::fork::ForkState;
 use super::held::Held;
 use super::join::patterns;
+use super::live::Live;
 use super::liveness::live_after;
 use super::nested::Mode;
 use super::sort::SortState;
@@ -32,7 +33,7 @@ use super::transactions::TransactionsState;
 use super::write;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::apoc;
-use crate::plan::{Expression, Operator, Pipeline, Slot, Step};
+use crate::plan::{Expression, Operator, Pipeline, Step};
 
 /// Each step calls the next, so a long plan takes much stack. With less than this left, a step goes on in a new one.
 const STACK_LEFT_MIN: usize = 1 << 20;
@@ -53,7 +54,7 @@ pub(crate) type Sink<'s> = dyn FnMut(&mut Context<'_>, Batch) -> Result<Flow, Qu
 /// What a step keeps between batches.
 pub(crate) struct State {
     /// The slots that later steps need.
-    pub(crate) live: Vec<Slot>,
+    pub(crate) live: Live,
     pub(crate) kind: Kind,
 }
 
@@ -138,7 +139,7 @@ impl<'r> Rest<'r> {
     }
 
     /// The slots that are needed behind so many of the steps, unless that is none.
-    pub(crate) fn live_behind(&self, steps: usize) -> Option<&[Slot]> {
+    pub(crate) fn live_behind(&self, steps: usize) -> Option<&Live> {
         Some(&self.states[steps.checked_sub(1)?].live)
     }
 
@@ -219,7 +220,7 @@ fn mode_of(inner: &Pipeline) -> Mode {
 }
 
 /// Fresh states for the steps of a pipeline, of whose result the slots in `end` are needed.
-pub(crate) fn states_of(pipeline: &Pipeline, end: &[Slot]) -> Vec<State> {
+pub(crate) fn states_of(pipeline: &Pipeline, end: &Live) -> Vec<State> {
     let mut updates = false;
     let live = live_after(&pipeline.steps, end);
     pipeline
@@ -235,7 +236,7 @@ pub(crate) fn states_of(pipeline: &Pipeline, end: &[Slot]) -> Vec<State> {
 }
 
 /// A fresh state for a step.
-pub(crate) fn kind_of(operator: &Operator, live: &[Slot], draws_all: bool) -> Kind {
+pub(crate) fn kind_of(operator: &Operator, live: &Live, draws_all: bool) -> Kind {
     match operator {
         Operator::Aggregate { keys, aggregates } => {
             Kind::Aggregate(Box::new(AggregateState::new(keys, aggregates)))
@@ -272,15 +273,14 @@ pub(crate) fn kind_of(operator: &Operator, live: &[Slot], draws_all: bool) -> Ki
             Kind::Transactions(Box::new(TransactionsState::new(call, live)))
         }
         Operator::Merge { find, on_match, .. } => {
-            let mut end = live.to_vec();
-            end.extend(write::update_slots(on_match));
+            let end = live.with(write::update_slots(on_match));
             Kind::Nested {
                 inner: vec![states_of(find, &end)],
                 mode: Mode::Rows,
             }
         }
         Operator::Foreach { body, .. } => Kind::Nested {
-            inner: vec![states_of(body, &[])],
+            inner: vec![states_of(body, &Live::default())],
             mode: Mode::Rows,
         },
         _ => Kind::Plain,
@@ -462,7 +462,7 @@ pub(crate) fn finish(
 /// Pushes a large batch on in batches of the usual size.
 pub(crate) fn push_in_parts(
     batch: Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

@@ -7,6 +7,7 @@ use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
 
 use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::trail_list::TrailList;
 use super::vector::Vector;
@@ -71,7 +72,7 @@ impl Added {
 /// batches that begin small and grow.
 pub(crate) struct RowExpander<'b> {
     batch: &'b Batch,
-    live: &'b [Slot],
+    live: &'b Live,
     /// For each row collected, the row of the input that it extends.
     pub(crate) origins: Vec<u32>,
     /// The new columns, as long as `origins`.
@@ -84,7 +85,7 @@ impl<'b> RowExpander<'b> {
     /// An expander over an input batch; `view` is the view of the new elements.
     pub(crate) fn new(
         batch: &'b Batch,
-        live: &'b [Slot],
+        live: &'b Live,
         view: ViewNumber,
         added: Vec<Added>,
     ) -> Self {
@@ -112,7 +113,7 @@ impl<'b> RowExpander<'b> {
     }
 
     /// The slots that are needed of its rows.
-    pub(crate) const fn live(&self) -> &'b [Slot] {
+    pub(crate) const fn live(&self) -> &'b Live {
         self.live
     }
 
@@ -184,7 +185,7 @@ impl<'b> RowExpander<'b> {
     }
 
     /// `count` rows that all extend one row of the input, with its columns in `live`.
-    pub(crate) fn repeated(&self, row: usize, count: usize, live: &[Slot]) -> Batch {
+    pub(crate) fn repeated(&self, row: usize, count: usize, live: &Live) -> Batch {
         let mut batch = self.batch.row(row, live);
         batch.tags = self.batch.tags.as_ref().map(|tags| vec![tags[row]; count]);
         batch.rows = count;

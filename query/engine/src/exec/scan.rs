@@ -12,6 +12,7 @@ use super::context::Context;
 use super::expression::eval;
 use super::join;
 use super::kept::{KeptScan, filters_on};
+use super::live::Live;
 use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
@@ -205,7 +206,7 @@ impl Computed {
 pub(super) fn node_expander<'b>(
     node: Slot,
     batch: &'b Batch,
-    live: &'b [Slot],
+    live: &'b Live,
     context: &Context<'_>,
 ) -> RowExpander<'b> {
     RowExpander::new(
@@ -221,7 +222,7 @@ pub(crate) fn nodes(
     node: Slot,
     label: Option<&LabelToken>,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -239,7 +240,7 @@ pub(crate) fn nodes(
 pub(super) struct NodeScan<'p> {
     pub(super) node: Slot,
     pub(super) label: Option<LabelId>,
-    pub(super) live: &'p [Slot],
+    pub(super) live: &'p Live,
 }
 
 impl NodeScan<'_> {
@@ -285,7 +286,7 @@ pub(crate) fn labelled(
     names: &Expression,
     any: bool,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -374,7 +375,7 @@ pub(crate) fn by_id(
     node: Slot,
     ids: &Ids,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

@@ -6,6 +6,7 @@ use retrograph_graph::{GraphRead, ScanCursor};
 
 use super::batch::Batch;
 use super::context::Context;
+use super::live::Live;
 use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
@@ -29,7 +30,7 @@ pub(crate) fn relationships(
     scan: &RelationshipScan,
     types: &[TypeToken],
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -56,7 +57,7 @@ struct Rows<'r> {
     scan: &'r RelationshipScan,
     types: &'r [TypeId],
     batch: &'r Batch,
-    live: &'r [Slot],
+    live: &'r Live,
 }
 
 impl Rows<'_> {
@@ -157,7 +158,7 @@ pub(crate) fn relationships_by_id(
     ids: &Ids,
     types: &[TypeToken],
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

@@ -16,6 +16,7 @@ use smallvec::SmallVec;
 use super::batch::{BATCH_ROWS_FIRST, Batch};
 use super::context::Context;
 use super::expression::eval;
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::RowExpander;
 use super::scan::{Computed, draw_label, draw_nodes, known, node_expander};
@@ -168,7 +169,7 @@ pub(crate) fn seek(
     sought: &Sought<'_>,
     seek: &Seek,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -191,7 +192,7 @@ fn seek_batch(
     seek: &Seek,
     values: Option<Computed>,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

@@ -13,6 +13,7 @@ use retrograph_graph::{GraphError, IndexSort, NextProperty, PointBox, RowsSought
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
 use super::scan::{draw_label, known};
@@ -21,7 +22,7 @@ use super::seek::{bound, is_bound, is_findable};
 use super::seek_top;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::boxes::{boxes_around, boxes_between};
-use crate::plan::expression::{Expression, Slot, StringTest};
+use crate::plan::expression::{Expression, StringTest};
 use crate::plan::operator::{Found, SeekRows};
 use crate::plan::rows::{EqualTo, Next, RowSeek, RowsOf};
 
@@ -52,7 +53,7 @@ enum Behind {
 pub(crate) fn seek(
     operator: &SeekRows,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

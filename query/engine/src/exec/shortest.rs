@@ -23,6 +23,7 @@ use super::context::Context;
 use super::expand::node_of;
 use super::expression::{eval, used};
 use super::kernels::{self, Selected};
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
 use super::scan::known;
@@ -181,7 +182,7 @@ impl Side {
 pub(crate) fn search(
     search: &Search<'_>,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

@@ -14,12 +14,13 @@ use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
 use super::expression::{eval, eval_on};
 use super::kernels::{self, Selected};
+use super::live::Live;
 use super::pipeline::{Flow, Rest, row_count};
 use super::vector::Vector;
 use crate::base::error::QueryError;
+use crate::plan::Expression;
 use crate::plan::expression::Comparison;
 use crate::plan::operator::SortKey;
-use crate::plan::{Expression, Slot};
 
 /// The rows to be sorted.
 #[derive(Default)]
@@ -47,7 +48,7 @@ impl SortState {
         keys: &[SortKey],
         limit: Option<&Expression>,
         batch: &Batch,
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         if self.keys.is_empty() {
@@ -98,8 +99,8 @@ impl SortState {
             bytes += values.bytes(batch.rows);
             column.append(self.rows.rows, values, batch.rows);
         }
-        for slot in live {
-            bytes += batch.column(*slot).bytes(batch.rows);
+        for (_, column) in batch.columns(live) {
+            bytes += column.bytes(batch.rows);
         }
         context.charge("Sort", bytes)?;
         self.charged += bytes;
@@ -116,7 +117,7 @@ impl SortState {
     pub(crate) fn merge(
         &mut self,
         other: Self,
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         context.charge("Sort", other.charged)?;
@@ -136,7 +137,7 @@ impl SortState {
     pub(super) fn last_within_limit(
         &mut self,
         keys: &[SortKey],
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
     ) -> Option<&Value> {
         let limit = self.limit?;
@@ -205,7 +206,7 @@ impl SortState {
         order
     }
 
-    fn prune(&mut self, keys: &[SortKey], limit: usize, live: &[Slot], context: &mut Context<'_>) {
+    fn prune(&mut self, keys: &[SortKey], limit: usize, live: &Live, context: &mut Context<'_>) {
         let mut order = self.order(keys);
         order.truncate(limit);
         let last = order.last().zip(self.keys.first());
@@ -232,7 +233,7 @@ impl SortState {
     pub(crate) fn finish(
         &mut self,
         keys: &[SortKey],
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {

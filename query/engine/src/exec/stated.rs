@@ -10,12 +10,13 @@ use retrograph_graph::{Period, Provenance};
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
+use super::live::Live;
 use super::moment::instant;
 use super::pipeline::{Flow, Rest};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::temporal::instant_utc;
+use crate::plan::Expression;
 use crate::plan::operator::Stated;
-use crate::plan::{Expression, Slot};
 
 /// What is stated of writes.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -30,7 +31,7 @@ pub(crate) struct StatedWrites {
 pub(crate) fn state(
     stated: Option<&Stated>,
     batch: Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

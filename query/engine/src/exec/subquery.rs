@@ -12,6 +12,7 @@ use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::expand::degrees;
 use super::expression::{eval as eval_expression, per_row, used};
+use super::live::Live;
 use super::liveness::pipeline_slots;
 use super::memo::address;
 use super::pipeline::{Flow, State, begin, is_rowwise, push, run_nested, states_of};
@@ -42,7 +43,7 @@ pub(crate) fn eval(
     let mut states = context
         .subqueries
         .remove(&key)
-        .unwrap_or_else(|| states_of(pipeline, &live));
+        .unwrap_or_else(|| states_of(pipeline, &Live::of(&live)));
     let standing = context.standing();
     let values = if slots.iter().all(|slot| batch.column(*slot).is_absent())
         && is_repeatable(pipeline, result, context)
@@ -103,13 +104,7 @@ fn run_once(
         return Ok(value.clone());
     }
     let mut charged = known.charged;
-    let value = run(
-        pipeline,
-        states,
-        Batch::unit(context.width),
-        result,
-        context,
-    )?;
+    let value = run(pipeline, states, Batch::unit(), result, context)?;
     if context.resize_memo(&mut charged, value_bytes(&value)) {
         let known = context.memo().subqueries.entry(key).or_default();
         (known.last, known.charged) = (Some((view, value.clone())), charged);

@@ -22,6 +22,7 @@ use super::first_trails::{FirstTrails, Search};
 use super::id_set::IdSet;
 use super::kept::filters_on;
 use super::kernels::{self, Selected};
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
 use super::trail_list::TrailList;
@@ -173,7 +174,7 @@ impl<'q> Neighbours<'q> {
 pub(crate) fn expand(
     trails: &Trails<'_>,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -226,9 +227,9 @@ fn walk_rows(
         types,
         max: trails.range.max,
     });
-    let is_same = |slot: &Slot| matches!(batch.column(*slot), Vector::Absent | Vector::Constant(_));
+    let is_same = |(_, column): &(Slot, Vector)| matches!(column, Vector::Constant(_));
     let are_rows_alike =
-        batch.rows > 1 && batch.tags.is_none() && expander.live().iter().all(is_same);
+        batch.rows > 1 && batch.tags.is_none() && batch.columns(expander.live()).all(is_same);
     let mut reach = Reach {
         covered: (is_of_ends_alone && !walk.into && are_rows_alike).then(HashMap::default),
         ..Reach::default()

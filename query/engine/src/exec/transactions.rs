@@ -18,15 +18,16 @@ use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval_single;
 use super::held::Held;
-use super::liveness::{Slots, pipeline_slots};
+use super::live::Live;
+use super::liveness::pipeline_slots;
 use super::nested::{attach, entry};
 use super::pipeline::{Flow, Rest, State, run_nested, states_of};
 use super::vector::Vector;
 use crate::base::authorizer::RequiredPrivileges;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::summary::Counters;
+use crate::plan::Access;
 use crate::plan::operator::InTransactions;
-use crate::plan::{Access, Slot};
 
 /// How many rows go into one transaction if the query does not say.
 const ROWS_DEFAULT: usize = 1000;
@@ -51,7 +52,7 @@ pub(crate) struct TransactionsState {
     /// Rows for the next transaction.
     buffer: Held,
     /// The slots they keep.
-    keep: Vec<Slot>,
+    keep: Live,
     inner: Vec<State>,
     /// What the query says, once known.
     terms: Option<Terms>,
@@ -60,13 +61,11 @@ pub(crate) struct TransactionsState {
 }
 
 impl TransactionsState {
-    pub(crate) fn new(call: &InTransactions, live: &[Slot]) -> Self {
-        let mut keep: Slots = pipeline_slots(&call.inner);
-        keep.extend(live);
-        let end = if call.returns { live } else { &[] };
+    pub(crate) fn new(call: &InTransactions, live: &Live) -> Self {
+        let end = if call.returns { live } else { &Live::default() };
         Self {
             buffer: Held::default(),
-            keep: keep.into_iter().collect(),
+            keep: live.with(pipeline_slots(&call.inner)),
             inner: states_of(&call.inner, end),
             terms: None,
             is_broken: false,
@@ -84,7 +83,7 @@ impl TransactionsState {
         &mut self,
         call: &InTransactions,
         batch: &Batch,
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
@@ -96,8 +95,7 @@ impl TransactionsState {
                 .map(|row| u32::try_from(row).unwrap_or(u32::MAX))
                 .collect();
             let part = batch.gather(&rows, &self.keep);
-            self.buffer
-                .push("InTransactions", &part, &self.keep, context)?;
+            self.buffer.push("InTransactions", part, context)?;
             from = to;
             if self.buffer.rows.rows == rows_max
                 && self.run(call, live, context, rest)? == Flow::Stop
@@ -112,7 +110,7 @@ impl TransactionsState {
     pub(crate) fn finish(
         &mut self,
         call: &InTransactions,
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<(), QueryError> {
@@ -131,7 +129,7 @@ impl TransactionsState {
     fn run(
         &mut self,
         call: &InTransactions,
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
@@ -183,7 +181,7 @@ impl TransactionsState {
         &mut self,
         call: &InTransactions,
         rows: &Batch,
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
     ) -> Result<(Vec<Batch>, Committed), QueryError> {
         let Some(commits) = context.commits else {
@@ -287,7 +285,7 @@ impl TransactionsState {
         &mut self,
         call: &InTransactions,
         rows: &Batch,
-        live: &[Slot],
+        live: &Live,
         context: &mut Context<'_>,
     ) -> Result<Vec<Batch>, QueryError> {
         let mut results: Vec<Batch> = Vec::new();
@@ -365,7 +363,7 @@ fn retry_of(
 }
 
 /// The rows of a transaction that failed or never began: nulls for what the subquery would return.
-fn failed(rows: &Batch, call: &InTransactions, live: &[Slot]) -> Vec<Batch> {
+fn failed(rows: &Batch, call: &InTransactions, live: &Live) -> Vec<Batch> {
     let mut rows = rows.clone();
     rows.retain(live);
     for slot in &call.introduced {

@@ -10,6 +10,7 @@ use retrograph_graph::value::Value;
 use super::batch::{BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::expression::eval;
+use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
 use super::vector::Vector;
@@ -47,7 +48,7 @@ pub(crate) fn unwind(
     items: &Items,
     item: Slot,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {

@@ -10,10 +10,11 @@ use retrograph_graph::ids::{
 use retrograph_graph::value::{NodeRef, Path, RelationshipRef, Value, ViewNumber};
 use retrograph_graph::{GraphError, GraphRead, Period as Stretch};
 
-use super::batch::Batch;
+use super::batch::{All, Batch};
 use super::context::Context;
 use super::expression::eval;
 use super::kernels::{self, Selected};
+use super::live::Live;
 use super::moment::{self, Moment};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
@@ -68,7 +69,7 @@ impl Period {
 pub(crate) fn find(
     pattern: &MatchVersions,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -158,8 +159,7 @@ impl Search<'_, '_, '_, '_> {
             to: last.saturating_add(1),
         };
         self.row = row as u32;
-        let all: Vec<Slot> = (0..batch.columns.len()).map(|at| Slot(at as u16)).collect();
-        self.known = batch.row(row, &all);
+        self.known = batch.row(row, &All);
         let before = match self.pattern.before {
             None => Period::ALL,
             Some([from, to]) => Period {

@@ -12,7 +12,7 @@ use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId};
 use retrograph_graph::value::{Map, NodeRef, RelationshipRef, Value, ViewNumber};
 use retrograph_graph::{ElementState, Transaction};
 
-use super::batch::Batch;
+use super::batch::{All, Batch};
 use super::context::Context;
 use super::expression::eval;
 use super::liveness::expression_slots;
@@ -176,7 +176,7 @@ pub(crate) fn update(
     for row in 0..batch.rows {
         let one = match batch.rows {
             1 => Cow::Borrowed(batch),
-            _ => Cow::Owned(batch.row(row, &slots)),
+            _ => Cow::Owned(batch.row(row, &*slots)),
         };
         updated = context.tick(1).and_then(|()| {
             let mut updates = updates.iter();
@@ -507,10 +507,9 @@ pub(crate) fn foreach(
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<(), QueryError> {
-    let all: Vec<Slot> = (0..batch.columns.len()).map(|at| Slot(at as u16)).collect();
     let mut turns = context.begin_turns();
     for row in 0..batch.rows {
-        let one = batch.row(row, &all);
+        let one = batch.row(row, &All);
         let items = match eval(list, &one, context)?.get(0) {
             Value::Null => continue,
             Value::List(items) => items,

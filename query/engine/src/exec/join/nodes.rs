@@ -51,7 +51,7 @@ pub(in crate::exec) fn scan(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    if batch.columns.iter().all(|column| column.is_absent()) {
+    if batch.width() == 0 {
         return scan.draw(batch, context, rest);
     }
     let key = (address(rest.steps()), scan.label);

@@ -17,10 +17,10 @@ use crate::exec::dispatch::operate;
 use crate::exec::expand::Exclusions;
 use crate::exec::expression::{eval, used};
 use crate::exec::kernels::{self, Selected};
+use crate::exec::live::Live;
 use crate::exec::memo::address;
 use crate::exec::pipeline::{Flow, Rest, State, run_nested, states_of};
 use crate::exec::vector::Vector;
-use crate::plan::slots::SlotSet;
 use crate::plan::{Operator, Slot, Step};
 
 /// No table is tried before so much work.
@@ -37,7 +37,7 @@ pub(in crate::exec) struct PatternJoin {
     part: Part,
     /// The slots that are needed of the table, and of the row.
     own: Vec<Slot>,
-    of_row: Vec<Slot>,
+    of_row: Live,
     /// Where the rows have their anchor, and which the last ones had.
     anchor: Option<(Slot, Value)>,
     table: Option<Table>,
@@ -115,15 +115,15 @@ pub(in crate::exec) fn run(
 }
 
 impl PatternJoin {
-    fn new(part: Part, anchor: Option<Slot>, live: &[Slot]) -> Self {
-        let mut needed = SlotSet::from_iter(part.conditions.comparisons.iter().flat_map(used));
-        needed.extend(
-            live.iter()
-                .chain(part.distinct.iter().map(|(_, slot)| slot)),
-        );
-        let (own, of_row) = needed
-            .into_iter()
-            .partition(|slot| part.own.contains(slot) && Some(*slot) != anchor);
+    fn new(part: Part, anchor: Option<Slot>, live: &Live) -> Self {
+        let compared = part.conditions.comparisons.iter().flat_map(used);
+        let of_row = live.with(compared.chain(part.distinct.iter().map(|(_, slot)| *slot)));
+        let own = part
+            .own
+            .iter()
+            .copied()
+            .filter(|slot| of_row.contains(slot) && Some(*slot) != anchor)
+            .collect();
         Self {
             part,
             own,
@@ -207,7 +207,6 @@ impl PatternJoin {
         let Part {
             pipeline,
             conditions,
-            width,
             ..
         } = &self.part;
         let mut table = Table {
@@ -242,14 +241,14 @@ impl PatternJoin {
             table.rows.append(&spread, &self.own);
             Ok(Flow::More)
         };
-        let (mut entry, mut live) = (Batch::unit(*width), self.own.clone());
+        let (mut entry, mut live) = (Batch::unit(), self.own.clone());
         if let Some((slot, anchor)) = &self.anchor {
             entry.set(*slot, Vector::Constant(anchor.clone()));
             live.push(*slot);
         }
         run_nested(
             &pipeline.steps,
-            &mut states_of(pipeline, &live),
+            &mut states_of(pipeline, &Live::of(&live)),
             context,
             entry,
             &mut keep,

@@ -14,7 +14,7 @@ use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
 
 use self::machine::{Edge, Iteration, Machine};
 use self::search::{Task, Visited, Visitor};
-use super::batch::Batch;
+use super::batch::{Batch, Wanted};
 use super::context::Context;
 use super::distances::Distances;
 use super::expand::node_of;
@@ -28,6 +28,7 @@ use super::shortest::{Adjacent, BidirectionalSearch};
 use super::trail::Step;
 use super::vector::Vector;
 use crate::base::error::QueryError;
+use crate::exec::live::Live;
 use crate::plan::Slot;
 use crate::plan::operator::Walk;
 use crate::plan::path::{PathProgram, Place, Restriction, Select};
@@ -80,7 +81,7 @@ fn may_follow(restriction: Restriction, start: NodeId, path: &[Step], steps: &[S
 pub(crate) fn expand(
     paths: &Paths<'_>,
     batch: &Batch,
-    live: &[Slot],
+    live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -444,9 +445,9 @@ impl Paths<'_> {
     }
 
     /// The variables to fill.
-    fn outputs(&self, live: &[Slot]) -> Vec<(Slot, Output)> {
+    fn outputs(&self, wanted: &impl Wanted) -> Vec<(Slot, Output)> {
         let mut outputs = self.all_outputs();
-        outputs.retain(|(slot, _)| live.contains(slot));
+        outputs.retain(|(slot, _)| wanted.has(*slot));
         outputs
     }
 
