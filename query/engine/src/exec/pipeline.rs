@@ -30,6 +30,7 @@ use super::liveness::live_after;
 use super::nested::Mode;
 use super::sort::SortState;
 use super::transactions::TransactionsState;
+use super::vector::Vector;
 use super::write;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::apoc;
@@ -38,6 +39,9 @@ use crate::plan::{Expression, Operator, Pipeline, Step};
 /// Each step calls the next, so a long plan takes much stack. With less than this left, a step goes on in a new one.
 const STACK_LEFT_MIN: usize = 1 << 20;
 const STACK_BYTES: usize = 8 << 20;
+
+/// With more columns than this, each step looks at the clock, and is charged for them.
+const WIDTH_FREE: usize = 64;
 
 /// Whether more rows are wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -355,10 +359,29 @@ pub(crate) fn push(
     out: &mut Sink<'_>,
 ) -> Result<Flow, QueryError> {
     context.failed_behind = false;
-    let pushed = stacker::maybe_grow(STACK_LEFT_MIN, STACK_BYTES, || {
-        push_on(steps, states, context, batch, out)
+    let pushed = stacker::maybe_grow(STACK_LEFT_MIN, STACK_BYTES, || match batch.width() {
+        ..=WIDTH_FREE => push_on(steps, states, context, batch, out),
+        _ => push_wide(steps, states, context, batch, out),
     });
     context.failed_behind = pushed.is_err();
+    pushed
+}
+
+/// Each step on the stack may hold a batch of its own.
+#[cold]
+fn push_wide(
+    steps: &[Step],
+    states: &mut [State],
+    context: &mut Context<'_>,
+    batch: Batch,
+    out: &mut Sink<'_>,
+) -> Result<Flow, QueryError> {
+    context.check_limits()?;
+    let bytes = batch.width() * size_of::<Vector>();
+    let pushed = context
+        .charge("Variables", bytes)
+        .and_then(|()| push_on(steps, states, context, batch, out));
+    context.release(bytes);
     pushed
 }
 
