@@ -234,11 +234,7 @@ impl Binder<'_> {
 
     fn sort(&mut self, keys: Vec<SortKey>, steps: &mut Steps) {
         if !keys.is_empty() {
-            let sort = Operator::Sort {
-                keys,
-                limit: None,
-                live: Vec::new(),
-            };
+            let sort = Operator::Sort { keys, limit: None };
             steps.push(sort, self.clause);
         }
     }

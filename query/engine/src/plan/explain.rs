@@ -13,6 +13,7 @@ use retrograph_graph::IndexSort;
 use retrograph_graph::ids::Direction;
 
 use super::expression::{Expression, KeyToken, LabelToken, Slot, SubqueryResult};
+use super::liveness::SHOWN_MAX;
 use super::operator::{
     AggregateCall, Each, Found, Operator, Pipeline, Seek, SeekRows, Step, StoredCount,
 };
@@ -403,6 +404,9 @@ impl Table<'_> {
                 "Foreach",
                 format!("{} IN {}", texts.slot(*item), texts.expression(list)),
             ),
+            Operator::Barrier { live } if live.len() > SHOWN_MAX => {
+                ("Barrier", texts.slots(&live[..SHOWN_MAX]) + ", …")
+            }
             Operator::Barrier { live } => ("Barrier", texts.slots(live)),
             Operator::Stating(None) => ("Stating", String::new()),
             Operator::Stating(Some(stated)) => {

@@ -660,8 +660,6 @@ pub enum Operator {
         keys: Vec<SortKey>,
         /// The number of rows needed, if known.
         limit: Option<Expression>,
-        /// The slots later steps need.
-        live: Vec<Slot>,
     },
     /// Drops the first rows.
     Skip(Expression),
@@ -741,7 +739,7 @@ pub enum Operator {
     /// Holds back all rows until the last has arrived, so that a later step sees all effects of the
     /// clause before it.
     Barrier {
-        /// The slots later steps need.
+        /// The first of the slots that later steps need, to be shown.
         live: Vec<Slot>,
     },
     /// Changes the schema.

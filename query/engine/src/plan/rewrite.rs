@@ -91,11 +91,11 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
     if rewrites.stored_counts {
         each_pipeline(&mut plan.pipeline, &mut count_rows);
     }
-    let columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
+    let mut columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
     if rewrites.drop_unused && edition >= Edition::Seeks {
         unused_paths(&mut plan.pipeline, &columns);
     }
-    liveness::mark(&mut plan.pipeline, columns, rewrites.drop_unused);
+    liveness::mark(&mut plan.pipeline, &mut columns, rewrites.drop_unused);
     if rewrites.ends_only {
         distinct_ends::mark(plan, edition);
     }
