@@ -262,7 +262,9 @@ impl Binder<'_> {
             return Err(type_conflict(variable, known.span, &known.ty, ty));
         }
         let slot = known.slot;
-        self.scope.refine(slot, ty);
+        if known.ty == Type::Any {
+            self.scope.refine(slot, ty);
+        }
         Ok(slot)
     }
 

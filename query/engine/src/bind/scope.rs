@@ -1,5 +1,6 @@
 //! Scopes: which names mean what at one place of a query.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use retrograph_cypher::Span;
@@ -28,19 +29,34 @@ pub struct Variable {
 #[derive(Clone, Debug, Default)]
 pub struct Scope {
     variables: Vec<Variable>,
+    /// For each of them, the place of the one that it hides.
+    hidden: Vec<Option<usize>>,
+    /// The places of those that none hides.
+    places: HashMap<Arc<str>, usize, foldhash::fast::RandomState>,
+}
+
+impl FromIterator<Variable> for Scope {
+    fn from_iter<I: IntoIterator<Item = Variable>>(variables: I) -> Self {
+        let mut scope = Self::default();
+        variables
+            .into_iter()
+            .for_each(|variable| scope.push(variable));
+        scope
+    }
 }
 
 impl Scope {
     /// The variable of this name.
     pub fn get(&self, name: &str) -> Option<&Variable> {
-        self.variables
-            .iter()
-            .rev()
-            .find(|variable| &*variable.name == name)
+        self.places.get(name).map(|place| &self.variables[*place])
     }
 
     /// Adds a variable.
     pub fn push(&mut self, variable: Variable) {
+        self.hidden.push(
+            self.places
+                .insert(variable.name.clone(), self.variables.len()),
+        );
         self.variables.push(variable);
     }
 
@@ -51,20 +67,26 @@ impl Scope {
 
     /// Forgets the variables added since the scope had this depth.
     pub fn truncate(&mut self, depth: usize) {
-        self.variables.truncate(depth);
+        let depth = depth.min(self.depth());
+        for (variable, hidden) in self
+            .variables
+            .drain(depth..)
+            .zip(self.hidden.drain(depth..))
+            .rev()
+        {
+            match hidden {
+                Some(place) => self.places.insert(variable.name, place),
+                None => self.places.remove(&variable.name),
+            };
+        }
     }
 
     /// All variables that no other hides.
     pub fn visible(&self) -> impl Iterator<Item = &Variable> {
-        self.variables
-            .iter()
-            .enumerate()
-            .filter_map(|(place, variable)| {
-                let is_hidden = self.variables[place + 1..]
-                    .iter()
-                    .any(|later| later.name == variable.name);
-                (!is_hidden).then_some(variable)
-            })
+        let all = self.variables.iter().enumerate();
+        all.filter_map(|(place, variable)| {
+            (self.places.get(&variable.name) == Some(&place)).then_some(variable)
+        })
     }
 
     /// The variables that `*` stands for, by name.
@@ -80,13 +102,11 @@ impl Scope {
 
     /// What stays in scope behind `WITH`, before its own items: the imported variables.
     pub fn imported(&self) -> Self {
-        let variables = self
-            .variables
+        self.variables
             .iter()
             .filter(|variable| variable.is_imported)
             .cloned()
-            .collect();
-        Self { variables }
+            .collect()
     }
 
     /// The scope as a subquery sees it from within.
@@ -96,9 +116,7 @@ impl Scope {
             is_local: false,
             ..variable.clone()
         };
-        Self {
-            variables: self.visible().map(import).collect(),
-        }
+        self.visible().map(import).collect()
     }
 
     /// The slots of all variables, hidden ones included.

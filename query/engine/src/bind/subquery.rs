@@ -25,8 +25,8 @@ impl Binder<'_> {
         if call.scope.is_none() && !leading_with(&call.query.first, &self.scope).is_empty() {
             self.remark_imports(call);
         }
-        let outside = self.scope.clone();
-        self.scope = self.imports(call, &outside)?;
+        let inside = self.imports(call)?;
+        let outside = std::mem::replace(&mut self.scope, inside);
         let own_clause = self.clause;
         let (csv, range) = (self.csv, self.range);
         let mut inner = Steps::new(Operator::Argument, 1.0);
@@ -217,8 +217,8 @@ impl Binder<'_> {
     }
 
     /// What the subquery sees of the variables outside.
-    fn imports(&self, call: &SubqueryCall, outside: &Scope) -> Bound<Scope> {
-        let mut scope = Scope::default();
+    fn imports(&self, call: &SubqueryCall) -> Bound<Scope> {
+        let (outside, mut scope) = (&self.scope, Scope::default());
         match &call.scope {
             Some(SubqueryScope::All) => scope = outside.as_imported(),
             Some(SubqueryScope::Variables(names)) => {
