@@ -349,6 +349,19 @@ fn load_csv_reads_the_import_folder_and_nothing_else() {
     .success();
     let made = retrograph.query("MATCH (p:Person) RETURN p.name, p.line ORDER BY p.line");
     assert_eq!(made.success(), "p.name,p.line\nAda; L,2\nBob,3\n");
+    for matching in [
+        "MATCH (p:Person {line: linenumber()}) RETURN p.name AS name",
+        "OPTIONAL MATCH (p) WHERE p.line = linenumber() RETURN p.name AS name",
+        "MERGE (p:Person {line: linenumber()}) RETURN p.name AS name",
+        "MATCH (p) WHERE p.name = row.name OR file() IS NULL RETURN p.name AS name",
+        "RETURN COLLECT { MATCH (p {line: linenumber()}) RETURN p.name }[0] AS name",
+    ] {
+        assert_eq!(
+            run(&format!("{load} {matching}")).success(),
+            "name\nAda; L\nBob\n",
+            "{matching}"
+        );
+    }
     let lists = run("LOAD CSV FROM 'file:///wide.csv' AS row RETURN size(row) AS n, row[0] AS a");
     assert_eq!(lists.success(), "n,a\n1,a\n1,1\n2,2\n");
 

@@ -80,7 +80,7 @@ impl Binder<'_> {
         sought: &PathPattern,
         steps: &mut Steps,
     ) -> Bound<()> {
-        let bound = self.bound_slots();
+        let earlier = self.earlier_slots();
         let mut draft = Draft::default();
         self.created_path(&clause.pattern, Verb::Merge, &mut draft)?;
         if !draft.earlier.is_empty() {
@@ -108,7 +108,7 @@ impl Binder<'_> {
         }
         graph.is_merged = true;
         let mut find = Steps::new(Operator::Argument, 1.0);
-        find.steps.extend(self.solve(&graph, &bound, 1.0).steps);
+        find.steps.extend(self.solve(&graph, earlier, 1.0).steps);
         let (mut on_match, mut on_create) = (Vec::new(), draft.labels);
         for action in &clause.actions {
             let updates = self.set_items(&action.items)?;

@@ -52,7 +52,7 @@ use crate::functions::Procedures;
 use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
 use crate::plan::rewrite::{self, Rewrites};
 use crate::plan::schema::{NameKind, Schema};
-use crate::plan::slots::SlotSet;
+use crate::plan::slots::Earlier;
 use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
 use scope::Scope;
 
@@ -376,9 +376,9 @@ impl<'a> Binder<'a> {
         Expression::Parameter(u16::try_from(place).unwrap_or(u16::MAX))
     }
 
-    /// The slots of all variables in scope.
-    fn bound_slots(&self) -> SlotSet {
-        self.scope.slots().collect()
+    /// The slots so far. Those of them that a pattern goes on to use have values.
+    fn earlier_slots(&self) -> Earlier {
+        ..Slot(u16::try_from(self.slots.len()).unwrap_or(u16::MAX))
     }
 
     fn label(&mut self, name: &ast::Identifier) -> LabelToken {

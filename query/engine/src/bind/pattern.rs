@@ -14,7 +14,7 @@ use crate::base::types::Type;
 use crate::plan::expression::{Comparison, PathPart};
 use crate::plan::graph::{Length, PathBinding, PatternRelationship, QueryGraph};
 use crate::plan::operator::Each;
-use crate::plan::slots::SlotSet;
+use crate::plan::slots::Earlier;
 use crate::plan::solve::{self, Setting, Solution};
 use crate::plan::{Expression, Slot};
 
@@ -79,14 +79,14 @@ impl Binder<'_> {
         names: Names,
         graph: &mut QueryGraph,
     ) -> Bound<Vec<Element<'p>>> {
-        let bound = self.bound_slots();
+        let earlier = self.earlier_slots();
         super::path::check_searches(patterns, graph.is_repeatable)?;
         let mut elements = Vec::new();
         for pattern in patterns {
             if super::path::is_searched(pattern, graph.is_repeatable) {
                 self.searched_path(pattern, graph, &mut elements)?;
             } else {
-                self.path_pattern(pattern, names, &bound, graph, &mut elements)?;
+                self.path_pattern(pattern, names, earlier, graph, &mut elements)?;
             }
         }
         Ok(elements)
@@ -118,21 +118,21 @@ impl Binder<'_> {
     }
 
     /// Plans a query graph for the rows that come in.
-    pub(super) fn solve(&self, graph: &QueryGraph, bound: &SlotSet, rows: f64) -> Solution {
+    pub(super) fn solve(&self, graph: &QueryGraph, earlier: Earlier, rows: f64) -> Solution {
         let setting = Setting {
             schema: self.schema,
             clause: self.clause,
             rows,
             choose_order: self.rewrites.choose_order,
         };
-        solve::solve(graph, bound, setting)
+        solve::solve(graph, &graph.arguments(earlier), setting)
     }
 
     fn path_pattern<'p>(
         &mut self,
         pattern: &'p PathPattern,
         names: Names,
-        bound: &SlotSet,
+        earlier: Earlier,
         graph: &mut QueryGraph,
         elements: &mut Vec<Element<'p>>,
     ) -> Bound<()> {
@@ -186,7 +186,7 @@ impl Binder<'_> {
                 length,
                 each: Vec::new(),
                 program: None,
-                is_bound: bound.contains(&slot),
+                is_bound: earlier.contains(&slot),
             });
             elements.push(Element::Relationship(slot, relationship, asked));
             parts.push(if is_list {

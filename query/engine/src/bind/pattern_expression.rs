@@ -10,7 +10,7 @@ use super::{Aggregates, Binder, Bound, Steps, Typed};
 use crate::base::types::Type;
 use crate::plan::expression::SubqueryResult;
 use crate::plan::graph::QueryGraph;
-use crate::plan::slots::SlotSet;
+use crate::plan::slots::Earlier;
 use crate::plan::{Expression, Operator, Pipeline};
 
 impl Binder<'_> {
@@ -28,9 +28,9 @@ impl Binder<'_> {
         bound
     }
 
-    fn pattern_pipeline(&self, graph: &QueryGraph, bound: &SlotSet) -> Pipeline {
+    fn pattern_pipeline(&self, graph: &QueryGraph, earlier: Earlier) -> Pipeline {
         let mut steps = Steps::new(Operator::Argument, 1.0);
-        steps.steps.extend(self.solve(graph, bound, 1.0).steps);
+        steps.steps.extend(self.solve(graph, earlier, 1.0).steps);
         steps.finish()
     }
 
@@ -41,9 +41,9 @@ impl Binder<'_> {
             return self.shortest_path(pattern, selector);
         }
         let pipeline = self.nested(|binder| {
-            let bound = binder.bound_slots();
+            let earlier = binder.earlier_slots();
             let graph = binder.query_graph(std::slice::from_ref(pattern), None, Names::Bound)?;
-            Ok(binder.pattern_pipeline(&graph, &bound))
+            Ok(binder.pattern_pipeline(&graph, earlier))
         })?;
         let exists = Expression::Subquery(Box::new(pipeline), SubqueryResult::Exists);
         Ok(Typed::new(exists, Type::Boolean))
@@ -58,14 +58,14 @@ impl Binder<'_> {
             ..pattern.clone()
         };
         let (pipeline, path) = self.nested(|binder| {
-            let bound = binder.bound_slots();
+            let earlier = binder.earlier_slots();
             let graph =
                 binder.query_graph(std::slice::from_ref(&named), None, Names::Introduced)?;
             let path = binder
                 .scope
                 .get("")
                 .map(|variable| Expression::Slot(variable.slot));
-            Ok((binder.pattern_pipeline(&graph, &bound), path))
+            Ok((binder.pattern_pipeline(&graph, earlier), path))
         })?;
         let path = path.unwrap_or(Expression::Literal(Value::Null));
         let paths =
@@ -85,13 +85,13 @@ impl Binder<'_> {
     ) -> Bound<Typed> {
         self.refuse_in_range(written.pattern.span, "a pattern within an expression")?;
         let (pipeline, item) = self.nested(|binder| {
-            let bound = binder.bound_slots();
+            let earlier = binder.earlier_slots();
             let graph = binder.query_graph(
                 std::slice::from_ref(&written.pattern),
                 written.predicate.as_deref(),
                 Names::Introduced,
             )?;
-            let pipeline = binder.pattern_pipeline(&graph, &bound);
+            let pipeline = binder.pattern_pipeline(&graph, earlier);
             Ok((pipeline, binder.expression(&written.projection)?))
         })?;
         let result = SubqueryResult::Collect(Box::new(item.expression));
@@ -122,10 +122,10 @@ impl Binder<'_> {
                 patterns,
                 predicate,
             } => self.nested(|binder| {
-                let bound = binder.bound_slots();
+                let earlier = binder.earlier_slots();
                 let graph =
                     binder.query_graph(patterns, predicate.as_deref(), Names::Introduced)?;
-                Ok(binder.pattern_pipeline(&graph, &bound))
+                Ok(binder.pattern_pipeline(&graph, earlier))
             })?,
             SubqueryBody::Query(query) => {
                 if let Some(time) = &query.time {

@@ -332,7 +332,7 @@ impl Binder<'_> {
         also: &[&ast::Expression],
         steps: &mut Steps,
     ) -> Bound<()> {
-        let bound = self.bound_slots();
+        let earlier = self.earlier_slots();
         let conditions = clause.predicate.iter().chain(also.iter().copied());
         let graph =
             self.query_graph_in(clause.mode, &clause.patterns, conditions, Names::Introduced)?;
@@ -343,19 +343,19 @@ impl Binder<'_> {
         }
         self.remark_product(clause);
         if let Some(range) = self.range {
-            return self.match_versions(clause, graph, &bound, range, steps);
+            return self.match_versions(clause, graph, earlier, range, steps);
         }
         if !clause.optional {
-            let solution = self.solve(&graph, &bound, steps.rows);
+            let solution = self.solve(&graph, earlier, steps.rows);
             steps.steps.extend(solution.steps);
             steps.rows = solution.rows;
             return Ok(());
         }
         let mut inner = Steps::new(Operator::Argument, steps.rows);
-        let solution = self.solve(&graph, &bound, steps.rows);
+        let solution = self.solve(&graph, earlier, steps.rows);
         inner.steps.extend(solution.steps);
         steps.rows = steps.rows.max(solution.rows);
-        let introduced = graph.introduces(&bound);
+        let introduced = graph.introduces(earlier);
         let optional = Operator::Optional {
             inner: inner.finish(),
             introduced,

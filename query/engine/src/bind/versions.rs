@@ -14,7 +14,7 @@ use crate::base::types::Type;
 use crate::functions::internal;
 use crate::plan::expression::Comparison;
 use crate::plan::graph::{Length, PatternNode, PatternRelationship, QueryGraph};
-use crate::plan::slots::{SlotSet, expression_reads};
+use crate::plan::slots::{Earlier, SlotSet, expression_reads};
 use crate::plan::versions::{
     Axis, Find, Leg, MatchVersions, VersionRange, VersionsNode, VersionsWalk,
 };
@@ -126,7 +126,7 @@ impl Binder<'_> {
         &mut self,
         clause: &Match,
         graph: QueryGraph,
-        bound: &SlotSet,
+        earlier: Earlier,
         range: Range,
         steps: &mut Steps,
     ) -> Bound<()> {
@@ -143,10 +143,10 @@ impl Binder<'_> {
             }
         };
         check_lengths(&graph, clause.span)?;
-        let introduced = graph.introduces(bound);
+        let introduced = graph.introduces(earlier);
         let period = [self.slot(" since"), self.slot(" until")];
-        let (legs, tests) = Order::new(self, &graph, bound).legs();
-        let rows = self.solve(&graph, bound, steps.rows).rows;
+        let (legs, tests) = Order::new(self, &graph, &graph.arguments(earlier)).legs();
+        let rows = self.solve(&graph, earlier, steps.rows).rows;
         let paths = graph.paths.iter();
         let pattern = MatchVersions {
             axis: range.axis,

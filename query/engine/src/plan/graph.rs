@@ -6,7 +6,7 @@ use retrograph_graph::value::Value;
 use super::expression::{Expression, LabelToken, PathPart, Quantifier, Slot, TypeToken};
 use super::operator::Each;
 use super::path::PathProgram;
-use super::slots::{SlotSet, expression_reads, may_raise};
+use super::slots::{Earlier, SlotSet, expression_reads, may_raise};
 
 /// A node of a pattern. Each slot occurs once, however often the pattern names it.
 #[derive(Clone, Debug)]
@@ -210,7 +210,7 @@ impl QueryGraph {
         };
         // What reads other elements of this pattern cannot be tested while it is being found. A shortest
         // path is sought when its ends, and other nodes and single relationships, are known.
-        let mut unknown: SlotSet = self.introduces(&SlotSet::new()).into_iter().collect();
+        let mut unknown: SlotSet = self.slots().collect();
         if is_shortest {
             unknown = unknown.difference(&self.elements()).copied().collect();
         }
@@ -270,17 +270,37 @@ impl QueryGraph {
             .filter_map(|part| part.program.as_deref())
     }
 
-    /// Every slot that matching fills: all but those in `bound`.
-    pub fn introduces(&self, bound: &SlotSet) -> Vec<Slot> {
+    /// The slots that it takes from the row.
+    pub fn arguments(&self, earlier: Earlier) -> SlotSet {
+        let tests = self.relationships.iter().flat_map(|part| &part.each);
+        let used = self
+            .slots()
+            .chain(
+                self.predicates
+                    .iter()
+                    .flat_map(|predicate| &predicate.reads)
+                    .copied(),
+            )
+            .chain(tests.flat_map(Each::needs))
+            .chain(self.programs().flat_map(PathProgram::needs));
+        used.filter(|slot| earlier.contains(slot)).collect()
+    }
+
+    /// The slots that matching fills, ascending.
+    pub fn introduces(&self, earlier: Earlier) -> Vec<Slot> {
+        let new: SlotSet = self
+            .slots()
+            .filter(|slot| !earlier.contains(slot))
+            .collect();
+        new.into_iter().collect()
+    }
+
+    /// The slots of its elements and paths.
+    fn slots(&self) -> impl Iterator<Item = Slot> {
         let nodes = self.nodes.iter().map(|node| node.slot);
         let relationships = self.relationships.iter().map(|part| part.slot);
         let paths = self.paths.iter().map(|path| path.slot);
         let within = self.programs().flat_map(PathProgram::outputs);
-        let all: SlotSet = nodes
-            .chain(relationships)
-            .chain(paths)
-            .chain(within)
-            .collect();
-        all.difference(bound).copied().collect()
+        nodes.chain(relationships).chain(paths).chain(within)
     }
 }

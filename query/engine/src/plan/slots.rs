@@ -12,6 +12,9 @@ use super::visit::{children, updated};
 /// A set of slots, in order so that plans are deterministic.
 pub type SlotSet = BTreeSet<Slot>;
 
+/// The slots that were given out before some place of a query.
+pub type Earlier = std::ops::RangeTo<Slot>;
+
 /// The slots read and filled by some part of a plan.
 #[derive(Debug, Default)]
 pub struct Uses {
