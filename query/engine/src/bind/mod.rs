@@ -40,7 +40,7 @@ mod vector_property;
 mod versions;
 mod written_procedure;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use retrograph_cypher::ast::{self, StatementBody};
@@ -53,7 +53,7 @@ use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
 use crate::plan::rewrite::{self, Rewrites};
 use crate::plan::schema::{NameKind, Schema};
 use crate::plan::slots::Earlier;
-use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
+use crate::plan::{Access, Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
 use scope::Scope;
 
 /// The outcome of compiling a statement.
@@ -140,7 +140,7 @@ fn compile_in(
             .steps
             .splice(0..pipeline.steps.len().min(1), steps.steps);
     }
-    binder.check_slots(statement.span)?;
+    binder.check_length(statement.span, access)?;
     let moment_parameter = view.as_ref().and_then(ViewClause::parameter);
     let is_used_once = |place: &u16| !binder.repeated_parameters.contains(&usize::from(*place));
     let mut plan = Plan {
@@ -248,6 +248,8 @@ struct Binder<'a> {
     /// Whether there were more than a row can have.
     has_too_many_slots: bool,
     parameters: Vec<Arc<str>>,
+    /// Their places by their names.
+    parameter_places: BTreeMap<Arc<str>, usize>,
     /// Which of them are used more than once.
     repeated_parameters: BTreeSet<usize>,
     warnings: Vec<Diagnostic>,
@@ -299,6 +301,7 @@ impl<'a> Binder<'a> {
             slots: Vec::new(),
             has_too_many_slots: false,
             parameters: Vec::new(),
+            parameter_places: BTreeMap::new(),
             repeated_parameters: BTreeSet::new(),
             given: None,
             warnings: Vec::new(),
@@ -344,11 +347,19 @@ impl<'a> Binder<'a> {
         self.slot("")
     }
 
-    fn check_slots(&self, span: Span) -> Bound<()> {
-        if !self.has_too_many_slots {
+    /// Refuses a statement that has more of something than a plan can number. Clauses are told apart only for what they write.
+    fn check_length(&self, span: Span, access: Access) -> Bound<()> {
+        let most = usize::from(u16::MAX);
+        let (most, of) = if self.has_too_many_slots {
+            (most, "variables")
+        } else if self.parameters.len() > most + 1 {
+            (most + 1, "parameters")
+        } else if self.clauses == u16::MAX && access != Access::Read {
+            (most - 1, "clauses")
+        } else {
             return Ok(());
-        }
-        let message = format!("the statement has more than {} variables", u16::MAX);
+        };
+        let message = format!("the statement has more than {most} {of}");
         Err(Diagnostic::error(Detail::StatementTooLong, span, message)
             .help("split it into several statements"))
     }
@@ -362,17 +373,14 @@ impl<'a> Binder<'a> {
         if let Some(value) = self.given.and_then(|given| given.get(name)) {
             return Expression::Literal(value.clone());
         }
-        let place = match self.parameters.iter().position(|known| known == name) {
-            Some(place) => {
-                self.repeated_parameters.insert(place);
-                place
-            }
-            None => {
-                self.parameters.push(name.clone());
-                self.parameters.len() - 1
-            }
-        };
-        // There are fewer parameters than bytes of text between two of them.
+        let next = self.parameters.len();
+        let place = *self.parameter_places.entry(name.clone()).or_insert(next);
+        if place == next {
+            self.parameters.push(name.clone());
+        } else {
+            self.repeated_parameters.insert(place);
+        }
+        // A statement with more is refused at its end.
         Expression::Parameter(u16::try_from(place).unwrap_or(u16::MAX))
     }
 
