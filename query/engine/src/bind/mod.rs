@@ -162,7 +162,7 @@ fn compile_in(
     rewrite::finish(&mut plan, binder.rewrites, binder.schema.edition());
     Ok(Compiled {
         plan,
-        warnings: binder.warnings,
+        warnings: remarks::first_of_each_kind(binder.warnings),
     })
 }
 

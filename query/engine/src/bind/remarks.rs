@@ -1,6 +1,6 @@
 //! What is worth knowing about a statement that runs as it is meant.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use retrograph_cypher::ast::{
@@ -12,6 +12,29 @@ use retrograph_graph::{IndexSort, RuleKind, Target};
 
 use super::Binder;
 use crate::plan::operator::SchemaChange;
+
+/// How many warnings of one kind a statement is given. Showing one takes a pass over its text.
+const OF_KIND_MAX: usize = 32;
+
+/// The first warnings of each kind. The last of them says how many are left out.
+pub(super) fn first_of_each_kind(warnings: Vec<Diagnostic>) -> Vec<Diagnostic> {
+    let mut counts = HashMap::<Detail, (usize, usize)>::new();
+    for warning in &warnings {
+        counts.entry(warning.detail).or_default().0 += 1;
+    }
+    let kept = warnings.into_iter().filter_map(|warning| {
+        let (all, seen) = counts.get_mut(&warning.detail)?;
+        *seen += 1;
+        match (*seen, *all - *seen) {
+            (OF_KIND_MAX, more @ 1..) => {
+                Some(warning.note(format!("{more} more of this kind are not shown")))
+            }
+            (..=OF_KIND_MAX, _) => Some(warning),
+            _ => None,
+        }
+    });
+    kept.collect()
+}
 
 impl Binder<'_> {
     pub(super) fn remark(&mut self, detail: Detail, span: Span, message: &str, help: &str) {
