@@ -38,8 +38,10 @@ pub enum Edition {
     Seeks = 2,
     /// Quantified patterns, walks of two relationships or more, and those of which the least length is wanted may give each end
     /// once. A pattern may begin at a list of relationships, and the choice of its first part weighs the next one.
-    #[default]
     Ends = 3,
+    /// The starts of a large pattern are not played through.
+    #[default]
+    Large = 4,
 }
 
 /// An index with how many different values it had.
@@ -200,6 +202,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         1 => Ok(Edition::Orders),
         2 => Ok(Edition::Seeks),
         3 => Ok(Edition::Ends),
+        4 => Ok(Edition::Large),
         found => Err(DecodeError::Unknown {
             what,
             found,

@@ -144,8 +144,9 @@ impl QueryGraph {
     }
 
     fn add(&mut self, expression: Expression, in_where: bool) {
-        let may_raise = may_raise(&expression, &self.elements());
         let reads = expression_reads(&expression);
+        let elements = self.elements().filter(|slot| reads.contains(slot));
+        let may_raise = may_raise(&expression, &elements.collect());
         self.predicates.push(Predicate {
             expression,
             reads,
@@ -212,7 +213,10 @@ impl QueryGraph {
         // path is sought when its ends, and other nodes and single relationships, are known.
         let mut unknown: SlotSet = self.slots().collect();
         if is_shortest {
-            unknown = unknown.difference(&self.elements()).copied().collect();
+            unknown = unknown
+                .difference(&self.elements().collect())
+                .copied()
+                .collect();
         }
         let is_open = !matches!(part.length, Length::One | Length::Program) && !part.is_bound;
         (is_open && each.needs().is_disjoint(&unknown)).then_some((place, each))
@@ -250,17 +254,14 @@ impl QueryGraph {
     }
 
     /// The slots that surely hold nodes or relationships.
-    fn elements(&self) -> SlotSet {
+    fn elements(&self) -> impl Iterator<Item = Slot> {
         let nodes = self.nodes.iter().map(|node| node.slot);
         let single = self
             .relationships
             .iter()
             .filter(|part| part.length == Length::One);
         let within = self.programs().flat_map(PathProgram::singles);
-        nodes
-            .chain(single.map(|part| part.slot))
-            .chain(within)
-            .collect()
+        nodes.chain(single.map(|part| part.slot)).chain(within)
     }
 
     /// The path programs.

@@ -21,6 +21,7 @@ use super::whole_path;
 use crate::base::answers::Edition;
 
 mod finding;
+mod large;
 mod orders;
 mod walks;
 
@@ -58,7 +59,7 @@ pub fn solve(graph: &QueryGraph, bound: &SlotSet, setting: Setting<'_>) -> Solut
     }
     let mut solver = start.clone();
     solver.run();
-    if setting.choose_order && setting.schema.edition() >= Edition::Orders {
+    if setting.choose_order && setting.schema.edition() >= Edition::Orders && !solver.is_large() {
         solver = orders::cheaper(start, &solver).unwrap_or(solver);
     }
     Solution {
@@ -204,14 +205,15 @@ impl<'a> Solver<'a> {
 
     /// Finds everything.
     fn run(&mut self) {
+        let mut ranked = self.ranked_starts().into_iter();
         loop {
             self.place_predicates();
             if let Some(next) = self.best_walk() {
                 self.make(next);
                 continue;
             }
-            let starts = self.starts();
-            match self.best_start(starts) {
+            let next = ranked.find_map(|start| self.renewed(start));
+            match next.or_else(|| self.best_start(self.starts())) {
                 Some(start) => self.make(start),
                 // Conditions that wait for one another are judged afterwards.
                 None if self.is_patient && self.found.contains(&false) => self.is_patient = false,
@@ -325,7 +327,7 @@ impl<'a> Solver<'a> {
     fn ways_on(&self) -> Vec<(f64, Move)> {
         let mut ways = Vec::new();
         let mut offer = |cost: f64, next: Move| ways.push((cost, next));
-        let mut can_walk = false;
+        let mut ends = SlotSet::new();
         for (place, part) in self.graph.relationships.iter().enumerate() {
             if self.found[place] {
                 continue;
@@ -363,14 +365,15 @@ impl<'a> Solver<'a> {
                 (false, true) => offer(self.walk_cost(part, part.left), walk(true)),
                 (false, false) => continue,
             }
-            can_walk = true;
+            ends.extend([part.left, part.right]);
         }
-        if !can_walk {
+        if ends.is_empty() {
             return ways;
         }
         // A seek for the far end of a walk can be cheaper than walking there.
+        let is_large = self.is_large();
         for (place, node) in self.graph.nodes.iter().enumerate() {
-            if self.is_bound(node.slot) {
+            if is_large && !ends.contains(&node.slot) || self.is_bound(node.slot) {
                 continue;
             }
             let access = self.access(node);
@@ -552,6 +555,15 @@ impl<'a> Solver<'a> {
         }
     }
 
+    fn scan_cost(&self, place: usize, seek: Option<&RelationshipSeek>) -> f64 {
+        let types = &self.graph.relationships[place].types;
+        match seek {
+            Some(RelationshipSeek::Ids(_)) => IDS_ESTIMATED,
+            Some(RelationshipSeek::Rows(access)) => access.cost,
+            None => cost::relationships(self.setting.schema, types).max(cost::SCAN_COST_MIN),
+        }
+    }
+
     /// Finds relationships by a scan, or by a seek that a predicate demands, which judges them later.
     fn scan(&mut self, place: usize, seek: Option<RelationshipSeek>) {
         let part = &self.graph.relationships[place];
@@ -560,11 +572,7 @@ impl<'a> Solver<'a> {
             Some(RelationshipSeek::Rows(access)) => access.rows,
             None => cost::relationships(self.setting.schema, &part.types),
         };
-        let cost = match &seek {
-            Some(RelationshipSeek::Ids(_)) => count,
-            Some(RelationshipSeek::Rows(access)) => access.cost,
-            None => count.max(cost::SCAN_COST_MIN),
-        };
+        let cost = self.scan_cost(place, seek.as_ref());
         self.cost += self.rows * (cost - count).max(0.0);
         self.rows *= if part.direction.is_some() {
             count
