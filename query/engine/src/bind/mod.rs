@@ -94,7 +94,19 @@ pub fn compile_with(
     procedures: &Procedures,
     rewrites: Rewrites,
 ) -> Result<Compiled, Diagnostic> {
-    let mut binder = Binder::new(source, schema, procedures, rewrites);
+    compile_until(statement, source, schema, procedures, rewrites, &|| false)
+}
+
+/// The same, which fails soon after `is_stopped` has turned true.
+pub(crate) fn compile_until(
+    statement: &ast::Statement,
+    source: &str,
+    schema: &dyn Schema,
+    procedures: &Procedures,
+    rewrites: Rewrites,
+    is_stopped: &dyn Fn() -> bool,
+) -> Result<Compiled, Diagnostic> {
+    let mut binder = Binder::new(source, schema, procedures, rewrites, is_stopped);
     binder.remark_options(&statement.options);
     compile_in(binder, statement, source, Vec::new())
 }
@@ -110,8 +122,9 @@ pub(crate) fn compile_given(
     schema: &dyn Schema,
     procedures: &Procedures,
     given: &Map,
+    is_stopped: &dyn Fn() -> bool,
 ) -> Result<Compiled, Diagnostic> {
-    let mut binder = Binder::new(source, schema, procedures, Rewrites::default());
+    let mut binder = Binder::new(source, schema, procedures, Rewrites::default(), is_stopped);
     binder.given = Some(given);
     let mut known = Vec::with_capacity(given.len());
     for (name, value) in given {
@@ -140,6 +153,7 @@ fn compile_in(
             .steps
             .splice(0..pipeline.steps.len().min(1), steps.steps);
     }
+    binder.check_stopped(statement.span)?;
     binder.check_length(statement.span, access)?;
     let moment_parameter = view.as_ref().and_then(ViewClause::parameter);
     let is_used_once = |place: &u16| !binder.repeated_parameters.contains(&usize::from(*place));
@@ -242,6 +256,8 @@ struct Binder<'a> {
     schema: &'a dyn Schema,
     procedures: &'a Procedures,
     rewrites: Rewrites,
+    /// Whether nobody waits for the plan any more. Once true it stays so.
+    is_stopped: &'a dyn Fn() -> bool,
     scope: Scope,
     /// Names of the slots handed out.
     slots: Vec<Arc<str>>,
@@ -291,12 +307,14 @@ impl<'a> Binder<'a> {
         schema: &'a dyn Schema,
         procedures: &'a Procedures,
         rewrites: Rewrites,
+        is_stopped: &'a dyn Fn() -> bool,
     ) -> Self {
         Self {
             source,
             schema,
             procedures,
             rewrites,
+            is_stopped,
             scope: Scope::default(),
             slots: Vec::new(),
             has_too_many_slots: false,
@@ -362,6 +380,17 @@ impl<'a> Binder<'a> {
         let message = format!("the statement has more than {most} {of}");
         Err(Diagnostic::error(Detail::StatementTooLong, span, message)
             .help("split it into several statements"))
+    }
+
+    fn check_stopped(&self, span: Span) -> Bound<()> {
+        match (self.is_stopped)() {
+            true => Err(Diagnostic::error(
+                Detail::StatementTooLong,
+                span,
+                "planning was stopped",
+            )),
+            false => Ok(()),
+        }
     }
 
     fn next_clause(&mut self) {

@@ -124,6 +124,7 @@ impl Binder<'_> {
             clause: self.clause,
             rows,
             choose_order: self.rewrites.choose_order,
+            is_stopped: self.is_stopped,
         };
         solve::solve(graph, &graph.arguments(earlier), setting)
     }

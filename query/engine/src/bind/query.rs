@@ -190,6 +190,7 @@ impl Binder<'_> {
         // Of the next clause, where the one before has taken it.
         let mut taken = Taken::default();
         for (number, clause) in query.clauses.iter().enumerate() {
+            self.check_stopped(clause.span())?;
             if has_written {
                 steps.push(Operator::Barrier { live: Vec::new() }, self.clause);
             }

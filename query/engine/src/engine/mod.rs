@@ -404,9 +404,9 @@ impl Engine {
         graph.check_in_use()?;
         authorize_text(options, text)?;
         let (mut prepared, mut is_plan_cached) = match &options.answers {
-            None => self.prepare(graph, text)?,
+            None => self.prepare(graph, text, options)?,
             Some(told) => {
-                let prepared = self.compile(graph, text, graph.schema_epoch(), told)?;
+                let prepared = self.compile(graph, text, graph.schema_epoch(), told, options)?;
                 (Arc::new(prepared), false)
             }
         };
@@ -417,7 +417,7 @@ impl Engine {
             let epoch = graph.schema_epoch();
             copy.catch_up()?;
             if graph.schema_epoch() != epoch {
-                (prepared, is_plan_cached) = self.prepare(graph, text)?;
+                (prepared, is_plan_cached) = self.prepare(graph, text, options)?;
             }
         }
         scope.prepared = Some(Arc::clone(&prepared));
@@ -432,7 +432,7 @@ impl Engine {
         let now = options.now.unwrap_or_else(|| self.settings.clock.now()).0;
         let registration = self.host.activity.enter(address(graph), &caller, now);
         registration.begin_statement(&prepared.text, now);
-        scope.limits = self.limits(options, &registration, compiled);
+        scope.limits = self.limits(options, Some(&registration), compiled);
         measure(trace, Stage::Waiting, || {
             let limits = &mut scope.limits;
             begin(options, limits, &prepared, &registration, sink, None)
@@ -526,7 +526,7 @@ impl Engine {
         let graph = &transaction.graph;
         graph.check_in_use()?;
         authorize_text(begun_with, text)?;
-        let (prepared, is_plan_cached) = self.prepare(graph, text)?;
+        let (prepared, is_plan_cached) = self.prepare(graph, text, options)?;
         scope.prepared = Some(Arc::clone(&prepared));
         let compiled = Instant::now();
         let trace = options.trace.as_deref();
@@ -548,7 +548,7 @@ impl Engine {
         let parameters = prepared.parameters(parameters)?;
         // What the caller may is asked anew for each statement.
         let caller = caller_of(begun_with);
-        scope.limits = self.limits(options, &transaction.registration, compiled);
+        scope.limits = self.limits(options, Some(&transaction.registration), compiled);
         let now = options.now.unwrap_or_else(|| self.settings.clock.now()).0;
         let registration = &transaction.registration;
         registration.begin_statement(&prepared.text, now);
@@ -584,10 +584,15 @@ impl Engine {
     }
 
     /// The plan of a text.
-    fn prepare(&self, graph: &Arc<Graph>, text: &str) -> Result<(Arc<Prepared>, bool), QueryError> {
+    fn prepare(
+        &self,
+        graph: &Arc<Graph>,
+        text: &str,
+        options: &RunOptions,
+    ) -> Result<(Arc<Prepared>, bool), QueryError> {
         let epoch = graph.schema_epoch();
         self.cache.get(graph, text, epoch, || {
-            self.compile(graph, text, epoch, &Answers::default())
+            self.compile(graph, text, epoch, &Answers::default(), options)
         })
     }
 
@@ -597,18 +602,25 @@ impl Engine {
         text: &str,
         epoch: u64,
         told: &Answers,
+        options: &RunOptions,
     ) -> Result<Prepared, QueryError> {
         let procedures = Arc::clone(&self.procedures.read());
         let read = graph.read_latest();
         let rewrites = self.settings.rewrites;
-        Prepared::new(text, &read, epoch, &procedures, rewrites, told)
+        let limits = self.limits(options, None, Instant::now());
+        Prepared::new(text, &read, epoch, &procedures, rewrites, told, &limits)
     }
 
-    fn limits(&self, options: &RunOptions, registration: &Registration, now: Instant) -> Limits {
+    fn limits(
+        &self,
+        options: &RunOptions,
+        registration: Option<&Registration>,
+        now: Instant,
+    ) -> Limits {
         let timeout = options.timeout.or(self.settings.timeout);
         Limits {
             cancel: options.cancel.clone(),
-            terminated: Some(registration.token().clone()),
+            terminated: registration.map(|registration| registration.token().clone()),
             deadline: timeout.map(|timeout| (now + timeout, timeout)),
             memory_bytes_max: options
                 .memory_bytes_max

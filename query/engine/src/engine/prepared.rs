@@ -1,5 +1,6 @@
 //! A compiled statement, ready to run many times.
 
+use std::cell::{Cell, OnceCell};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, LazyLock};
 
@@ -19,7 +20,8 @@ use crate::base::host_info::Caller;
 use crate::base::output::RowSink;
 use crate::base::repeats::Repeats;
 use crate::base::summary::Notification;
-use crate::bind::{compile_given, compile_with};
+use crate::bind::{compile_given, compile_until};
+use crate::exec::context::Limits;
 use crate::exec::context::Subqueries;
 use crate::exec::live::Live;
 use crate::exec::pipeline::{State, states_of};
@@ -100,11 +102,14 @@ impl Prepared {
         procedures: &Procedures,
         rewrites: Rewrites,
         told: &Answers,
+        limits: &Limits,
     ) -> Result<Self, QueryError> {
         let statement = retrograph_cypher::parse(text)?;
         let schema = ViewSchema::new(read);
         let schema = NotedSchema::new(&schema, told);
-        let compiled = compile_with(&statement, text, &schema, procedures, rewrites)?;
+        let compiled = within(limits, |is_stopped| {
+            compile_until(&statement, text, &schema, procedures, rewrites, is_stopped)
+        })??;
         let mut plan = compiled.plan;
         // The text may name the state by the time that it is.
         let least = match plan.view {
@@ -236,19 +241,50 @@ impl Prepared {
     }
 }
 
+/// How often the planner asks whether it is stopped before the clock is looked at. A short statement is planned in any case.
+const ASKED_PER_LOOK: u64 = 64;
+
+/// Plans, unless the query is cancelled or its time runs out meanwhile.
+fn within<T>(limits: &Limits, plan: impl FnOnce(&dyn Fn() -> bool) -> T) -> Result<T, QueryError> {
+    let (asked, stop) = (Cell::new(0_u64), OnceCell::new());
+    let planned = plan(&|| {
+        asked.set(asked.get() + 1);
+        if asked.get().is_multiple_of(ASKED_PER_LOOK)
+            && let Err(error) = limits.check()
+        {
+            stop.get_or_init(|| error);
+        }
+        stop.get().is_some()
+    });
+    stop.into_inner().map_or(Ok(planned), Err)
+}
+
 /// What a query that a procedure is given as text may call.
 static PROCEDURES: LazyLock<Procedures> = LazyLock::new(Procedures::default);
 
 /// Plans a query that a procedure runs as a part of the one that calls it.
-pub(crate) fn plan_given(task: &Task<'_>, read: &GraphRead) -> Result<Plan, QueryError> {
+pub(crate) fn plan_given(
+    task: &Task<'_>,
+    read: &GraphRead,
+    limits: &Limits,
+) -> Result<Plan, QueryError> {
     let refused = |message: &str| running::refused(task.text, message);
     let statement = retrograph_cypher::parse(task.text).map_err(|error| refused(&error.message))?;
     if !matches!(statement.body, StatementBody::Query(_)) {
         return Err(refused("it is not a query, but a command"));
     }
     let schema = ViewSchema::new(read);
-    let compiled = compile_given(&statement, task.text, &schema, &PROCEDURES, task.given)
-        .map_err(|error| refused(&error.message))?;
+    let compiled = within(limits, |is_stopped| {
+        compile_given(
+            &statement,
+            task.text,
+            &schema,
+            &PROCEDURES,
+            task.given,
+            is_stopped,
+        )
+    })?
+    .map_err(|error| refused(&error.message))?;
     let plan = compiled.plan;
     if let Some(name) = plan.parameters.first() {
         return Err(refused(&format!("the parameter ${name} was not given")));

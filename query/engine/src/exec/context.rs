@@ -147,7 +147,7 @@ pub(crate) struct Context<'a> {
     pub(crate) drops_failing_rows: bool,
     /// Whether it works for the context of another thread.
     is_helper: bool,
-    limits: &'a Limits,
+    pub(super) limits: &'a Limits,
     memory_bytes: usize,
     /// What the execution's own changes take.
     changes_bytes: usize,

@@ -5,7 +5,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{ElementState, GraphRead, Holding};
 
 use super::batch::Batch;
-use super::context::Context;
+use super::context::{Context, Limits};
 use super::live::Live;
 use super::pipeline::{Flow, run_nested, states_of};
 use super::write;
@@ -17,7 +17,7 @@ use crate::functions::apoc::running::{May, Rows, Runner, Task};
 use crate::plan::{Plan, Slot};
 
 /// Plans such a query over the view that it is to read.
-pub(crate) type Planner = fn(&Task<'_>, &GraphRead) -> Result<Plan, QueryError>;
+pub(crate) type Planner = fn(&Task<'_>, &GraphRead, &Limits) -> Result<Plan, QueryError>;
 
 /// The calling query, and the clause that calls.
 pub(crate) struct Inner<'c, 'a>(pub(crate) &'c mut Context<'a>, pub(crate) u16);
@@ -25,7 +25,7 @@ pub(crate) struct Inner<'c, 'a>(pub(crate) &'c mut Context<'a>, pub(crate) u16);
 impl Runner for Inner<'_, '_> {
     fn run(&mut self, task: &Task<'_>, rows: Rows<'_>) -> Result<(), QueryError> {
         let Self(context, _) = self;
-        let plan = (context.planner)(task, context.read())?;
+        let plan = (context.planner)(task, context.read(), context.limits)?;
         let names: Vec<_> = plan.columns.iter().map(|(name, _)| name.clone()).collect();
         let slots: Vec<Slot> = plan.columns.iter().map(|(_, slot)| *slot).collect();
         let mut states = states_of(&plan.pipeline, &Live::of(&slots));

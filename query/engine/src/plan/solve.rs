@@ -48,6 +48,8 @@ pub struct Setting<'a> {
     pub rows: f64,
     /// Whether to weigh ways to begin; else the order written decides, for differential tests.
     pub choose_order: bool,
+    /// Whether nobody waits for the plan any more. It is then left unfinished.
+    pub is_stopped: &'a dyn Fn() -> bool,
 }
 
 /// Plans a query graph, given the slots that have values.
@@ -207,6 +209,9 @@ impl<'a> Solver<'a> {
     fn run(&mut self) {
         let mut ranked = self.ranked_starts().into_iter();
         loop {
+            if (self.setting.is_stopped)() {
+                return;
+            }
             self.place_predicates();
             if let Some(next) = self.best_walk() {
                 self.make(next);
@@ -223,7 +228,7 @@ impl<'a> Solver<'a> {
         self.project_paths(|_| true);
         self.place_predicates();
         debug_assert!(
-            self.placed.iter().all(|placed| *placed),
+            self.placed.iter().all(|placed| *placed) || (self.setting.is_stopped)(),
             "a predicate has no place"
         );
     }
@@ -435,7 +440,7 @@ impl<'a> Solver<'a> {
     fn starts(&self) -> Vec<Move> {
         let mut starts = Vec::new();
         for (place, node) in self.graph.nodes.iter().enumerate() {
-            if !self.is_bound(node.slot) {
+            if !self.is_bound(node.slot) && !(self.setting.is_stopped)() {
                 let access = self.start(node);
                 starts.push(Move::Find(place, Box::new(access)));
             }
@@ -496,7 +501,9 @@ impl<'a> Solver<'a> {
             let mut trial = self.clone();
             trial.make(start.clone());
             trial.place_predicates();
-            while let Some(next) = trial.best_walk() {
+            while !(self.setting.is_stopped)()
+                && let Some(next) = trial.best_walk()
+            {
                 trial.make(next);
                 trial.place_predicates();
             }
