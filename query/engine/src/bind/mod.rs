@@ -161,6 +161,7 @@ fn compile_in(
         moment_parameter: moment_parameter.filter(is_used_once),
         pipeline,
         width: 0,
+        nests_deeply: false,
         columns,
         access,
         commits: binder.commits,

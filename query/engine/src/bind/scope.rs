@@ -8,6 +8,17 @@ use retrograph_cypher::Span;
 use crate::base::types::Type;
 use crate::plan::Slot;
 
+/// Of lists within lists, a variable's type tells so many levels.
+const LISTS_MAX: usize = 16;
+
+fn forget_below(ty: &mut Type, levels: usize) {
+    match (ty, levels) {
+        (ty, 0) => *ty = Type::Any,
+        (Type::List(item), _) => forget_below(item, levels - 1),
+        _ => {}
+    }
+}
+
 /// A variable in scope.
 #[derive(Clone, Debug)]
 pub struct Variable {
@@ -52,7 +63,8 @@ impl Scope {
     }
 
     /// Adds a variable.
-    pub fn push(&mut self, variable: Variable) {
+    pub fn push(&mut self, mut variable: Variable) {
+        forget_below(&mut variable.ty, LISTS_MAX);
         self.hidden.push(
             self.places
                 .insert(variable.name.clone(), self.variables.len()),

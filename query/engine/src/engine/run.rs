@@ -329,6 +329,7 @@ impl Run<'_> {
         );
         context.caller = Some(self.caller);
         context.last = self.last;
+        context.nests_deeply = plan.nests_deeply;
         context.drops_failing_rows = self.options.drops_failing_rows;
         if let Some((transaction, statement, reservation)) = writer {
             context.write_to(transaction, statement, reservation);

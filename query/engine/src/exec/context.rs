@@ -145,6 +145,8 @@ pub(crate) struct Context<'a> {
     pub(crate) help: Option<Help<'a>>,
     /// Whether a row is dropped for which a filter fails.
     pub(crate) drops_failing_rows: bool,
+    /// Whether the [depth](super::depth) of variables is looked at.
+    pub(crate) nests_deeply: bool,
     /// Whether it works for the context of another thread.
     is_helper: bool,
     pub(super) limits: &'a Limits,
@@ -278,6 +280,7 @@ impl<'a> Context<'a> {
             width,
             csv: None,
             planner,
+            nests_deeply: false,
             commits: None,
             help: None,
             drops_failing_rows: false,
@@ -345,6 +348,7 @@ impl<'a> Context<'a> {
             width: self.width,
             csv: self.csv.clone(),
             planner: self.planner,
+            nests_deeply: self.nests_deeply,
             commits: None,
             help: None,
             drops_failing_rows: false,

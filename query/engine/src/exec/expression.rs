@@ -42,7 +42,13 @@ pub(crate) fn eval<'b>(
     Ok(match expression {
         Expression::Literal(value) => constant(value.clone()),
         Expression::Parameter(at) => constant(context.parameters[usize::from(*at)].clone()),
-        Expression::Slot(slot) => Cow::Borrowed(batch.column(*slot)),
+        Expression::Slot(slot) => {
+            let column = batch.column(*slot);
+            if context.nests_deeply {
+                super::depth::check_variable(column, context)?;
+            }
+            Cow::Borrowed(column)
+        }
         Expression::Property(of, key) => {
             let of = eval(of, batch, context)?;
             Cow::Owned(elements::property(&of, key, batch.rows, context)?)

@@ -9,13 +9,13 @@ use retrograph_graph::value::Value;
 
 use super::batch::{Batch, all_rows};
 use super::context::Context;
+use super::depth;
 use super::expression::{check_joined_bytes, eval, per_row, used};
 use super::kernels::{self, Selected};
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
-use crate::functions::out_of_range;
 use crate::plan::expression::{Arithmetic, Quantifier};
-use crate::plan::{Expression, Slot};
+use crate::plan::{Expression, Slot, nesting};
 
 /// The items of the lists of a batch.
 struct Items {
@@ -234,30 +234,6 @@ fn one_by_one(
     })
 }
 
-/// How deep lists and maps may be nested in a value that a query computes. Whatever looks at a value
-/// goes down into it on the stack.
-const VALUE_DEPTH_MAX: usize = 1_000;
-
-/// How many steps of a `reduce()` are made between two looks at how deep its value has become.
-const STEPS_BETWEEN_LOOKS: usize = 512;
-
-fn check_depth(value: &Value) -> Result<(), QueryError> {
-    let mut open = vec![(value, 0)];
-    while let Some((value, depth)) = open.pop() {
-        if depth > VALUE_DEPTH_MAX {
-            return Err(out_of_range(format!(
-                "the value of reduce() nests lists or maps more than {VALUE_DEPTH_MAX} deep"
-            )));
-        }
-        match value {
-            Value::List(items) => open.extend(items.iter().map(|item| (item, depth + 1))),
-            Value::Map(map) => open.extend(map.values().map(|item| (item, depth + 1))),
-            _ => {}
-        }
-    }
-    Ok(())
-}
-
 /// What `reduce` and `allReduce` compute.
 pub(crate) struct Reduction<'p> {
     pub(crate) accumulator: Slot,
@@ -336,7 +312,7 @@ fn appended(
     } else {
         Value::list(list)
     };
-    check_depth(&value)?;
+    depth::check(&value, "reduce()", context)?;
     Ok(value)
 }
 
@@ -350,6 +326,7 @@ pub(crate) fn reduce(
     let initial = eval(of.initial, batch, context)?.into_owned();
     let lists = eval(of.list, batch, context)?.into_owned();
     let addends = of.addends();
+    let between_looks = nesting::UNCHECKED_MAX.div_ceil(nesting::of_expression(of.body).max(1));
     let mut slots = used(of.body);
     slots.extend(of.predicate.iter().flat_map(|predicate| used(predicate)));
     per_row(batch.rows, |row| {
@@ -376,8 +353,8 @@ pub(crate) fn reduce(
             inner.set(of.accumulator, Vector::Constant(value));
             inner.set(of.item, Vector::Constant(next.clone()));
             value = eval(of.body, &inner, context)?.get(0);
-            if number % STEPS_BETWEEN_LOOKS == 0 || number == items.len() {
-                check_depth(&value)?;
+            if number % between_looks == 0 || number == items.len() {
+                depth::check(&value, "reduce()", context)?;
             }
             let Some(predicate) = of.predicate else {
                 continue;

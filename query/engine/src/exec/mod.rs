@@ -14,7 +14,7 @@
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
-//! | `expression`, `kernels`, `elements`, `names`, `lists`, `membership`, `subquery` | expressions over batches |
+//! | `expression`, `kernels`, `elements`, `names`, `lists`, `depth`, `membership`, `subquery` | expressions over batches |
 //! | `liveness`, `live` | which slots a step still needs |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
@@ -29,6 +29,7 @@ mod by_length;
 pub(crate) mod context;
 mod create;
 mod csv;
+mod depth;
 mod dispatch;
 mod distances;
 mod distinct;

@@ -16,6 +16,7 @@ mod fold;
 pub(crate) mod graph;
 mod late;
 mod liveness;
+pub(crate) mod nesting;
 pub mod operator;
 pub(crate) mod path;
 mod privileges;
@@ -60,6 +61,8 @@ pub struct Plan {
     pub commits: bool,
     /// Whether a part of it names the state to read.
     pub reads_past: bool,
+    /// Whether it makes so many lists and maps that the depth of its variables has to be looked at.
+    pub nests_deeply: bool,
     /// Whether its literals may be passwords, which nobody is to be shown.
     pub is_secret: bool,
     /// The view of the whole query where the text names one.

@@ -10,7 +10,7 @@ use super::expression::{Expression, Slot};
 use super::liveness;
 use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
 use super::slots::{SlotSet, Uses, expression_reads};
-use super::{Plan, distinct_ends, fold, late, single_rows, visit};
+use super::{Plan, distinct_ends, fold, late, nesting, single_rows, visit};
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
 
@@ -99,6 +99,7 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
     if rewrites.ends_only {
         distinct_ends::mark(plan, edition);
     }
+    plan.nests_deeply = nesting::of_pipeline(&mut plan.pipeline) > nesting::UNCHECKED_MAX;
     let mut next = 0;
     number(&mut plan.pipeline, &mut next);
     plan.step_count = next;

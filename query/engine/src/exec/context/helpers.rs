@@ -45,6 +45,7 @@ impl<'a> Context<'a> {
             planner,
             caller,
             drops_failing_rows,
+            nests_deeply,
             ..
         } = *self;
         let views = self.views.clone();
@@ -59,6 +60,7 @@ impl<'a> Context<'a> {
             context.views = views.clone();
             (context.view, context.last, context.caller) = (view, last, caller);
             (context.drops_failing_rows, context.is_helper) = (drops_failing_rows, true);
+            context.nests_deeply = nests_deeply;
             let ran = run(&mut context);
             context.note_work();
             ran
