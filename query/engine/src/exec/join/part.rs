@@ -4,6 +4,7 @@ use super::conditions::Conditions;
 use crate::base::repeats::Repeats;
 use crate::exec::batch::Batch;
 use crate::plan::operator::Walk;
+use crate::plan::purity::is_steady;
 use crate::plan::slots::{SlotSet, Uses};
 use crate::plan::{Expression, Operator, Pipeline, Slot, Step, repeats};
 
@@ -47,7 +48,15 @@ impl Part {
         if !part.add(first) {
             return None;
         }
-        let is_subquery = matches!(first.operator, Operator::Apply { .. });
+        let is_plain = |step: &Step| {
+            matches!(step.operator, Operator::Argument)
+                || matches!(&step.operator, Operator::Project(items) if items.iter().all(|(_, item)| is_steady(item)))
+        };
+        let is_subquery = match &first.operator {
+            // That is computed once for a whole batch.
+            Operator::Apply { inner, .. } if inner.steps.iter().all(is_plain) => return None,
+            operator => matches!(operator, Operator::Apply { .. }),
+        };
         let takes_walks = |part: &Self| !is_subquery && !part.conditions.has_key();
         part.behind = behind
             .iter()
