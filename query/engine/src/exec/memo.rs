@@ -1,13 +1,16 @@
 //! What steps and expressions keep for the rest of an execution, to spare later rows work. Any of it can be made again.
 
 use hashbrown::HashMap;
+use retrograph_graph::ViewStamp;
 use retrograph_graph::ids::LabelId;
+use retrograph_graph::value::ViewNumber;
 
+use super::context::Context;
 use super::distances::Distances;
 use super::join::nodes::NodeJoin;
 use super::join::patterns::PatternJoin;
 use super::membership::Membership;
-use super::subquery::Uncorrelated;
+use super::subquery::memoize::Memoized;
 
 /// By the [`address`] of a part of the plan.
 type ByAddress<T, Key = usize> = HashMap<Key, T, foldhash::fast::RandomState>;
@@ -21,7 +24,7 @@ pub(super) struct Memo {
     pub(super) pattern_joins: ByAddress<Option<Box<PatternJoin>>>,
     pub(super) distances: ByAddress<Distances>,
     pub(super) lists: ByAddress<Membership>,
-    pub(super) subqueries: ByAddress<Uncorrelated>,
+    pub(super) subqueries: ByAddress<Memoized>,
     /// What all of it is charged.
     pub(super) bytes: usize,
 }
@@ -29,4 +32,14 @@ pub(super) struct Memo {
 /// What names a part of a plan, which outlives the execution and stays in its place.
 pub(super) fn address<T: ?Sized>(part: &T) -> usize {
     std::ptr::from_ref(part).addr()
+}
+
+/// The view that steps read with its stamp, and the stamp of the query's own, of which a variable may be.
+pub(super) type View = (ViewNumber, [ViewStamp; 2]);
+
+pub(super) fn view_of(context: &Context<'_>) -> View {
+    (
+        context.view,
+        [context.view, 0].map(|view| context.read_in(view).stamp()),
+    )
 }

@@ -2,11 +2,12 @@
 //!
 //! The pipeline runs once for each row, with the row's values as constants. EXISTS stops it at its
 //! first row. A pipeline that treats each row by itself runs for all rows of the batch together, unless stopping early
-//! saves much, and where only the relationships of a node are counted, their numbers are read. One that reads nothing of
-//! its row runs once, for as long as the view stays the same.
+//! saves much, and where only the relationships of a node are counted, their numbers are read. Rows that give it the
+//! same arguments [share a run](memoize).
 
-use retrograph_graph::ViewStamp;
-use retrograph_graph::value::{Value, ViewNumber};
+pub(super) mod memoize;
+
+use retrograph_graph::value::Value;
 
 use super::batch::{Batch, all_rows};
 use super::context::Context;
@@ -16,14 +17,12 @@ use super::live::Live;
 use super::liveness::pipeline_slots;
 use super::memo::address;
 use super::pipeline::{Flow, State, begin, is_rowwise, push, run_nested, states_of};
-use super::vector::{Vector, value_bytes};
+use super::vector::Vector;
 use crate::base::error::QueryError;
-use crate::base::repeats::Repeats;
 use crate::plan::expression::SubqueryResult;
 use crate::plan::operator::Walk;
-use crate::plan::purity::is_steady;
 use crate::plan::slots::{SlotSet, may_raise};
-use crate::plan::{Operator, Pipeline, Slot, Step, repeats};
+use crate::plan::{Operator, Pipeline, Slot, Step};
 
 /// The values of a subquery expression over a batch.
 pub(crate) fn eval(
@@ -45,71 +44,30 @@ pub(crate) fn eval(
         .remove(&key)
         .unwrap_or_else(|| states_of(pipeline, &Live::of(&live)));
     let standing = context.standing();
-    let values = if slots.iter().all(|slot| batch.column(*slot).is_absent())
-        && is_repeatable(pipeline, result, context)
-    {
-        run_once(pipeline, &mut states, result, context).map(Vector::Constant)
-    } else if batch.rows > 1
-        && let Some((step, walk)) = counted_walk(pipeline, result)
-    {
-        count_walks(step, walk, result, batch, context)
-    } else if batch.rows > 1 && runs_together(pipeline, result) {
-        let mut entry = batch.clone();
-        entry.retain(&slots);
-        run_together(pipeline, &mut states, entry, result, context)
-    } else {
+    let mut compute = |batch: &Batch, context: &mut Context<'_>| {
+        if batch.rows > 1 && runs_together(pipeline, result) {
+            let entry = batch.gather(&all_rows(batch.rows), &slots);
+            return run_together(pipeline, &mut states, entry, result, context);
+        }
         per_row(batch.rows, |row| {
-            let entry = batch.row(row, &slots);
-            run(pipeline, &mut states, entry, result, context)
+            run(
+                pipeline,
+                &mut states,
+                batch.row(row, &slots),
+                result,
+                context,
+            )
         })
+    };
+    let values = match counted_walk(pipeline, result) {
+        Some((step, walk)) if batch.rows > 1 => count_walks(step, walk, result, batch, context),
+        _ => memoize::values((pipeline, result), &slots, batch, context, &mut compute),
     };
     if values.is_err() {
         context.return_to(&standing);
     }
     context.subqueries.insert(key, states);
     values
-}
-
-/// A subquery that reads nothing of its row.
-#[derive(Default)]
-pub(super) struct Uncorrelated {
-    is_repeatable: Option<bool>,
-    /// Its value, and in which view.
-    last: Option<((ViewNumber, ViewStamp), Value)>,
-    charged: usize,
-}
-
-/// Whether it has the same value each time in one view: it draws no random number, and calls no procedure.
-fn is_repeatable(pipeline: &Pipeline, result: &SubqueryResult, context: &mut Context<'_>) -> bool {
-    let known = context
-        .memo()
-        .subqueries
-        .entry(address(pipeline))
-        .or_default();
-    *known.is_repeatable.get_or_insert_with(|| {
-        repeats::of(&mut pipeline.clone()) != Repeats::Never
-            && !matches!(result, SubqueryResult::Collect(item) if !is_steady(item))
-    })
-}
-
-fn run_once(
-    pipeline: &Pipeline,
-    states: &mut [State],
-    result: &SubqueryResult,
-    context: &mut Context<'_>,
-) -> Result<Value, QueryError> {
-    let (key, view) = (address(pipeline), (context.view, context.read().stamp()));
-    let known = context.memo().subqueries.entry(key).or_default();
-    if let Some((_, value)) = known.last.as_ref().filter(|(of, _)| *of == view) {
-        return Ok(value.clone());
-    }
-    let mut charged = known.charged;
-    let value = run(pipeline, states, Batch::unit(), result, context)?;
-    if context.resize_memo(&mut charged, value_bytes(&value)) {
-        let known = context.memo().subqueries.entry(key).or_default();
-        (known.last, known.charged) = (Some((view, value.clone())), charged);
-    }
-    Ok(value)
 }
 
 /// The walk of a pipeline that is nothing but one, where its rows are counted or it is asked whether there is one.

@@ -155,3 +155,53 @@ fn an_item_that_equals_a_value_is_sought_as_by_asking_each() {
         assert_eq!(hashed, asked, "{list}");
     }
 }
+
+fn towns() -> Runner {
+    Runner::new(&[
+        "UNWIND range(0, 4) AS id CREATE (t:Town {id: id}) WITH t UNWIND range(1, 100 + t.id) AS n CREATE (:P {n: n})-[:IN]->(t)",
+    ])
+}
+
+#[test]
+fn rows_with_the_same_arguments_share_a_subquery() {
+    let runner = towns();
+    for subquery in [
+        "COUNT { (t)<-[:IN]-(q) WHERE q.n % 3 = k AND ALSO }",
+        "EXISTS { (t)<-[:IN]-(q) WHERE q.n = 102 + k AND ALSO }",
+        "[(t)<-[:IN]-(q) WHERE q.n > 99 AND ALSO | q.n + k]",
+        "COLLECT { MATCH (q:P) WHERE toString(q.n) < name AND ALSO RETURN count(*) }",
+    ] {
+        let [shared, each] = ["true", "rand() < 2"].map(|also| {
+            let subquery = subquery.replace("ALSO", also);
+            runner.profile(&format!("MATCH (p:P)-->(t) WITH t, [0, 1, null][p.n % 3] AS k, '10' + t.id AS name RETURN {subquery} AS found"))
+        });
+        assert_eq!(shared.0, each.0, "{subquery}");
+        assert!(
+            4 * shared.1 < each.1,
+            "{subquery}: {} and {}",
+            shared.1,
+            each.1
+        );
+    }
+}
+
+#[test]
+fn a_shared_subquery_tells_equal_values_apart_and_sees_writes() {
+    let runner = towns();
+    for (text, expected) in [
+        (
+            "UNWIND range(1, 500) AS i WITH [1, 1.0][i % 2] AS x RETURN sum(COLLECT { RETURN x / 2 }[0])",
+            "125.0",
+        ),
+        (
+            "MATCH (t:Town {id: 0}) UNWIND range(1, 500) AS i CALL (t) { CREATE (t)-[:NEW]->(:X) RETURN COUNT { (t)-->(:X) } AS n } RETURN sum(n)",
+            "250 * 501",
+        ),
+    ] {
+        assert_eq!(
+            runner.rows(text),
+            runner.rows(&format!("RETURN {expected}")),
+            "{text}"
+        );
+    }
+}

@@ -5,8 +5,7 @@
 
 use std::sync::Arc;
 
-use retrograph_graph::ViewStamp;
-use retrograph_graph::value::{Value, ViewNumber};
+use retrograph_graph::value::Value;
 
 use super::part::{Part, anchor};
 use super::{ROW_TICKS, in_halves};
@@ -18,7 +17,7 @@ use crate::exec::expand::Exclusions;
 use crate::exec::expression::{eval, used};
 use crate::exec::kernels::{self, Selected};
 use crate::exec::live::Live;
-use crate::exec::memo::address;
+use crate::exec::memo::{View, address, view_of};
 use crate::exec::pipeline::{Flow, Rest, State, run_nested, states_of};
 use crate::exec::vector::Vector;
 use crate::plan::{Operator, Slot, Step};
@@ -45,16 +44,6 @@ pub(in crate::exec) struct PatternJoin {
     spent: u64,
     due: u64,
     charged: usize,
-}
-
-/// The view that steps read with its stamp, and the stamp of the query's own, of which an anchor may be.
-type View = (ViewNumber, [ViewStamp; 2]);
-
-fn view_of(context: &Context<'_>) -> View {
-    (
-        context.view,
-        [context.view, 0].map(|view| context.read_in(view).stamp()),
-    )
 }
 
 struct Table {
