@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 
 use hashbrown::HashMap;
-use retrograph_graph::ids::{Direction, NodeId, TypeId};
+use retrograph_graph::ids::{Direction, LabelId, NodeId, TypeId};
 use retrograph_graph::{ScanCursor, ViewStamp};
 
 use super::batch::BATCH_ROWS_MAX;
@@ -113,9 +113,21 @@ impl Distances {
         self.known = self.open.iter().copied().collect();
     }
 
+    /// The label that the first filter demands.
+    fn label(&self) -> Option<LabelId> {
+        match self.filters.as_ref()?.1.first()? {
+            Expression::HasLabels(of, labels) if matches!(**of, Expression::Slot(_)) => {
+                labels.first()?.id
+            }
+            _ => None,
+        }
+    }
+
     /// Scans for the nodes that pass the filters, if that is paid for. If they are too many, or one fails, there will be no distances.
     fn find_ends(&mut self, context: &mut Context<'_>) -> Result<(), QueryError> {
-        let count = context.read().estimate_nodes(None);
+        let label = self.label();
+        let count = context.read().estimate_nodes(label);
+        let most = context.read().estimate_nodes(None) / ENDS_PART_MAX;
         self.price = count * STEP_PRICE;
         let (Some(credit), Some((slot, filters))) =
             (self.credit.checked_sub(self.price), &self.filters)
@@ -126,14 +138,19 @@ impl Distances {
         let (mut cursor, mut ends) = (ScanCursor::default(), Vec::new());
         while !cursor.is_done() {
             let mut nodes = Vec::new();
-            context
-                .read()
-                .scan_nodes(&mut cursor, BATCH_ROWS_MAX, &mut nodes)?;
+            match label {
+                Some(label) => {
+                    context
+                        .read()
+                        .scan_label(label, &mut cursor, BATCH_ROWS_MAX, &mut nodes)?
+                }
+                None => context
+                    .read()
+                    .scan_nodes(&mut cursor, BATCH_ROWS_MAX, &mut nodes)?,
+            }
             context.tick(nodes.len())?;
             match passing(*slot, nodes, filters, context)? {
-                Some(more) if (ends.len() + more.len()) as u64 <= count / ENDS_PART_MAX => {
-                    ends.extend(more)
-                }
+                Some(more) if (ends.len() + more.len()) as u64 <= most => ends.extend(more),
                 _ => return Ok(()),
             }
         }
