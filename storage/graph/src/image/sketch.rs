@@ -1,11 +1,15 @@
-//! A byte for each of some wide numbers, by which most of them are compared without being read.
+//! A short code for each of some wide numbers, by which most of them are compared without being read.
 //!
-//! The bytes keep the order of the numbers, so only those with the byte of a bound have to be looked at (B. Hentschel,
-//! M. Kester, S. Idreos, "Column Sketches", SIGMOD 2018; here with steps of equal width).
+//! The codes keep the order of the numbers, so only those with the code of a bound have to be looked at (B. Hentschel,
+//! M. Kester, S. Idreos, "Column Sketches", SIGMOD 2018; here with steps of equal width). They lie bit by bit, so that
+//! 64 are compared at once (Y. Li, J. Patel, "BitWeaving", SIGMOD 2013).
 
-use smallvec::SmallVec;
+use std::array::from_fn;
 
-use super::mask::{bits_but, each_set, is_set};
+use super::mask::{bits, each_set, is_set};
+
+/// There are as many codes as a block has elements.
+const CODE_BITS: usize = 12;
 
 /// If more than one of so many numbers has to be looked at, reading all is quicker.
 const UNSURE_PART_MAX: usize = 8;
@@ -16,7 +20,8 @@ pub(super) struct Sketch {
     most: i64,
     /// How many low bits of the distance from the least number are left out.
     shift: u32,
-    heads: Box<[u8]>,
+    /// For each 64 numbers: the lowest bit of their codes, the next one, and so on.
+    planes: Box<[[u64; CODE_BITS]]>,
 }
 
 impl Sketch {
@@ -29,22 +34,41 @@ impl Sketch {
         let mut sketch = Self {
             least: least.min(most),
             most,
-            shift: (u64::BITS - u8::BITS).saturating_sub(most.abs_diff(least).leading_zeros()),
-            heads: Box::default(),
+            shift: (u64::BITS - CODE_BITS as u32)
+                .saturating_sub(most.abs_diff(least).leading_zeros()),
+            planes: Box::default(),
         };
-        sketch.heads = numbers.iter().map(|number| sketch.head(*number)).collect();
+        let codes = Vec::from_iter(numbers.iter().map(|number| sketch.code(*number)));
+        let planes: [_; CODE_BITS] = from_fn(|bit| bits(&codes, |code| code >> bit & 1 == 1));
+        sketch.planes = (0..planes[0].len())
+            .map(|word| from_fn(|bit| planes[bit][word]))
+            .collect();
         sketch
     }
 
     pub const fn bytes(&self) -> usize {
-        self.heads.len()
+        size_of_val(&*self.planes)
     }
 
-    fn head(&self, number: i64) -> u8 {
-        (number.clamp(self.least, self.most).abs_diff(self.least) >> self.shift) as u8
+    fn code(&self, number: i64) -> u16 {
+        (number.clamp(self.least, self.most).abs_diff(self.least) >> self.shift) as u16
     }
 
-    /// A bit for each number that is not null and lies between two; `None` if the bytes tell too little.
+    /// For each 64 numbers: those whose code is above that of a bound, and those whose code is the same.
+    fn compared(&self, bound: i64) -> impl Iterator<Item = (u64, u64)> {
+        let code = self.code(bound);
+        let zeros: [u64; CODE_BITS] = from_fn(|bit| u64::from(code >> bit & 1).wrapping_sub(1));
+        self.planes.iter().map(move |planes| {
+            let (mut above, mut same) = (0, u64::MAX);
+            for bit in (0..CODE_BITS).rev() {
+                above |= same & planes[bit] & zeros[bit];
+                same &= planes[bit] ^ zeros[bit];
+            }
+            (above, same)
+        })
+    }
+
+    /// A bit for each number that is not null and lies between two; `None` if the codes tell too little.
     pub fn within(
         &self,
         nulls: &[u64],
@@ -54,21 +78,30 @@ impl Sketch {
         if least > self.most || most < self.least {
             return Some(Vec::new());
         }
-        let (low, high) = (self.head(least), self.head(most));
-        let (cuts_low, cuts_high) = (least > self.least, most < self.most);
-        let unsure = bits_but(nulls, &self.heads, |head| {
-            cuts_low & (*head == low) | cuts_high & (*head == high)
-        });
-        // Listed first, so that the processor waits for the memory of all at once.
-        let mut places = SmallVec::<[usize; 64]>::new();
-        each_set(&unsure, 0..numbers.len(), |at| places.push(at));
-        if places.len() * UNSURE_PART_MAX > numbers.len() {
-            return None;
+        let mut words = vec![u64::MAX; self.planes.len()];
+        *words.last_mut()? >>= 64 * self.planes.len() - numbers.len();
+        for (word, nulls) in words.iter_mut().zip(nulls) {
+            *word &= !nulls;
         }
-        let mut words = bits_but(nulls, &self.heads, |head| (low <= *head) & (*head <= high));
-        for at in places {
-            let is_outside = (numbers[at] < least) | (numbers[at] > most);
-            words[at / 64] &= !(u64::from(is_outside) << (at % 64));
+        let mut looks_left = numbers.len() / UNSURE_PART_MAX;
+        let cuts = [
+            (least > self.least).then_some((least, 0)),
+            (most < self.most).then_some((most, u64::MAX)),
+        ];
+        for (bound, inverse) in cuts.into_iter().flatten() {
+            for (at, (word, (above, same))) in
+                words.iter_mut().zip(self.compared(bound)).enumerate()
+            {
+                *word &= same | above ^ inverse;
+                let unsure = *word & same;
+                if unsure != 0 {
+                    looks_left = looks_left.checked_sub(unsure.count_ones() as usize)?;
+                    each_set(&[unsure], 0..64, |bit| {
+                        let number = numbers[64 * at + bit];
+                        *word &= !(u64::from((number < least) | (number > most)) << bit);
+                    });
+                }
+            }
         }
         Some(words)
     }
@@ -79,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bytes_find_what_the_numbers_do() {
+    fn the_codes_find_what_the_numbers_do() {
         let nulls = [0b1001, 1 << 63];
         let spread = |step: i64, first: i64| -> Vec<i64> {
             let number = |at: i64| first.wrapping_add((at * 37 % 301).wrapping_mul(step));
