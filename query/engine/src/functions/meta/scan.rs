@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::{KeyId, LabelId, NodeId, TypeId};
 use retrograph_graph::value::Value;
-use retrograph_graph::{GraphRead, ReadCatalog, ScanCursor};
+use retrograph_graph::{ReadCatalog, ScanCursor};
 
 use super::{Group, Shape, type_of};
 use crate::base::error::QueryError;
@@ -16,9 +16,6 @@ const BATCH: usize = 1024;
 
 /// How many elements of a kind are looked at before sampling begins.
 const LOOKED_AT_MIN: u64 = 1_000;
-
-/// Of so many nodes at most the labels are remembered.
-const REMEMBERED_MAX: u64 = 1 << 17;
 
 /// A [`Group`] by the numbers of its keys.
 #[derive(Default)]
@@ -31,7 +28,8 @@ impl Counted {
     /// Counts one more element; whether its properties are to be looked at.
     fn count(&mut self, step: u64) -> bool {
         self.elements += 1;
-        self.elements <= LOOKED_AT_MIN || self.elements.is_multiple_of(step)
+        self.elements <= LOOKED_AT_MIN
+            || step <= self.elements && self.elements.is_multiple_of(step)
     }
 
     fn add(&mut self, properties: Vec<(KeyId, Value)>) {
@@ -51,26 +49,59 @@ impl Counted {
     }
 }
 
-/// Numbers for the sets of labels that the ends of relationships have.
-struct LabelSets {
-    numbers: BTreeMap<Vec<LabelId>, u32>,
-    /// By the last digits of an id, the node that was asked about last, and its number.
-    remembered: Vec<Option<(NodeId, u32)>>,
+/// The nodes of a view by their sets of labels, which are numbered.
+#[derive(Default)]
+struct Nodes {
+    sets: Vec<(Vec<LabelId>, Counted)>,
+    /// The first of each run of nodes that have the same set. Runs are long, as a block of ids is given to one set.
+    runs: Vec<(NodeId, usize)>,
 }
 
-impl LabelSets {
-    fn of(&mut self, node: NodeId, read: &GraphRead) -> Result<u32, QueryError> {
-        let place = node.0 as usize % self.remembered.len();
-        if let Some((_, number)) = self.remembered[place].filter(|(known, _)| *known == node) {
-            return Ok(number);
+impl Nodes {
+    /// Looks at them all, and at the properties of each `step`-th.
+    fn of(context: &CallContext<'_>, step: u64) -> Result<Self, QueryError> {
+        let (mut nodes, mut numbers, read) = (Self::default(), BTreeMap::new(), context.read);
+        let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
+        while !cursor.is_done() {
+            (context.check)(size_of_val(&nodes.runs[..]))?;
+            read.scan_nodes(&mut cursor, BATCH, &mut found)?;
+            for id in found.drain(..) {
+                let labels = read.labels_of(id)?.unwrap_or_default();
+                let set = match nodes.runs.last() {
+                    Some((_, set)) if nodes.sets[*set].0 == labels => *set,
+                    _ => {
+                        let set = *numbers.entry(labels).or_insert_with_key(|labels| {
+                            nodes.sets.push((labels.clone(), Counted::default()));
+                            nodes.sets.len() - 1
+                        });
+                        nodes.runs.push((id, set));
+                        set
+                    }
+                };
+                let group = &mut nodes.sets[set].1;
+                if group.count(step)
+                    && let Some(node) = read.node(id)?
+                {
+                    group.add(node.properties()?);
+                }
+            }
         }
-        let (labels, next) = (
-            read.labels_of(node)?.unwrap_or_default(),
-            self.numbers.len() as u32,
-        );
-        let number = *self.numbers.entry(labels).or_insert(next);
-        self.remembered[place] = Some((node, number));
-        Ok(number)
+        Ok(nodes)
+    }
+
+    fn set_of(&self, node: NodeId) -> Option<usize> {
+        let begun = self.runs.partition_point(|(first, _)| *first <= node);
+        Some(self.runs[..begun].last()?.1)
+    }
+
+    fn named(self, catalog: &ReadCatalog) -> Shape {
+        let sets = self.sets.into_iter();
+        Shape {
+            nodes: sets
+                .map(|(labels, group)| (names_of(&labels, catalog), group.named(catalog)))
+                .collect(),
+            ..Shape::default()
+        }
     }
 }
 
@@ -83,68 +114,52 @@ fn names_of(labels: &[LabelId], catalog: &ReadCatalog) -> Vec<Arc<str>> {
 impl Shape {
     /// Looks at the nodes of a view, and at the properties of each `step`-th.
     pub(super) fn of_nodes(context: &CallContext<'_>, step: u64) -> Result<Self, QueryError> {
-        let (read, catalog) = (context.read, context.read.catalog());
-        let mut groups: BTreeMap<Vec<LabelId>, Counted> = BTreeMap::new();
-        let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
-        while !cursor.is_done() {
-            (context.check)(0)?;
-            read.scan_nodes(&mut cursor, BATCH, &mut found)?;
-            for id in found.drain(..) {
-                if let Some(node) = read.node(id)? {
-                    let group = groups.entry(node.labels()).or_default();
-                    if group.count(step) {
-                        group.add(node.properties()?);
-                    }
-                }
-            }
-        }
-        let nodes = groups
-            .into_iter()
-            .map(|(labels, group)| (names_of(&labels, &catalog), group.named(&catalog)));
-        Ok(Self {
-            nodes: nodes.collect(),
-            ..Self::default()
-        })
+        Ok(Nodes::of(context, step)?.named(&context.read.catalog()))
     }
 
     /// The same with its relationships.
     pub(super) fn of(context: &CallContext<'_>, step: u64) -> Result<Self, QueryError> {
         let (read, catalog) = (context.read, context.read.catalog());
-        let mut shape = Self::of_nodes(context, step)?;
-        let mut sets = LabelSets {
-            numbers: BTreeMap::new(),
-            remembered: vec![None; read.node_ids_end().clamp(1, REMEMBERED_MAX) as usize],
-        };
+        let nodes = Nodes::of(context, step)?;
         let mut groups: BTreeMap<TypeId, Counted> = BTreeMap::new();
-        let mut between: BTreeMap<(u32, TypeId, u32), u64> = BTreeMap::new();
+        let mut between: BTreeMap<_, u64> = BTreeMap::new();
         let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
         while !cursor.is_done() {
             (context.check)(0)?;
             read.scan_relationships(&[], &mut cursor, BATCH, &mut found)?;
-            for (id, type_id, start, end) in found.drain(..) {
-                let group = groups.entry(type_id).or_default();
-                if group.count(step)
-                    && let Some(relationship) = read.relationship(id)?
-                {
-                    group.add(relationship.properties()?);
+            for of_type in found.chunk_by(|left, right| left.1 == right.1) {
+                let group = groups.entry(of_type[0].1).or_default();
+                for (id, ..) in of_type {
+                    if group.count(step)
+                        && let Some(relationship) = read.relationship(*id)?
+                    {
+                        group.add(relationship.properties()?);
+                    }
                 }
-                let key = (sets.of(start, read)?, type_id, sets.of(end, read)?);
-                *between.entry(key).or_default() += 1;
+            }
+            let kinds = found
+                .drain(..)
+                .map(|(_, type_id, start, end)| (nodes.set_of(start), type_id, nodes.set_of(end)));
+            for alike in Vec::from_iter(kinds).chunk_by(PartialEq::eq) {
+                *between.entry(alike[0]).or_default() += alike.len() as u64;
             }
         }
         let name = |type_id| catalog.type_name(type_id).unwrap_or_default();
-        let sets = sets
-            .numbers
-            .iter()
-            .map(|(labels, number)| (*number, names_of(labels, &catalog)));
-        let sets = BTreeMap::from_iter(sets);
+        let sets = Vec::from_iter(
+            nodes
+                .sets
+                .iter()
+                .map(|(labels, _)| names_of(labels, &catalog)),
+        );
+        let labels = |set: Option<usize>| set.map(|set| sets[set].clone()).unwrap_or_default();
+        let mut shape = nodes.named(&catalog);
         for (type_id, group) in groups {
             shape
                 .relationships
                 .insert(name(type_id), group.named(&catalog));
         }
         for ((start, type_id, end), count) in between {
-            let key = (sets[&start].clone(), name(type_id), sets[&end].clone());
+            let key = (labels(start), name(type_id), labels(end));
             shape.between.insert(key, count);
         }
         Ok(shape)
