@@ -6,6 +6,7 @@
 
 mod blocks;
 mod joins;
+mod long;
 mod searches;
 mod seeks;
 mod trails;
