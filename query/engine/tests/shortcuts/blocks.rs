@@ -89,3 +89,23 @@ fn elements_that_the_transaction_changed_are_passed_once() {
         .max();
     assert!((13_000..26_000).contains(&reads.unwrap()), "{reads:?}");
 }
+
+#[test]
+fn nodes_from_all_over_many_blocks_have_their_own_properties() {
+    let runner = Runner::new(&[
+        "UNWIND range(1, 5000) AS i CREATE (:Other)",
+        "UNWIND range(1, 34000) AS i CREATE (:P {wide: i * i * i, town: 't' + i % 3, name: 'n' + i, some: [i][i % 7]})",
+    ]);
+    for change in [
+        "RETURN 1",
+        "MATCH (p:P) WHERE id(p) % 1000 = 0 SET p.wide = 0.5, p.town = null",
+    ] {
+        runner.rows(change);
+        let shuffled = "MATCH (p:P) WITH p ORDER BY id(p) % 1000 LIMIT 3000";
+        let values = "RETURN p.wide, p.town, p.name, p.some";
+        assert_eq!(
+            runner.rows(&format!("{shuffled} {values}")),
+            runner.rows(&format!("{shuffled} WITH properties(p) AS p {values}"))
+        );
+    }
+}

@@ -10,11 +10,32 @@ use super::values::Values;
 use crate::column::Column;
 use crate::value::Value;
 
-/// The values that stand in arrays of the kind that the first page has, and the rows whose values are still to be set. `None`
-/// if that is no kind that is read so.
+/// The column of some rows, each of which has its `place` among the pages. `other` gives the value of a row that has no page.
 pub(crate) fn gather(
     pages: &[Option<&ColumnPage>],
-    places: &[Place],
+    rows: usize,
+    place: impl Fn(usize) -> Place,
+    version: u64,
+    other: impl Fn(usize) -> Value,
+) -> Column {
+    let value = |row: usize| {
+        let (page, local) = place(row);
+        pages[page as usize].map_or_else(|| other(row), |page| page.value(local.into(), version))
+    };
+    let Some((mut column, open)) = of_arrays(pages, (0..rows).map(&place), version) else {
+        let mut column = Column::default();
+        (0..rows).for_each(|row| column.push(value(row)));
+        return column;
+    };
+    open.into_iter().for_each(|row| column.set(row, value(row)));
+    column
+}
+
+/// The values that stand in arrays of the kind that the first page has, and the rows whose values are still to be set. `None`
+/// if that is no kind that is read so.
+fn of_arrays(
+    pages: &[Option<&ColumnPage>],
+    places: impl ExactSizeIterator<Item = Place>,
     version: u64,
 ) -> Option<(Column, Vec<usize>)> {
     let bases = pages.iter().map(|page| (*page)?.base(version));
@@ -74,7 +95,7 @@ pub(crate) fn gather(
 /// Integers. Where a page is nothing but an `array` of the usual width, that is all that is looked at.
 fn ints<'p, T: Copy + Into<i64> + 'p>(
     bases: &[Option<Base<'p>>],
-    places: &[Place],
+    places: impl ExactSizeIterator<Item = Place>,
     open: &mut Vec<usize>,
     array: impl Fn(&Values) -> &[T],
 ) -> Column {
@@ -90,7 +111,7 @@ fn ints<'p, T: Copy + Into<i64> + 'p>(
         Values::Int64(values) => Some(values[at]),
         _ => None,
     };
-    let values = places.iter().enumerate().map(|(row, &place)| {
+    let values = places.enumerate().map(|(row, place)| {
         match arrays[place.0 as usize].get(place.1 as usize) {
             Some(value) => (*value).into(),
             None => read_one(bases, (row, place), open, of_any_width),
@@ -105,11 +126,11 @@ fn ints<'p, T: Copy + Into<i64> + 'p>(
 #[inline]
 fn read<T: Default>(
     bases: &[Option<Base<'_>>],
-    places: &[Place],
+    places: impl ExactSizeIterator<Item = Place>,
     open: &mut Vec<usize>,
     value: impl Fn(&Values, usize) -> Option<T>,
 ) -> Vec<T> {
-    let rows = places.iter().copied().enumerate();
+    let rows = places.enumerate();
     rows.map(|row| read_one(bases, row, open, &value)).collect()
 }
 

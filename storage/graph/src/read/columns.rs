@@ -7,6 +7,7 @@
 use std::cell::LazyCell;
 use std::ops::{ControlFlow, Range};
 
+use super::elements::bounds;
 use super::{GraphRead, Result, place, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
@@ -19,6 +20,9 @@ use crate::value::Value;
 
 /// Ids with fewer runs within one block are read run by run.
 const RUNS_MAX: usize = 8;
+
+/// With so many ids for each block between the least and the greatest, the pages of all these blocks are taken.
+const IDS_PER_BLOCK_MIN: usize = 2;
 
 /// Once pages are spilled, a batch has no more than so many at hand that are not listed: each may be a copy from the file, of up
 /// to 32 KiB.
@@ -34,6 +38,9 @@ pub(super) const ROWS_PER_MISS: usize = 128;
 fn row_of<T: Copy>(ids: &[T], id_of: impl Fn(T) -> u64) -> Option<Range<u64>> {
     let first = id_of(*ids.first()?);
     let end = first.checked_add(ids.len() as u64)?;
+    if id_of(*ids.last()?) != end - 1 {
+        return None;
+    }
     // Looking at all is quicker than stopping early.
     let ids = ids.iter().zip(first..end);
     let is_row = ids.fold(true, |is_row, (id, next)| is_row & (id_of(*id) == next));
@@ -127,6 +134,10 @@ impl GraphRead {
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
+        if let Some(column) = self.of_listed_blocks(space, ids, &id_of, key) {
+            *out = column;
+            return Ok(());
+        }
         let (mut rest, mut runs) = (ids, 0);
         while !rest.is_empty() && runs < RUNS_MAX {
             rest = &rest[length_of_run(rest, &id_of)..];
@@ -158,28 +169,54 @@ impl GraphRead {
             }
             false => Vec::new(),
         };
-        let value = |row: usize| {
-            let (page, local) = places[row];
-            match pages[page as usize] {
-                Some(page) => page.value(local.into(), self.rows.0),
-                None => others[row].clone(),
-            }
-        };
-        match scattered::gather(&pages, &places, self.rows.0) {
-            Some((column, open)) => {
-                *out = column;
-                for row in open {
-                    out.set(row, value(row));
-                }
-            }
-            None => {
-                *out = Column::default();
-                for row in 0..ids.len() {
-                    out.push(value(row));
-                }
-            }
-        }
+        *out = scattered::gather(
+            &pages,
+            ids.len(),
+            |row| places[row],
+            self.rows.0,
+            |row| others[row].clone(),
+        );
         Ok(())
+    }
+
+    /// The same where the ids lie in few blocks for their number, all of which have listed pages: the block then tells the page.
+    fn of_listed_blocks<T: Copy>(
+        &self,
+        space: Space,
+        ids: &[T],
+        id_of: impl Fn(T) -> u64,
+        key: KeyId,
+    ) -> Option<Column> {
+        if ids.len() < IDS_PER_BLOCK_MIN * RUNS_MAX || !self.is_plain(space) {
+            return None;
+        }
+        let numbers = ids.iter().map(|id| id_of(*id));
+        let (least, most) = bounds(numbers.clone());
+        let blocks = least / BLOCK_IDS..most / BLOCK_IDS + 1;
+        let count = usize::try_from(blocks.end - blocks.start).ok()?;
+        if !(RUNS_MAX..=ids.len() / IDS_PER_BLOCK_MIN).contains(&count) {
+            return None;
+        }
+        let listed = self.replica.images.column_pages(space, key, self.rows);
+        let mut pages = Vec::with_capacity(count);
+        for block in blocks.clone() {
+            pages.push(Some(listed.listed(block)?));
+        }
+        self.note_ids(record_in(space), numbers);
+        let place = move |row: usize| {
+            let id = id_of(ids[row]);
+            (
+                (id / BLOCK_IDS - blocks.start) as u32,
+                (id % BLOCK_IDS) as u32,
+            )
+        };
+        Some(scattered::gather(
+            &pages,
+            ids.len(),
+            place,
+            self.rows.0,
+            |_| Value::Null,
+        ))
     }
 
     /// A value for each id: the property in some rows, which are read in the order of their ids, and null in the others.

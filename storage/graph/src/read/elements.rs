@@ -137,15 +137,15 @@ impl RelationshipData {
 }
 
 /// The least and the greatest of some ids. Those that fit 32 bits, as most do, the processor compares several at a time.
-fn bounds(ids: &[NodeId]) -> (u64, u64) {
+pub(super) fn bounds(ids: impl Iterator<Item = u64> + Clone) -> (u64, u64) {
     let start = (0, u32::MAX, 0);
-    let (bits, first, last) = ids.iter().fold(start, |(bits, first, last), NodeId(id)| {
-        (bits | id, first.min(*id as u32), last.max(*id as u32))
+    let (bits, first, last) = ids.clone().fold(start, |(bits, first, last), id| {
+        (bits | id, first.min(id as u32), last.max(id as u32))
     });
     match u32::try_from(bits) {
         Ok(_) => (first.into(), last.into()),
-        Err(_) => ids.iter().fold((u64::MAX, 0), |(first, last), NodeId(id)| {
-            (first.min(*id), last.max(*id))
+        Err(_) => ids.fold((u64::MAX, 0), |(first, last), id| {
+            (first.min(id), last.max(id))
         }),
     }
 }
@@ -321,7 +321,7 @@ impl GraphRead {
         let is_shown = self.is_plain(Space::Nodes);
         let page = is_shown.then(|| self.replica.images.label(label, self.rows));
         let are_within = page.flatten().is_some_and(|found| {
-            let (first, last) = bounds(ids);
+            let (first, last) = bounds(ids.iter().map(|id| id.0));
             first <= last && found.page.covers(NodeId(first), NodeId(last))
         });
         if are_within {

@@ -91,8 +91,9 @@ impl<P: Page> Pages<P> {
         }
     }
 
+    /// The listed page of a slot, if there is no more to it.
     #[inline]
-    fn listed(&self, at: u64) -> Option<&P> {
+    pub fn listed(&self, at: u64) -> Option<&P> {
         let at = usize::try_from(at).ok()?;
         let table = self.listing.as_ref()?.get(at / TABLE_SLOTS)?.as_ref()?;
         let (dated, slot) = table[at % TABLE_SLOTS].as_ref()?;
