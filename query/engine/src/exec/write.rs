@@ -287,6 +287,7 @@ fn apply_update(
                 return Ok(());
             };
             let map = properties_of(&value, context)?;
+            let mut properties = Vec::with_capacity(map.len());
             for (key, value) in map.iter() {
                 let value = storable(key, value.clone())?;
                 let id = transaction.key_id(key)?;
@@ -294,9 +295,12 @@ fn apply_update(
                     || is_at_times
                     || !context.read().property(element, id)?.is_null()
                 {
-                    context.counters.properties_set += 1;
-                    transaction.set_property(writing.clone(), element, id, value)?;
+                    properties.push((id, value));
                 }
+            }
+            if !properties.is_empty() {
+                context.counters.properties_set += properties.len() as u64;
+                transaction.set_properties(writing, element, &properties)?;
             }
         }
         Update::AddLabels(of, labels) => {

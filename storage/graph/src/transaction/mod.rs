@@ -597,18 +597,29 @@ impl Transaction {
         key: KeyId,
         value: Value,
     ) -> Result<()> {
-        let property = [(key, value)];
-        check_storable(&property)?;
-        let [(_, value)] = property;
+        self.set_properties(writing, element, &[(key, value)])
+    }
+
+    /// The same for several properties, as one change.
+    pub fn set_properties(
+        &self,
+        writing: impl Into<Writing>,
+        element: ElementId,
+        properties: &[(KeyId, Value)],
+    ) -> Result<()> {
+        check_storable(properties)?;
         self.change(writing.into(), element, |state| {
-            let is_same = match state.property(key) {
-                Some(before) => before.same(&value),
-                None => matches!(value, Value::Null),
-            };
-            if !is_same {
-                set_property(state.properties_mut(), key, value.clone());
+            let mut is_changed = false;
+            for (key, value) in properties {
+                if !state
+                    .property(*key)
+                    .map_or(value.is_null(), |before| before.same(value))
+                {
+                    set_property(state.properties_mut(), *key, value.clone());
+                    is_changed = true;
+                }
             }
-            !is_same
+            is_changed
         })
     }
 
