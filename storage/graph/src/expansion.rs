@@ -11,6 +11,9 @@ use crate::image::at_hand::AtHand;
 use crate::image::directory::Pages;
 use crate::read::GraphRead;
 
+/// Counting so many relationships takes far longer than remembering their number.
+const HUB_DEGREE_MIN: u64 = 256;
+
 /// What [`GraphRead::expand_batch`] finds: one entry for each relationship.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Expansion {
@@ -65,6 +68,8 @@ impl GraphRead {
     ) -> Result<(), GraphError> {
         let mut page = None;
         let mut page_block = None;
+        // Where relationships are passed one by one, a node that has many is counted once.
+        let mut hubs = std::collections::BTreeMap::new();
         // Nodes that follow one another in a block are counted at once.
         let follows = |node: &NodeId, next: &NodeId| {
             node.0.wrapping_add(1) == next.0 && !next.0.is_multiple_of(BLOCK_IDS)
@@ -81,7 +86,14 @@ impl GraphRead {
             }
             let (Some(found), Some(direction)) = (&page, direction) else {
                 for node in run {
-                    out.push(self.degree(*node, direction, types)?);
+                    let degree = match hubs.get(node) {
+                        Some(degree) => *degree,
+                        None => self.degree(*node, direction, types)?,
+                    };
+                    if degree >= HUB_DEGREE_MIN {
+                        hubs.insert(*node, degree);
+                    }
+                    out.push(degree);
                 }
                 continue;
             };
