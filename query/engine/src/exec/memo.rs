@@ -3,7 +3,7 @@
 use hashbrown::HashMap;
 use retrograph_graph::ViewStamp;
 use retrograph_graph::ids::LabelId;
-use retrograph_graph::value::ViewNumber;
+use retrograph_graph::value::{Value, ViewNumber};
 
 use super::context::Context;
 use super::distances::Distances;
@@ -11,6 +11,7 @@ use super::join::nodes::NodeJoin;
 use super::join::patterns::PatternJoin;
 use super::membership::Membership;
 use super::subquery::memoize::Memoized;
+use crate::plan::Slot;
 
 /// By the [`address`] of a part of the plan.
 type ByAddress<T, Key = usize> = HashMap<Key, T, foldhash::fast::RandomState>;
@@ -25,6 +26,8 @@ pub(super) struct Memo {
     pub(super) distances: ByAddress<Distances>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) subqueries: ByAddress<Memoized>,
+    /// The long list or map of a variable that was held back last, and its bytes.
+    pub(super) sizes: ByAddress<(Value, usize), Slot>,
     /// What all of it is charged.
     pub(super) bytes: usize,
 }

@@ -13,6 +13,7 @@ use smallvec::{SmallVec, smallvec};
 use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
 use super::expression::{eval, eval_on};
+use super::held::bytes_behind;
 use super::kernels::{self, Selected};
 use super::live::Live;
 use super::pipeline::{Flow, Rest, row_count};
@@ -99,9 +100,7 @@ impl SortState {
             bytes += values.bytes(batch.rows);
             column.append(self.rows.rows, values, batch.rows);
         }
-        for (_, column) in batch.columns(live) {
-            bytes += column.bytes(batch.rows);
-        }
+        bytes += bytes_behind(&self.rows, &batch, live, context);
         context.charge("Sort", bytes)?;
         self.charged += bytes;
         self.rows.append(&batch, live);

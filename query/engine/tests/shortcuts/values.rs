@@ -205,3 +205,24 @@ fn a_shared_subquery_tells_equal_values_apart_and_sees_writes() {
         );
     }
 }
+
+#[test]
+fn a_list_that_held_rows_share_is_charged_once() {
+    let runner = Runner::new(&[]);
+    let options = RunOptions {
+        memory_bytes_max: Some(16 << 20),
+        ..Default::default()
+    };
+    for holding in ["WITH * ORDER BY -i", "FOREACH (x IN [] | CREATE ())"] {
+        let text = |list| {
+            format!(
+                "WITH range(1, 100000) AS all UNWIND all AS i WITH i, {list} AS list {holding} RETURN count(list[i - 1]) AS n"
+            )
+        };
+        assert_eq!(
+            runner.run(&text("all"), &options).unwrap().0,
+            runner.rows("RETURN 100000")
+        );
+        assert!(runner.run(&text("range(i, i + 300)"), &options).is_err());
+    }
+}
