@@ -5,7 +5,7 @@
 //! | `vector`, `trail_list`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
-//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `held` | operators that hold rows back |
 //! | `memo` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
@@ -70,6 +70,7 @@ mod seek_rows;
 mod seek_top;
 mod shortest;
 mod sort;
+mod stack_set;
 mod stated;
 mod subquery;
 mod trail;

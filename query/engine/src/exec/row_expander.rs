@@ -14,6 +14,9 @@ use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Slot};
 
+/// Rows whose paths have so many steps together are a full batch, however few they are.
+const ITEMS_MAX: usize = 32 * BATCH_ROWS_MAX;
+
 /// The vector of these nodes; a constant if there is one.
 pub(crate) fn node_vector(ids: Vec<NodeId>, view: ViewNumber) -> Vector {
     match ids[..] {
@@ -77,6 +80,8 @@ pub(crate) struct RowExpander<'b> {
     pub(crate) origins: Vec<u32>,
     /// The new columns, as long as `origins`.
     pub(crate) added: Vec<Added>,
+    /// The steps of the paths in them.
+    pub(crate) items: usize,
     limit: usize,
     view: ViewNumber,
 }
@@ -94,6 +99,7 @@ impl<'b> RowExpander<'b> {
             live,
             origins: Vec::new(),
             added,
+            items: 0,
             limit: BATCH_ROWS_FIRST,
             view,
         }
@@ -120,7 +126,7 @@ impl<'b> RowExpander<'b> {
     /// Whether enough rows have been collected to push them on.
     #[inline]
     pub(crate) fn is_full(&self) -> bool {
-        self.origins.len() >= self.limit
+        self.origins.len() >= self.limit || self.items >= ITEMS_MAX
     }
 
     /// Whether batches have grown to their full size, and all that was collected has been pushed on.
@@ -242,6 +248,9 @@ impl<'b> RowExpander<'b> {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
+        if std::mem::take(&mut self.items) >= ITEMS_MAX {
+            context.check_limits()?;
+        }
         let origins = std::mem::take(&mut self.origins);
         let mut flow = Flow::More;
         let mut rows = 0..0;

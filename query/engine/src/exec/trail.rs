@@ -25,6 +25,7 @@ use super::kernels::{self, Selected};
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
+use super::stack_set::StackSet;
 use super::trail_list::TrailList;
 use super::vector::Vector;
 use crate::base::error::QueryError;
@@ -396,7 +397,8 @@ impl Found<'_, '_, '_> {
                 match added {
                     Added::Nodes(_, ids) => ids.extend(some.iter().map(|(node, _)| *node)),
                     Added::Trails(_, trails) => {
-                        trails.extend(path, some.iter().map(|(_, id)| *id), self.is_reversed)
+                        trails.extend(path, some.iter().map(|(_, id)| *id), self.is_reversed);
+                        self.expander.items += some.len() * path.len();
                     }
                     Added::Relationships(..) | Added::Values(..) => {}
                 }
@@ -416,7 +418,7 @@ struct DepthFirst {
     steps: Vec<Step>,
     /// For each depth the place in `steps` of the next step to try.
     frames: Vec<usize>,
-    path: Vec<RelationshipId>,
+    path: StackSet<RelationshipId>,
 }
 
 impl DepthFirst {
@@ -432,7 +434,7 @@ impl DepthFirst {
         let Range { min, max } = trails.range;
         self.steps.clear();
         self.frames.clear();
-        self.path.clear();
+        self.path.truncate(0);
         if min == 0 && found.end(start, context)? == Flow::Stop {
             return Ok(Flow::Stop);
         }
@@ -484,7 +486,7 @@ impl DepthFirst {
         for at in begin..self.steps.len() {
             let step @ (node, id) = self.steps[at];
             self.steps[end] = step;
-            end += usize::from(found.is_wanted(node) && self.path.iter().all(|used| *used != id));
+            end += usize::from(found.is_wanted(node) && !self.path.contains(&id));
         }
         let flow = found.trails(&self.path, &self.steps[begin..end], context);
         self.steps.truncate(begin);
@@ -496,7 +498,7 @@ impl DepthFirst {
         loop {
             if self.steps.len() == *self.frames.last()? {
                 self.frames.pop();
-                self.path.pop();
+                self.path.truncate(self.path.len().saturating_sub(1));
                 continue;
             }
             let step = self.steps.pop()?;

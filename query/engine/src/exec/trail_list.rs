@@ -40,12 +40,12 @@ impl TrailList {
         self.ends
             .extend((1..=count).map(|number| first + number * length));
         self.ids.resize(first + count * length, RelationshipId(0));
-        let place = |at: usize| if is_reversed { length - 1 - at } else { at };
         for (trail, last) in self.ids[first..].chunks_exact_mut(length).zip(lasts) {
-            for (at, id) in start.iter().enumerate() {
-                trail[place(at)] = *id;
+            trail[..start.len()].copy_from_slice(start);
+            trail[start.len()] = last;
+            if is_reversed {
+                trail.reverse();
             }
-            trail[place(start.len())] = last;
         }
     }
 

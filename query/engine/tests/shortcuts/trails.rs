@@ -180,3 +180,29 @@ fn trails_to_filtered_ends_are_those_of_all_that_pass() {
         }
     }
 }
+
+/// 0 → … → 100, with two ways from 50 to 51, and from 100 back to 60 and to 0.
+fn long_way() -> Runner {
+    Runner::new(&[
+        "UNWIND range(0, 100) AS id CREATE (:P {id: id})",
+        "UNWIND [i IN range(0, 99) | [i, i + 1]] + [[50, 51], [100, 60], [100, 0]] AS ids MATCH (a {id: ids[0]}), (b {id: ids[1]}) CREATE (a)-[:R]->(b)",
+    ])
+}
+
+#[test]
+fn long_paths_repeat_what_their_mode_allows() {
+    let runner = long_way();
+    for (pattern, returning) in [
+        ("({id: 0})-[*]->()", 4),
+        ("({id: 0})(()-->(:P))+()", 4),
+        ("SIMPLE ({id: 0})-->+()", 2),
+        ("ACYCLIC ({id: 0})-->+()", 0),
+    ] {
+        let count = runner.rows(&format!("MATCH {pattern} RETURN count(*)"));
+        assert_eq!(
+            count,
+            runner.rows(&format!("RETURN 50 + 2 * 50 + {returning}")),
+            "{pattern}"
+        );
+    }
+}

@@ -25,6 +25,7 @@ use super::kernels::{self, Selected};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
 use super::shortest::{Adjacent, BidirectionalSearch};
+use super::stack_set::StackSet;
 use super::trail::Step;
 use super::vector::Vector;
 use crate::base::error::QueryError;
@@ -149,6 +150,7 @@ fn walk_rows<'q>(
                 return Ok(Visited::Fails);
             }
             expander.origins.push(number);
+            expander.items += outputs.len() * found.passed.len();
             for added in &mut expander.added {
                 match added {
                     Added::Nodes(_, ids) => ids.push(found.end),
@@ -196,7 +198,8 @@ fn walk_rows<'q>(
             }
             _ => Distances::lend(walk, &filters, context, |distances, context| {
                 if program.takes_all() && !are_ends_enough {
-                    return every(&task, end, distances, context, visit);
+                    let wants_steps = !(outputs.is_empty() && program.whole.is_empty());
+                    return every(&task, end, wants_steps, distances, context, visit);
                 }
                 match end.zip(distances) {
                     end if are_ends_enough => {
@@ -253,6 +256,7 @@ fn each_end(
 fn every(
     task: &Task<'_, '_>,
     end: Option<NodeId>,
+    wants_steps: bool,
     mut distances: Option<&mut Distances>,
     context: &mut Context<'_>,
     visit: &mut Visitor<'_>,
@@ -277,6 +281,13 @@ fn every(
     let mut begins: Vec<usize> = vec![0];
     let mut way: Vec<(u16, Iteration)> = Vec::new();
     let mut path: Vec<Step> = Vec::new();
+    // What of its steps must not come again.
+    let mut used = StackSet::default();
+    let unique = |(node, id): &Step| match restriction {
+        Restriction::Walk => None,
+        Restriction::Trail => Some(id.0),
+        Restriction::Acyclic | Restriction::Simple => Some(node.0),
+    };
     let mut segments: Vec<u16> = vec![machine.first().segment];
     machine.edges(start, machine.first(), row, &mut open, context)?;
     open.reverse();
@@ -286,6 +297,7 @@ fn every(
             segments.pop();
             if let Some((_, steps)) = way.pop() {
                 path.truncate(path.len() - steps.len());
+                used.truncate(path.len());
             }
             continue;
         }
@@ -298,12 +310,26 @@ fn every(
         if distances
             .as_ref()
             .is_some_and(|distances| !distances.may_reach(edge.node, left))
-            || !may_follow(restriction, start, &path, &edge.steps)
+            || edge
+                .steps
+                .iter()
+                .filter_map(unique)
+                .any(|id| used.contains(&id))
+            || !may_follow(
+                restriction,
+                start,
+                &path[path.len().saturating_sub(1)..],
+                &edge.steps,
+            )
         {
             context.tick(1)?;
             continue;
         }
         path.extend_from_slice(&edge.steps);
+        edge.steps
+            .iter()
+            .filter_map(unique)
+            .for_each(|id| used.push(id));
         let segment = segments.last().copied().unwrap_or_default();
         way.push((segment, edge.steps));
         segments.push(edge.state.segment);
@@ -311,6 +337,7 @@ fn every(
         if edge.state == last {
             let passed: Vec<Passed<'_>> = way
                 .iter()
+                .take(if wants_steps { way.len() } else { 0 })
                 .map(|(segment, steps)| Passed {
                     segment: *segment,
                     steps,
