@@ -39,7 +39,7 @@ pub enum Edition {
     /// Quantified patterns, walks of two relationships or more, and those of which the least length is wanted may give each end
     /// once. A pattern may begin at a list of relationships, and the choice of its first part weighs the next one.
     Ends = 3,
-    /// The starts of a large pattern are not played through.
+    /// The starts of a large pattern are not played through. No path is built for its length alone.
     #[default]
     Large = 4,
 }

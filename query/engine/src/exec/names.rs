@@ -1,4 +1,4 @@
-//! `id()`, `type()` and `labels()` of many elements. The last two have few distinct values, and come as a dictionary.
+//! `size()` of many trails; `id()`, `type()` and `labels()` of many elements. The last two have few distinct values, and come as a dictionary.
 
 use std::hash::Hash;
 
@@ -21,6 +21,9 @@ pub(super) fn of(
         ("id", Vector::Nodes { ids, .. }) if !ids.contains(&NodeId(NULL_ID)) => Ok(Some(
             Vector::ints(ids.iter().map(|id| id.0.cast_signed()).collect()),
         )),
+        ("size", Vector::Trails { trails, .. }) => Ok(Some(Vector::ints(
+            (0..rows).map(|row| trails.get(row).len() as i64).collect(),
+        ))),
         ("type", Vector::Relationships { ids, view })
             if !ids.contains(&RelationshipId(NULL_ID)) =>
         {

@@ -15,6 +15,7 @@ pub mod expression;
 mod fold;
 pub(crate) mod graph;
 mod late;
+mod lengths;
 mod liveness;
 pub(crate) mod nesting;
 pub mod operator;

@@ -10,7 +10,7 @@ use super::expression::{Expression, Slot};
 use super::liveness;
 use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
 use super::slots::{SlotSet, Uses, expression_reads};
-use super::{Plan, distinct_ends, fold, late, nesting, single_rows, visit};
+use super::{Plan, distinct_ends, fold, late, lengths, nesting, single_rows, visit};
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
 
@@ -92,6 +92,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
         each_pipeline(&mut plan.pipeline, &mut count_rows);
     }
     let mut columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
+    if rewrites.drop_unused && edition >= Edition::Large {
+        lengths::pipeline(&mut plan.pipeline, &columns);
+    }
     if rewrites.drop_unused && edition >= Edition::Seeks {
         unused_paths(&mut plan.pipeline, &columns);
     }

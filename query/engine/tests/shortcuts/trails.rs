@@ -206,3 +206,38 @@ fn long_paths_repeat_what_their_mode_allows() {
         );
     }
 }
+
+#[test]
+fn a_path_has_its_length_without_being_built() {
+    let runner = long_way();
+    for pattern in [
+        "({id: 48})-[*0..5]-(b)",
+        "(b)(()-->()-->()){0,3}({id: 61})",
+        "shortestPath(({id: 3})-[*]->(b {id: 9}))",
+    ] {
+        for (matching, rest) in [
+            ("MATCH", "RETURN length(p) AS n, count(*) ORDER BY n"),
+            (
+                "MATCH",
+                "WHERE length(p) > 2 RETURN b.id ORDER BY length(p), b.id",
+            ),
+            ("MATCH", "WITH p, count(*) AS n RETURN sum(length(p) * n)"),
+            ("MATCH", "WITH DISTINCT p RETURN sum(length(p))"),
+            (
+                "MATCH",
+                "CALL (p) { RETURN length(p) AS n } RETURN sum(n + length(p))",
+            ),
+            (
+                "OPTIONAL MATCH",
+                "WHERE length(p) > 5 RETURN count(length(p))",
+            ),
+        ] {
+            let text = format!("{matching} p = {pattern} {rest}");
+            assert_eq!(
+                runner.rows(&text),
+                runner.rows(&text.replace("length(p)", "(size(nodes(p)) - 1)")),
+                "{text}"
+            );
+        }
+    }
+}
