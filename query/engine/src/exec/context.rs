@@ -7,6 +7,7 @@
 
 mod helpers;
 mod memory;
+mod stack;
 mod turns;
 mod work;
 
@@ -147,6 +148,8 @@ pub(crate) struct Context<'a> {
     pub(crate) drops_failing_rows: bool,
     /// Whether the [depth](super::depth) of variables is looked at.
     pub(crate) nests_deeply: bool,
+    /// How many stacks it has taken beside that of its thread.
+    stacks: u32,
     /// Whether it works for the context of another thread.
     is_helper: bool,
     pub(super) limits: &'a Limits,
@@ -281,6 +284,7 @@ impl<'a> Context<'a> {
             csv: None,
             planner,
             nests_deeply: false,
+            stacks: 0,
             commits: None,
             help: None,
             drops_failing_rows: false,
@@ -349,6 +353,7 @@ impl<'a> Context<'a> {
             csv: self.csv.clone(),
             planner: self.planner,
             nests_deeply: self.nests_deeply,
+            stacks: self.stacks,
             commits: None,
             help: None,
             drops_failing_rows: false,

@@ -36,10 +36,6 @@ use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::apoc;
 use crate::plan::{Expression, Operator, Pipeline, Step};
 
-/// Each step calls the next, so a long plan takes much stack. With less than this left, a step goes on in a new one.
-const STACK_LEFT_MIN: usize = 1 << 20;
-const STACK_BYTES: usize = 8 << 20;
-
 /// With more columns than this, each step looks at the clock, and is charged for them.
 const WIDTH_FREE: usize = 64;
 
@@ -359,7 +355,7 @@ pub(crate) fn push(
     out: &mut Sink<'_>,
 ) -> Result<Flow, QueryError> {
     context.failed_behind = false;
-    let pushed = stacker::maybe_grow(STACK_LEFT_MIN, STACK_BYTES, || match batch.width() {
+    let pushed = context.deeper(|context| match batch.width() {
         ..=WIDTH_FREE => push_on(steps, states, context, batch, out),
         _ => push_wide(steps, states, context, batch, out),
     });

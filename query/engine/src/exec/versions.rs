@@ -357,7 +357,7 @@ impl Search<'_, '_, '_, '_> {
     ) -> Result<Flow, QueryError> {
         let pattern = self.pattern;
         match self.holds(&pattern.legs[at].tests, period, context)? {
-            true => self.leg(at + 1, period, context),
+            true => context.deeper(|context| self.leg(at + 1, period, context)),
             false => Ok(Flow::More),
         }
     }
@@ -512,8 +512,9 @@ impl Search<'_, '_, '_, '_> {
                     };
                     let seen = Value::Relationship(RelationshipRef { id, view });
                     if self.meets(&walk.each, false, seen, period, context)?
-                        && self.trail(walk, neighbour, types, trail, at, period, context)?
-                            == Flow::Stop
+                        && context.deeper(|context| {
+                            self.trail(walk, neighbour, types, trail, at, period, context)
+                        })? == Flow::Stop
                     {
                         return Ok(Flow::Stop);
                     }

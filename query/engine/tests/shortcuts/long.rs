@@ -209,3 +209,31 @@ fn the_last_warning_of_a_kind_counts_the_others() {
             .contains("8 more of this kind")
     );
 }
+
+#[test]
+fn searches_go_as_deep_as_the_graph_and_calls_as_deep_as_the_memory() {
+    let runner = Runner::new(&[
+        "CREATE (s:Start) WITH s UNWIND range(1, 8000) AS i CREATE (n) WITH s, collect(n) AS all
+         UNWIND range(0, 7999) AS i WITH CASE i WHEN 0 THEN s ELSE all[i - 1] END AS a, all[i] AS b CREATE (a)-[:R]->(b)",
+    ]);
+    for matching in [
+        "FOR SYSTEM_TIME ALL MATCH (:Start)-[*8000..]->()".to_owned(),
+        format!(
+            "FOR SYSTEM_TIME ALL MATCH (:Start){}",
+            "-->()".repeat(2_000)
+        ),
+        format!("MATCH (:Start)((){})+()", "-->()".repeat(8_000)),
+    ] {
+        assert_eq!(
+            runner.rows(&format!("{matching} RETURN count(*)")),
+            runner.rows("RETURN 1")
+        );
+    }
+    let call = "CALL apoc.cypher.run(q, {q: q}) YIELD value RETURN 1";
+    let options = RunOptions {
+        memory_bytes_max: Some(1 << 20),
+        ..RunOptions::default()
+    };
+    let endless = runner.run(&format!("WITH '{call}' AS q {call}"), &options);
+    assert!(matches!(endless, Err(QueryError::OutOfMemory { .. })));
+}

@@ -250,7 +250,12 @@ impl<'q> Machine<'q> {
         context.charge("ExpandPath", bytes)?;
         for step in found {
             done.push(step);
-            self.hop(line, start, row, done, emit, context)?;
+            match done.len() == line.hops.len() {
+                true => emit(done, context)?,
+                false => {
+                    context.deeper(|context| self.hop(line, start, row, done, emit, context))?
+                }
+            }
             done.pop();
         }
         context.release(bytes);
