@@ -5,9 +5,7 @@ use retrograph_graph::value::Value;
 use super::context::Context;
 use super::vector::{Vector, are_shared};
 use crate::base::error::QueryError;
-use crate::functions::out_of_range;
-
-const DEPTH_MAX: usize = 1_000;
+use crate::functions::check_depth;
 
 /// Fails if a value is too deep; `of` says whose it is. One that has the same list in many places takes long, and can be stopped.
 pub(super) fn check(value: &Value, of: &str, context: &Context<'_>) -> Result<(), QueryError> {
@@ -15,11 +13,7 @@ pub(super) fn check(value: &Value, of: &str, context: &Context<'_>) -> Result<()
     let mut open = Vec::from_iter(Some(value).filter(is_nested).map(|value| (value, 0)));
     let mut seen = 0_u64;
     while let Some((value, depth)) = open.pop() {
-        if depth > DEPTH_MAX {
-            return Err(out_of_range(format!(
-                "the value of {of} nests lists or maps more than {DEPTH_MAX} deep"
-            )));
-        }
+        check_depth(depth, of)?;
         match value {
             Value::List(items) => {
                 open.extend(items.iter().filter(is_nested).map(|item| (item, depth + 1)))

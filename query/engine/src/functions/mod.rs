@@ -258,6 +258,19 @@ pub(crate) fn wrong_type(function: &str, wanted: &str, got: &Value) -> QueryErro
     .into()
 }
 
+/// How deep lists and maps may be nested in a value that a query computes.
+const DEPTH_MAX: usize = 1_000;
+
+/// Fails if a value is nested deeper than that; `of` says whose it is.
+pub(crate) fn check_depth(depth: usize, of: &str) -> Result<(), QueryError> {
+    match depth {
+        ..=DEPTH_MAX => Ok(()),
+        _ => Err(out_of_range(format!(
+            "the value of {of} nests lists or maps more than {DEPTH_MAX} deep"
+        ))),
+    }
+}
+
 /// The error for a number outside the range that a function or operator allows.
 pub(crate) fn out_of_range(message: impl Into<String>) -> QueryError {
     RuntimeError::new(RuntimeKind::ArgumentError, "NumberOutOfRange", message).into()

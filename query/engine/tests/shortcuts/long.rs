@@ -237,3 +237,15 @@ fn searches_go_as_deep_as_the_graph_and_calls_as_deep_as_the_memory() {
     let endless = runner.run(&format!("WITH '{call}' AS q {call}"), &options);
     assert!(matches!(endless, Err(QueryError::OutOfMemory { .. })));
 }
+
+#[test]
+fn functions_refuse_what_is_nested_too_deeply() {
+    let runner = Runner::new(&[&format!("CREATE (:Start){}", "-[:R]->()".repeat(1_100))]);
+    for text in [
+        "MATCH p = (:Start)-[*1100]->() CALL apoc.convert.toTree([p]) YIELD value RETURN 1",
+        "RETURN apoc.map.unflatten(apoc.map.fromValues([apoc.text.repeat('a.', 200000), 1]))",
+        "RETURN 'a' =~ apoc.text.repeat('[', 200000)",
+    ] {
+        assert!(error_of(&runner, text).contains(" deep"), "{text}");
+    }
+}

@@ -447,6 +447,7 @@ pub(super) fn functions() -> Vec<Function> {
                         true => vec![&**key],
                         false => key.split(delimiter).collect(),
                     };
+                    crate::functions::check_depth(path.len(), "apoc.map.unflatten()")?;
                     put(&mut nested, &path, value.clone());
                 }
                 Ok(map_from(nested))

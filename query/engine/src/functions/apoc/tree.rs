@@ -12,7 +12,7 @@ use crate::base::error::QueryError;
 use crate::base::output::element_id;
 use crate::base::types::Type;
 use crate::functions::procedures::with_arguments;
-use crate::functions::{CallContext, Procedure, graph, property};
+use crate::functions::{CallContext, Procedure, check_depth, graph, property};
 
 /// The nodes that follow each node, with the relationships that lead there, in the order in which the paths tell them.
 #[derive(Default)]
@@ -73,6 +73,7 @@ impl Tree {
         map.insert("_id".into(), Value::Int(node.0.cast_signed()));
         map.insert("_elementId".into(), element_id(node.into()).into());
         map.insert("_type".into(), labels.join(":").into());
+        check_depth(above.len(), "apoc.convert.toTree()")?;
         if !above.insert(node) {
             return Ok(map);
         }

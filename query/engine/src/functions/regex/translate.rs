@@ -6,6 +6,9 @@
 
 use super::classes;
 
+/// Classes within classes; the crate `regex` takes no more either.
+const CLASS_DEPTH_MAX: usize = 250;
+
 /// What is matched.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Extent {
@@ -124,7 +127,7 @@ impl Reader {
         match character {
             '\\' => return self.escape(),
             '[' => {
-                let class = self.class()?;
+                let class = self.class(0)?;
                 self.push_class(&class);
             }
             '(' => return self.group(),
@@ -468,7 +471,10 @@ impl Reader {
     }
 
     /// A class behind its `[`.
-    fn class(&mut self) -> Step<String> {
+    fn class(&mut self, depth: usize) -> Step<String> {
+        if depth > CLASS_DEPTH_MAX {
+            return Err("its classes are nested too deeply".into());
+        }
         let mut out = "[".to_owned();
         if self.eat("^") {
             out.push('^');
@@ -478,7 +484,7 @@ impl Reader {
             let character = self.next().ok_or("a class is not closed")?;
             let item = match character {
                 ']' if !is_first => break,
-                '[' => Item::Class(self.class()?),
+                '[' => Item::Class(self.class(depth + 1)?),
                 '&' if !is_first && self.eat("&") => {
                     out.push_str("&&");
                     continue;
