@@ -9,6 +9,7 @@ use retrograph_cypher::ast::{
 use retrograph_cypher::{Detail, Diagnostic, ErrorKind, Span};
 use retrograph_graph::value::Value;
 
+use super::length::exclusive;
 use super::typing::{self, check, check_boolean, item_of, join};
 use super::{Binder, Bound, Typed};
 use crate::base::types::Type;
@@ -291,23 +292,24 @@ impl Binder<'_> {
         let expression = match operator {
             LogicalOperator::And => Expression::And(bound),
             LogicalOperator::Or => Expression::Or(bound),
-            LogicalOperator::Xor => bound
-                .into_iter()
-                .reduce(|a, b| Expression::Xor(Box::new(a), Box::new(b)))
-                .unwrap_or(Expression::Literal(Value::Bool(false))),
+            LogicalOperator::Xor => exclusive(bound),
         };
         Ok(Typed::new(expression, Type::Boolean))
     }
 
     /// A chain `a < b < c` becomes `a < b AND b < c`.
     fn comparison(&mut self, comparison: &ast::Comparison) -> Bound<Typed> {
-        let (mut left, _) = self.boxed(&comparison.first)?;
+        let mut left = Some(self.boxed(&comparison.first)?.0);
         let mut tests = Vec::with_capacity(comparison.links.len());
         for link in &comparison.links {
             let (right, _) = self.boxed(&link.operand)?;
+            let is_between = tests.len() + 1 < comparison.links.len();
+            let next = is_between.then(|| Box::new(self.repeated(&right)));
             let operator = bind_comparison(link.operator);
-            tests.push(Expression::Compare(operator, left, right.clone()));
-            left = right;
+            tests.extend(
+                std::mem::replace(&mut left, next)
+                    .map(|left| Expression::Compare(operator, left, right)),
+            );
         }
         let expression = match tests.len() {
             1 => tests.remove(0),
@@ -373,20 +375,21 @@ impl Binder<'_> {
                 .collect()
         };
         Ok(match formula {
-            LabelFormula::Label(label) => {
-                Expression::HasLabels(Box::new(of.clone()), vec![self.label_tested(label, ty)])
-            }
+            LabelFormula::Label(label) => Expression::HasLabels(
+                Box::new(self.repeated(of)),
+                vec![self.label_tested(label, ty)],
+            ),
             // A relationship always has a type.
             LabelFormula::Any(_) if *ty == Type::Relationship => {
-                Expression::IsNotNull(Box::new(of.clone()))
+                Expression::IsNotNull(Box::new(self.repeated(of)))
             }
-            LabelFormula::Any(_) => has_any_label(of.clone()),
+            LabelFormula::Any(_) => has_any_label(self.repeated(of)),
             LabelFormula::Dynamic {
                 any, expression, ..
             } => {
                 let names = self.label_names(expression)?;
                 let any = Expression::Literal(Value::Bool(*any));
-                Expression::Call(&internal::HAS_LABELS, vec![of.clone(), names, any])
+                Expression::Call(&internal::HAS_LABELS, vec![self.repeated(of), names, any])
             }
             LabelFormula::Not(part) => Expression::Not(Box::new(self.label_formula(of, ty, part)?)),
             LabelFormula::And(parts) => Expression::And(all(parts)?),

@@ -18,6 +18,7 @@ mod expression;
 mod function;
 mod graph_reference;
 mod index_options;
+mod length;
 mod linear;
 mod merge_procedure;
 mod path;
@@ -53,7 +54,7 @@ use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
 use crate::plan::rewrite::{self, Rewrites};
 use crate::plan::schema::{NameKind, Schema};
 use crate::plan::slots::Earlier;
-use crate::plan::{Access, Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
+use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
 use scope::Scope;
 
 /// The outcome of compiling a statement.
@@ -264,6 +265,8 @@ struct Binder<'a> {
     slots: Vec<Arc<str>>,
     /// Whether there were more than a row can have.
     has_too_many_slots: bool,
+    /// How many parts of expressions were copied.
+    repeated_parts: usize,
     parameters: Vec<Arc<str>>,
     /// Their places by their names.
     parameter_places: BTreeMap<Arc<str>, usize>,
@@ -319,6 +322,7 @@ impl<'a> Binder<'a> {
             scope: Scope::default(),
             slots: Vec::new(),
             has_too_many_slots: false,
+            repeated_parts: 0,
             parameters: Vec::new(),
             parameter_places: BTreeMap::new(),
             repeated_parameters: BTreeSet::new(),
@@ -364,34 +368,6 @@ impl<'a> Binder<'a> {
     /// A new slot for an element without a name.
     fn nameless_slot(&mut self) -> Slot {
         self.slot("")
-    }
-
-    /// Refuses a statement that has more of something than a plan can number. Clauses are told apart only for what they write.
-    fn check_length(&self, span: Span, access: Access) -> Bound<()> {
-        let most = usize::from(u16::MAX);
-        let (most, of) = if self.has_too_many_slots {
-            (most, "variables")
-        } else if self.parameters.len() > most + 1 {
-            (most + 1, "parameters")
-        } else if self.clauses == u16::MAX && access != Access::Read {
-            (most - 1, "clauses")
-        } else {
-            return Ok(());
-        };
-        let message = format!("the statement has more than {most} {of}");
-        Err(Diagnostic::error(Detail::StatementTooLong, span, message)
-            .help("split it into several statements"))
-    }
-
-    fn check_stopped(&self, span: Span) -> Bound<()> {
-        match (self.is_stopped)() {
-            true => Err(Diagnostic::error(
-                Detail::StatementTooLong,
-                span,
-                "planning was stopped",
-            )),
-            false => Ok(()),
-        }
     }
 
     fn next_clause(&mut self) {

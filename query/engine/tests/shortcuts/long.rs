@@ -249,3 +249,32 @@ fn functions_refuse_what_is_nested_too_deeply() {
         assert!(error_of(&runner, text).contains(" deep"), "{text}");
     }
 }
+
+#[test]
+fn chains_of_operators_stay_within_bounds() {
+    let runner = Runner::new(&[]);
+    for (operator, value) in [
+        (" XOR ", false),
+        (" AND ", true),
+        (" OR ", true),
+        (" = ", true),
+    ] {
+        let text = format!(
+            "WITH true AS a RETURN {} AS all",
+            repeated("a", operator, 50_000)
+        );
+        assert_eq!(
+            runner.rows(&text),
+            runner.rows(&format!("RETURN {value}")),
+            "{operator}"
+        );
+    }
+    for (open, close) in [("(0 < ", " < 2)"), ("(CASE WHEN ", " THEN a END):A|B|C|D")] {
+        let text = format!(
+            "WITH null AS a RETURN {}a{}",
+            open.repeat(25),
+            close.repeat(25)
+        );
+        assert!(error_of(&runner, &text).contains("operands"), "{text}");
+    }
+}
