@@ -237,7 +237,9 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
     fn legs(mut self) -> (Vec<Leg>, Vec<Expression>) {
         let mut legs = Vec::new();
         let mut reached = SlotSet::new();
-        while let Some(find) = self.next(&mut reached) {
+        while !(self.binder.is_stopped)()
+            && let Some(find) = self.next(&mut reached)
+        {
             let tests = self.ready();
             legs.push(Leg { find, tests });
         }
@@ -269,7 +271,11 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
             self.found[place] = true;
             return Some(Find::Walk(Box::new(self.walk(part, reached))));
         }
-        let starts = graph.nodes.iter().filter(is_left);
+        let starts = graph
+            .nodes
+            .iter()
+            .filter(is_left)
+            .take_while(|_| !(self.binder.is_stopped)());
         let start = starts.min_by_key(|node| self.cost(node))?;
         reached.insert(start.slot);
         let sought = self.index(start);

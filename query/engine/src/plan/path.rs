@@ -180,11 +180,9 @@ impl PathProgram {
         let mut fills = self.fills();
         let mut needs = SlotSet::new();
         for segment in &self.segments {
-            let mut own = fills.clone();
-            own.extend(&segment.nodes);
-            for test in &segment.tests {
-                needs.extend(expression_reads(test).difference(&own));
-            }
+            let own = SlotSet::from_iter(segment.nodes.iter().copied());
+            let reads = segment.tests.iter().flat_map(expression_reads);
+            needs.extend(reads.filter(|slot| !fills.contains(slot) && !own.contains(slot)));
         }
         for test in self.junctures.iter().flat_map(|juncture| &juncture.tests) {
             needs.extend(expression_reads(test).difference(&fills));
