@@ -34,6 +34,9 @@ const READERS: [&str; 8] = [
     "OptionalDegree",
 ];
 
+/// How many steps a tree has at most. It is as deep as they are many, and is written and read by recursion.
+const STEPS_MAX: usize = 2_000;
+
 /// A line of the table.
 #[derive(Default)]
 struct Step {
@@ -53,7 +56,7 @@ struct Step {
 pub fn of(summary: &Summary) -> Option<(&'static str, Map)> {
     let text = summary.plan.as_deref()?;
     let is_profiled = summary.profile.is_some();
-    let steps = read(text);
+    let steps = last_of(read(text));
     let mut steps = steps.into_iter().peekable();
     let mut root = pipeline(&mut steps, 0, is_profiled).unwrap_or_default();
     let columns = summary.columns.iter().map(|name| (&**name).into());
@@ -69,6 +72,20 @@ pub fn of(summary: &Summary) -> Option<(&'static str, Map)> {
     arguments.insert("string-representation".to_owned(), text.into());
     root.insert("args".to_owned(), arguments.into());
     Some((if is_profiled { "profile" } else { "plan" }, root))
+}
+
+/// The last steps of a long plan, behind one that stands for the others.
+fn last_of(mut steps: Vec<Step>) -> Vec<Step> {
+    let left_out = steps.len().saturating_sub(STEPS_MAX);
+    if left_out > 0 {
+        let omitted = Step {
+            name: "Omitted".to_owned(),
+            details: format!("{left_out} steps, which string-representation has"),
+            ..Step::default()
+        };
+        steps.splice(..left_out, [omitted]);
+    }
+    steps
 }
 
 /// Reads the table. Numbers stand under the end of their titles.
@@ -214,6 +231,23 @@ mod tests {
             true => name.clone(),
             false => format!("{name}({})", inner.join(", ")),
         }
+    }
+
+    #[test]
+    fn a_long_plan_says_how_many_steps_its_tree_lacks() {
+        let steps = |count| {
+            last_of(read(&format!(
+                "operator\n{}Return\n",
+                "Filter\n".repeat(count)
+            )))
+        };
+        assert_eq!(steps(STEPS_MAX - 1)[0].name, "Filter");
+        let cut = steps(STEPS_MAX + 6);
+        assert_eq!(
+            (cut.len(), &*cut[STEPS_MAX].name),
+            (STEPS_MAX + 1, "Return")
+        );
+        assert!(cut[0].details.starts_with("7 steps"));
     }
 
     #[test]
