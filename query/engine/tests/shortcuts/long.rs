@@ -278,3 +278,39 @@ fn chains_of_operators_stay_within_bounds() {
         assert!(error_of(&runner, &text).contains("operands"), "{text}");
     }
 }
+
+#[test]
+fn texts_that_functions_make_are_held_to_the_memory_of_the_query() {
+    let runner = Runner::new(&[]);
+    let options = RunOptions {
+        memory_bytes_max: Some(1 << 20),
+        ..RunOptions::default()
+    };
+    for call in [
+        "text.lpad('a', 9223372036854775807)",
+        "text.rpad('a', 2000000, 'é')",
+        "text.join(range(1, 1000), long)",
+        "text.slug(long, long)",
+        "text.replace(long, ' ', long)",
+        "text.replace(long, '.+', apoc.text.repeat('$0', 1000))",
+        "text.format('%9000000000000d', [1])",
+        "text.format(apoc.text.repeat('%1$s', 1000), [long])",
+        "util.validatePredicate(true, '%2000000d', [1])",
+    ] {
+        let made = runner.run(
+            &format!("WITH apoc.text.repeat('a ', 2000) AS long RETURN apoc.{call} IS NULL"),
+            &options,
+        );
+        assert!(
+            matches!(made, Err(QueryError::OutOfMemory { .. })),
+            "{call}"
+        );
+    }
+    for conversion in ['f', 'e'] {
+        let text = |digits: u32| {
+            format!("RETURN size(apoc.text.format('%.{digits}{conversion}', [1.5])) > {digits}")
+        };
+        assert_eq!(runner.rows(&text(65_534)), runner.rows("RETURN true"));
+        assert!(error_of(&runner, &text(70_000)).contains("digits at most"));
+    }
+}

@@ -55,6 +55,20 @@ macro_rules! of_two {
     };
 }
 
+/// Shorter texts are made without asking for memory.
+const LONG_BYTES: usize = 64 << 10;
+
+/// Digits behind the point; the formatting of Rust takes no more.
+const DIGITS_MAX: usize = u16::MAX as usize - 1;
+
+/// Fails if the query has no room for a text.
+fn check_room(context: &CallContext<'_>, bytes: usize) -> Result<(), QueryError> {
+    match bytes {
+        ..LONG_BYTES => Ok(()),
+        _ => (context.check)(bytes),
+    }
+}
+
 fn with_first(text: &str, change: fn(char) -> String) -> String {
     let mut characters = text.chars();
     match characters.next() {
@@ -181,12 +195,16 @@ fn soundex(word: &str) -> String {
     format!("{out:0<4}")
 }
 
-fn padded(arguments: &[Value], is_left: bool) -> Outcome {
+fn padded(context: &CallContext<'_>, arguments: &[Value], is_left: bool) -> Outcome {
     let (Some(text), Some(width)) = (str_at(arguments, 0)?, int_at(arguments, 1)?) else {
         return Ok(Value::Null);
     };
     let filler = str_at(arguments, 2)?.map_or(" ", |text| text);
     let missing = size_of_int(width).saturating_sub(text.chars().count());
+    check_room(
+        context,
+        missing.saturating_mul(filler.chars().next().map_or(0, char::len_utf8)),
+    )?;
     // As in the original, the filler is its first character.
     let filling: String = filler.chars().take(1).cycle().take(missing).collect();
     Ok(match is_left {
@@ -197,6 +215,7 @@ fn padded(arguments: &[Value], is_left: bool) -> Outcome {
 
 /// What a replacement says for one match: `$1` and `${name}` are groups, `\` takes what follows as it is.
 fn replaced(
+    context: &CallContext<'_>,
     text: &str,
     groups: &regex::Groups,
     names: &[Option<String>],
@@ -246,11 +265,14 @@ fn replaced(
             }
             other => out.push(other),
         }
+        if character == '$' {
+            check_room(context, out.len())?;
+        }
     }
     Ok(out)
 }
 
-fn replace(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
+fn replace(context: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
     let (Some(text), Some(pattern), Some(replacement)) = (
         str_at(arguments, 0)?,
         str_at(arguments, 1)?,
@@ -265,7 +287,8 @@ fn replace(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
             continue;
         };
         out.push_str(&text[end..whole.start]);
-        out.push_str(&replaced(text, &groups, &names, replacement)?);
+        out.push_str(&replaced(context, text, &groups, &names, replacement)?);
+        check_room(context, out.len())?;
         end = whole.end;
     }
     out.push_str(&text[end..]);
@@ -474,9 +497,9 @@ pub(super) fn functions() -> Vec<Function> {
         of_two!("apoc.text.distance", "How many characters have to be changed to make one text of another (Levenshtein).", Type::Integer,
             |left, right| whole(strsim::levenshtein(left, right))),
         entry("apoc.text.format", "A text with the values of a list in the places that `%s`, `%d`, `%.2f` and the like leave for them.",
-            [text(), list("params"), string("language")], 1, Type::String, |_, a| {
+            [text(), list("params"), string("language")], 1, Type::String, |context, a| {
                 let Some(text) = str_at(a, 0)? else { return Ok(Value::Null) };
-                Ok(formatted(text, items(a, 1)?.unwrap_or_default())?.into())
+                Ok(formatted(context, text, items(a, 1)?.unwrap_or_default())?.into())
             }),
         of_two!("apoc.text.fuzzyMatch", "Whether two texts differ in few characters: none below three, one below five, else two.", Type::Boolean,
             |left, right| {
@@ -510,16 +533,21 @@ pub(super) fn functions() -> Vec<Function> {
         of_two!("apoc.text.jaroWinklerDistance", "How unlike two texts are, from 0 to 1 (Jaro and Winkler).", Type::Float,
             |left, right| Value::Float(1.0 - strsim::jaro_winkler(left, right))),
         entry("apoc.text.join", "The strings of a list with a text between them.",
-            [list("texts"), string("delimiter")], 0, Type::String, |_, a| {
+            [list("texts"), string("delimiter")], 0, Type::String, |context, a| {
                 let (Some(items), Some(delimiter)) = (items(a, 0)?, str_at(a, 1)?) else { return Ok(Value::Null) };
-                Ok(items.iter().map(to_text).collect::<Vec<_>>().join(&**delimiter).into())
+                let mut out = items.first().map(to_text).unwrap_or_default();
+                for item in items.iter().skip(1) {
+                    out.extend([&**delimiter, &to_text(item)]);
+                    check_room(context, out.len())?;
+                }
+                Ok(out.into())
             }),
         of_two!("apoc.text.levenshteinDistance", "How many characters have to be changed to make one text of another.", Type::Integer,
             |left, right| whole(strsim::levenshtein(left, right))),
         of_two!("apoc.text.levenshteinSimilarity", "How alike two texts are, from 0 to 1, by the characters to be changed.", Type::Float,
             |left, right| Value::Float(strsim::normalized_levenshtein(left, right))),
         entry("apoc.text.lpad", "A text of at least so many characters, filled at its start.",
-            [text(), integer("count"), string("delimiter")], 1, Type::String, |_, a| padded(a, true)),
+            [text(), integer("count"), string("delimiter")], 1, Type::String, |context, a| padded(context, a, true)),
         of_text!("apoc.text.phonetic", "How the words of a text sound in English (Soundex).", Type::String,
             |text| text.split(|c: char| !c.is_alphanumeric()).map(soundex).collect::<String>()),
         entry("apoc.text.random", "So many random characters, of letters and digits or of those in a text such as 'A-Z0-9.'.",
@@ -540,16 +568,16 @@ pub(super) fn functions() -> Vec<Function> {
         entry("apoc.text.replace", "A text with every match of a regular expression replaced; `$1` is its first group.",
             [text(), string("regex"), string("replacement")], 0, Type::String, replace),
         entry("apoc.text.rpad", "A text of at least so many characters, filled at its end.",
-            [text(), integer("count"), string("delimiter")], 1, Type::String, |_, a| padded(a, false)),
+            [text(), integer("count"), string("delimiter")], 1, Type::String, |context, a| padded(context, a, false)),
         entry("apoc.text.slug", "A text with a delimiter in place of all that is no letter and no digit.",
-            [text(), string("delimiter")], 1, Type::String, |_, a| {
+            [text(), string("delimiter")], 1, Type::String, |context, a| {
                 let Some(text) = str_at(a, 0)? else { return Ok(Value::Null) };
                 let delimiter = str_at(a, 1)?.map_or("-", |text| text);
                 let mut out = String::new();
                 let mut was_kept = true;
                 for character in text.trim().chars() {
                     let is_kept = character.is_alphabetic() || character.is_ascii_digit() || character == '_';
-                    if is_kept { out.push(character); } else if was_kept { out.push_str(delimiter); }
+                    if is_kept { out.push(character); } else if was_kept { out.push_str(delimiter); check_room(context, out.len())?; }
                     was_kept = is_kept;
                 }
                 Ok(out.into())
@@ -621,7 +649,11 @@ fn random(context: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
 
 /// Fills the places of a format as Java's `String.format` does: flags, width, precision and the conversions
 /// `s`, `S`, `d`, `f`, `e`, `x`, `X`, `o`, `b`, `c`, `n` and `%`.
-pub(super) fn formatted(format: &str, values: &[Value]) -> Result<String, QueryError> {
+pub(super) fn formatted(
+    context: &CallContext<'_>,
+    format: &str,
+    values: &[Value],
+) -> Result<String, QueryError> {
     let mut out = String::new();
     let mut next = 0;
     let mut rest = format.chars().peekable();
@@ -650,12 +682,18 @@ pub(super) fn formatted(format: &str, values: &[Value]) -> Result<String, QueryE
         let value = values.get(place).ok_or_else(|| {
             RuntimeError::argument(format!("'{format}' has more places than there are values"))
         })?;
-        out.push_str(&one(&specification, conversion, value)?);
+        out.push_str(&one(context, &specification, conversion, value)?);
+        check_room(context, out.len())?;
     }
     Ok(out)
 }
 
-fn one(specification: &str, conversion: char, value: &Value) -> Result<String, QueryError> {
+fn one(
+    context: &CallContext<'_>,
+    specification: &str,
+    conversion: char,
+    value: &Value,
+) -> Result<String, QueryError> {
     let flags: String = specification
         .chars()
         .take_while(|c| "-+ 0,(#".contains(*c))
@@ -663,6 +701,13 @@ fn one(specification: &str, conversion: char, value: &Value) -> Result<String, Q
     let rest = &specification[flags.len()..];
     let (width, precision) = rest.split_once('.').unwrap_or((rest, ""));
     let (width, precision) = (width.parse().unwrap_or(0), precision.parse::<usize>().ok());
+    check_room(context, width)?;
+    if matches!(conversion, 'f' | 'e') && precision > Some(DIGITS_MAX) {
+        return Err(RuntimeError::argument(format!(
+            "a number is shown with {DIGITS_MAX} digits at most"
+        ))
+        .into());
+    }
     let unfit = || {
         let kind = value.type_name();
         RuntimeError::argument(format!("`%{conversion}` has no place for {kind}"))
@@ -718,12 +763,16 @@ fn one(specification: &str, conversion: char, value: &Value) -> Result<String, Q
 }
 
 /// Whether a condition that is asked for holds, for `apoc.util.validate` and its kin: then the message is an error.
-pub(super) fn refuse_if(arguments: &[Value], called: &str) -> Result<(), QueryError> {
+pub(super) fn refuse_if(
+    context: &CallContext<'_>,
+    arguments: &[Value],
+    called: &str,
+) -> Result<(), QueryError> {
     if !bool_at(arguments, 0, false)? {
         return Ok(());
     }
     let message = str_at(arguments, 1)?.map_or("", |text| text);
-    let message = formatted(message, items(arguments, 2)?.unwrap_or_default())?;
+    let message = formatted(context, message, items(arguments, 2)?.unwrap_or_default())?;
     // Clients look for the words of the original.
     let message =
         format!("Failed to invoke {called}: Caused by: java.lang.RuntimeException: {message}");

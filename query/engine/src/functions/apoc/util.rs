@@ -20,8 +20,8 @@ pub(super) fn functions() -> Vec<Function> {
         [flag("predicate"), string("message"), list("params")],
         0,
         Type::Boolean,
-        |_, arguments| {
-            refuse_if(arguments, "function `apoc.util.validatePredicate`")?;
+        |context, arguments| {
+            refuse_if(context, arguments, "function `apoc.util.validatePredicate`")?;
             Ok(Value::Bool(true))
         },
     )]
@@ -56,7 +56,7 @@ pub(super) fn procedures() -> Vec<Procedure> {
             ],
             3,
             &[],
-            |_, arguments, _| refuse_if(arguments, "procedure `apoc.util.validate`"),
+            |context, arguments, _| refuse_if(context, arguments, "procedure `apoc.util.validate`"),
         ),
     ]
 }
