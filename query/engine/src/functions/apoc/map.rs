@@ -125,8 +125,8 @@ fn put(map: &mut Map, path: &[&str], value: Value) {
         map.insert((*first).into(), value);
         return;
     }
-    let mut inner = match map.get(*first) {
-        Some(Value::Map(inner)) => (**inner).clone(),
+    let mut inner = match map.remove(*first) {
+        Some(Value::Map(inner)) => Arc::unwrap_or_clone(inner),
         _ => Map::default(),
     };
     put(&mut inner, rest, value);
