@@ -306,10 +306,13 @@ fn texts_that_functions_make_are_held_to_the_memory_of_the_query() {
             "{call}"
         );
     }
-    for conversion in ['f', 'e'] {
-        let text = |digits: u32| {
-            format!("RETURN size(apoc.text.format('%.{digits}{conversion}', [1.5])) > {digits}")
-        };
+    for call in [
+        "text.format('%.' + n + 'f', [1.5])",
+        "text.format('%.' + n + 'e', [1.5])",
+        "number.format(1.5, '0.' + apoc.text.repeat('0', n))",
+        "date.format(1, 's', apoc.text.repeat('y', n))",
+    ] {
+        let text = |digits: u32| format!("WITH {digits} AS n RETURN size(apoc.{call}) >= n");
         assert_eq!(runner.rows(&text(65_534)), runner.rows("RETURN true"));
         assert!(error_of(&runner, &text(70_000)).contains("digits at most"));
     }

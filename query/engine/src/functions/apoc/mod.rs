@@ -200,6 +200,17 @@ fn names_at(arguments: &[Value], place: usize) -> Result<Vec<Arc<str>>, QueryErr
     names.collect()
 }
 
+/// Fails if a pattern asks for more digits than the formatting of Rust takes.
+fn check_digits(digits: usize) -> Result<(), QueryError> {
+    const MOST: usize = u16::MAX as usize - 1;
+    match digits {
+        ..=MOST => Ok(()),
+        _ => Err(
+            RuntimeError::argument(format!("a number is shown with {MOST} digits at most")).into(),
+        ),
+    }
+}
+
 /// A place or number of items that is not negative.
 fn size_of_int(number: i64) -> usize {
     usize::try_from(number).unwrap_or(0)

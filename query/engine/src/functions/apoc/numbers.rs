@@ -85,6 +85,7 @@ fn format(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
         &used[end.max(start)..],
     );
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+    super::check_digits(fraction.len())?;
     let least = fraction.matches('0').count();
     let scale = if suffix.contains('%') { 100.0 } else { 1.0 };
     let mut text = match &value {

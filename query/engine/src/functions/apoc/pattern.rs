@@ -135,6 +135,7 @@ fn pieces(pattern: &str) -> Result<Vec<Piece>, QueryError> {
                     );
                     return Err(RuntimeError::argument(message).into());
                 }
+                super::check_digits(count)?;
                 pieces.push(Piece::Field(letter, count));
             }
             // What stands in brackets may be missing when a text is read.

@@ -58,9 +58,6 @@ macro_rules! of_two {
 /// Shorter texts are made without asking for memory.
 const LONG_BYTES: usize = 64 << 10;
 
-/// Digits behind the point; the formatting of Rust takes no more.
-const DIGITS_MAX: usize = u16::MAX as usize - 1;
-
 /// Fails if the query has no room for a text.
 fn check_room(context: &CallContext<'_>, bytes: usize) -> Result<(), QueryError> {
     match bytes {
@@ -702,11 +699,8 @@ fn one(
     let (width, precision) = rest.split_once('.').unwrap_or((rest, ""));
     let (width, precision) = (width.parse().unwrap_or(0), precision.parse::<usize>().ok());
     check_room(context, width)?;
-    if matches!(conversion, 'f' | 'e') && precision > Some(DIGITS_MAX) {
-        return Err(RuntimeError::argument(format!(
-            "a number is shown with {DIGITS_MAX} digits at most"
-        ))
-        .into());
+    if let ('f' | 'e', Some(digits)) = (conversion, precision) {
+        super::check_digits(digits)?;
     }
     let unfit = || {
         let kind = value.type_name();
