@@ -113,9 +113,7 @@ impl Parser<'_> {
             return self.quantified(quantifier).map(Some);
         }
         match keyword {
-            Keyword::Case if !self.ends_operand(1) && self.keyword_at(1) != Some(Keyword::As) => {
-                self.case().map(Some)
-            }
+            Keyword::Case if self.begins_case() => self.case().map(Some),
             Keyword::Exists | Keyword::Count | Keyword::Collect if self.starts_subquery() => {
                 let kind = match keyword {
                     Keyword::Exists => SubqueryKind::Exists,
@@ -145,8 +143,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Whether a structural keyword at the start of an operand is a name after all, because what
-    /// follows makes no sense otherwise: `RETURN order, end.x`.
+    /// Whether a structural keyword at the start of an operand is a name after all, because it has been one
+    /// or what follows makes no sense otherwise: `RETURN order, end.x`.
     fn is_name_here(&self, keyword: Keyword) -> bool {
         let closes_case = matches!(
             keyword,
@@ -156,7 +154,24 @@ impl Parser<'_> {
         let ends_query = matches!(self.peek(1), TokenKind::End | TokenKind::Semicolon);
         let ends_operand =
             self.ends_operand(1) || self.keyword_at(1).is_some_and(Keyword::follows_operand);
-        !is_closing && !ends_query && ends_operand
+        self.was_name(0) || !is_closing && !ends_query && ends_operand
+    }
+
+    fn was_name(&self, ahead: usize) -> bool {
+        self.names
+            .contains(self.token_at(self.position + ahead).span.text(self.source))
+    }
+
+    /// Whether the word CASE is no name.
+    fn begins_case(&self) -> bool {
+        let may_be_name = match self.peek(1) {
+            TokenKind::Word(Some(Keyword::As)) => return false,
+            TokenKind::Word(Some(Keyword::When | Keyword::Not | Keyword::Case)) => false,
+            TokenKind::Word(Some(next)) => next.is_structural() && !self.was_name(1),
+            TokenKind::LeftBrace => self.peek(2) == TokenKind::Dot,
+            next => next == TokenKind::End,
+        };
+        !(self.ends_operand(1) || may_be_name && self.was_name(0))
     }
 
     /// Whether the symbol `ahead` can only follow a complete operand.

@@ -35,6 +35,8 @@ mod types;
 
 pub(crate) use expression::precedence;
 
+use std::collections::BTreeSet;
+
 use crate::ast::{Identifier, Statement};
 use crate::diagnostic::{Detail, Diagnostic};
 use crate::keyword::Keyword;
@@ -106,6 +108,8 @@ struct Parser<'s> {
     height: usize,
     /// Index of the opening brackets around the current token, for messages.
     open: Vec<u32>,
+    /// The structural keywords that have stood as names, as they were written.
+    names: BTreeSet<&'s str>,
 }
 
 impl<'s> Parser<'s> {
@@ -118,6 +122,7 @@ impl<'s> Parser<'s> {
             nesting: 0,
             height: 0,
             open: Vec::new(),
+            names: BTreeSet::new(),
         }
     }
 
@@ -253,7 +258,10 @@ impl<'s> Parser<'s> {
     fn identifier(&mut self, expected: &str) -> Result<Identifier> {
         let token = self.tokens[self.position];
         match token.kind {
-            TokenKind::Word(_) => {
+            TokenKind::Word(word) => {
+                if word.is_some_and(Keyword::is_structural) {
+                    self.names.insert(token.span.text(self.source));
+                }
                 self.position += 1;
                 Ok(Identifier::new(token.span.text(self.source), token.span))
             }
