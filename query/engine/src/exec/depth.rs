@@ -1,6 +1,6 @@
 //! The limit on how deep a query nests lists and maps. Whatever looks at a value, or drops it, goes down into it on the stack.
 
-use retrograph_graph::value::Value;
+use retrograph_graph::value::{Map, Value};
 
 use super::context::Context;
 use super::vector::{Vector, are_shared};
@@ -28,6 +28,22 @@ pub(super) fn check(value: &Value, of: &str, context: &Context<'_>) -> Result<()
             context.check_limits()?;
         }
     }
+    Ok(())
+}
+
+/// The same for what an inner query is given: many of them may each nest a little. What the last one was given is known.
+pub(super) fn check_given(given: &Map, context: &mut Context<'_>) -> Result<(), QueryError> {
+    for (name, value) in given {
+        if !context
+            .memo()
+            .given
+            .get(name)
+            .is_some_and(|last| are_shared(last, value))
+        {
+            check(value, "a parameter", context)?;
+        }
+    }
+    context.memo().given.clone_from(given);
     Ok(())
 }
 

@@ -27,10 +27,7 @@ impl Runner for Inner<'_, '_> {
         let Self(context, _) = self;
         let plan = (context.planner)(task, context.read(), context.limits)?;
         context.nests_deeply |= plan.nests_deeply;
-        // Many calls may each nest a little.
-        for value in task.given.values() {
-            super::depth::check(value, "a parameter", context)?;
-        }
+        super::depth::check_given(task.given, context)?;
         let names: Vec<_> = plan.columns.iter().map(|(name, _)| name.clone()).collect();
         let slots: Vec<Slot> = plan.columns.iter().map(|(_, slot)| *slot).collect();
         let mut states = states_of(&plan.pipeline, &Live::of(&slots));

@@ -3,7 +3,7 @@
 use hashbrown::HashMap;
 use retrograph_graph::ViewStamp;
 use retrograph_graph::ids::LabelId;
-use retrograph_graph::value::{Value, ViewNumber};
+use retrograph_graph::value::{Map, Value, ViewNumber};
 
 use super::context::Context;
 use super::distances::Distances;
@@ -28,6 +28,8 @@ pub(super) struct Memo {
     pub(super) subqueries: ByAddress<Memoized>,
     /// The long list or map of a variable that was held back last, and its bytes.
     pub(super) sizes: ByAddress<(Value, usize), Slot>,
+    /// The parameters of the last inner query.
+    pub(super) given: Map,
     /// What all of it is charged.
     pub(super) bytes: usize,
 }
