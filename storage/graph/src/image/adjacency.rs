@@ -2,7 +2,8 @@
 //!
 //! One page holds every type, because one pass over the rows of the block gives them all. The directions lie apart, so
 //! that one which nobody follows takes no memory that is short. For each type there are the starts of the lists of all
-//! nodes, and the lists themselves one after another, sorted by neighbour and relationship.
+//! nodes, and the lists themselves one after another, sorted by neighbour and relationship. Where the types are many, a node
+//! has one list for all of them.
 
 mod lists;
 mod rows;
@@ -16,13 +17,15 @@ use smallvec::SmallVec;
 
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
-use super::ids::{Ids, Life, PAIR_BYTES, calm, joined_pairs, split_pairs};
+use super::ids::{Ids, Life, PAIR_BYTES, Types, calm, joined_pairs, split_pairs};
 use super::spill::Span;
 use crate::blocks::BLOCK_IDS;
 use crate::ids::{NodeId, RelationshipId, TypeId};
 use lists::{Lists, Past};
-use rows::Rows;
 pub(super) use rows::{AdjacencyRows, starts};
+
+/// So many types of a page have lists of their own. Their starts take room, and a look for each node, whether it has that type or not.
+const TYPES_APART_MAX: usize = 16;
 
 /// Going through so many changes of a page takes about as long as counting a list that has some.
 const CHANGES_PER_LIST: usize = 32;
@@ -59,6 +62,7 @@ impl Page for AdjacencyPage {
     fn bytes(&self) -> usize {
         let of = |lists: &Lists| {
             lists.starts.len() * 4
+                + lists.types.bytes()
                 + lists.neighbours.bytes()
                 + lists.relationships.bytes()
                 + lists.past.as_deref().map_or(0, Past::bytes)
@@ -73,20 +77,44 @@ impl Page for AdjacencyPage {
 
     fn split(&self, arrays: &mut Vec<u8>) -> Option<Self> {
         self.with_lists(0, |lists| {
-            Some((lists.starts.clone(), split_pairs(lists.ids(), arrays)?))
+            Some((
+                lists.types.clone(),
+                lists.starts.clone(),
+                split_pairs(lists.ids(), arrays)?,
+            ))
         })
     }
 
     fn joined(&self, mut arrays: &[u8]) -> Option<Self> {
         self.with_lists(0, |lists| {
             let pairs = arrays.split_off(..lists.spilled_bytes())?;
-            Some((lists.starts.clone(), joined_pairs(lists.ids(), pairs)?))
+            Some((
+                lists.types.clone(),
+                lists.starts.clone(),
+                joined_pairs(lists.ids(), pairs)?,
+            ))
         })
     }
 }
 
 impl Absorb for AdjacencyPage {
     fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
+        let lists = self
+            .changed_apart(version)
+            .unwrap_or_else(|| self.at(version).0.lists);
+        Some(Self {
+            lists,
+            first: 0,
+            delta,
+        })
+    }
+}
+
+type Row = (TypeId, NodeId, RelationshipId);
+
+impl AdjacencyPage {
+    /// The lists at a version, if each type has its own, before and after.
+    fn changed_apart(&self, version: u64) -> Option<Vec<Lists>> {
         let mut changes: Vec<_> = self
             .delta
             .all(version)
@@ -101,38 +129,31 @@ impl Absorb for AdjacencyPage {
         changes.dedup_by_key(|change| row(change));
         let mut types = BTreeMap::<TypeId, (Option<&Lists>, &[_])>::new();
         for lists in &self.lists {
-            types.entry(lists.type_id).or_default().0 = Some(lists);
+            let Types::One(type_id) = lists.types else {
+                return None;
+            };
+            types.entry(type_id).or_default().0 = Some(lists);
         }
         for of_type in changes.chunk_by(|one, next| one.1.type_id == next.1.type_id) {
             types.entry(of_type[0].1.type_id).or_default().1 = of_type;
         }
+        let (none, are_few) = (Lists::default(), types.len() <= TYPES_APART_MAX);
         let lists = types
             .into_iter()
-            .map(|(type_id, (lists, changes))| match lists {
-                Some(lists) => lists.changed(changes),
-                None => Rows::default().finish(type_id, None).changed(changes),
-            });
-        Some(Self {
-            lists: lists.filter(|lists| lists.neighbours.len() > 0).collect(),
-            first: 0,
-            delta,
-        })
+            .map(|(type_id, (lists, changes))| lists.unwrap_or(&none).changed(type_id, changes));
+        are_few.then(|| lists.filter(|lists| lists.entries() > 0).collect())
     }
-}
 
-type Row = (TypeId, NodeId, RelationshipId);
-
-impl AdjacencyPage {
-    /// A page of the present with the same delta, and other starts and ids for each type.
+    /// A page of the present with the same delta, and other types, starts and ids for its lists.
     fn with_lists(
         &self,
         first: u64,
-        mut make: impl FnMut(&Lists) -> Option<(Box<[u32]>, [Ids; 2])>,
+        mut make: impl FnMut(&Lists) -> Option<(Types, Box<[u32]>, [Ids; 2])>,
     ) -> Option<Self> {
         let lists = self.lists.iter().map(|lists| {
-            let (starts, [neighbours, relationships]) = make(lists)?;
+            let (types, starts, [neighbours, relationships]) = make(lists)?;
             Some(Lists {
-                type_id: lists.type_id,
+                types,
                 starts,
                 neighbours,
                 relationships,
@@ -155,13 +176,16 @@ impl AdjacencyPage {
             let bytes = offset + range.start * PAIR_BYTES..offset + range.end * PAIR_BYTES;
             offset += lists.spilled_bytes();
             let ids = span.read(bytes, |pairs| joined_pairs(lists.ids(), pairs))?;
-            Some(([0, range.len() as u32].into(), ids))
+            Some((
+                lists.types.part(range.clone()),
+                [0, range.len() as u32].into(),
+                ids,
+            ))
         })
     }
 
     fn of<'a>(&'a self, types: &'a [TypeId]) -> impl Iterator<Item = &'a Lists> {
-        let wanted = move |lists: &&Lists| types.is_empty() || types.contains(&lists.type_id);
-        self.lists.iter().filter(wanted)
+        self.lists.iter().filter(|lists| lists.may_have(types))
     }
 
     /// Visits the relationships of a node, in order of type, neighbour and
@@ -178,14 +202,25 @@ impl AdjacencyPage {
         if self.delta.touches(local) {
             return self.visit_changed(local, types, other, version, &mut f);
         }
+        self.visit_base(local, types, other, version, f);
+    }
+
+    #[inline]
+    fn visit_base(
+        &self,
+        local: u64,
+        types: &[TypeId],
+        other: Option<NodeId>,
+        version: u64,
+        mut f: impl FnMut(TypeId, NodeId, RelationshipId),
+    ) {
         for lists in self.of(types) {
-            let mut range = lists.range((local - self.first) as usize);
-            if let Some(other) = other {
-                range = lists.narrow(range, other);
+            for (type_id, mut run) in lists.runs((local - self.first) as usize, types) {
+                if let Some(other) = other {
+                    run = lists.narrow(run, other);
+                }
+                lists.each(run, version, |neighbour, id| f(type_id, neighbour, id));
             }
-            lists.each(range, version, |neighbour, id| {
-                f(lists.type_id, neighbour, id)
-            });
         }
     }
 
@@ -215,26 +250,20 @@ impl AdjacencyPage {
         changed.sort_by_key(|(row, _)| *row);
         changed.dedup_by_key(|(row, _)| *row);
         let mut changed = changed.into_iter().peekable();
-        for lists in self.of(types) {
-            let mut range = lists.range((local - self.first) as usize);
-            if let Some(other) = other {
-                range = lists.narrow(range, other);
+        self.visit_base(local, types, other, version, |type_id, neighbour, id| {
+            let row = (type_id, neighbour, id);
+            while let Some(((type_id, neighbour, id), is_there)) =
+                changed.next_if(|(before, _)| *before < row)
+            {
+                if is_there {
+                    f(type_id, neighbour, id);
+                }
             }
-            lists.each(range, version, |neighbour, id| {
-                let row = (lists.type_id, neighbour, id);
-                while let Some(((type_id, neighbour, id), is_there)) =
-                    changed.next_if(|(before, _)| *before < row)
-                {
-                    if is_there {
-                        f(type_id, neighbour, id);
-                    }
-                }
-                let now = changed.next_if(|(same, _)| *same == row);
-                if now.is_none_or(|(_, is_there)| is_there) {
-                    f(row.0, row.1, row.2);
-                }
-            });
-        }
+            let now = changed.next_if(|(same, _)| *same == row);
+            if now.is_none_or(|(_, is_there)| is_there) {
+                f(row.0, row.1, row.2);
+            }
+        });
         for ((type_id, neighbour, id), is_there) in changed {
             if is_there {
                 f(type_id, neighbour, id);
@@ -255,11 +284,9 @@ impl AdjacencyPage {
             page.of(types)
                 .for_each(|of| lists.push((of, local as usize)));
         }
-        black_box(
-            lists
-                .iter()
-                .fold(0, |all, (of, local)| all ^ of.starts[*local]),
-        );
+        black_box(lists.iter().fold(0, |all, (of, local)| {
+            all ^ of.starts.get(*local).unwrap_or(&0)
+        }));
         let mut ends = SmallVec::<[[&u32; 2]; 2 * FETCHED_TOGETHER]>::new();
         for (of, local) in &lists {
             for ids in &of.ids()[..=usize::from(with_relationships)] {
@@ -296,21 +323,22 @@ impl AdjacencyPage {
             return neighbours.len() - before;
         }
         for lists in self.of(types) {
-            let range = lists.range(local as usize);
-            match (&lists.past, &mut relationships) {
-                (None, Some(relationships)) => {
-                    lists.neighbours.extend(range.clone(), NodeId, neighbours);
-                    lists
-                        .relationships
-                        .extend(range, RelationshipId, relationships);
-                }
-                (None, None) => lists.neighbours.extend(range, NodeId, neighbours),
-                (Some(_), relationships) => lists.each(range, version, |neighbour, id| {
-                    neighbours.push(neighbour);
-                    if let Some(relationships) = relationships {
-                        relationships.push(id);
+            for (_, range) in lists.runs(local as usize, types) {
+                match (&lists.past, &mut relationships) {
+                    (None, Some(relationships)) => {
+                        lists.neighbours.extend(range.clone(), NodeId, neighbours);
+                        lists
+                            .relationships
+                            .extend(range, RelationshipId, relationships);
                     }
-                }),
+                    (None, None) => lists.neighbours.extend(range, NodeId, neighbours),
+                    (Some(_), relationships) => lists.each(range, version, |neighbour, id| {
+                        neighbours.push(neighbour);
+                        if let Some(relationships) = relationships {
+                            relationships.push(id);
+                        }
+                    }),
+                }
             }
         }
         neighbours.len() - before
@@ -328,7 +356,7 @@ impl AdjacencyPage {
         let (from, version) = versions.into_inner();
         counts.fill(0);
         for lists in self.of(types) {
-            lists.add_degrees((first - self.first) as usize, version, counts);
+            lists.add_degrees((first - self.first) as usize, types, version, counts);
         }
         let recount = |local: u64, count: &mut u64| {
             *count = 0;
@@ -397,7 +425,7 @@ mod tests {
     proptest! {
         #[test]
         fn a_page_that_absorbs_changes_has_what_they_leave(
-            rounds in vec(vec((select(LOCALS), 0..3_u32, select(&[0, 5, 1_u64 << 40][..]), 0..2_u64, any::<bool>()), 0..40), 1..5),
+            rounds in vec(vec((select(LOCALS), prop_oneof![0..3_u32, 0..40_u32], select(&[0, 5, 1_u64 << 40][..]), 0..2_u64, any::<bool>()), 0..40), 1..5),
         ) {
             let (mut page, mut expected) = (AdjacencyPage::default(), BTreeSet::new());
             for changes in rounds {
@@ -410,6 +438,15 @@ mod tests {
                 let mut found = Vec::new();
                 for &local in LOCALS {
                     page.visit(local, &[], None, 1, |type_id, neighbour, id| found.push((local, type_id, neighbour, id)));
+                }
+                for (&local, types) in LOCALS.iter().zip([&[1][..], &[39, 0, 2, 0], &[50], &[7, 8, 9]]) {
+                    let types = Vec::from_iter(types.iter().copied().map(TypeId));
+                    let wanted = expected.iter().filter(|row| row.0 == local && types.contains(&row.1));
+                    let (mut neighbours, mut count) = (Vec::new(), [0]);
+                    page.append(local, &types, 1, &mut neighbours, None);
+                    page.count(local, &types, 1..=1, &mut count);
+                    prop_assert_eq!(count, [neighbours.len() as u64]);
+                    prop_assert_eq!(neighbours, Vec::from_iter(wanted.map(|row| row.2)));
                 }
                 prop_assert_eq!(page.rows(), expected.len());
                 prop_assert_eq!(found, Vec::from_iter(expected.clone()));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
-use super::ids::{Ids, Life, joined_pairs, split_pairs};
+use super::ids::{Ids, Life, Types, joined_pairs, split_pairs};
 use super::mask::{Mask, bits, is_set};
 use super::stages::{Stages, changes};
 use crate::ids::{NodeId, TypeId};
@@ -29,20 +29,6 @@ pub(crate) struct EndsPage {
     delta: Arc<Delta<EndsChange>>,
 }
 
-/// The types of the entries of a page.
-#[derive(Clone)]
-enum Types {
-    /// All of this one, as blocks are granted.
-    One(TypeId),
-    Each(Box<[TypeId]>),
-}
-
-impl Default for Types {
-    fn default() -> Self {
-        Self::One(TypeId(0))
-    }
-}
-
 impl Page for EndsPage {
     type Change = EndsChange;
 
@@ -51,11 +37,10 @@ impl Page for EndsPage {
     }
 
     fn bytes(&self) -> usize {
-        let types = match &self.types {
-            Types::One(_) => 0,
-            Types::Each(types) => size_of_val::<[TypeId]>(types),
-        };
-        types + self.starts.bytes() + self.ends.bytes() + self.there.bytes(|words| 8 * words.len())
+        self.types.bytes()
+            + self.starts.bytes()
+            + self.ends.bytes()
+            + self.there.bytes(|words| 8 * words.len())
     }
 
     fn rows(&self) -> usize {

@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use crate::ids::TypeId;
+
 /// Ids, as distances from the least of them where that makes them narrow.
 pub(super) enum Ids {
     Narrow { base: u64, values: Box<[u32]> },
@@ -58,6 +60,36 @@ impl Ids {
                 out.extend(values[range].iter().map(|id| make(base + u64::from(*id))));
             }
             Self::Wide(values) => out.extend(values[range].iter().map(|id| make(*id))),
+        }
+    }
+}
+
+/// The types of some relationships.
+#[derive(Clone)]
+pub(super) enum Types {
+    One(TypeId),
+    Each(Box<[TypeId]>),
+}
+
+impl Default for Types {
+    fn default() -> Self {
+        Self::One(TypeId(0))
+    }
+}
+
+impl Types {
+    pub fn bytes(&self) -> usize {
+        match self {
+            Self::One(_) => 0,
+            Self::Each(types) => size_of_val::<[TypeId]>(types),
+        }
+    }
+
+    /// Those of some of the relationships.
+    pub fn part(&self, range: Range<usize>) -> Self {
+        match self {
+            Self::One(type_id) => Self::One(*type_id),
+            Self::Each(types) => Self::Each(types[range].into()),
         }
     }
 }

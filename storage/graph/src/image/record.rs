@@ -166,8 +166,8 @@ impl RecordPage {
     /// whether it came to the end. What lies behind the last entry costs nothing unless it has changed.
     pub fn scan(&self, first: u64, version: u64, mut visit: impl FnMut(u64) -> bool) -> bool {
         let is_there = |local: &u64| self.has(*local, version);
-        if self.intervals.is_some() {
-            return (first..BLOCK_IDS).filter(is_there).all(visit);
+        if let Some((starts, _)) = &self.intervals {
+            return (first..starts.len() as u64 - 1).filter(is_there).all(visit);
         }
         let entries = self.starts.len().saturating_sub(1) as u64;
         let behind = first.max(entries);
@@ -195,8 +195,8 @@ impl RecordPage {
         match &self.intervals {
             None => self.base(local),
             Some((starts, lives)) => {
-                let (start, end) = (starts[local] as usize, starts[local + 1] as usize);
-                let entry = entry_at(lives, start..end, version)?;
+                let own = starts.get(local..local + 2)?;
+                let entry = entry_at(lives, own[0] as usize..own[1] as usize, version)?;
                 self.base(entry)
             }
         }

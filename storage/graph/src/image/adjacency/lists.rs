@@ -4,14 +4,15 @@ use std::ops::Range;
 
 use super::AdjacencyChange;
 use crate::ids::{NodeId, RelationshipId, TypeId};
-use crate::image::ids::{Ids, Life, PAIR_BYTES};
+use crate::image::ids::{Ids, Life, PAIR_BYTES, Types};
 use crate::image::stages::{Change, Stages};
 use crate::key_list::partition;
 
-/// The relationships of one type.
+/// The relationships of one type, or of all; those of a node in order of type, neighbour and relationship.
+#[derive(Default)]
 pub(super) struct Lists {
-    pub type_id: TypeId,
-    /// Where the list of each node starts; one more than there are nodes.
+    pub types: Types,
+    /// Where the list of each node starts, and where the last one ends. Nodes behind that have none.
     pub starts: Box<[u32]>,
     pub neighbours: Ids,
     pub relationships: Ids,
@@ -70,10 +71,34 @@ impl Lists {
         [&self.neighbours, &self.relationships]
     }
 
+    /// How many relationships they have, be these spilled.
+    pub fn entries(&self) -> usize {
+        self.starts.last().map_or(0, |end| *end as usize)
+    }
+
     pub fn spilled_bytes(&self) -> usize {
-        self.starts
-            .last()
-            .map_or(0, |end| *end as usize * PAIR_BYTES)
+        self.entries() * PAIR_BYTES
+    }
+
+    /// Whether they may have one of some types, or any if none is given.
+    #[inline]
+    pub fn may_have(&self, wanted: &[TypeId]) -> bool {
+        !matches!(&self.types, Types::One(own) if !wanted.is_empty() && !wanted.contains(own))
+    }
+
+    /// The list of a node, type by type, as far as it is wanted. They must be lists that [may have](Self::may_have) such types.
+    #[inline]
+    pub fn runs(
+        &self,
+        local: usize,
+        wanted: &[TypeId],
+    ) -> impl Iterator<Item = (TypeId, Range<usize>)> {
+        let mut list = self.range(local);
+        std::iter::from_fn(move || match &self.types {
+            _ if list.is_empty() => None,
+            Types::One(type_id) => Some((*type_id, std::mem::take(&mut list))),
+            Types::Each(types) => next_run(types, wanted, &mut list),
+        })
     }
 
     pub fn range(&self, local: usize) -> Range<usize> {
@@ -83,10 +108,25 @@ impl Lists {
         }
     }
 
-    /// Adds the lengths of the lists of nodes, from one on, to their counts.
-    pub fn add_degrees(&self, first: usize, version: u64, counts: &mut [u64]) {
+    /// Adds how many relationships of some types nodes have, from one on, to their counts.
+    pub fn add_degrees(&self, first: usize, wanted: &[TypeId], version: u64, counts: &mut [u64]) {
+        if wanted.is_empty() || matches!(self.types, Types::One(_)) {
+            return self.add_lengths(first, version, counts);
+        }
+        for (local, count) in (first..).zip(counts) {
+            for (_, run) in self.runs(local, wanted) {
+                match self.past {
+                    None => *count += run.len() as u64,
+                    Some(_) => self.each(run, version, |_, _| *count += 1),
+                }
+            }
+        }
+    }
+
+    fn add_lengths(&self, first: usize, version: u64, counts: &mut [u64]) {
         let Some(past) = &self.past else {
-            let starts = self.starts[first..].iter().zip(&self.starts[first + 1..]);
+            let from = |first: usize| self.starts.get(first..).unwrap_or_default();
+            let starts = from(first).iter().zip(from(first + 1));
             for (count, (start, end)) in counts.iter_mut().zip(starts) {
                 *count += u64::from(end - start);
             }
@@ -111,9 +151,9 @@ impl Lists {
         }
     }
 
-    /// Lists of the present after changes, which are in the order of the lists and each of another relationship. What lies
+    /// Lists of one type and of the present after changes, which are in the order of the lists and each of another relationship. What lies
     /// between two of them is copied at once.
-    pub fn changed(&self, changes: &[(u64, AdjacencyChange)]) -> Self {
+    pub fn changed(&self, type_id: TypeId, changes: &[(u64, AdjacencyChange)]) -> Self {
         let row = |at: usize| self.ids().map(|ids| ids.get(at));
         let copy = |range: Range<usize>, columns: &mut [Vec<u64>; 2]| {
             for (ids, column) in self.ids().into_iter().zip(columns) {
@@ -122,12 +162,13 @@ impl Lists {
         };
         let rows = self.neighbours.len();
         let mut columns = [(); 2].map(|()| Vec::with_capacity(rows + changes.len()));
-        let (mut copied, mut growth) = (0, vec![0; self.starts.len()]);
+        let mut starts = self.starts.to_vec();
+        let reach = changes.last().map_or(0, |(local, _)| *local as usize + 2);
+        starts.resize(starts.len().max(reach), rows as u32);
+        let (mut copied, mut growth) = (0, vec![0; starts.len()]);
         for (local, change) in changes {
-            let (list, ids) = (
-                self.range(*local as usize),
-                [change.neighbour.0, change.relationship.0],
-            );
+            let list = starts[*local as usize] as usize..starts[*local as usize + 1] as usize;
+            let ids = [change.neighbour.0, change.relationship.0];
             let at = list.start + partition(list.len(), |at| row(list.start + at) < ids);
             let was_there = at < list.end && row(at) == ids;
             copy(copied..at, &mut columns);
@@ -139,17 +180,13 @@ impl Lists {
             growth[*local as usize + 1] += i32::from(change.is_there) - i32::from(was_there);
         }
         copy(copied..rows, &mut columns);
-        let starts = self
-            .starts
-            .iter()
-            .zip(growth)
-            .scan(0, |grown, (start, growth)| {
-                *grown += growth;
-                Some(start.wrapping_add_signed(*grown))
-            });
+        let starts = starts.iter().zip(growth).scan(0, |grown, (start, growth)| {
+            *grown += growth;
+            Some(start.wrapping_add_signed(*grown))
+        });
         let [neighbours, relationships] = columns.map(|ids| Ids::new(&ids));
         Self {
-            type_id: self.type_id,
+            types: Types::One(type_id),
             starts: starts.collect(),
             neighbours,
             relationships,
@@ -216,6 +253,32 @@ impl Lists {
                 NodeId(self.neighbours.get(at)),
                 RelationshipId(self.relationships.get(at)),
             );
+        }
+    }
+}
+
+/// Takes the next wanted type off the front of a list.
+fn next_run(
+    types: &[TypeId],
+    wanted: &[TypeId],
+    list: &mut Range<usize>,
+) -> Option<(TypeId, Range<usize>)> {
+    loop {
+        let rest = &types[list.clone()];
+        let first = *rest.first()?;
+        let type_id = match wanted {
+            [] => first,
+            _ => *wanted.iter().filter(|type_id| **type_id >= first).min()?,
+        };
+        let start = if type_id == first {
+            0
+        } else {
+            rest.partition_point(|own| *own < type_id)
+        };
+        let run = list.start + start..list.start + rest.partition_point(|own| *own <= type_id);
+        list.start = run.end;
+        if !run.is_empty() {
+            return Some((type_id, run));
         }
     }
 }

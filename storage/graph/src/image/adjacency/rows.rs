@@ -5,11 +5,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::lists::{Lists, Past};
-use super::{AdjacencyChange, AdjacencyPage};
-use crate::blocks::BLOCK_IDS;
+use super::{AdjacencyChange, AdjacencyPage, TYPES_APART_MAX};
 use crate::ids::{NodeId, RelationshipId, TypeId};
 use crate::image::delta::Delta;
-use crate::image::ids::{Ids, Life};
+use crate::image::ids::{Ids, Life, Types};
 
 /// The rows of a page to be.
 pub(in crate::image) struct AdjacencyRows {
@@ -19,7 +18,7 @@ pub(in crate::image) struct AdjacencyRows {
 }
 
 #[derive(Default)]
-pub(super) struct Rows {
+struct Rows {
     locals: Vec<u16>,
     neighbours: Vec<u64>,
     relationships: Vec<u64>,
@@ -53,28 +52,56 @@ impl AdjacencyRows {
     }
 
     pub fn finish(self, delta: Arc<Delta<AdjacencyChange>>) -> AdjacencyPage {
-        let (lists, stretch) = (self.lists.into_iter(), self.stretch.as_ref());
-        let lists = lists.map(|(type_id, rows)| rows.finish(type_id, stretch));
+        let (mut by_type, stretch) = (self.lists, self.stretch.as_ref());
+        if stretch.is_some() {
+            by_type.values_mut().for_each(Rows::sort);
+        }
+        let lists = match by_type.len() {
+            ..=TYPES_APART_MAX => by_type
+                .into_iter()
+                .map(|(type_id, rows)| rows.finish(Types::One(type_id), stretch))
+                .collect(),
+            _ => vec![together(by_type, stretch)],
+        };
         AdjacencyPage {
-            lists: lists.collect(),
+            lists,
             first: 0,
             delta,
         }
     }
 }
 
+/// One list for each node, of all its types.
+fn together(by_type: BTreeMap<TypeId, Rows>, stretch: Option<&Range<u64>>) -> Lists {
+    let (mut all, mut types) = (Rows::default(), Vec::new());
+    for (type_id, rows) in by_type {
+        all.locals.extend(rows.locals);
+        all.neighbours.extend(rows.neighbours);
+        all.relationships.extend(rows.relationships);
+        all.lives.extend(rows.lives);
+        types.resize(all.locals.len(), type_id);
+    }
+    let (mut places, mut order) = (starts(&all.locals), vec![0; types.len()]);
+    for (at, local) in all.locals.iter().enumerate() {
+        let place = &mut places[usize::from(*local)];
+        order[*place as usize] = at;
+        *place += 1;
+    }
+    all.pick(&order);
+    all.finish(
+        Types::Each(order.iter().map(|at| types[*at]).collect()),
+        stretch,
+    )
+}
+
 impl Rows {
-    pub fn finish(mut self, type_id: TypeId, stretch: Option<&Range<u64>>) -> Lists {
-        let past = stretch.map(|stretch| {
-            self.sort();
-            Box::new(Past::new(&self.locals, &self.lives, stretch))
-        });
+    fn finish(self, types: Types, stretch: Option<&Range<u64>>) -> Lists {
         Lists {
-            type_id,
+            types,
             starts: starts(&self.locals),
             neighbours: Ids::new(&self.neighbours),
             relationships: Ids::new(&self.relationships),
-            past,
+            past: stretch.map(|stretch| Box::new(Past::new(&self.locals, &self.lives, stretch))),
         }
     }
 
@@ -82,7 +109,10 @@ impl Rows {
         self.locals = kept.iter().map(|at| self.locals[*at]).collect();
         self.neighbours = kept.iter().map(|at| self.neighbours[*at]).collect();
         self.relationships = kept.iter().map(|at| self.relationships[*at]).collect();
-        self.lives = kept.iter().map(|at| self.lives[*at]).collect();
+        self.lives = kept
+            .iter()
+            .map_while(|at| self.lives.get(*at).copied())
+            .collect();
     }
 
     /// Puts rows in order; one that was found among the current rows and again among those that
@@ -106,9 +136,10 @@ impl Rows {
     }
 }
 
-/// Where the entries of each number start.
+/// Where the entries of each number start, up to the greatest, and where those end.
 pub(in crate::image) fn starts(locals: &[u16]) -> Box<[u32]> {
-    let mut starts = vec![0_u32; BLOCK_IDS as usize + 1];
+    let greatest = locals.iter().copied().max().unwrap_or_default();
+    let mut starts = vec![0_u32; usize::from(greatest) + 2];
     for local in locals {
         starts[usize::from(*local) + 1] += 1;
     }
