@@ -224,14 +224,15 @@ impl AdjacencyPage {
         }
     }
 
-    fn visit_changed(
+    /// What the delta says of the relationships of a node, in order.
+    #[inline]
+    fn changed(
         &self,
         local: u64,
         types: &[TypeId],
         other: Option<NodeId>,
         version: u64,
-        f: &mut impl FnMut(TypeId, NodeId, RelationshipId),
-    ) {
+    ) -> SmallVec<[(Row, bool); 16]> {
         // The newest change of a relationship counts; a stable sort keeps it before older ones.
         let mut changed: SmallVec<[(Row, bool); 16]> = self
             .delta
@@ -249,7 +250,21 @@ impl AdjacencyPage {
             .collect();
         changed.sort_by_key(|(row, _)| *row);
         changed.dedup_by_key(|(row, _)| *row);
-        let mut changed = changed.into_iter().peekable();
+        changed
+    }
+
+    fn visit_changed(
+        &self,
+        local: u64,
+        types: &[TypeId],
+        other: Option<NodeId>,
+        version: u64,
+        f: &mut impl FnMut(TypeId, NodeId, RelationshipId),
+    ) {
+        let mut changed = self
+            .changed(local, types, other, version)
+            .into_iter()
+            .peekable();
         self.visit_base(local, types, other, version, |type_id, neighbour, id| {
             let row = (type_id, neighbour, id);
             while let Some(((type_id, neighbour, id), is_there)) =
@@ -360,7 +375,14 @@ impl AdjacencyPage {
         }
         let recount = |local: u64, count: &mut u64| {
             *count = 0;
-            self.visit(local, types, None, version, |_, _, _| *count += 1);
+            let at = (local - self.first) as usize;
+            self.of(types).for_each(|lists| {
+                lists.add_degrees(at, types, version, std::slice::from_mut(count))
+            });
+            for (row, is_there) in self.changed(local, types, None, version) {
+                *count += u64::from(is_there);
+                *count -= u64::from(self.of(&[row.0]).any(|lists| lists.contains(at, row)));
+            }
         };
         if counts.len() * CHANGES_PER_LIST < self.delta.len() as usize {
             for (local, count) in (first..).zip(counts) {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::AdjacencyChange;
+use super::{AdjacencyChange, Row};
 use crate::ids::{NodeId, RelationshipId, TypeId};
 use crate::image::ids::{Ids, Life, PAIR_BYTES, Types};
 use crate::image::stages::{Change, Stages};
@@ -192,6 +192,18 @@ impl Lists {
             relationships,
             past: None,
         }
+    }
+
+    /// Whether the list of a node has a relationship, of a type that they [may have](Self::may_have).
+    pub fn contains(&self, local: usize, (type_id, neighbour, id): Row) -> bool {
+        let (row, ids) = (
+            |at: usize| self.ids().map(|ids| ids.get(at)),
+            [neighbour.0, id.0],
+        );
+        self.runs(local, &[type_id]).any(|(_, run)| {
+            let at = run.start + partition(run.len(), |at| row(run.start + at) < ids);
+            at < run.end && row(at) == ids
+        })
     }
 
     /// The part of a list that leads to one neighbour.
