@@ -5,7 +5,7 @@
 //! that first uses it, so every member knows the owners and a new leader goes on behind the last
 //! id that was ever used.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use smallvec::SmallVec;
 
@@ -54,6 +54,8 @@ impl Space {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Blocks {
     owners: [BTreeMap<u64, Owner>; 2],
+    /// Those of relationships by their type; by none if they are shared.
+    by_type: BTreeSet<(Option<u32>, u64)>,
     /// How many were ever given out, also those whose rows are gone.
     given: [u64; 2],
 }
@@ -95,6 +97,10 @@ impl Blocks {
         self.given = self.given_with(std::slice::from_ref(grant));
         let space = usize::from(grant.space != 0);
         self.owners[space].insert(grant.block, Owner::from_slice(&grant.owner));
+        if space == Space::Relationships as usize {
+            self.by_type
+                .insert((grant.owner.first().copied(), grant.block));
+        }
     }
 
     /// The first id behind all blocks that were given out.
@@ -129,16 +135,17 @@ impl Blocks {
     /// The first block from a block on that was granted to relationships of one of some types, or
     /// of any type if none is given. A block holds one type.
     pub fn relationships_from(&self, block: u64, types: &[TypeId]) -> Option<u64> {
-        let mut blocks = self.owners[Space::Relationships as usize].range(block..);
-        let is_wanted = |owner: &Owner| {
-            types.is_empty()
-                || owner
-                    .first()
-                    .is_none_or(|owner| types.contains(&TypeId(*owner)))
-        };
-        blocks
-            .find(|(_, owner)| is_wanted(owner))
-            .map(|(block, _)| *block)
+        if types.is_empty() {
+            let mut blocks = self.owners[Space::Relationships as usize].range(block..);
+            return blocks.next().map(|(block, _)| *block);
+        }
+        let owners = types.iter().map(|type_id| Some(type_id.0)).chain([None]);
+        let firsts = owners.filter_map(|owner| {
+            self.by_type
+                .range((owner, block)..=(owner, u64::MAX))
+                .next()
+        });
+        firsts.map(|(_, block)| *block).min()
     }
 }
 
