@@ -27,6 +27,11 @@ pub const BLOCK_IDS: u64 = 4_096;
 /// The most bytes of grants that wait for a commit. Whoever has no block by then shares one with others.
 const UNGRANTED_BYTES_MAX: usize = 1 << 20;
 
+/// Once so many sets of labels have blocks, another one shares a block for its first nodes. Labels that are used as tags make
+/// nearly as many sets as there are nodes.
+const LABEL_SETS_MAX: usize = 256;
+const SHARING_NODES: u32 = 256;
+
 /// The label set or the type that owns a block; empty if it is shared.
 pub(crate) type Owner = SmallVec<[u32; 4]>;
 
@@ -162,6 +167,20 @@ pub(crate) struct Allocator {
 struct Allocation {
     next_block: u64,
     open: HashMap<Owner, Ids, foldhash::fast::RandomState>,
+    /// How many nodes the sets of labels without a block have had.
+    sharing: HashMap<Owner, u32, foldhash::fast::RandomState>,
+}
+
+impl Allocation {
+    /// Counts a node of a set of labels that has no block. Returns whether the set is too rare to get one.
+    fn is_rare(&mut self, labels: &[u32]) -> bool {
+        if self.open.len() < LABEL_SETS_MAX {
+            return false;
+        }
+        let nodes = self.sharing.entry(Owner::from_slice(labels)).or_default();
+        *nodes = nodes.saturating_add(1);
+        *nodes <= SHARING_NODES
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -198,10 +217,10 @@ impl Allocator {
         let allocation = &mut self.spaces[space as usize];
         // An entry has to have room for all grants.
         let is_full = self.ungranted_bytes >= UNGRANTED_BYTES_MAX;
-        let owner = match is_full && !allocation.open.contains_key(owner) {
-            true => &[],
-            false => owner,
-        };
+        let shares = (is_full || space == Space::Nodes)
+            && !allocation.open.contains_key(owner)
+            && (is_full || allocation.is_rare(owner));
+        let owner = if shares { &[] } else { owner };
         let (mut next, mut end) = match allocation.open.get(owner) {
             Some(&Ids::Known { next, end }) => (next, end),
             Some(&Ids::Unknown { block }) => {
@@ -353,19 +372,36 @@ mod tests {
     }
 
     #[test]
+    fn rare_sets_of_labels_share_blocks_and_a_frequent_one_gets_its_own() {
+        let (store, mut allocator) = (MemoryStore::new(), Allocator::default());
+        let owners = (0..5_000).chain([4_999; 300]);
+        let ids = owners.map(|owner| allocator.allocate(&store, Space::Nodes, &[owner]).unwrap());
+        assert_eq!(BTreeSet::from_iter(ids).len(), 5_300);
+        let grants = allocator.take_ungranted();
+        let owners = Vec::from_iter(
+            grants[LABEL_SETS_MAX..]
+                .iter()
+                .map(|grant| &grant.owner[..]),
+        );
+        assert_eq!(owners, [&[][..], &[], &[4_999]]);
+    }
+
+    #[test]
     fn grants_that_wait_for_a_commit_are_bounded() {
         let store = MemoryStore::new();
         let mut allocator = Allocator::default();
         let mut ids = std::collections::HashSet::new();
         for owner in 0..200_000 {
-            let id = allocator.allocate(&store, Space::Nodes, &[owner]).unwrap();
+            let id = allocator
+                .allocate(&store, Space::Relationships, &[owner])
+                .unwrap();
             assert!(ids.insert(id), "id {id} was given twice");
         }
         let grants = allocator.take_ungranted();
         let bytes: usize = grants.iter().map(Grant::bytes_max).sum();
         assert!(bytes < UNGRANTED_BYTES_MAX + 4_096, "{bytes}");
         assert!(grants.last().unwrap().owner.is_empty());
-        let id = allocator.allocate(&store, Space::Nodes, &[200_000]);
+        let id = allocator.allocate(&store, Space::Relationships, &[200_000]);
         assert!(ids.insert(id.unwrap()));
         assert_eq!(allocator.take_ungranted()[0].owner, [200_000]);
     }
