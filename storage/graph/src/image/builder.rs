@@ -15,7 +15,7 @@ use super::ids::calm;
 use super::label::LabelPage;
 use super::scan::{Interval, Scanner};
 use super::vector::VectorPage;
-use super::{Shared, ValuesOf, VectorsOf, What, When};
+use super::{Columns, Shared, ValuesOf, VectorsOf, What, When};
 use crate::blocks::Space;
 use crate::error::GraphError;
 use crate::ids::{Direction, IndexId, KeyId, LabelId, Version};
@@ -451,25 +451,19 @@ impl Shared {
     }
 
     pub fn column_directory(&self, space: Space, key: KeyId) -> Option<Arc<Directory<ColumnPage>>> {
-        self.columns[space as usize]
-            .load()
-            .get(key.0 as usize)
-            .cloned()
+        self.columns[space as usize].load().get(&key).cloned()
     }
 
     fn make_column_directory(&self, space: Space, key: KeyId) -> Arc<Directory<ColumnPage>> {
         if let Some(directory) = self.column_directory(space, key) {
             return directory;
         }
-        let at = key.0 as usize;
-        // Readers and the applying thread only ever see the array grow.
+        // Readers and the applying thread only ever see the table grow.
         self.columns[space as usize].rcu(|columns| {
-            let mut longer = Vec::clone(columns);
-            while longer.len() <= at {
-                longer.push(Arc::default());
-            }
-            longer
+            let mut larger = Columns::clone(columns);
+            larger.entry(key).or_default();
+            larger
         });
-        self.columns[space as usize].load()[at].clone()
+        Arc::clone(&self.columns[space as usize].load()[&key])
     }
 }

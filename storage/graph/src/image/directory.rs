@@ -14,7 +14,7 @@ mod listing;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Instant;
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
@@ -241,7 +241,8 @@ impl<P: Page> Writing<P> {
 
 /// The pages of one kind.
 pub(crate) struct Directory<P: Page> {
-    slots: ArcSwap<Vec<Arc<Slot<P>>>>,
+    /// A slot is made with its first page: a property has none in most blocks.
+    slots: ArcSwap<Vec<OnceLock<Arc<Slot<P>>>>>,
     listing: ArcSwap<Listing<P>>,
     /// Stands where there is no page: covers no version.
     absent: Arc<Dated<P>>,
@@ -271,7 +272,7 @@ impl<P: Page> Directory<P> {
     #[inline]
     pub fn find(&self, at: u64, version: Version, is_latest: bool, tick: u64) -> Option<Found<P>> {
         let slots = self.slots.load();
-        let slot = slots.get(usize::try_from(at).ok()?)?;
+        let slot = slots.get(usize::try_from(at).ok()?)?.get()?;
         slot.note_use(tick);
         let present = slot.present.load();
         let is_present = present.covers(version);
@@ -306,7 +307,7 @@ impl<P: Page> Directory<P> {
     /// The page of the present, if it is in memory.
     pub fn present(&self, at: u64) -> Option<Found<P>> {
         let slots = self.slots.load();
-        let slot = slots.get(usize::try_from(at).ok()?)?;
+        let slot = slots.get(usize::try_from(at).ok()?)?.get()?;
         let present = slot.present.load();
         (!Arc::ptr_eq(&present, &self.absent)).then_some(present)
     }
@@ -366,7 +367,11 @@ impl<P: Page> Directory<P> {
     }
 
     fn known_slot(&self, at: u64) -> Option<Arc<Slot<P>>> {
-        self.slots.load().get(usize::try_from(at).ok()?).cloned()
+        self.slots
+            .load()
+            .get(usize::try_from(at).ok()?)?
+            .get()
+            .cloned()
     }
 
     /// The slot of a number, made if it is not there yet. The lock must be held.
@@ -376,16 +381,14 @@ impl<P: Page> Directory<P> {
         }
         let at = at as usize;
         let slots = self.slots.load();
-        if let Some(slot) = slots.get(at) {
-            return Some(Arc::clone(slot));
+        if slots.len() <= at {
+            let mut longer = Vec::clone(&slots);
+            longer.resize_with((at + 1).max(slots.len() * 3 / 2), OnceLock::new);
+            self.slots.store(Arc::new(longer));
         }
-        let mut longer = Vec::clone(&slots);
-        longer.resize_with((at + 1).max(slots.len() * 3 / 2), || {
-            Arc::new(Slot::new(&self.absent))
-        });
-        let slot = Arc::clone(&longer[at]);
-        self.slots.store(Arc::new(longer));
-        Some(slot)
+        Some(Arc::clone(
+            self.slots.load()[at].get_or_init(|| Arc::new(Slot::new(&self.absent))),
+        ))
     }
 
     /// Hands the deltas that changes of a slot belong to over to `append`. Returns the number of
@@ -400,7 +403,9 @@ impl<P: Page> Directory<P> {
             append(pending);
         }
         let slots = self.slots.load();
-        let slot = usize::try_from(at).ok().and_then(|at| slots.get(at))?;
+        let slot = usize::try_from(at)
+            .ok()
+            .and_then(|at| slots.get(at)?.get())?;
         let present = slot.present.load();
         let mut append = |delta: &Delta<P::Change>, rows| {
             append(delta);
@@ -418,8 +423,8 @@ impl<P: Page> Directory<P> {
     pub fn live(&self) -> SmallVec<[u64; 8]> {
         let writing = self.writing.lock();
         let slots = self.slots.load();
-        let present = (0_u64..).zip(slots.iter());
-        let present = present.filter(|(_, slot)| !Arc::ptr_eq(&slot.present.load(), &self.absent));
+        let present =
+            numbered(&slots).filter(|(_, slot)| !Arc::ptr_eq(&slot.present.load(), &self.absent));
         let mut live: SmallVec<[u64; 8]> = present
             .map(|(at, _)| at)
             .chain(writing.pending.keys().copied())
@@ -428,6 +433,13 @@ impl<P: Page> Directory<P> {
         live.dedup();
         live
     }
+}
+
+/// The slots that have been made.
+fn numbered<S>(slots: &[OnceLock<S>]) -> impl Iterator<Item = (u64, &S)> {
+    (0..)
+        .zip(slots)
+        .filter_map(|(at, slot)| Some((at, slot.get()?)))
 }
 
 /// Whether a page of the past was one of the present.

@@ -240,6 +240,8 @@ pub(crate) struct Images {
     thread: Mutex<Option<std::thread::JoinHandle<()>>>,
 }
 
+type Columns = HashMap<KeyId, Arc<Directory<ColumnPage>>, foldhash::fast::RandomState>;
+
 /// What readers, the applying thread and the builder share.
 pub(crate) struct Shared {
     options: ImageOptions,
@@ -252,8 +254,8 @@ pub(crate) struct Shared {
     adjacency: [Directory<AdjacencyPage>; 2],
     records: [Directory<RecordPage>; 2],
     ends: Directory<EndsPage>,
-    /// By space, then by key.
-    columns: [ArcSwap<Vec<Arc<Directory<ColumnPage>>>>; 2],
+    /// By space.
+    columns: [ArcSwap<Columns>; 2],
     labels: Directory<LabelPage>,
     indexes: Directory<IndexPage>,
     vectors: Directory<VectorPage>,
@@ -407,7 +409,7 @@ impl Images {
         }
         let what = || What::Column(space, key, block);
         let columns = self.shared.columns[space as usize].load();
-        match columns.get(key.0 as usize) {
+        match columns.get(&key) {
             Some(directory) => self.find(directory, block, version, what),
             None => {
                 self.miss(what(), false, version);
@@ -426,7 +428,7 @@ impl Images {
     #[inline]
     pub fn column_pages(&self, space: Space, key: KeyId, version: Version) -> Pages<ColumnPage> {
         let columns = self.shared.columns[space as usize].load();
-        let directory = columns.get(key.0 as usize);
+        let directory = columns.get(&key);
         directory.map_or_else(Pages::none, |directory| self.pages(directory, version))
     }
 

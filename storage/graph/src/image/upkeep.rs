@@ -8,7 +8,7 @@ use super::directory::{AnyDirectory, Room, Usage};
 use super::spill::SpillFile;
 use super::{Shared, VectorsOf, What};
 use crate::blocks::Space;
-use crate::ids::{Direction, IndexId, KeyId, LabelId};
+use crate::ids::{Direction, IndexId, LabelId};
 
 /// Says what the page in a slot shows, if that is known.
 type Shown<'a> = &'a dyn Fn(u64) -> Option<What>;
@@ -21,8 +21,8 @@ impl Shared {
         for space in Space::ALL {
             let records = &self.records[space as usize];
             visit(records, &|at| Some(What::Records(space, at)));
-            for (key, column) in (0..).zip(self.columns[space as usize].load().iter()) {
-                visit(&**column, &|at| Some(What::Column(space, KeyId(key), at)));
+            for (key, column) in self.columns[space as usize].load().iter() {
+                visit(&**column, &|at| Some(What::Column(space, *key, at)));
             }
         }
         visit(&self.ends, &|at| Some(What::Ends(at)));

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 
 use arc_swap::Guard;
 
-use super::{Dated, Directory, Found, Page, Slot, delta_bytes, is_replaced};
+use super::{Dated, Directory, Found, Page, Slot, delta_bytes, is_replaced, numbered};
 use crate::ids::Version;
 use crate::image::spill::{Span, SpillFile};
 
@@ -131,7 +131,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
     fn usage(&self, visit: &mut dyn FnMut(u64, Usage)) {
         let mut writing = self.writing.lock();
         writing.bytes = 0;
-        for (at, slot) in (0_u64..).zip(self.slots.load().iter()) {
+        for (at, slot) in numbered(&self.slots.load()) {
             let bytes = slot.bytes();
             if bytes > 0 {
                 writing.bytes += bytes;
@@ -166,7 +166,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
         writing.pending.clear();
         writing.bytes = 0;
         self.listing.store(Arc::default());
-        for slot in self.slots.load().iter() {
+        for (_, slot) in numbered(&self.slots.load()) {
             slot.spilled.store(None);
             slot.present.store(Arc::clone(&self.absent));
             slot.past.store(Arc::default());
