@@ -17,7 +17,7 @@ use crate::commit::CommitHeader;
 use crate::encoding::varint::Reader;
 use crate::error::GraphError;
 use crate::graph::{Applied, CommitRecord, GraphOptions};
-use crate::ids::{ElementId, IndexId, KeyId, LabelId, SystemTime, Version};
+use crate::ids::{ElementId, IndexId, LabelId, SystemTime, Version};
 use crate::image::{Everything, Images, ValuesOf};
 use crate::kv::{Family, OrderedStore, WriteBatch};
 use crate::migration::migrate;
@@ -317,7 +317,6 @@ impl Replica {
         let catalog = self.catalog.load();
         Everything {
             blocks: self.blocks.read().granted(),
-            keys: catalog.tokens_of(TokenKind::Key).map(KeyId).collect(),
             labels: catalog.tokens_of(TokenKind::Label).map(LabelId).collect(),
             indexes: catalog
                 .all_rules()

@@ -86,7 +86,7 @@ impl Shared {
             && self.at_slot(what, |of, at| of.has_changed_much(at, least))
     }
 
-    fn scanner(&self) -> Scanner<'_> {
+    pub(super) fn scanner(&self) -> Scanner<'_> {
         Scanner {
             store: self.store.as_ref(),
             writing: &self.writing,

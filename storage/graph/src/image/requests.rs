@@ -6,13 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use smallvec::SmallVec;
-
 use super::{Images, Shared, ValuesOf, What, When};
 use crate::background;
 use crate::blocks::Space;
 use crate::error::GraphError;
-use crate::ids::{Direction, KeyId, LabelId, Version};
+use crate::ids::{Direction, LabelId, Version};
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -161,8 +159,8 @@ impl Shared {
                 }
                 Ok(())
             }
-            Task::Columns(space, block, keys) => {
-                let mut missing: SmallVec<[KeyId; 16]> = keys.iter().copied().collect();
+            Task::Columns(space, block) => {
+                let mut missing = self.scanner().usual_keys(*space, *block)?;
                 missing.retain(|key| !self.is_settled(What::Column(*space, *key, *block)));
                 if !missing.is_empty() {
                     self.present_columns(*space, *block, &missing)?;
@@ -210,7 +208,6 @@ impl Shared {
 pub(crate) struct Everything {
     /// The blocks of nodes and of relationships.
     pub blocks: [Vec<u64>; 2],
-    pub keys: Vec<KeyId>,
     pub labels: Vec<LabelId>,
     pub indexes: Vec<ValuesOf>,
 }
@@ -220,29 +217,27 @@ enum Task {
     Page(What),
     /// Both directions of a block of nodes, from one pass over its rows.
     Adjacency(u64),
-    /// The columns of a block, from one pass over its records.
-    Columns(Space, u64, Arc<[KeyId]>),
+    /// The columns of the usual properties of a block, from one pass over its records.
+    Columns(Space, u64),
 }
 
 impl Everything {
     /// All pages of the present: first what most reads need.
     fn tasks(self) -> VecDeque<Task> {
         let [nodes, relationships] = self.blocks;
-        let keys: Arc<[KeyId]> = self.keys.into();
         let mut tasks = VecDeque::new();
         let indexes = self.indexes.into_iter();
         tasks.extend(indexes.map(|of| Task::Page(What::Index(of))));
         let labels = self.labels.into_iter();
         tasks.extend(labels.map(|label| Task::Page(What::Label(label))));
         for block in &nodes {
-            tasks.push_back(Task::Columns(Space::Nodes, *block, Arc::clone(&keys)));
+            tasks.push_back(Task::Columns(Space::Nodes, *block));
             tasks.push_back(Task::Page(What::Records(Space::Nodes, *block)));
         }
         tasks.extend(nodes.iter().copied().map(Task::Adjacency));
         for block in &relationships {
             tasks.push_back(Task::Page(What::Ends(*block)));
-            let keys = Arc::clone(&keys);
-            tasks.push_back(Task::Columns(Space::Relationships, *block, keys));
+            tasks.push_back(Task::Columns(Space::Relationships, *block));
         }
         let records = |block: &u64| Task::Page(What::Records(Space::Relationships, *block));
         tasks.extend(relationships.iter().map(records));

@@ -33,6 +33,7 @@ use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, KeyId, NodeId, RelationshipId, Version};
 use crate::kv::{Family, OrderedStore, RowCursor};
+use crate::provenance::PROVENANCE_KEY;
 use crate::rows::closed::{
     SetRange, closed_adjacency_prefix, closed_element_key, trailing_version,
 };
@@ -46,6 +47,11 @@ type Result<T> = std::result::Result<T, GraphError>;
 
 /// After so many rows in succession that are not of an interval, the next that may be is looked for.
 const USELESS_MAX: u32 = 16;
+
+/// A property is usual in a block if one in so many of its first records has it, with so many bytes on average at most.
+const SAMPLED_RECORDS: usize = 256;
+const USUAL_PART: usize = 16;
+const USUAL_BYTES_MAX: usize = 512;
 
 /// A life that has not ended.
 pub(super) const FOREVER: u64 = u64::MAX;
@@ -350,6 +356,30 @@ impl Scanner<'_> {
         let (gathered, from, to) = gathering.finish();
         let page = EndsPage::of_interval(gathered, &(from.0..to.0));
         Ok(Interval { page, from, to })
+    }
+
+    /// The keys whose columns are worth having before anybody asks: not of rare properties, nor of long texts and lists.
+    pub fn usual_keys(&self, space: Space, block: u64) -> Result<Vec<KeyId>> {
+        let (first, last) = elements(space, block);
+        let mut rows =
+            self.store
+                .scan_once(Family::Element, &element_key(first), &element_key(last))?;
+        let (mut records, mut found) = (0, BTreeMap::<KeyId, (usize, usize)>::new());
+        while rows.valid() && records < SAMPLED_RECORDS {
+            let record = RecordRef::parse(rows.value())?;
+            for key in record.keys().filter(|key| *key < PROVENANCE_KEY) {
+                let (count, bytes) = found.entry(key).or_default();
+                *count += 1;
+                *bytes += record.property_bytes(key)?.map_or(0, <[u8]>::len);
+            }
+            records += 1;
+            rows.next();
+        }
+        rows.status()?;
+        found.retain(|_, (count, bytes)| {
+            *count * USUAL_PART >= records && *bytes <= *count * USUAL_BYTES_MAX
+        });
+        Ok(found.into_keys().collect())
     }
 
     /// Pages of several keys of a block, from one pass over its records; none for a key that no
