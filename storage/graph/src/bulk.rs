@@ -48,7 +48,8 @@ use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::{Family, SortedFile};
 use crate::leader::Leader;
-use crate::overlay::{OwnToken, both_ways};
+use crate::overlay::both_ways;
+use crate::own_tokens::OwnTokens;
 use crate::rows::entry::Touched;
 use crate::rows::meta::{Statistic, TokenKind};
 use crate::rows::{AdjacencyKey, Key, element_key, from_value, label_key, put_bytes};
@@ -88,7 +89,7 @@ pub struct BulkLoader {
     /// Who in the batch has which values that are to be unique, as their rows begin.
     unique: HashMap<Key, ElementId, foldhash::fast::RandomState>,
     counts: BTreeMap<Statistic, i64>,
-    tokens: Vec<OwnToken>,
+    tokens: OwnTokens,
     catalog: Arc<Catalog>,
     /// Nodes that are known to exist in the view, or are of the batch.
     known: RoaringTreemap,
@@ -125,7 +126,7 @@ impl Graph {
             unique: HashMap::default(),
             texts: Vec::new(),
             counts: BTreeMap::new(),
-            tokens: Vec::new(),
+            tokens: OwnTokens::default(),
             known: RoaringTreemap::new(),
             is_loading: false,
         })
@@ -155,16 +156,12 @@ impl BulkLoader {
         if let Some((id, _)) = self.catalog.token(kind, name) {
             return id;
         }
-        let own = self
-            .tokens
-            .iter()
-            .find(|t| t.kind == kind && &*t.name == name);
-        if let Some(token) = own {
-            return token.id;
+        if let Some(id) = self.tokens.id(kind, name) {
+            return id;
         }
         let name: Arc<str> = name.into();
         let id = self.leader.token(kind, &name);
-        self.tokens.push(OwnToken { kind, id, name });
+        self.tokens.insert(kind, id, name);
         id
     }
 
@@ -356,11 +353,9 @@ impl BulkLoader {
     }
 
     /// The effects that give the batch's own names their numbers.
-    fn token_effects(&mut self) -> Result<Vec<u8>, GraphError> {
-        self.tokens
-            .sort_unstable_by_key(|token| (token.kind, token.id));
+    fn token_effects(&self) -> Result<Vec<u8>, GraphError> {
         let mut effects = Vec::new();
-        for OwnToken { kind, id, name } in self.tokens.iter().cloned() {
+        for (kind, id, name) in self.tokens.all() {
             encode_effect(&Effect::Token { kind, id, name }, &mut effects)?;
         }
         Ok(effects)
@@ -379,7 +374,7 @@ impl BulkLoader {
         self.unique.clear();
         self.texts.clear();
         self.counts.clear();
-        self.tokens.clear();
+        self.tokens = OwnTokens::default();
     }
 
     fn records(&self) -> impl Iterator<Item = (ElementId, &[u8])> {
@@ -478,11 +473,7 @@ impl BulkLoader {
             plan.extend_from_slice(checksum.as_bytes());
         }
         let mut touched = Touched {
-            tokens: self
-                .tokens
-                .iter()
-                .map(|token| (token.kind, token.id))
-                .collect(),
+            tokens: self.tokens.all().map(|(kind, id, _)| (kind, id)).collect(),
             ..Touched::default()
         };
         for (element, ..) in &self.records {

@@ -12,7 +12,6 @@
 //! **The end.** A leadership ends once, for the reason in [`End`], and with it every wait for a version that
 //! it gave: that version may never come, or be another commit's.
 
-use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::{Mutex, RwLock};
@@ -25,6 +24,7 @@ use crate::graph::Graph;
 use crate::ids::{IndexId, Version};
 use crate::line::{IsOver, LOOK_EVERY};
 use crate::marks::Marks;
+use crate::own_tokens::OwnTokens;
 use crate::replica::Replica;
 use crate::replicate::{LeadError, Refusal, Replicate, Room};
 use crate::rows::meta::{Identity, TokenKind};
@@ -61,7 +61,7 @@ pub(crate) enum End {
 
 /// Names and numbers that the leader has given and the catalog does not have yet.
 struct Names {
-    tokens: HashMap<(TokenKind, Arc<str>), u32>,
+    tokens: OwnTokens,
     next: [u32; 3],
     next_index: u32,
 }
@@ -69,7 +69,7 @@ struct Names {
 impl Names {
     fn new(catalog: &Catalog) -> Self {
         Self {
-            tokens: HashMap::new(),
+            tokens: OwnTokens::default(),
             next: TokenKind::ALL.map(|kind| catalog.next_token(kind)),
             next_index: catalog.next_index(),
         }
@@ -181,24 +181,19 @@ impl Leader {
         if let Some((id, _)) = self.replica.catalog.load().token(kind, name) {
             return id;
         }
-        let key = (kind, Arc::clone(name));
-        if let Some(id) = names.tokens.get(&key) {
-            return *id;
+        if let Some(id) = names.tokens.id(kind, name) {
+            return id;
         }
         let next = &mut names.next[kind as usize];
         let id = *next;
         *next += 1;
-        names.tokens.insert(key, id);
+        names.tokens.insert(kind, id, Arc::clone(name));
         id
     }
 
     /// The name of a number that was given out and that the catalog does not have.
     pub fn token_name(&self, kind: TokenKind, id: u32) -> Option<Arc<str>> {
-        let names = self.names.lock();
-        let mut found = names.tokens.iter();
-        found
-            .find(|((found, _), number)| *found == kind && **number == id)
-            .map(|((_, name), _)| Arc::clone(name))
+        self.names.lock().tokens.name(kind, id)
     }
 
     /// The number of a new index.

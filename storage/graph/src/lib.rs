@@ -49,6 +49,7 @@ mod migration;
 mod moments;
 mod outcomes;
 mod overlay;
+mod own_tokens;
 mod provenance;
 pub mod read;
 mod reads;

@@ -19,7 +19,6 @@ use crate::encoding::record::ElementState;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::provenance::Provenance;
 use crate::read::{ends_of, place};
-use crate::rows::meta::TokenKind;
 use crate::rows::{AdjacencyKey, Key};
 use crate::transaction::{Sequence, Writing};
 use crate::value::{Value, Vector};
@@ -119,14 +118,6 @@ pub(crate) enum Seen {
     AsStored,
     /// As the transaction left it; `None` is deleted.
     Own(Option<Arc<ElementState>>),
-}
-
-/// A name that the transaction uses and that the catalog did not have.
-#[derive(Clone, Debug)]
-pub(crate) struct OwnToken {
-    pub kind: TokenKind,
-    pub id: u32,
-    pub name: Arc<str>,
 }
 
 /// Writes to nodes, by their sequences.

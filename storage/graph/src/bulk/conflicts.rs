@@ -11,8 +11,8 @@ impl BulkLoader {
         let mut keys = KeyList::default();
         let rows = self.index.iter().chain(&self.texts);
         keys.extend(rows.map(|row| fact::index(row)));
-        let tokens = self.tokens.iter();
-        keys.extend(tokens.map(|token| fact::token(token.kind, &token.name)));
+        let tokens = self.tokens.all();
+        keys.extend(tokens.map(|(kind, _, name)| fact::token(kind, &name)));
         let (adjacency, records) = (self.adjacency.clone(), self.records.clone());
         let more = adjacency.len() + 2 * records.len();
         WriteKeys::with_more(keys, more, |keys| {

@@ -234,11 +234,7 @@ impl Transaction {
         used.retain(|(kind, id)| catalog.token_name(*kind, *id).is_none());
         let mut ordered = Vec::new();
         for (kind, id) in used {
-            let own = self.state.tokens.read();
-            let own = own
-                .iter()
-                .find(|token| token.kind == kind && token.id == id)
-                .map(|token| Arc::clone(&token.name));
+            let own = self.state.tokens.read().name(kind, id);
             let name = own
                 .or_else(|| self.state.leader.as_ref()?.token_name(kind, id))
                 .or_else(|| {

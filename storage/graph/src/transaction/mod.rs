@@ -18,7 +18,8 @@ use crate::footprint::{Footprint, IdFact, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::leader::Leader;
-use crate::overlay::{NodeWrites, Overlay, OwnToken, Seen, size_of_state};
+use crate::overlay::{NodeWrites, Overlay, Seen, size_of_state};
+use crate::own_tokens::OwnTokens;
 use crate::provenance::{PROVENANCE_KEY, Provenance, set_provenance};
 use crate::read::{GraphRead, place};
 use crate::replica::Replica;
@@ -99,7 +100,7 @@ pub(crate) struct TransactionState {
     /// The least sequence of a write to a node, and to a relationship; the greatest there is if there was none.
     first_writes: [AtomicU64; 2],
     footprint: Mutex<Footprint>,
-    tokens: RwLock<Vec<OwnToken>>,
+    tokens: RwLock<OwnTokens>,
     schema: Mutex<Vec<SchemaChange>>,
     /// The versions of the commits made ahead, ascending.
     ahead: Mutex<Vec<Version>>,
@@ -239,11 +240,7 @@ impl OwnWrites {
 
     /// The number of a name that the catalog of the view does not have.
     pub fn token(&self, kind: TokenKind, name: &str) -> Option<u32> {
-        let own = self.state.tokens.read();
-        let found = own
-            .iter()
-            .find(|token| token.kind == kind && &*token.name == name)
-            .map(|token| token.id);
+        let found = self.state.tokens.read().id(kind, name);
         if found.is_none() {
             self.note(|footprint| footprint.point(&fact::token(kind, name)));
         }
@@ -251,17 +248,13 @@ impl OwnWrites {
     }
 
     pub fn token_name(&self, kind: TokenKind, id: u32) -> Option<Arc<str>> {
-        let own = self.state.tokens.read();
-        own.iter()
-            .find(|token| token.kind == kind && token.id == id)
-            .map(|token| Arc::clone(&token.name))
+        self.state.tokens.read().name(kind, id)
     }
 
     pub fn tokens(&self, kind: TokenKind) -> Vec<(u32, Arc<str>)> {
         let own = self.state.tokens.read();
-        own.iter()
-            .filter(|token| token.kind == kind)
-            .map(|token| (token.id, Arc::clone(&token.name)))
+        own.all()
+            .filter_map(|(of, id, name)| (of == kind).then_some((id, name)))
             .collect()
     }
 }
@@ -340,20 +333,15 @@ impl Transaction {
         {
             return Ok(id);
         }
-        let own = self.state.tokens.read();
-        if let Some(token) = own
-            .iter()
-            .find(|token| token.kind == kind && &*token.name == name)
-        {
-            return Ok(token.id);
+        if let Some(id) = self.state.tokens.read().id(kind, name) {
+            return Ok(id);
         }
-        drop(own);
         let name: Arc<str> = name.into();
         let id = match known {
             Some((id, _)) => id,
             None => self.leader()?.token(kind, &name),
         };
-        self.state.tokens.write().push(OwnToken { kind, id, name });
+        self.state.tokens.write().insert(kind, id, name);
         Ok(id)
     }
 
