@@ -52,6 +52,15 @@ impl Moments {
         *latest = (*latest).max(Some((version, time)));
     }
 
+    /// Remembers when an earlier version was committed.
+    pub fn note_time(&self, version: Version, time: SystemTime) {
+        let times = &mut self.known.write().times;
+        if times.len() >= REMEMBERED_MAX {
+            times.clear();
+        }
+        times.insert(version, time);
+    }
+
     /// Remembers that a version held from its commit up to the next one.
     pub fn note(&self, version: Version, from: SystemTime, to: SystemTime) {
         let mut known = self.known.write();

@@ -191,6 +191,21 @@ impl Replica {
         Err(GraphError::BeforeGraph { time, oldest })
     }
 
+    /// The same, but version 0 for an instant before the graph, as stated times often are.
+    pub fn version_or_zero(&self, time: SystemTime) -> Result<Version, GraphError> {
+        if self.horizon() == Version(0)
+            && self
+                .version_time(Version(1))
+                .is_ok_and(|first| time < first)
+        {
+            return Ok(Version(0));
+        }
+        match self.version_at(time) {
+            Err(GraphError::BeforeGraph { .. }) => Ok(Version(0)),
+            found => found,
+        }
+    }
+
     /// The oldest instant that can be read: that of the horizon if there is one, else when the graph was made, or its
     /// first commit if that has an asserted time before.
     pub fn oldest_time(&self) -> Result<SystemTime, GraphError> {
@@ -218,8 +233,9 @@ impl Replica {
         }
         match self.commit_header(version)? {
             Some(header) => {
-                if version == self.latest() {
-                    self.moments.note_latest(version, header.time);
+                match version == self.latest() {
+                    true => self.moments.note_latest(version, header.time),
+                    false => self.moments.note_time(version, header.time),
                 }
                 Ok(header.time)
             }

@@ -128,6 +128,9 @@ pub struct Holding {
     pub properties: Vec<(KeyId, Value)>,
 }
 
+/// Of an element at an instant: nothing, that it does not hold, or its state.
+type Said = Option<Option<Arc<ElementState>>>;
+
 impl Replica {
     /// What a version knows of an element at the instants of a period, without timelines; elsewhere nothing. The last
     /// word counts. What ended up to the horizon is not known.
@@ -137,18 +140,36 @@ impl Replica {
         element: ElementId,
         period: Period,
     ) -> Result<Steps<Option<Arc<ElementState>>>> {
-        let first = match self.version_at(period.from) {
-            Ok(version) => version.min(known),
-            Err(GraphError::BeforeGraph { .. }) => Version(0),
-            Err(error) => return Err(error),
-        };
-        let mut lives = Vec::new();
-        self.stored(known)
-            .lives(element, first, &mut |record, to| {
-                lives.push((record.from(), to, record.state()?));
-                Ok(())
-            })?;
-        let mut steps: Steps<Option<Option<Arc<ElementState>>>> = Steps::always(None);
+        let life =
+            |record: &RecordRef<'_>, to| Ok::<_, GraphError>((record.from(), to, record.state()?));
+        // The last version often says all, and is in a page.
+        let last = self.record(element, known, |record| life(record, None))?;
+        let mut steps = self.said_by(last.as_slice(), known, period)?;
+        if steps
+            .pieces()
+            .any(|(piece, said)| said.is_none() && piece.meet(&period).is_some())
+        {
+            let (first, mut lives) = (self.version_or_zero(period.from)?.min(known), Vec::new());
+            self.stored(known)
+                .lives(element, first, &mut |record, to| {
+                    lives.push(life(record, to)?);
+                    Ok(())
+                })?;
+            steps = self.said_by(&lives, known, period)?;
+        }
+        let mut held = Steps::always(None);
+        held.join(period, &steps, |_, said: &Said| said.clone().flatten());
+        Ok(held)
+    }
+
+    /// What some versions of an element, each with its first version and its end, say of the instants of a period.
+    fn said_by(
+        &self,
+        lives: &[(Version, Option<Version>, ElementState)],
+        known: Version,
+        period: Period,
+    ) -> Result<Steps<Said>> {
+        let mut steps: Steps<Said> = Steps::always(None);
         for (from, to, state) in lives.iter().rev() {
             let timeline = Timeline::of(state)?;
             let of = |held: &Held| {
@@ -180,13 +201,7 @@ impl Replica {
                 });
             }
         }
-        let mut held = Steps::always(None);
-        held.join(
-            period,
-            &steps,
-            |_, said: &Option<Option<Arc<ElementState>>>| said.clone().flatten(),
-        );
-        Ok(held)
+        Ok(steps)
     }
 }
 
@@ -266,11 +281,7 @@ impl GraphRead {
         let (mut rows, mut late) = (known, None);
         let stated = replica.stated.get().unwrap_or_default();
         if instant < replica.version_time(known)? {
-            rows = match replica.version_at(instant) {
-                Ok(version) => version.min(known),
-                Err(GraphError::BeforeGraph { .. }) => Version(0),
-                Err(error) => return Err(error),
-            };
+            rows = replica.version_or_zero(instant)?.min(known);
             replica.check_at_hand(rows)?;
             let versions = stated.late_between(rows, known);
             if !versions.is_empty() {

@@ -121,7 +121,7 @@ impl Transaction {
         }
         let stored = self.state.replica.stored(self.state.view);
         let read = |record: &RecordRef<'_>| Ok(Arc::new(record.state()?));
-        if let Some(state) = stored.element(element, read)? {
+        if let Some(state) = self.state.replica.record(element, self.state.view, read)? {
             return Ok(Some(Latest::Stored(state)));
         }
         let Some(end) = stored.last_change(element)? else {
@@ -363,11 +363,7 @@ impl Transaction {
     fn ever_connected(&self, node: NodeId, since: SystemTime) -> Result<Vec<RelationshipId>> {
         self.require(fact::starting_with(fact::adjacency(&node.0.to_be_bytes())));
         let replica = &self.state.replica;
-        let first = match replica.version_at(since) {
-            Ok(version) => version.min(self.state.view),
-            Err(GraphError::BeforeGraph { .. }) => Version(0),
-            Err(error) => return Err(error),
-        };
+        let first = replica.version_or_zero(since)?.min(self.state.view);
         let found = self.read().expand_since(first, node, None, &[])?;
         let mut found: Vec<RelationshipId> = found.into_iter().map(|(id, _)| id).collect();
         let overlay = self.state.overlay.read();
@@ -446,12 +442,8 @@ impl Transaction {
         let Some(first) = first.map(|(piece, _)| piece.from).min() else {
             return Ok(None);
         };
-        let replica = &self.state.replica;
-        match replica.version_at(first) {
-            Ok(version) => Ok((version < self.state.view).then_some(version)),
-            Err(GraphError::BeforeGraph { .. }) => Ok(Some(Version(0))),
-            Err(error) => Err(error),
-        }
+        let version = self.state.replica.version_or_zero(first)?;
+        Ok((version == Version(0) || version < self.state.view).then_some(version))
     }
 
     /// Whether two elements have a row of a rule at the same instant, of which the transaction speaks for the first.
