@@ -1,0 +1,172 @@
+//! When an element holds, and with which properties, from all that its versions say.
+
+use std::sync::Arc;
+
+use super::{GraphRead, Result};
+use crate::encoding::record::{ElementState, RecordRef};
+use crate::error::GraphError;
+use crate::ids::{ElementId, KeyId, LabelId, SystemTime, Version};
+use crate::replica::Replica;
+use crate::timeline::{Held, Period, Steps, TIMELINE_KEY, Timeline};
+use crate::value::Value;
+
+/// A state of an element, and when it holds.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Holding {
+    /// When.
+    pub period: Period,
+    /// The labels of a node, ascending.
+    pub labels: Vec<LabelId>,
+    /// The properties, ascending by key.
+    pub properties: Vec<(KeyId, Value)>,
+}
+
+/// Of an element at an instant: nothing, that it does not hold, or its state.
+type Said = Option<Option<Arc<ElementState>>>;
+
+impl Replica {
+    /// What a version knows of an element at the instants of a period, without timelines; elsewhere nothing. The last
+    /// word counts. What ended up to the horizon is not known.
+    pub fn held(
+        &self,
+        known: Version,
+        element: ElementId,
+        period: Period,
+    ) -> Result<Steps<Option<Arc<ElementState>>>> {
+        let life =
+            |record: &RecordRef<'_>, to| Ok::<_, GraphError>((record.from(), to, record.state()?));
+        // The last version often says all, and is in a page.
+        let last = self.record(element, known, |record| life(record, None))?;
+        let mut steps = self.said_by(last.as_slice(), known, period)?;
+        if steps
+            .pieces()
+            .any(|(piece, said)| said.is_none() && piece.meet(&period).is_some())
+        {
+            let (first, mut lives) = (self.version_or_zero(period.from)?.min(known), Vec::new());
+            self.stored(known)
+                .lives(element, first, &mut |record, to| {
+                    lives.push(life(record, to)?);
+                    Ok(())
+                })?;
+            steps = self.said_by(&lives, known, period)?;
+        }
+        let mut held = Steps::always(None);
+        held.join(period, &steps, |_, said: &Said| said.clone().flatten());
+        Ok(held)
+    }
+
+    /// What some versions of an element, each with its first version and its end, say of the instants of a period.
+    fn said_by(
+        &self,
+        lives: &[(Version, Option<Version>, ElementState)],
+        known: Version,
+        period: Period,
+    ) -> Result<Steps<Said>> {
+        let mut steps: Steps<Said> = Steps::always(None);
+        for (from, to, state) in lives.iter().rev() {
+            let timeline = Timeline::of(state)?;
+            let of = |held: &Held| {
+                held.as_ref()
+                    .map(|held| Arc::new(state.with(held.to_vec())))
+            };
+            let since = self.version_time(*from)?;
+            let until = to.filter(|to| *to <= known);
+            let until = until.map(|to| self.version_time(to)).transpose()?;
+            let in_force = Period {
+                from: since,
+                to: until,
+            };
+            if let Some(period) = in_force.meet(&period) {
+                steps.join(period, &timeline.ahead, |said, held| {
+                    said.clone().or_else(|| Some(of(held)))
+                });
+            }
+            if let Some(period) = until.and_then(|until| Period::since(until).meet(&period)) {
+                steps.change(period, |said| said.clone().or(Some(None)));
+            }
+            let earlier = Period {
+                to: Some(since),
+                ..Period::ALWAYS
+            };
+            if let Some(period) = earlier.meet(&period) {
+                steps.join(period, &timeline.known, |said, known| {
+                    said.clone().or_else(|| known.as_ref().map(of))
+                });
+            }
+        }
+        Ok(steps)
+    }
+}
+
+impl GraphRead {
+    /// The states that an element has within a period, as far as the view knows, and when: not cut off at the ends of the
+    /// period if they last longer within it. A transaction's own writes are no part of it.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn holdings(&self, element: ElementId, period: Period) -> Result<Vec<Holding>> {
+        self.note_history();
+        let held = self.replica.held(self.version, element, period)?;
+        let pieces = held.pieces().filter_map(|(piece, state)| {
+            let state = state.as_ref()?;
+            Some(Holding {
+                period: piece.meet(&period)?,
+                labels: state.labels().to_vec(),
+                properties: state.properties().to_vec(),
+            })
+        });
+        Ok(pieces.collect())
+    }
+
+    /// Whether times were stated for an element as the view's version has it.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn has_stated_times(&self, element: ElementId) -> Result<bool> {
+        let stored = self.replica.stored(self.version);
+        let has = |record: &RecordRef<'_>| Ok(record.property_bytes(TIMELINE_KEY)?.is_some());
+        Ok(stored.element(element, has)?.unwrap_or(false))
+    }
+
+    /// Since when and until when an element is as the view shows it; `None` if it does not hold.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn valid_period(&self, element: ElementId) -> Result<Option<Period>> {
+        self.note_history();
+        let instant = match self.valid_instant() {
+            Some(instant) => instant,
+            None => self.time()?,
+        };
+        let is_timed = self
+            .record(element, |record| {
+                Ok(record.property_bytes(TIMELINE_KEY)?.is_some())
+            })?
+            .unwrap_or(true);
+        if !is_timed && !self.is_late(element) {
+            let interval = self
+                .replica
+                .stored(self.version.min(self.rows))
+                .interval(element)?;
+            let Some((from, to)) = interval else {
+                return Ok(None);
+            };
+            let to = to.filter(|to| *to <= self.version);
+            return Ok(Some(Period {
+                from: self.replica.version_time(from)?,
+                to: to.map(|to| self.replica.version_time(to)).transpose()?,
+            }));
+        }
+        let holdings = self.holdings(element, Period::ALWAYS)?;
+        let mut periods = holdings.into_iter().map(|holding| holding.period);
+        Ok(periods.find(|period| period.meet(&at(instant)).is_some()))
+    }
+}
+
+/// One instant as a period.
+fn at(instant: SystemTime) -> Period {
+    Period {
+        from: instant,
+        to: Some(SystemTime(instant.0.saturating_add(1))),
+    }
+}
