@@ -178,6 +178,13 @@ impl Overlay {
         }
     }
 
+    /// Whether such a read sees an element otherwise than as stored.
+    #[inline]
+    pub fn is_seen(&self, element: ElementId, below: u64) -> bool {
+        let written = self.elements.get(&element);
+        written.is_some_and(|written| written.states.iter().any(|own| own.sequence.0 < below))
+    }
+
     pub fn written(&self, element: ElementId) -> Option<&Written> {
         self.elements.get(&element)
     }

@@ -14,6 +14,7 @@ mod churn;
 mod columns;
 mod counts;
 mod elements;
+mod exceptions;
 mod expands;
 mod fulltext;
 mod history;
@@ -55,6 +56,7 @@ use crate::transaction::{OwnWrites, Sequence};
 
 pub use churn::Churn;
 pub use elements::{NodeData, RelationshipData};
+pub(crate) use exceptions::keep_taken;
 pub use fulltext::{TextIndex, TextSearch};
 pub use holdings::Holding;
 pub use nearest::{Found, Sought};
@@ -292,6 +294,11 @@ pub(crate) const fn place(element: ElementId) -> (Space, u64) {
         ElementId::Node(id) => (Space::Nodes, id.0),
         ElementId::Relationship(id) => (Space::Relationships, id.0),
     }
+}
+
+#[inline]
+fn id_of(element: impl Into<ElementId>) -> u64 {
+    place(element.into()).1
 }
 
 const fn record_in(space: Space) -> IdFact {

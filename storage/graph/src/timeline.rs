@@ -20,6 +20,8 @@
 //!
 //! Instants are signed varints of microseconds since 1970, values `bytes` as in records.
 
+pub(crate) mod columns;
+
 use std::fmt;
 use std::sync::Arc;
 

@@ -23,6 +23,7 @@ use crate::kv::Family;
 use crate::rows::closed::SetRange;
 use crate::rows::label_prefix;
 use crate::rows::meta::{TokenKind, token_key};
+use crate::timeline::columns::PERIOD_KEYS;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -331,9 +332,10 @@ impl Shared {
         if !self.scanner().is_used(space, block)? {
             return Ok(());
         }
-        if !self
-            .store
-            .get_with(Family::Meta, &token_key(TokenKind::Key, key.0), &mut |_| ())?
+        if !PERIOD_KEYS.contains(&key)
+            && !self
+                .store
+                .get_with(Family::Meta, &token_key(TokenKind::Key, key.0), &mut |_| ())?
         {
             // Nothing has a property without a name; its number may be any.
             return Ok(());

@@ -19,6 +19,7 @@ use crate::read::place;
 use crate::rows::Key;
 use crate::rows::meta::Statistic;
 use crate::rule::Target;
+use crate::timeline::columns::{column_value, columns_of};
 use crate::value::key::key_of;
 
 impl ApplyObserver for Shared {
@@ -240,20 +241,22 @@ impl Shared {
         properties.sort_unstable();
         properties.dedup();
         for (key, properties) in groups(&mut properties, |(key, _)| *key) {
-            let Some(directory) = self.column_directory(space, key) else {
-                continue;
-            };
-            let changed = |(_, at): &(KeyId, usize)| {
-                let change = &changes[*at];
-                let [before, after] = [change.before, change.after]
-                    .map(|record| record?.property_bytes(key).ok().flatten());
-                let value = || change.after?.property(key).ok().flatten();
-                (before != after).then(|| (local(change), value().unwrap_or_default()))
-            };
-            let what = || What::Column(space, key, block);
-            self.append(&directory, block, version, what, || {
-                properties.iter().filter_map(changed)
-            });
+            for &column in columns_of(&key) {
+                let Some(directory) = self.column_directory(space, column) else {
+                    continue;
+                };
+                let changed = |(_, at): &(KeyId, usize)| {
+                    let change = &changes[*at];
+                    let [before, after] = [change.before, change.after]
+                        .map(|record| record?.property_bytes(key).ok().flatten());
+                    let value = || column_value(&change.after?, column).ok().flatten();
+                    (before != after).then(|| (local(change), value().unwrap_or_default()))
+                };
+                let what = || What::Column(space, column, block);
+                self.append(&directory, block, version, what, || {
+                    properties.iter().filter_map(changed)
+                });
+            }
         }
     }
 }

@@ -41,6 +41,7 @@ use crate::rows::{
     AdjacencyKey, Key, VERSION_BYTES, element_key, prefix_end, read_element_key, read_from,
     read_trailing_node, rule_prefix,
 };
+use crate::timeline::columns::column_value;
 use crate::value::Value;
 
 type Result<T> = std::result::Result<T, GraphError>;
@@ -403,7 +404,7 @@ impl Scanner<'_> {
                 column.push(value);
             };
             if let [(key, _)] = deltas {
-                if let Some(value) = record.property(*key)? {
+                if let Some(value) = column_value(record, *key)? {
                     put(0, value);
                 }
                 return Ok(());
@@ -433,7 +434,7 @@ impl Scanner<'_> {
     ) -> Result<Interval<ColumnPage>> {
         let mut gathering = Gathering::new(version, recorded, self.bounds, heap_of_value);
         self.gather_records(space, block, &mut gathering, |local, record| {
-            let value = record.property(key)?;
+            let value = column_value(record, key)?;
             Ok(value.map(|value| (local as u16, value)))
         })?;
         let (entries, from, to) = gathering.finish();

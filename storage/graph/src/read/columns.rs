@@ -2,13 +2,13 @@
 //!
 //! Runs of ids of one block are copied from its page at once; ids that jump from block to block, as those of
 //! neighbours do, are read one by one from pages that are looked up once. A long run without a page is one
-//! pass over its rows. A block in which the transaction itself has written is read one by one.
+//! pass over its rows. [Exceptions](super::exceptions) are read one by one.
 
 use std::cell::LazyCell;
 use std::ops::{ControlFlow, Range};
 
 use super::elements::bounds;
-use super::{GraphRead, Result, place, record_in};
+use super::{GraphRead, Result, id_of, place, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
@@ -16,6 +16,7 @@ use crate::image::at_hand::{AtHand, Place};
 use crate::image::column::{ColumnPage, Scattered};
 use crate::image::directory::{Found, Held, Pages};
 use crate::image::scattered;
+use crate::timeline::columns::column_value;
 use crate::value::Value;
 
 /// Ids with fewer runs within one block are read run by run.
@@ -35,7 +36,7 @@ const PASS_IDS_MIN: usize = 256;
 pub(super) const ROWS_PER_MISS: usize = 128;
 
 /// The ids as a range, if they follow one another without a gap.
-fn row_of<T: Copy>(ids: &[T], id_of: impl Fn(T) -> u64) -> Option<Range<u64>> {
+fn row_of<T: Copy + Into<ElementId>>(ids: &[T]) -> Option<Range<u64>> {
     let first = id_of(*ids.first()?);
     let end = first.checked_add(ids.len() as u64)?;
     if id_of(*ids.last()?) != end - 1 {
@@ -48,7 +49,7 @@ fn row_of<T: Copy>(ids: &[T], id_of: impl Fn(T) -> u64) -> Option<Range<u64>> {
 }
 
 /// How many ids from the first on are of its block.
-fn length_of_run<T: Copy>(ids: &[T], id_of: impl Fn(T) -> u64) -> usize {
+fn length_of_run<T: Copy + Into<ElementId>>(ids: &[T]) -> usize {
     let Some(&first) = ids.first() else { return 0 };
     let block = id_of(first) / BLOCK_IDS;
     let is_of_block = |id: &T| id_of(*id) / BLOCK_IDS == block;
@@ -67,10 +68,7 @@ impl GraphRead {
     /// Replaces a column by one property of nodes, null where a node or property is absent. Runs of
     /// ids of one block are copied from its page at once.
     pub fn node_properties(&self, ids: &[NodeId], key: KeyId, out: &mut Column) -> Result<()> {
-        match row_of(ids, |id| id.0) {
-            Some(row) => self.properties_in(Space::Nodes, row, NodeId, key, out),
-            None => self.properties_in_order(Space::Nodes, ids, |id| id.0, key, out),
-        }
+        self.seen_properties(Space::Nodes, ids, key, out)
     }
 
     /// Replaces a column by one property of relationships, null where one is absent. Runs of ids of
@@ -81,23 +79,70 @@ impl GraphRead {
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
-        let space = Space::Relationships;
-        match row_of(ids, |id| id.0) {
-            Some(row) => self.properties_in(space, row, RelationshipId, key, out),
-            None => self.properties_in_order(space, ids, |id| id.0, key, out),
-        }
+        self.seen_properties(Space::Relationships, ids, key, out)
     }
 
     /// As [`node_properties`](GraphRead::node_properties), for all ids of a range.
     pub fn node_properties_in(&self, ids: Range<u64>, key: KeyId, out: &mut Column) -> Result<()> {
-        self.properties_in(Space::Nodes, ids, NodeId, key, out)
+        let (first, last) = (ids.start / BLOCK_IDS, ids.end.saturating_sub(1) / BLOCK_IDS);
+        match self.has_all_values(Space::Nodes)
+            && !self.has_late()
+            && !self.is_written_within(Space::Nodes, first, last)
+        {
+            true => self.properties_in(Space::Nodes, ids, key, out),
+            false => self.node_properties(&Vec::from_iter(ids.map(NodeId)), key, out),
+        }
     }
 
-    fn properties_in<T: Into<ElementId>>(
+    fn seen_properties<T: Copy + Into<ElementId>>(
+        &self,
+        space: Space,
+        ids: &[T],
+        key: KeyId,
+        out: &mut Column,
+    ) -> Result<()> {
+        let mut others = self.with_other_values(space, ids)?;
+        if others.is_empty() {
+            return self.stored_properties(space, ids, key, out);
+        }
+        others.sort_unstable();
+        let Some(usual) = (0..ids.len()).find(|at| others.get(*at) != Some(at)) else {
+            *out = Column::default();
+            return ids.iter().try_for_each(|id| {
+                self.property((*id).into(), key)
+                    .map(|value| out.push(value))
+            });
+        };
+        // A neighbour is read in the place of each, whose own record must not be noted.
+        let mut stored = ids.to_vec();
+        for &at in &others {
+            stored[at] = stored[at.saturating_sub(1).max(usual)];
+        }
+        self.stored_properties(space, &stored, key, out)?;
+        for at in others {
+            out.set(at, self.property(ids[at].into(), key)?);
+        }
+        Ok(())
+    }
+
+    /// Replaces a column by what some elements have in it as they are stored.
+    pub(super) fn stored_properties<T: Copy + Into<ElementId>>(
+        &self,
+        space: Space,
+        ids: &[T],
+        key: KeyId,
+        out: &mut Column,
+    ) -> Result<()> {
+        match row_of(ids) {
+            Some(row) => self.properties_in(space, row, key, out),
+            None => self.properties_in_order(space, ids, key, out),
+        }
+    }
+
+    fn properties_in(
         &self,
         space: Space,
         ids: Range<u64>,
-        make: impl Fn(u64) -> T,
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
@@ -115,7 +160,7 @@ impl GraphRead {
                     found.page.gather(locals, self.rows.0, rows, out);
                 }
                 None => {
-                    let run: Vec<ElementId> = (next..end).map(|id| make(id).into()).collect();
+                    let run: Vec<ElementId> = (next..end).map(|id| space.element(id)).collect();
                     self.without_page(&run, key, out)?;
                 }
             }
@@ -130,21 +175,20 @@ impl GraphRead {
         &self,
         space: Space,
         ids: &[T],
-        id_of: impl Fn(T) -> u64,
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
-        if let Some(column) = self.of_listed_blocks(space, ids, &id_of, key) {
+        if let Some(column) = self.of_listed_blocks(space, ids, key) {
             *out = column;
             return Ok(());
         }
         let (mut rest, mut runs) = (ids, 0);
         while !rest.is_empty() && runs < RUNS_MAX {
-            rest = &rest[length_of_run(rest, &id_of)..];
+            rest = &rest[length_of_run(rest)..];
             runs += 1;
         }
         if runs < RUNS_MAX {
-            return self.properties(space, ids, id_of, key, out);
+            return self.properties(space, ids, key, out);
         }
         let listed = self.replica.images.column_pages(space, key, self.rows);
         let numbers = ids.iter().map(|id| id_of(*id));
@@ -165,7 +209,7 @@ impl GraphRead {
         let others = match pages.iter().any(Option::is_none) {
             true => {
                 let rows = (0..ids.len()).filter(|row| pages[places[*row].0 as usize].is_none());
-                self.block_by_block(space, ids, rows.collect(), &id_of, key)?
+                self.block_by_block(space, ids, rows.collect(), key)?
             }
             false => Vec::new(),
         };
@@ -180,14 +224,13 @@ impl GraphRead {
     }
 
     /// The same where the ids lie in few blocks for their number, all of which have listed pages: the block then tells the page.
-    fn of_listed_blocks<T: Copy>(
+    fn of_listed_blocks<T: Copy + Into<ElementId>>(
         &self,
         space: Space,
         ids: &[T],
-        id_of: impl Fn(T) -> u64,
         key: KeyId,
     ) -> Option<Column> {
-        if ids.len() < IDS_PER_BLOCK_MIN * RUNS_MAX || !self.is_plain(space) {
+        if ids.len() < IDS_PER_BLOCK_MIN * RUNS_MAX {
             return None;
         }
         let numbers = ids.iter().map(|id| id_of(*id));
@@ -225,13 +268,12 @@ impl GraphRead {
         space: Space,
         ids: &[T],
         mut rows: Vec<usize>,
-        id_of: impl Fn(T) -> u64,
         key: KeyId,
     ) -> Result<Vec<Value>> {
         rows.sort_unstable_by_key(|row| id_of(ids[*row]));
         let sorted: Vec<T> = rows.iter().map(|row| ids[*row]).collect();
         let (mut column, mut values) = (Column::default(), vec![Value::Null; ids.len()]);
-        self.properties(space, &sorted, id_of, key, &mut column)?;
+        self.properties(space, &sorted, key, &mut column)?;
         for (at, row) in rows.into_iter().enumerate() {
             values[row] = column.get(at);
         }
@@ -251,7 +293,7 @@ impl GraphRead {
                 .scan_block(run[0].into(), &mut |found, record| {
                     while let Some(element) = rest.next_if(|element| *element <= found) {
                         self.note_record(element);
-                        let value = (element == found).then(|| record.property(key));
+                        let value = (element == found).then(|| column_value(record, key));
                         out.push(value.transpose()?.flatten().unwrap_or_default());
                     }
                     Ok(match rest.peek() {
@@ -261,7 +303,7 @@ impl GraphRead {
                 })?;
         }
         rest.try_for_each(|element| {
-            out.push(self.property(element, key)?);
+            out.push(self.stored_property(element, key)?);
             Ok(())
         })
     }
@@ -269,8 +311,7 @@ impl GraphRead {
     /// Whether many elements of a block are best read by a pass over the rows. If so, their page counts as missed.
     fn is_worth_a_pass<T: Copy + Into<ElementId>>(&self, run: &[T], key: KeyId) -> bool {
         let (space, id) = place(run[0].into());
-        let is_worth = self.is_plain_at(space, id)
-            && run.is_sorted_by_key(|id| -> ElementId { (*id).into() })
+        let is_worth = run.is_sorted_by_key(|id| -> ElementId { (*id).into() })
             && self
                 .replica
                 .images
@@ -284,14 +325,11 @@ impl GraphRead {
         is_worth
     }
 
-    /// The page with a property of the block of an element, if it shows what the view does.
+    /// The page with a property of the block of an element.
     fn column_page(&self, space: Space, id: u64, key: KeyId) -> Option<Found<ColumnPage>> {
-        let page = || {
-            self.replica
-                .images
-                .column(space, key, id / BLOCK_IDS, self.rows)
-        };
-        self.is_plain_at(space, id).then(page).flatten()
+        self.replica
+            .images
+            .column(space, key, id / BLOCK_IDS, self.rows)
     }
 
     /// The same among those that are listed for a batch.
@@ -303,16 +341,13 @@ impl GraphRead {
         id: u64,
         key: KeyId,
     ) -> Option<Held<'p, ColumnPage>> {
-        let (block, images) = (id / BLOCK_IDS, &self.replica.images);
-        let page = || listed.get(block, || images.column(space, key, block, self.rows));
-        self.is_plain_at(space, id).then(page).flatten()
+        listed.get(id / BLOCK_IDS, || self.column_page(space, id, key))
     }
 
     fn properties<T: Copy + Into<ElementId>>(
         &self,
         space: Space,
         mut ids: &[T],
-        id_of: impl Fn(T) -> u64,
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
@@ -320,7 +355,7 @@ impl GraphRead {
         let rows = ids.len();
         let listed = self.replica.images.column_pages(space, key, self.rows);
         while let Some(&first) = ids.first() {
-            let (run, rest) = ids.split_at(length_of_run(ids, &id_of));
+            let (run, rest) = ids.split_at(length_of_run(ids));
             ids = rest;
             let Some(page) = self.page_among(&listed, space, id_of(first), key) else {
                 self.without_page(run, key, out)?;
@@ -328,7 +363,7 @@ impl GraphRead {
             };
             self.note_ids(record_in(space), run.iter().map(|id| id_of(*id)));
             let version = self.rows.0;
-            match row_of(run, &id_of).is_some() {
+            match row_of(run).is_some() {
                 true => {
                     let local = (id_of(first) % BLOCK_IDS) as usize;
                     page.gather(local..local + run.len(), version, rows, out);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::exceptions::Exceptions;
 use super::{GraphRead, Result, ends_of, not_a_relationship, place};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::{ElementState, Record, RecordRef};
@@ -13,6 +14,7 @@ use crate::provenance::{PROVENANCE_KEY, Provenance};
 use crate::replica::Replica;
 use crate::rows::closed::SetRange;
 use crate::rows::label_prefix;
+use crate::timeline::columns::column_value;
 use crate::timeline::shown;
 use crate::value::Value;
 
@@ -264,17 +266,24 @@ impl GraphRead {
                 .seen_or_recorded(element, state)?
                 .and_then(|state| state.property(key).cloned())
                 .unwrap_or_default()),
-            Seen::AsStored => {
-                self.note_record(element);
-                let (space, id) = place(element);
-                let images = &self.replica.images;
-                if let Some(found) = images.column(space, key, id / BLOCK_IDS, self.rows) {
-                    return Ok(found.page.value(id % BLOCK_IDS, self.rows.0));
-                }
-                let value = self.record(element, |record| Ok(record.property(key)?))?;
-                Ok(value.flatten().unwrap_or_default())
-            }
+            Seen::AsStored => self.stored_property(element, key),
         }
+    }
+
+    /// The same as it is stored.
+    #[inline]
+    pub(super) fn stored_property(&self, element: ElementId, key: KeyId) -> Result<Value> {
+        self.note_record(element);
+        let (space, id) = place(element);
+        if let Some(found) = self
+            .replica
+            .images
+            .column(space, key, id / BLOCK_IDS, self.rows)
+        {
+            return Ok(found.page.value(id % BLOCK_IDS, self.rows.0));
+        }
+        let value = self.record(element, |record| Ok(column_value(record, key)?))?;
+        Ok(value.flatten().unwrap_or_default())
     }
 
     /// Where the state of an element comes from that the view's rows have, if whoever wrote it said so; for one that the
@@ -318,12 +327,13 @@ impl GraphRead {
     /// Whether all of some nodes are known at a glance to have a label: so have all ids from the least to the greatest.
     #[must_use]
     pub fn are_within_label(&self, ids: &[NodeId], label: LabelId) -> bool {
-        let is_shown = self.is_plain(Space::Nodes);
-        let page = is_shown.then(|| self.replica.images.label(label, self.rows));
-        let are_within = page.flatten().is_some_and(|found| {
+        let page = self.replica.images.label(label, self.rows);
+        let are_within = page.is_some_and(|found| {
             let (first, last) = bounds(ids.iter().map(|id| id.0));
             first <= last && found.page.covers(NodeId(first), NodeId(last))
-        });
+        }) && self
+            .exceptions(Space::Nodes, ids)
+            .is_ok_and(|found| found.is_empty());
         if are_within {
             self.note_ids(IdFact::HasLabel(label), ids.iter().map(|id| id.0));
         }
@@ -333,19 +343,22 @@ impl GraphRead {
     /// Takes `has` back for each of some nodes that does not exist or has no such label; asks only
     /// about those that have it.
     pub fn have_label(&self, ids: &[NodeId], label: LabelId, has: &mut [bool]) -> Result<()> {
-        let page = match self.is_plain(Space::Nodes) {
-            true => self.replica.images.label(label, self.rows),
-            false => None,
+        let Some(found) = self.replica.images.label(label, self.rows) else {
+            for (id, has) in ids.iter().zip(has).filter(|(_, has)| **has) {
+                *has = self.has_label(*id, label)?;
+            }
+            return Ok(());
         };
-        if page.is_some() {
-            let asked = ids.iter().zip(&*has).filter(|(_, has)| **has);
-            self.note_ids(IdFact::HasLabel(label), asked.map(|(id, _)| id.0));
+        let Exceptions { absent, mut unsure } = self.exceptions(Space::Nodes, ids)?;
+        absent.into_iter().for_each(|at| has[at] = false);
+        unsure.retain(|at| std::mem::take(&mut has[*at]));
+        let asked = ids.iter().zip(&*has).filter(|(_, has)| **has);
+        self.note_ids(IdFact::HasLabel(label), asked.map(|(id, _)| id.0));
+        for (id, has) in ids.iter().zip(&mut *has).filter(|(_, has)| **has) {
+            *has = found.page.contains(*id, self.rows.0);
         }
-        for (id, has) in ids.iter().zip(has).filter(|(_, has)| **has) {
-            *has = match &page {
-                Some(found) => found.page.contains(*id, self.rows.0),
-                None => self.has_label(*id, label)?,
-            };
+        for at in unsure {
+            has[at] = self.has_label(ids[at], label)?;
         }
         Ok(())
     }
@@ -373,11 +386,11 @@ impl GraphRead {
     pub fn types_of(&self, ids: &[RelationshipId]) -> Result<Option<Vec<TypeId>>> {
         let mut types = Vec::with_capacity(ids.len());
         for run in ids.chunk_by(|id, next| id.0 / BLOCK_IDS == next.0 / BLOCK_IDS) {
-            let page = || self.replica.images.ends(run[0].0 / BLOCK_IDS, self.rows);
-            let page = self
-                .is_plain_at(Space::Relationships, run[0].0)
-                .then(page)
-                .flatten();
+            let block = run[0].0 / BLOCK_IDS;
+            let page = || self.replica.images.ends(block, self.rows);
+            let is_as_stored =
+                !self.has_late() && !self.is_written_within(Space::Relationships, block, block);
+            let page = is_as_stored.then(page).flatten();
             if page.is_some() {
                 self.note_ids(IdFact::RelationshipRecord, run.iter().map(|id| id.0));
             }

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use super::columns::ROWS_PER_MISS;
 use super::valid::Caught;
-use super::{GraphRead, Result, ends_of, not_a_relationship, place, proceed};
+use super::{GraphRead, Result, ends_of, keep_taken, not_a_relationship, place, proceed};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::ElementState;
 use crate::footprint::fact;
@@ -16,6 +16,9 @@ use crate::kv::Family;
 use crate::overlay::Seen;
 use crate::rows::closed::SetRange;
 use crate::rows::{Key, label_prefix, prefix_end, read_trailing_node};
+
+/// So many nodes of a label are judged at a time, at least, where some may not count.
+const FILLED_MIN: usize = 32;
 
 /// A relationship as a scan gives it: id, type, start, end.
 pub type RelationshipRow = (RelationshipId, TypeId, NodeId, NodeId);
@@ -157,11 +160,25 @@ impl GraphRead {
         let mut base = Batch::new(limit);
         let is_labelled = |state: &ElementState| state.labels().contains(&label);
         if let Some(found) = self.replica.images.label(label, self.rows) {
-            let mut caught = Caught::default();
-            found.page.scan(first, self.rows.0, |id| {
-                !caught.ok(self.is_scanned(id.into(), is_labelled)) || base.push(id)
-            });
-            caught.end()?;
+            let (mut next, mut ids) = (Some(first), Vec::new());
+            while let Some(from) = next {
+                let has_more = found.page.fill(
+                    from,
+                    limit.clamp(FILLED_MIN, BLOCK_IDS as usize) + 1,
+                    self.rows.0,
+                    &mut ids,
+                );
+                next = ids
+                    .last()
+                    .filter(|_| has_more)
+                    .map(|last| NodeId(last.0 + 1));
+                if let Some(taken) = self.are_scanned(Space::Nodes, &ids, is_labelled)? {
+                    keep_taken(&mut ids, &taken);
+                }
+                if !ids.drain(..).all(|id| base.push(id)) {
+                    break;
+                }
+            }
         } else {
             self.stored().scan_set(&set, &lower, None, &mut |rest| {
                 let id = read_trailing_node(rest)?;
@@ -211,7 +228,7 @@ impl GraphRead {
         cursor: &mut ScanCursor,
         limit: usize,
     ) -> Option<Range<u64>> {
-        if cursor.done || !self.is_plain(Space::Nodes) {
+        if cursor.done || self.has_late() {
             return None;
         }
         let found = self.replica.images.label(label, self.rows)?;
@@ -219,7 +236,12 @@ impl GraphRead {
         let (whole, is_cut) = found.page.run(first, limit.max(1), self.rows.0)?;
         // Within one block a property is one array, with one dictionary.
         let run = whole.start..whole.end.min((whole.start / BLOCK_IDS + 1) * BLOCK_IDS);
-        let is_cut = is_cut || run != whole;
+        if self.is_timed_at(Space::Nodes, run.start)
+            || self.is_written_within(Space::Nodes, first.0 / BLOCK_IDS, run.start / BLOCK_IDS)
+        {
+            return None;
+        }
+        let is_cut = is_cut || run != whole || self.written_in(Space::Nodes).is_some();
         let set = SetRange::new(Family::Index, label_prefix(label));
         let lower = cursor.next_key();
         cursor.advance(Some(&(run.end - 1).to_be_bytes()), !is_cut);

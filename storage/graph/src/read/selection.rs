@@ -1,16 +1,16 @@
 //! Scans with conditions, a block at a time: the arrays of the pages are compared, and only what is left gets an id.
 //!
-//! That takes the pages of the block, no own writes in it, and a view that has no stated times to ask. Where these
+//! That takes the pages of the block, no own writes in it, and no stated times but single periods. Where these
 //! give nothing, the usual [scans](super::scans) go on with the same cursor.
 
 use smallvec::SmallVec;
 
-use super::{GraphRead, ScanCursor, record_in};
+use super::{GraphRead, ScanCursor, id_of, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::IntegerSum;
 use crate::condition::Condition;
 use crate::footprint::fact;
-use crate::ids::{KeyId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::image::directory::Found;
 use crate::image::ends::EndsPage;
 use crate::image::mask::Mask;
@@ -74,7 +74,7 @@ impl GraphRead {
         conditions: &[Condition],
         cursor: &mut ScanCursor,
     ) -> Option<Selection> {
-        if !self.reads_whole_blocks(Space::Nodes, cursor) {
+        if !self.reads_whole_blocks(cursor) {
             return None;
         }
         let found = self.replica.images.label(label, self.rows)?;
@@ -87,7 +87,7 @@ impl GraphRead {
         self.note_range(|| (row(first), row(NodeId((block + 1) * BLOCK_IDS))));
         let all = Selection {
             block,
-            mask,
+            mask: self.holding(Space::Nodes, block, NodeId, mask)?,
             tested: SmallVec::new(),
             ends: None,
         };
@@ -124,7 +124,7 @@ impl GraphRead {
         types: &[TypeId],
         cursor: &ScanCursor,
     ) -> Option<Selection> {
-        if !self.reads_whole_blocks(Space::Relationships, cursor) {
+        if !self.reads_whole_blocks(cursor) {
             return None;
         }
         let first = cursor.next_id();
@@ -139,14 +139,42 @@ impl GraphRead {
         let local = first.saturating_sub(block * BLOCK_IDS);
         Some(Selection {
             block,
-            mask: found.page.mask(local, types, self.rows.0),
+            mask: self.holding(
+                Space::Relationships,
+                block,
+                RelationshipId,
+                found.page.mask(local, types, self.rows.0),
+            )?,
             tested: SmallVec::new(),
             ends: Some((found, self.rows.0)),
         })
     }
 
-    fn reads_whole_blocks(&self, space: Space, cursor: &ScanCursor) -> bool {
-        !cursor.is_done() && self.is_without_times(space)
+    fn reads_whole_blocks(&self, cursor: &ScanCursor) -> bool {
+        !cursor.is_done() && !self.has_late()
+    }
+
+    /// Those among some elements of a block that hold; `None` unless their periods say so.
+    #[inline]
+    fn holding<T: Copy + Into<ElementId>>(
+        &self,
+        space: Space,
+        block: u64,
+        id: impl Fn(u64) -> T,
+        mut mask: Mask,
+    ) -> Option<Mask> {
+        let first = block * BLOCK_IDS;
+        if !self.is_timed_at(space, first) {
+            return Some(mask);
+        }
+        let mut ids = Vec::new();
+        mask.extend(usize::MAX, |local| id(first + local as u64), &mut ids);
+        // The usual scan comes to an error again, and reports it.
+        let exceptions = self.exceptions(space, &ids).ok()?;
+        for at in exceptions.absent {
+            mask.set((id_of(ids[at]) - first) as usize, false);
+        }
+        exceptions.unsure.is_empty().then_some(mask)
     }
 
     fn note_records(&self, space: Space, selection: &Selection) {

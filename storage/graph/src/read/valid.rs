@@ -171,13 +171,19 @@ impl GraphRead {
         moment.is_none_or(|moment| moment.late.is_none() && moment.stated.is_without(space))
     }
 
-    /// Whether one block of elements is plain: that of `id`.
-    pub(super) fn is_plain_at(&self, space: Space, id: u64) -> bool {
-        !self.is_written_within(space, id / BLOCK_IDS, id / BLOCK_IDS)
-            && self
-                .moment
-                .as_ref()
-                .is_none_or(|moment| moment.late.is_none() && !moment.stated.has(space, id))
+    /// Where times were stated, and the instant of the view, if any were for elements of a space.
+    pub(super) fn stated_in(&self, space: Space) -> Option<(&Stated, SystemTime)> {
+        let moment = self
+            .moment
+            .as_ref()
+            .filter(|moment| !moment.stated.is_without(space))?;
+        Some((&moment.stated, moment.instant))
+    }
+
+    /// Whether times were stated in the block of an id.
+    pub(super) fn is_timed_at(&self, space: Space, id: u64) -> bool {
+        self.stated_in(space)
+            .is_some_and(|(stated, _)| stated.has(space, id))
     }
 
     /// Whether the values of elements in index pages are all there are.

@@ -1,0 +1,61 @@
+//! Two columns that say when elements are as their records have them, so that many are judged without a look at a timeline.
+//!
+//! They have keys, and so pages, like properties. No record has these keys: the values follow from what is *ahead* in its timeline.
+
+use super::{Period, Said, TIMELINE_KEY, read_kind, read_steps};
+use crate::encoding::DecodeError;
+use crate::encoding::record::RecordRef;
+use crate::encoding::varint::Reader;
+use crate::ids::KeyId;
+use crate::value::Value;
+
+/// The first and the last instant of the one period in which an element holds. Both are null if it always does.
+pub(crate) const PERIOD_KEYS: [KeyId; 2] = [KeyId(u32::MAX - 3), KeyId(u32::MAX - 2)];
+
+/// What they have if it never holds.
+const NEVER: [i64; 2] = [1, 0];
+
+/// What they have if it holds in several periods, or with other properties.
+pub(crate) const IRREGULAR: [i64; 2] = [2, 0];
+
+/// The value that a record has in the column of a key.
+pub(crate) fn column_value(
+    record: &RecordRef<'_>,
+    key: KeyId,
+) -> Result<Option<Value>, DecodeError> {
+    let Some(bound) = PERIOD_KEYS.iter().position(|own| *own == key) else {
+        return record.property(key);
+    };
+    let Some(Value::Bytes(timeline)) = record.property(TIMELINE_KEY)? else {
+        return Ok(None);
+    };
+    Ok(bounds(&timeline)?.map(|bounds| Value::Int(bounds[bound])))
+}
+
+/// The keys of the columns that a property of a record goes into.
+pub(crate) fn columns_of(key: &KeyId) -> &[KeyId] {
+    match *key {
+        TIMELINE_KEY => &PERIOD_KEYS,
+        _ => std::slice::from_ref(key),
+    }
+}
+
+fn bounds(timeline: &[u8]) -> Result<Option<[i64; 2]>, DecodeError> {
+    let mut reader = Reader::new(timeline);
+    read_kind(&mut reader)?;
+    let ahead = read_steps(&mut reader, |said| match said {
+        Said::Absent => None,
+        said => Some(matches!(said, Said::OfRecord)),
+    })?;
+    let mut held = ahead
+        .pieces()
+        .filter_map(|(period, is_as_recorded)| Some((period, (*is_as_recorded)?)));
+    Ok(match (held.next(), held.next()) {
+        (None, _) => Some(NEVER),
+        (Some((Period::ALWAYS, true)), _) => None,
+        (Some((Period { from, to }, true)), None) => {
+            Some([from.0, to.map_or(i64::MAX, |to| to.0 - 1)])
+        }
+        _ => Some(IRREGULAR),
+    })
+}
