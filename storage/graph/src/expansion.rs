@@ -9,10 +9,7 @@ use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
 use crate::image::adjacency::{AdjacencyPage, FETCHED_TOGETHER};
 use crate::image::at_hand::AtHand;
 use crate::image::directory::Pages;
-use crate::read::GraphRead;
-
-/// Counting so many relationships takes far longer than remembering their number.
-const HUB_DEGREE_MIN: u64 = 256;
+use crate::read::{GraphRead, keep_taken};
 
 /// What [`GraphRead::expand_batch`] finds: one entry for each relationship.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,63 +54,9 @@ impl Expansion {
 }
 
 impl GraphRead {
-    /// Appends the number of relationships of each node, counted as
-    /// [`degree`](GraphRead::degree) does.
-    pub fn degrees(
-        &self,
-        nodes: &[NodeId],
-        direction: Option<Direction>,
-        types: &[TypeId],
-        out: &mut Vec<u64>,
-    ) -> Result<(), GraphError> {
-        let mut page = None;
-        let mut page_block = None;
-        // Where relationships are passed one by one, a node that has many is counted once.
-        let mut hubs = std::collections::BTreeMap::new();
-        // Nodes that follow one another in a block are counted at once.
-        let follows = |node: &NodeId, next: &NodeId| {
-            node.0.wrapping_add(1) == next.0 && !next.0.is_multiple_of(BLOCK_IDS)
-        };
-        for run in nodes.chunk_by(follows) {
-            let block = run[0].0 / BLOCK_IDS;
-            if page_block != Some(block) {
-                page_block = Some(block);
-                let direction = direction.filter(|_| self.is_plain(Space::Relationships));
-                page = direction.and_then(|of| {
-                    self.images()
-                        .adjacency_of_block(run[0], of, run.len(), self.rows)
-                });
-            }
-            let (Some(found), Some(direction)) = (&page, direction) else {
-                for node in run {
-                    let degree = match hubs.get(node) {
-                        Some(degree) => *degree,
-                        None => self.degree(*node, direction, types)?,
-                    };
-                    if degree >= HUB_DEGREE_MIN {
-                        hubs.insert(*node, degree);
-                    }
-                    out.push(degree);
-                }
-                continue;
-            };
-            if self.notes_reads() {
-                for node in run {
-                    self.note_adjacency(*node, direction, types, None);
-                }
-            }
-            let (known, local) = (out.len(), run[0].0 % BLOCK_IDS);
-            out.resize(known + run.len(), 0);
-            let counts = &mut out[known..];
-            let versions = found.from.0..=self.rows.0;
-            found.page.count(local, types, versions, counts);
-        }
-        Ok(())
-    }
-
     /// Appends the relationships of some nodes, node after node, each node's in the order of
-    /// [`expand`](GraphRead::expand). Stops after the node with which `out` has `limit` entries or
-    /// more; returns how many nodes were done. At least one is.
+    /// [`expand`](GraphRead::expand). Stops after the node with which `out` would have `limit` entries or
+    /// more, if all that are stored counted; returns how many nodes were done. At least one is.
     pub fn expand_batch(
         &self,
         nodes: &[NodeId],
@@ -123,7 +66,35 @@ impl GraphRead {
         limit: usize,
         out: &mut Expansion,
     ) -> Result<usize, GraphError> {
-        let plain = direction.filter(|_| self.is_plain(Space::Relationships));
+        if direction.is_none() || self.has_late() || self.hides_no_relationship() {
+            return self.append_lists(nodes, direction, types, with_relationships, limit, out);
+        }
+        let known = out.relationships.len();
+        let done = self.append_lists(nodes, direction, types, true, limit, out)?;
+        if let Some(taken) =
+            self.are_scanned(Space::Relationships, &out.relationships[known..], |_| true)?
+        {
+            keep_taken(&mut out.rows, &taken);
+            keep_taken(&mut out.neighbours, &taken);
+            keep_taken(&mut out.relationships, &taken);
+        }
+        if !with_relationships {
+            out.relationships.truncate(known);
+        }
+        Ok(done)
+    }
+
+    /// The same, but a list that is copied from a page has what the view hides, too.
+    fn append_lists(
+        &self,
+        nodes: &[NodeId],
+        direction: Option<Direction>,
+        types: &[TypeId],
+        with_relationships: bool,
+        limit: usize,
+        out: &mut Expansion,
+    ) -> Result<usize, GraphError> {
+        let plain = direction.filter(|_| !self.has_late());
         let listed = plain.map_or_else(Pages::none, |of| {
             self.images().adjacency_pages(of, self.rows)
         });
@@ -149,13 +120,15 @@ impl GraphRead {
             AdjacencyPage::fetch(found, types, with_relationships);
             for (node, page) in pages {
                 match page.zip(plain) {
-                    Some((page, direction)) => {
+                    Some((page, direction))
+                        if !self.has_created_at(node, direction, types, None) =>
+                    {
                         self.note_adjacency(node, direction, types, None);
                         let ids = with_relationships.then_some(&mut out.relationships);
                         let (local, version) = (node.0 % BLOCK_IDS, self.rows.0);
                         page.append(local, types, version, &mut out.neighbours, ids);
                     }
-                    None => self.expand(node, direction, types, |neighbour, id, _| {
+                    _ => self.expand(node, direction, types, |neighbour, id, _| {
                         out.neighbours.push(neighbour);
                         if with_relationships {
                             out.relationships.push(id);

@@ -143,6 +143,8 @@ pub(crate) struct Overlay {
     ids: [BTreeMap<u64, u64>; 2],
     /// The adjacency rows of relationships created, from when they are first asked for: most transactions never do.
     adjacency: OnceLock<BTreeSet<AdjacencyKey>>,
+    /// Whether a stored relationship was deleted or given times, so that a row of one may not count.
+    pub hides_relationships: bool,
     /// Nodes that got a label at some time.
     pub labels: BTreeSet<(LabelId, NodeId)>,
     /// Property rows that came to be at some time.
@@ -318,6 +320,9 @@ impl Overlay {
         let Some(written) = self.elements.get_mut(&element) else {
             return;
         };
+        self.hides_relationships |= space == Space::Relationships
+            && written.base.is_some()
+            && own.state.as_ref().is_none_or(|state| state.has_timeline());
         // A state nobody can see any more need not be kept; the new one is noted in its place.
         match written.states.as_mut_slice() {
             [.., last] if last.sequence == sequence && last.noted >= self.marked => {

@@ -13,6 +13,7 @@
 mod churn;
 mod columns;
 mod counts;
+mod degrees;
 mod elements;
 mod exceptions;
 mod expands;

@@ -2,14 +2,14 @@
 
 use std::ops::ControlFlow;
 
-use super::valid::{Caught, adjacency_set};
+use smallvec::SmallVec;
+
+use super::valid::adjacency_set;
 use super::{GraphRead, Result};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
 use crate::footprint::{IdFact, fact};
-use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
-use crate::image::adjacency::AdjacencyPage;
-use crate::image::directory::Found;
+use crate::ids::{Direction, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::Family;
 use crate::overlay::Seen;
 use crate::rows::closed::SetRange;
@@ -17,6 +17,9 @@ use crate::rows::{
     AdjacencyKey, Key, adjacency_prefix, adjacency_type_prefix, prefix_end, read_from,
 };
 use crate::stored::closed_types;
+
+/// Is given type, neighbour and relationship.
+type Visit<'v> = &'v mut dyn FnMut(TypeId, NodeId, RelationshipId);
 
 impl GraphRead {
     /// Calls `f` with neighbour, relationship and type for each relationship of a node, in order
@@ -52,9 +55,12 @@ impl GraphRead {
         other: Option<NodeId>,
         mut f: impl FnMut(NodeId, RelationshipId, TypeId),
     ) -> Result<()> {
+        let is_plain = |direction| {
+            self.hides_no_relationship() && !self.has_created_at(node, direction, types, other)
+        };
         // A page gives one direction in order, so nothing need be collected and sorted.
         if let Some(direction) = direction
-            && self.is_plain(Space::Relationships)
+            && is_plain(direction)
             && let Some(page) = self.replica.images.adjacency(node, direction, self.rows)
         {
             self.note_adjacency(node, direction, types, other);
@@ -65,9 +71,9 @@ impl GraphRead {
                 });
             return Ok(());
         }
-        let mut found = smallvec::SmallVec::<[(TypeId, NodeId, RelationshipId); 32]>::new();
+        let mut found = SmallVec::<[(TypeId, NodeId, RelationshipId); 32]>::new();
         if direction.is_none()
-            && self.is_plain(Space::Relationships)
+            && Direction::ALL.into_iter().all(is_plain)
             && let [Some(first), Some(second)] = Direction::ALL
                 .map(|direction| self.replica.images.adjacency(node, direction, self.rows))
         {
@@ -121,44 +127,35 @@ impl GraphRead {
         Ok(())
     }
 
-    /// The number of relationships of a node, counted as [`expand`](GraphRead::expand) would.
-    pub fn degree(
+    /// Whether every stored relationship counts, and no other does but those that the transaction has created.
+    #[inline]
+    pub(crate) fn hides_no_relationship(&self) -> bool {
+        // Earlier rows may have one that the transaction takes for new.
+        let own = self.written_in(Space::Relationships);
+        self.is_without_times(Space::Relationships)
+            && own.is_none_or(|own| {
+                self.rows == self.version && own.with(|overlay, _| !overlay.hides_relationships)
+            })
+    }
+
+    /// Whether the view may see such a relationship that its transaction has created.
+    #[inline]
+    pub(crate) fn has_created_at(
         &self,
         node: NodeId,
-        direction: Option<Direction>,
+        direction: Direction,
         types: &[TypeId],
-    ) -> Result<u64> {
-        if let Some(direction) = direction
-            && self.is_plain(Space::Relationships)
-            && let Some(page) = self.replica.images.adjacency(node, direction, self.rows)
-        {
-            self.note_adjacency(node, direction, types, None);
-            let (local, mut count) = (node.0 % BLOCK_IDS, [0]);
-            let versions = page.from.0..=self.rows.0;
-            page.page.count(local, types, versions, &mut count);
-            return Ok(count[0]);
-        }
-        let mut count = 0;
-        let mut add = |_: TypeId, _: NodeId, _: RelationshipId| count += 1;
-        match direction {
-            Some(direction) => self.adjacency(node, direction, types, None, &mut add)?,
-            None => {
-                self.adjacency(node, Direction::Outgoing, types, None, &mut add)?;
-                // Loops have been counted with the outgoing ones.
-                self.adjacency(
-                    node,
-                    Direction::Incoming,
-                    types,
-                    None,
-                    &mut |t, other, id| {
-                        if other != node {
-                            add(t, other, id);
-                        }
-                    },
-                )?;
-            }
-        }
-        Ok(count)
+        other: Option<NodeId>,
+    ) -> bool {
+        let own = self.written_in(Space::Relationships);
+        own.is_some_and(|own| {
+            own.with(|overlay, _| {
+                overlay
+                    .adjacency(node, direction, types, other)
+                    .next()
+                    .is_some()
+            })
+        })
     }
 
     /// Notes that the adjacency of a node was read.
@@ -189,46 +186,56 @@ impl GraphRead {
     }
 
     /// Visits the adjacency of a node in one direction, in no particular order.
-    fn adjacency(
+    pub(super) fn adjacency(
         &self,
         node: NodeId,
         direction: Direction,
         types: &[TypeId],
         other: Option<NodeId>,
-        f: &mut impl FnMut(TypeId, NodeId, RelationshipId),
+        f: Visit<'_>,
     ) -> Result<()> {
-        let page = self.replica.images.adjacency(node, direction, self.rows);
         self.note_adjacency(node, direction, types, other);
-        match page {
-            Some(found) if self.is_plain(Space::Relationships) => {
-                found
-                    .page
-                    .visit(node.0 % BLOCK_IDS, types, other, self.rows.0, f);
-                Ok(())
+        if self.hides_no_relationship() {
+            self.stored_adjacency(node, direction, types, other, f)?;
+        } else {
+            let (mut ends, mut ids) = (SmallVec::<[_; 32]>::new(), SmallVec::<[_; 32]>::new());
+            self.stored_adjacency(
+                node,
+                direction,
+                types,
+                other,
+                &mut |type_id, neighbour, id| {
+                    ends.push((type_id, neighbour));
+                    ids.push(id);
+                },
+            )?;
+            let taken = self.are_scanned(Space::Relationships, &ids, |_| true)?;
+            for at in (0..ids.len()).filter(|at| taken.as_ref().is_none_or(|taken| taken[*at])) {
+                f(ends[at].0, ends[at].1, ids[at]);
             }
-            page => self.adjacency_as_seen(page, node, direction, types, other, f),
         }
+        self.own_adjacency(node, direction, types, other, f);
+        self.late_adjacency(node, direction, types, other, f)
     }
 
-    /// The same from its page or from rows, where own writes or stated times may count.
-    fn adjacency_as_seen(
+    /// Visits those that are stored, from their page or from rows.
+    fn stored_adjacency(
         &self,
-        page: Option<Found<AdjacencyPage>>,
         node: NodeId,
         direction: Direction,
         types: &[TypeId],
         other: Option<NodeId>,
-        f: &mut dyn FnMut(TypeId, NodeId, RelationshipId),
+        f: Visit<'_>,
     ) -> Result<()> {
-        let mut caught = Caught::default();
-        let mut visit = |type_id: TypeId, neighbour: NodeId, id: RelationshipId| {
-            if other.is_none_or(|other| other == neighbour)
-                && caught.ok(self.is_scanned(id.into(), |_| true))
-            {
+        if self.rows == Version(0) {
+            return Ok(());
+        }
+        let mut visit = |type_id, neighbour, id| {
+            if other.is_none_or(|other| other == neighbour) {
                 f(type_id, neighbour, id);
             }
         };
-        if let Some(found) = page {
+        if let Some(found) = self.replica.images.adjacency(node, direction, self.rows) {
             let local = node.0 % BLOCK_IDS;
             found.page.visit(local, types, other, self.rows.0, visit);
         } else if types.is_empty() {
@@ -242,8 +249,19 @@ impl GraphRead {
                 }
             }
         }
-        caught.end()?;
-        if let Some(own) = self.written() {
+        Ok(())
+    }
+
+    /// Visits those that the transaction has created.
+    pub(super) fn own_adjacency(
+        &self,
+        node: NodeId,
+        direction: Direction,
+        types: &[TypeId],
+        other: Option<NodeId>,
+        f: Visit<'_>,
+    ) {
+        if let Some(own) = self.written_in(Space::Relationships) {
             own.with(|overlay, below| {
                 for row in overlay.adjacency(node, direction, types, other) {
                     if let Seen::Own(state) = overlay.see(row.relationship.into(), below)
@@ -254,7 +272,6 @@ impl GraphRead {
                 }
             });
         }
-        self.late_adjacency(node, direction, types, other, f)
     }
 
     /// Visits the relationships of a node that were told of later.
@@ -264,7 +281,7 @@ impl GraphRead {
         direction: Direction,
         types: &[TypeId],
         other: Option<NodeId>,
-        f: &mut dyn FnMut(TypeId, NodeId, RelationshipId),
+        f: Visit<'_>,
     ) -> Result<()> {
         if !self.has_late() {
             return Ok(());

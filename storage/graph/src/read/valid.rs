@@ -294,7 +294,7 @@ impl GraphRead {
     }
 
     /// Whether something was said of the view's instant, or others before its rows' end, after them.
-    pub(super) fn has_late(&self) -> bool {
+    pub(crate) fn has_late(&self) -> bool {
         self.late().is_some()
     }
 

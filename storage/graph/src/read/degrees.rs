@@ -1,0 +1,212 @@
+//! How many relationships nodes have. Where all stored ones count, pages tell without a look at them.
+
+use std::collections::BTreeMap;
+
+use smallvec::{SmallVec, smallvec};
+
+use super::{GraphRead, Result};
+use crate::blocks::BLOCK_IDS;
+use crate::expansion::Expansion;
+use crate::ids::{Direction, NodeId, TypeId};
+use crate::image::adjacency::AdjacencyPage;
+use crate::image::directory::Found;
+
+/// Counting so many relationships takes far longer than remembering their number.
+const HUB_DEGREE_MIN: u64 = 256;
+
+/// About so many relationships are listed at a time, where they have to be.
+const LISTED_TOGETHER: usize = 4_096;
+
+/// The relationships of one direction that are counted.
+#[derive(Clone, Copy)]
+struct Counted<'t> {
+    direction: Direction,
+    types: &'t [TypeId],
+    with_loops: bool,
+}
+
+impl<'t> Counted<'t> {
+    /// The parts of a degree. Where both directions count, loops are among the outgoing ones.
+    fn parts(direction: Option<Direction>, types: &'t [TypeId]) -> (Self, Option<Self>) {
+        let part = |direction, with_loops| Self {
+            direction,
+            types,
+            with_loops,
+        };
+        (
+            part(direction.unwrap_or(Direction::Outgoing), true),
+            direction
+                .is_none()
+                .then(|| part(Direction::Incoming, false)),
+        )
+    }
+}
+
+impl GraphRead {
+    /// The number of relationships of a node, counted as [`expand`](GraphRead::expand) would.
+    pub fn degree(
+        &self,
+        node: NodeId,
+        direction: Option<Direction>,
+        types: &[TypeId],
+    ) -> Result<u64> {
+        let (first, second) = Counted::parts(direction, types);
+        Ok(self.count_at(node, first)?
+            + second.map_or(Ok(0), |second| self.count_at(node, second))?)
+    }
+
+    /// Appends that of each of some nodes.
+    pub fn degrees(
+        &self,
+        nodes: &[NodeId],
+        direction: Option<Direction>,
+        types: &[TypeId],
+        out: &mut Vec<u64>,
+    ) -> Result<()> {
+        let ((first, second), known) = (Counted::parts(direction, types), out.len());
+        out.resize(known + nodes.len(), 0);
+        self.count_at_each(nodes, first, &mut out[known..])?;
+        if let Some(second) = second {
+            let mut more: SmallVec<[u64; 8]> = smallvec![0; nodes.len()];
+            self.count_at_each(nodes, second, &mut more)?;
+            out[known..]
+                .iter_mut()
+                .zip(more)
+                .for_each(|(count, more)| *count += more);
+        }
+        Ok(())
+    }
+
+    fn count_at(&self, node: NodeId, counted: Counted<'_>) -> Result<u64> {
+        let (page, mut count) = (
+            || self.images().adjacency(node, counted.direction, self.rows),
+            [0],
+        );
+        match self.hides_no_relationship().then(page).flatten() {
+            Some(found) => self.count_by_page(&found, &[node], counted, &mut count),
+            None => self.adjacency(
+                node,
+                counted.direction,
+                counted.types,
+                None,
+                &mut |_, other, _| count[0] += u64::from(counted.with_loops || other != node),
+            )?,
+        }
+        Ok(count[0])
+    }
+
+    /// Fills in counts that are zero.
+    fn count_at_each(
+        &self,
+        nodes: &[NodeId],
+        counted: Counted<'_>,
+        counts: &mut [u64],
+    ) -> Result<()> {
+        let are_all_shown = self.hides_no_relationship();
+        let (mut page, mut page_block, mut done) = (None, None, 0);
+        // Where relationships are passed one by one, a node that has many is counted once.
+        let mut hubs = BTreeMap::new();
+        // Nodes that follow one another in a block are counted at once.
+        let follows = |node: &NodeId, next: &NodeId| {
+            node.0.wrapping_add(1) == next.0 && !next.0.is_multiple_of(BLOCK_IDS)
+        };
+        for run in nodes.chunk_by(follows) {
+            let (block, counts) = (run[0].0 / BLOCK_IDS, &mut counts[done..done + run.len()]);
+            done += run.len();
+            if are_all_shown && page_block.replace(block) != Some(block) {
+                page = self.images().adjacency_of_block(
+                    run[0],
+                    counted.direction,
+                    run.len(),
+                    self.rows,
+                );
+            }
+            if let Some(found) = &page {
+                self.count_by_page(found, run, counted, counts);
+                continue;
+            }
+            if are_all_shown || hubs.range(run[0]..=run[run.len() - 1]).next().is_some() {
+                for (node, count) in run.iter().zip(&mut *counts) {
+                    *count = hubs
+                        .get(node)
+                        .copied()
+                        .map_or_else(|| self.count_at(*node, counted), Ok)?;
+                }
+            } else {
+                self.count_by_lists(run, counted, counts)?;
+            }
+            hubs.extend(
+                run.iter()
+                    .zip(&*counts)
+                    .filter(|(_, count)| **count >= HUB_DEGREE_MIN),
+            );
+        }
+        Ok(())
+    }
+
+    #[inline]
+    fn count_by_page(
+        &self,
+        found: &Found<AdjacencyPage>,
+        run: &[NodeId],
+        counted: Counted<'_>,
+        counts: &mut [u64],
+    ) {
+        let Counted {
+            direction,
+            types,
+            with_loops,
+        } = counted;
+        found.page.count(
+            run[0].0 % BLOCK_IDS,
+            types,
+            found.from.0..=self.rows.0,
+            counts,
+        );
+        if !with_loops {
+            for (node, count) in run.iter().zip(&mut *counts) {
+                found.page.visit(
+                    node.0 % BLOCK_IDS,
+                    types,
+                    Some(*node),
+                    self.rows.0,
+                    |_, _, _| *count -= 1,
+                );
+            }
+        }
+        if self.notes_reads() {
+            for (&node, count) in run.iter().zip(counts) {
+                self.note_adjacency(node, direction, types, None);
+                self.own_adjacency(node, direction, types, None, &mut |_, other, _| {
+                    *count += u64::from(with_loops || other != node)
+                });
+            }
+        }
+    }
+
+    fn count_by_lists(
+        &self,
+        nodes: &[NodeId],
+        counted: Counted<'_>,
+        counts: &mut [u64],
+    ) -> Result<()> {
+        let (mut found, mut done) = (Expansion::default(), 0);
+        while done < nodes.len() {
+            found.clear();
+            let more = self.expand_batch(
+                &nodes[done..],
+                Some(counted.direction),
+                counted.types,
+                false,
+                LISTED_TOGETHER,
+                &mut found,
+            )?;
+            for (row, other) in found.rows.iter().zip(&found.neighbours) {
+                let at = done + *row as usize;
+                counts[at] += u64::from(counted.with_loops || *other != nodes[at]);
+            }
+            done += more;
+        }
+        Ok(())
+    }
+}
