@@ -266,13 +266,11 @@ impl<'s, E> Searched<'s, E> {
         }
         type States = (Option<Arc<ElementState>>, Option<Arc<ElementState>>);
         let mut changed: BTreeMap<u64, States> = BTreeMap::new();
-        for apart in self.read.apart()? {
-            let (of, id) = place(apart.element);
+        for apart in self.read.apart(space)? {
+            let (_, id) = place(apart.element);
             let is_about = |state: &Arc<ElementState>| self.definition.is_about(state.as_ref());
-            if of == space {
-                let states = (apart.stored.filter(is_about), apart.seen.filter(is_about));
-                changed.insert(id, states);
-            }
+            let states = (apart.stored.filter(is_about), apart.seen.filter(is_about));
+            changed.insert(id, states);
         }
         for (id, (base, now)) in changed {
             self.hidden.insert(id);

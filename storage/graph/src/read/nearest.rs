@@ -162,8 +162,11 @@ impl GraphRead {
         let read = |rest: &[u8]| Ok((index.element_of(rest)?, read_trailing_node(rest)?.0));
         ids.extend(self.late_rows(&set, (&[], None), read, |_, _| true)?);
         // What has other vectors at other times has rows of its record only.
-        if !self.has_all_values(Space::Nodes) || !self.has_all_values(Space::Relationships) {
-            let apart = self.apart()?.into_iter();
+        for space in Space::ALL
+            .into_iter()
+            .filter(|space| !self.has_all_values(*space))
+        {
+            let apart = self.apart(space)?.into_iter();
             ids.extend(apart.map(|apart| place(apart.element).1));
         }
         ids.sort_unstable();

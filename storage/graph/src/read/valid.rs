@@ -44,8 +44,8 @@ struct Late {
 /// The elements that some commits touched.
 #[derive(Clone, Default)]
 pub(crate) struct LateElements {
-    nodes: RoaringTreemap,
-    relationships: RoaringTreemap,
+    /// By space.
+    all: [RoaringTreemap; 2],
 }
 
 impl LateElements {
@@ -53,20 +53,16 @@ impl LateElements {
         for version in versions {
             let commit = replica.commit_record(*version)?;
             for element in commit.into_iter().flat_map(|commit| commit.touched) {
-                match element {
-                    ElementId::Node(id) => self.nodes.insert(id.0),
-                    ElementId::Relationship(id) => self.relationships.insert(id.0),
-                };
+                let (space, id) = place(element);
+                self.all[space as usize].insert(id);
             }
         }
         Ok(())
     }
 
     fn contains(&self, element: ElementId) -> bool {
-        match element {
-            ElementId::Node(id) => self.nodes.contains(id.0),
-            ElementId::Relationship(id) => self.relationships.contains(id.0),
-        }
+        let (space, id) = place(element);
+        self.all[space as usize].contains(id)
     }
 }
 
@@ -319,7 +315,7 @@ impl GraphRead {
         let Some((_, late)) = self.late() else {
             return Ok(());
         };
-        let mut nodes = late.elements.nodes.iter();
+        let mut nodes = late.elements.all[Space::Nodes as usize].iter();
         nodes.advance_to(first.0);
         for id in nodes {
             if let Some(state) = self.unwritten(NodeId(id).into())?
@@ -340,7 +336,7 @@ impl GraphRead {
         let Some((_, late)) = self.late() else {
             return Ok(());
         };
-        let mut relationships = late.elements.relationships.iter();
+        let mut relationships = late.elements.all[Space::Relationships as usize].iter();
         relationships.advance_to(first.0);
         for id in relationships {
             if let Some(state) = self.unwritten(RelationshipId(id).into())?
@@ -403,72 +399,106 @@ impl GraphRead {
         }
     }
 
-    /// All elements that the view does not show as its rows have them: written by its transaction, late, or with
+    /// All elements of a space that the view does not show as its rows have them: written by its transaction, late, or with
     /// another state at its instant.
-    pub(super) fn apart(&self) -> Result<Vec<Apart>> {
+    pub(super) fn apart(&self, space: Space) -> Result<Vec<Apart>> {
         let mut apart = Vec::new();
-        if let Some(own) = self.written() {
-            let mut written = Vec::new();
-            own.with(|overlay, below| {
-                for (element, of) in overlay.elements() {
-                    if let Seen::Own(state) = overlay.see(element, below) {
-                        let stored = of.base.as_ref().map(|(_, state)| Arc::clone(state));
-                        written.push((element, stored, state));
-                    }
+        self.each_own_or_late(space, &mut |found| apart.push(found))?;
+        for block in self.timed_blocks(space) {
+            let elements = match self.has_all_values(space) {
+                true => self.absent_in(space, block)?,
+                false => self.timed_in(space, block)?,
+            };
+            for element in elements {
+                if !self.is_late(element) {
+                    apart.extend(self.unwritten_apart(element)?);
                 }
-            });
-            for (element, stored, state) in written {
-                if let Some(seen) = self.own_state(own, state) {
-                    apart.push(Apart {
-                        element,
-                        stored,
-                        seen,
-                    });
-                }
-            }
-        }
-        let mut elements: Vec<ElementId> = Vec::new();
-        if let Some(moment) = &self.moment {
-            if let Some(late) = &moment.late {
-                let nodes = late.elements.nodes.iter();
-                elements.extend(nodes.map(|id| ElementId::Node(NodeId(id))));
-                let relationships = late.elements.relationships.iter();
-                elements
-                    .extend(relationships.map(|id| ElementId::Relationship(RelationshipId(id))));
-            }
-            for space in Space::ALL {
-                for block in moment.stated.blocks(space) {
-                    self.timed_in(space, block, &mut elements)?;
-                }
-            }
-        }
-        elements.sort_unstable();
-        elements.dedup();
-        for element in elements {
-            if self.is_written(element) {
-                continue;
-            }
-            if let Seen::Own(seen) = self.see(element)? {
-                let stored = self.record(element, |record| Ok(Arc::new(record.state()?)))?;
-                apart.push(Apart {
-                    element,
-                    stored,
-                    seen,
-                });
             }
         }
         Ok(apart)
     }
 
+    /// Visits those that are written or late.
+    pub(super) fn each_own_or_late(
+        &self,
+        space: Space,
+        visit: &mut dyn FnMut(Apart),
+    ) -> Result<()> {
+        if let Some(own) = self.written_in(space) {
+            own.with(|overlay, below| {
+                for (element, of) in overlay.elements() {
+                    if place(element).0 == space
+                        && let Seen::Own(state) = overlay.see(element, below)
+                        && let Some(seen) = self.own_state(own, state)
+                    {
+                        let stored = of.base.as_ref().map(|(_, state)| Arc::clone(state));
+                        visit(Apart {
+                            element,
+                            stored,
+                            seen,
+                        });
+                    }
+                }
+            });
+        }
+        for id in self
+            .late()
+            .into_iter()
+            .flat_map(|(_, late)| &late.elements.all[space as usize])
+        {
+            self.unwritten_apart(space.element(id))?
+                .into_iter()
+                .for_each(&mut *visit);
+        }
+        Ok(())
+    }
+
+    fn unwritten_apart(&self, element: ElementId) -> Result<Option<Apart>> {
+        let (false, Seen::Own(seen)) = (self.is_written(element), self.see(element)?) else {
+            return Ok(None);
+        };
+        let stored = self.record(element, |record| Ok(Arc::new(record.state()?)))?;
+        Ok(Some(Apart {
+            element,
+            stored,
+            seen,
+        }))
+    }
+
+    /// The blocks of a space in whose stored elements times may be stated, ascending.
+    pub(super) fn timed_blocks(&self, space: Space) -> Vec<u64> {
+        let stated = self.stated_in(space).filter(|_| self.rows > Version(0));
+        stated.map_or_else(Vec::new, |(stated, _)| stated.blocks(space))
+    }
+
+    /// The stored elements of a block that do not hold, but for those that are written or late.
+    pub(super) fn absent_in(&self, space: Space, block: u64) -> Result<Vec<ElementId>> {
+        let all = Vec::from_iter(
+            (block * BLOCK_IDS..(block + 1) * BLOCK_IDS).map(|id| space.element(id)),
+        );
+        let exceptions = self.exceptions(space, &all)?;
+        let mut absent = Vec::from_iter(exceptions.absent.into_iter().map(|at| all[at]));
+        for element in exceptions.unsure.into_iter().map(|at| all[at]) {
+            if !self.is_written(element)
+                && !self.is_late(element)
+                && self.timed_state(element)? == Some(None)
+            {
+                absent.push(element);
+            }
+        }
+        Ok(absent)
+    }
+
     /// The elements of a block whose records have a timeline.
-    fn timed_in(&self, space: Space, block: u64, out: &mut Vec<ElementId>) -> Result<()> {
-        let first = space.element(block * BLOCK_IDS);
+    fn timed_in(&self, space: Space, block: u64) -> Result<Vec<ElementId>> {
+        let (first, mut out) = (space.element(block * BLOCK_IDS), Vec::new());
         self.stored().scan_block(first, &mut |element, record| {
             if record.property_bytes(TIMELINE_KEY)?.is_some() {
                 out.push(element);
             }
             Ok(ControlFlow::Continue(()))
-        })
+        })?;
+        Ok(out)
     }
 }
 
