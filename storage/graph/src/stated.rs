@@ -58,6 +58,11 @@ impl Stated {
         self.varies[space as usize]
     }
 
+    /// Whether the commit of a version says something of instants before it.
+    pub fn is_late(&self, version: Version) -> bool {
+        self.late.binary_search(&version).is_ok()
+    }
+
     /// The versions after `first` and up to `last` whose commits say something of instants before them.
     pub fn late_between(&self, first: Version, last: Version) -> &[Version] {
         let place = |version| self.late.partition_point(|late| *late <= version);

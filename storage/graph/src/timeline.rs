@@ -461,6 +461,32 @@ pub(crate) fn state_at(
     })
 }
 
+/// The same of a record, whose properties are decoded only if they hold.
+pub(crate) fn record_state_at(
+    record: &RecordRef<'_>,
+    is_ahead: bool,
+    instant: SystemTime,
+) -> Result<Option<Option<Arc<ElementState>>>, DecodeError> {
+    let Some(Value::Bytes(bytes)) = record.property(TIMELINE_KEY)? else {
+        return is_ahead
+            .then(|| Ok(Some(Arc::new(record.state()?))))
+            .transpose();
+    };
+    let other = match said(&bytes, is_ahead, instant)? {
+        Said::Silent => return Ok(None),
+        Said::Absent => return Ok(Some(None)),
+        Said::OfRecord => None,
+        Said::Other(properties) => Some(properties),
+    };
+    let mut state = record.state()?;
+    let own = state.properties_mut();
+    match other {
+        Some(other) => *own = other,
+        None => own.truncate(shown(own).len()),
+    }
+    Ok(Some(Some(Arc::new(state))))
+}
+
 /// What a record's timeline comes to for who keeps track of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Told {

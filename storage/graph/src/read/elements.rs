@@ -187,7 +187,10 @@ impl GraphRead {
         element: ElementId,
         read: impl FnMut(&RecordRef<'_>) -> Result<T>,
     ) -> Result<Option<T>> {
-        self.replica.record(element, self.rows, read)
+        match self.rows {
+            Version(0) => Ok(None),
+            rows => self.replica.record(element, rows, read),
+        }
     }
 
     fn source(&self, element: ElementId) -> Result<Option<Source>> {

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use smallvec::SmallVec;
 
-use super::valid::adjacency_set;
+use super::valid::{Caught, adjacency_set};
 use super::{GraphRead, Result};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
@@ -283,23 +283,40 @@ impl GraphRead {
         other: Option<NodeId>,
         f: Visit<'_>,
     ) -> Result<()> {
-        if !self.has_late() {
+        let Some(newer) = self.newer() else {
             return Ok(());
-        }
-        let all;
-        let types = match types {
-            [] => {
-                all = self.late_types(node, direction)?;
-                &all
-            }
-            types => types,
         };
+        // Of a type of which nothing has ended at the node, the newer view has all that there were.
+        let (mut ended, mut caught) = (Vec::new(), Caught::default());
+        closed_types(
+            &newer.stored(),
+            &adjacency_prefix(node, direction),
+            |type_id| {
+                ended.extend(
+                    (types.is_empty() || types.contains(&TypeId(type_id)))
+                        .then_some(TypeId(type_id)),
+                );
+                Ok(())
+            },
+        )?;
+        newer.stored_adjacency(
+            node,
+            direction,
+            types,
+            other,
+            &mut |type_id, neighbour, id| {
+                if !ended.contains(&type_id)
+                    && self.is_late(id.into())
+                    && caught.ok(self.unwritten(id.into()).map(|state| state.is_some()))
+                {
+                    f(type_id, neighbour, id);
+                }
+            },
+        )?;
+        caught.end()?;
         let lower = other.map(|other| other.0.to_be_bytes());
         let upper = lower.map(|lower| prefix_end(&lower));
-        for (at, type_id) in types.iter().enumerate() {
-            if types[..at].contains(type_id) {
-                continue;
-            }
+        for type_id in &ended {
             let bounds = (
                 lower.as_ref().map_or(&[][..], <[u8; 8]>::as_slice),
                 upper.as_deref(),

@@ -11,7 +11,7 @@ use super::{GraphRead, Result, ends_of, keep_taken, not_a_relationship, place, p
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::ElementState;
 use crate::footprint::fact;
-use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::Family;
 use crate::overlay::Seen;
 use crate::rows::closed::SetRange;
@@ -328,7 +328,9 @@ impl GraphRead {
         let (mut next, mut counts_as_miss) = (first.0, misses_by_rows());
         loop {
             let block = self.replica.blocks.read().nodes_from(next / BLOCK_IDS);
-            let Some(block) = block else { return Ok(()) };
+            let Some(block) = block.filter(|_| self.rows > Version(0)) else {
+                return Ok(());
+            };
             next = next.max(block * BLOCK_IDS);
             let end = (block + 1) * BLOCK_IDS;
             let mut goes_on = true;
@@ -463,7 +465,9 @@ impl GraphRead {
             let blocks = self.replica.blocks.read();
             let block = blocks.relationships_from(next / BLOCK_IDS, types);
             drop(blocks);
-            let Some(block) = block else { return Ok(()) };
+            let Some(block) = block.filter(|_| self.rows > Version(0)) else {
+                return Ok(());
+            };
             let start = block * BLOCK_IDS;
             next = next.max(start);
             let mut goes_on = true;

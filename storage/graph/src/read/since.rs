@@ -207,7 +207,7 @@ impl GraphRead {
     }
 
     /// The types of all relationships that a node ever had in a direction.
-    pub(super) fn types_ever(&self, node: NodeId, direction: Direction) -> Result<Vec<TypeId>> {
+    fn types_ever(&self, node: NodeId, direction: Direction) -> Result<Vec<TypeId>> {
         let prefix = adjacency_prefix(node, direction);
         let stored = self.stored();
         let mut types = Vec::new();

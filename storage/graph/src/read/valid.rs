@@ -13,7 +13,7 @@ use roaring::RoaringTreemap;
 
 use super::{GraphRead, Result, place};
 use crate::blocks::{BLOCK_IDS, Space};
-use crate::encoding::record::ElementState;
+use crate::encoding::record::{ElementState, RecordRef};
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::kv::Family;
@@ -22,7 +22,7 @@ use crate::replica::Replica;
 use crate::rows::adjacency_type_prefix;
 use crate::rows::closed::SetRange;
 use crate::stated::Stated;
-use crate::timeline::{TIMELINE_KEY, state_at};
+use crate::timeline::{TIMELINE_KEY, record_state_at, state_at};
 use crate::transaction::OwnWrites;
 
 /// The instant that a view is about, and where times were stated.
@@ -46,6 +46,8 @@ struct Late {
 pub(crate) struct LateElements {
     /// By space.
     all: [RoaringTreemap; 2],
+    /// Those that more than one of them touched.
+    repeated: [RoaringTreemap; 2],
 }
 
 impl LateElements {
@@ -54,7 +56,9 @@ impl LateElements {
             let commit = replica.commit_record(*version)?;
             for element in commit.into_iter().flat_map(|commit| commit.touched) {
                 let (space, id) = place(element);
-                self.all[space as usize].insert(id);
+                if !self.all[space as usize].insert(id) {
+                    self.repeated[space as usize].insert(id);
+                }
             }
         }
         Ok(())
@@ -264,7 +268,7 @@ impl GraphRead {
             if record.property_bytes(TIMELINE_KEY)?.is_none() {
                 return Ok(None);
             }
-            Ok(state_at(&Arc::new(record.state()?), true, moment.instant)?)
+            Ok(record_state_at(record, true, moment.instant)?)
         })?;
         Ok(state.flatten())
     }
@@ -274,19 +278,36 @@ impl GraphRead {
         let Some((moment, late)) = self.late() else {
             return Ok(None);
         };
-        let mut lives = Vec::new();
-        let stored = late.newer.replica.stored(late.newer.rows);
-        stored.lives(element, self.rows, &mut |record, _| {
-            lives.push((record.from(), Arc::new(record.state()?)));
-            Ok(())
-        })?;
-        for (from, state) in lives.iter().rev() {
-            let is_ahead = *from <= self.rows;
-            if let Some(state) = state_at(state, is_ahead, moment.instant)? {
-                return Ok(state);
+        let said_by = |record: &RecordRef<'_>| {
+            Ok::<_, GraphError>(record_state_at(
+                record,
+                record.from() <= self.rows,
+                moment.instant,
+            )?)
+        };
+        // Its last version is in a page. If that is silent and the only late one, the rows of the view decide.
+        let (space, id) = place(element);
+        let is_only = |version| {
+            moment.stated.is_late(version) && !late.elements.repeated[space as usize].contains(id)
+        };
+        match late
+            .newer
+            .record(element, |record| Ok((record.from(), said_by(record)?)))?
+        {
+            Some((_, Some(state))) => return Ok(state),
+            Some((from, None)) if is_only(from) => {
+                return Ok(self.record(element, said_by)?.flatten().flatten());
             }
+            _ => {}
         }
-        Ok(None)
+        let mut last = None;
+        late.newer
+            .stored()
+            .lives(element, self.rows, &mut |record, _| {
+                last = said_by(record)?.or(last.take());
+                Ok(())
+            })?;
+        Ok(last.flatten())
     }
 
     /// Whether something was said of the view's instant, or others before its rows' end, after them.
@@ -349,7 +370,7 @@ impl GraphRead {
     }
 
     /// The state of a late element that the view's own transaction says nothing of.
-    fn unwritten(&self, element: ElementId) -> Result<Option<Arc<ElementState>>> {
+    pub(super) fn unwritten(&self, element: ElementId) -> Result<Option<Arc<ElementState>>> {
         match self.is_written(element) {
             true => Ok(None),
             false => self.late_state(element),
@@ -391,12 +412,9 @@ impl GraphRead {
         Ok(rows)
     }
 
-    /// The types of all relationships that a node had since the view's rows, where some are late.
-    pub(super) fn late_types(&self, node: NodeId, direction: Direction) -> Result<Vec<TypeId>> {
-        match self.late() {
-            Some((_, late)) => late.newer.types_ever(node, direction),
-            None => Ok(Vec::new()),
-        }
+    /// The view of the rows that tell of late elements, if there are any.
+    pub(super) fn newer(&self) -> Option<&Self> {
+        Some(&self.late()?.1.newer)
     }
 
     /// All elements of a space that the view does not show as its rows have them: written by its transaction, late, or with
