@@ -9,9 +9,11 @@ use retrograph_graph::clock::ManualClock;
 use retrograph_graph::ids::{KeyId, LabelId, NodeId, SystemTime, TypeId, Version};
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::replicate::Loopback;
+use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
-    CommitError, CommitInfo, Graph, GraphError, GraphOptions, Isolation, ScanCursor, Sequence,
+    CommitError, CommitInfo, Graph, GraphError, GraphOptions, GraphRead, Isolation, Period,
+    ScanCursor, Sequence,
 };
 
 const SEQ: Sequence = Sequence::new(0, 0);
@@ -130,6 +132,40 @@ fn a_scan_notices_who_appears() {
     writer.create_node(SEQ, &[bank.account], vec![]).unwrap();
     writer.commit(CommitInfo::default()).unwrap();
     assert!(is_conflict(reader.commit(CommitInfo::default())));
+}
+
+#[test]
+fn whoever_has_seen_a_node_notices_that_it_ends_at_a_stated_time() {
+    let reads: [fn(&GraphRead, &Bank); 6] = [
+        |read, _| assert_eq!(read.count_nodes(None).unwrap(), 2),
+        |read, bank| assert_eq!(read.count_nodes(Some(bank.account)).unwrap(), 2),
+        |read, bank| assert!(read.node_exists(bank.nodes[1]).unwrap()),
+        |read, bank| assert!(read.has_label(bank.nodes[1], bank.account).unwrap()),
+        |read, _| {
+            read.scan_nodes(&mut ScanCursor::default(), 9, &mut Vec::new())
+                .unwrap()
+        },
+        |read, bank| {
+            read.scan_label(bank.account, &mut ScanCursor::default(), 9, &mut Vec::new())
+                .unwrap()
+        },
+    ];
+    for (number, read) in reads.into_iter().enumerate() {
+        let bank = bank();
+        let [reader, ender] = [0, 1].map(|_| bank.graph.begin(Isolation::Serializable));
+        read(&reader.read(), &bank);
+        reader.create_node(SEQ, &[], vec![]).unwrap();
+        let since = Writing {
+            valid: Some(Period::since(SystemTime(0))),
+            ..SEQ.into()
+        };
+        ender.delete_node(since, bank.nodes[1]).unwrap();
+        ender.commit(CommitInfo::default()).unwrap();
+        assert!(
+            is_conflict(reader.commit(CommitInfo::default())),
+            "read {number}"
+        );
+    }
 }
 
 #[test]
@@ -622,9 +658,7 @@ fn statements_see_what_came_before_them_and_can_be_taken_back() {
     let bank = bank();
     let transaction = bank.graph.begin(Isolation::Serializable);
     let node = bank.nodes[0];
-    let balance = |read: &retrograph_graph::GraphRead| {
-        int(&read.property(node.into(), bank.balance).unwrap())
-    };
+    let balance = |read: &GraphRead| int(&read.property(node.into(), bank.balance).unwrap());
     let (one, two) = (Sequence::new(0, 1), Sequence::new(0, 2));
     transaction
         .set_property(one, node.into(), bank.balance, Value::Int(10))

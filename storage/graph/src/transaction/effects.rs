@@ -333,7 +333,7 @@ pub(crate) fn write_keys(
             let (old, new) = (labels_of(before), labels_of(after));
             let differing = old
                 .iter()
-                .filter(|label| !new.contains(label))
+                .filter(|label| is_at_other_times || !new.contains(label))
                 .chain(new.iter().filter(|label| !old.contains(label)));
             for label in differing {
                 keys.push(&fact::index(&label_key(*label, id)));
