@@ -20,8 +20,8 @@ use retrograph_graph::replicate::Loopback;
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
-    CommitError, CommitInfo, Graph, GraphError, GraphOptions, GraphRead, Isolation, Period,
-    ScanCursor, Sequence,
+    Column, CommitError, CommitInfo, Expansion, Graph, GraphError, GraphOptions, GraphRead,
+    Isolation, Period, ScanCursor, Sequence,
 };
 
 /// When the graph was made. Commits follow every 100, and whatever is said begins and ends at a multiple of 50.
@@ -181,6 +181,20 @@ fn check(read: &GraphRead, world: &World, place: usize, names: &Names, what: &st
         .collect();
     let found: Vec<_> = rows.iter().map(|row| (row.0, row.2, row.3)).collect();
     assert_eq!(found, relationships, "relationships {what}");
+    for type_id in [None, Some(names.type_id)] {
+        assert_eq!(
+            read.count_relationships(type_id).unwrap(),
+            rows.len() as u64,
+            "{what}"
+        );
+    }
+    let (mut cursor, mut ids) = (ScanCursor::default(), Vec::new());
+    while !cursor.is_done() {
+        read.scan_relationship_columns(&[], &mut cursor, 2, &mut ids, None)
+            .unwrap();
+    }
+    assert_eq!(ids, Vec::from_iter(rows.iter().map(|row| row.0)), "{what}");
+    check_batches(read, world, names, what);
     for node in nodes(None) {
         for (direction, types) in [
             (Some(Direction::Outgoing), &[names.type_id][..]),
@@ -208,12 +222,76 @@ fn check(read: &GraphRead, world: &World, place: usize, names: &Names, what: &st
     }
 }
 
+/// Many elements, whether they hold or not, are read as each by itself.
+fn check_batches(read: &GraphRead, world: &World, names: &Names, what: &str) {
+    let (mut nodes, mut relationships) = (Vec::new(), Vec::new());
+    for element in world.keys() {
+        match *element {
+            ElementId::Node(id) => nodes.push(id),
+            ElementId::Relationship(id) => relationships.push(id),
+        }
+    }
+    let mut columns = [Column::default(), Column::default()];
+    read.node_properties(&nodes, names.key, &mut columns[0])
+        .unwrap();
+    read.relationship_properties(&relationships, names.key, &mut columns[1])
+        .unwrap();
+    let found = columns
+        .iter()
+        .flat_map(|column| (0..column.len()).map(|row| column.get(row)));
+    assert!(
+        found.eq(world
+            .keys()
+            .map(|id| read.property(*id, names.key).unwrap())),
+        "{what}"
+    );
+    for label in names.labels {
+        let (expected, mut has) = (nodes_of(read, Some(label)), vec![true; nodes.len()]);
+        read.have_label(&nodes, label, &mut has).unwrap();
+        for (node, has) in nodes.iter().zip(has) {
+            assert_eq!(has, expected.contains(node), "{node} {what}");
+            assert!(
+                has || !read.are_within_label(&[*node], label),
+                "{node} {what}"
+            );
+        }
+        let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
+        while !cursor.is_done() {
+            found.extend(
+                read.scan_label_run(label, &mut cursor, 1)
+                    .into_iter()
+                    .flatten()
+                    .map(NodeId),
+            );
+            match read.select_label(label, &[], &mut cursor) {
+                Some(selected) => selected.nodes(&mut found),
+                None => read.scan_label(label, &mut cursor, 2, &mut found).unwrap(),
+            }
+        }
+        assert_eq!(found, expected, "{what}");
+    }
+    for direction in [None, Some(Direction::Incoming)] {
+        let (mut found, mut degrees, mut expected) = (Expansion::default(), Vec::new(), Vec::new());
+        read.expand_batch(&nodes, direction, &[], true, usize::MAX, &mut found)
+            .unwrap();
+        read.degrees(&nodes, direction, &[], &mut degrees).unwrap();
+        for (node, degree) in nodes.iter().zip(degrees) {
+            let before = expected.len();
+            read.expand(*node, direction, &[], |_, id, _| expected.push(id))
+                .unwrap();
+            assert_eq!(degree, (expected.len() - before) as u64, "{node} {what}");
+        }
+        assert_eq!(found.relationships, expected, "{what}");
+    }
+}
+
 fn open(store: &Arc<MemoryStore>, clock: &Arc<ManualClock>, log: &Loopback) -> Arc<Graph> {
     let mut options = GraphOptions {
         clock: Arc::clone(clock) as _,
         ..GraphOptions::default()
     };
     options.genesis.segment_rows_min = 1;
+    options.images.background = false;
     let store = Arc::clone(store) as Arc<dyn OrderedStore>;
     let graph = Arc::new(Graph::open(store, options).unwrap());
     log.attach(&graph).unwrap();
@@ -370,6 +448,7 @@ fn run(steps: &[Step]) {
         }
         if *is_warm {
             graph.warm().unwrap();
+            graph.build_images().unwrap();
         }
         clock.set(instant(place));
         let latest = graph.read_latest();
@@ -397,6 +476,7 @@ fn run(steps: &[Step]) {
                 let what = format!("at {} in version {version} of {which}", instant(place));
                 check(&view, world, place, &names, &what);
             }
+            graph.build_images().unwrap();
         }
     }
     // With half of the history given up, what is not refused is as it was.
