@@ -13,7 +13,7 @@ mod eviction;
 mod listing;
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Instant;
 
@@ -182,6 +182,8 @@ struct Slot<P> {
     past: ArcSwap<Vec<Arc<Dated<P>>>>,
     /// The tick of the last use, for eviction.
     used: AtomicU64,
+    /// Its part of the bytes of the directory. Its deltas and sketches may have grown since.
+    counted: AtomicUsize,
 }
 
 impl<P: Page> Slot<P> {
@@ -191,6 +193,7 @@ impl<P: Page> Slot<P> {
             spilled: ArcSwapOption::empty(),
             past: ArcSwap::default(),
             used: AtomicU64::new(0),
+            counted: AtomicUsize::new(0),
         }
     }
 
@@ -232,10 +235,16 @@ struct Writing<P: Page> {
 impl<P: Page> Writing<P> {
     /// Has the pages of a slot changed, and counts their bytes.
     fn change<T>(&mut self, slot: &Slot<P>, change: impl FnOnce() -> T) -> T {
-        let before = slot.bytes();
         let changed = change();
-        self.bytes = (self.bytes + slot.bytes()).saturating_sub(before);
+        self.count(slot);
         changed
+    }
+
+    /// Counts the bytes of a slot anew, and returns them.
+    fn count(&mut self, slot: &Slot<P>) -> usize {
+        let bytes = slot.bytes();
+        self.bytes = self.bytes + bytes - slot.counted.swap(bytes, Ordering::Relaxed);
+        bytes
     }
 }
 

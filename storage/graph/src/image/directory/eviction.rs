@@ -130,11 +130,9 @@ impl<P: Page> AnyDirectory for Directory<P> {
 
     fn usage(&self, visit: &mut dyn FnMut(u64, Usage)) {
         let mut writing = self.writing.lock();
-        writing.bytes = 0;
         for (at, slot) in numbered(&self.slots.load()) {
-            let bytes = slot.bytes();
+            let bytes = writing.count(slot);
             if bytes > 0 {
-                writing.bytes += bytes;
                 let (tick, rest) = (slot.used.load(Ordering::Relaxed), self.rest_bytes(slot));
                 let has_past = slot.past.load().iter().any(|dated| !is_replaced(dated));
                 visit(
@@ -164,12 +162,12 @@ impl<P: Page> AnyDirectory for Directory<P> {
     fn clear(&self) {
         let mut writing = self.writing.lock();
         writing.pending.clear();
-        writing.bytes = 0;
         self.listing.store(Arc::default());
         for (_, slot) in numbered(&self.slots.load()) {
             slot.spilled.store(None);
             slot.present.store(Arc::clone(&self.absent));
             slot.past.store(Arc::default());
+            writing.count(slot);
         }
     }
 
@@ -233,5 +231,43 @@ impl<P: Page> AnyDirectory for Directory<P> {
         });
         writing.replaced = slots;
         !writing.replaced.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::image::column::ColumnPage;
+    use crate::value::Value;
+
+    #[test]
+    fn the_bytes_of_pages_stay_counted_however_often_another_is_changed_and_goes() {
+        let directory = Directory::default();
+        let install = |at| {
+            let page = ColumnPage::new(vec![Value::Int(1); 100], directory.begin(at));
+            assert!(directory.install(at, Version(1), Version(1), page));
+        };
+        let replace = || {
+            install(0);
+            while directory.forget_replaced() {}
+        };
+        let evict = || {
+            directory.evict(
+                0,
+                &Room {
+                    bytes: 0,
+                    file: &|| None,
+                },
+            );
+            install(0);
+        };
+        (0..3).for_each(install);
+        for end in [&replace as &dyn Fn(), &evict].repeat(3) {
+            directory.record(0, |delta| _ = delta.append(0, 2, Value::Int(2)));
+            end();
+            assert_eq!(directory.bytes(), 300);
+        }
+        directory.clear();
+        assert_eq!(directory.bytes(), 0);
     }
 }
