@@ -82,7 +82,7 @@ impl Shared {
 
     /// Whether a page of the present has so many changes that it is better built anew.
     fn has_changed_much(&self, what: What) -> bool {
-        let least = self.options.delta_rows as usize;
+        let least = self.options.delta_rows;
         !matches!(what, What::Vectors(_) | What::Neighbours(_))
             && self.at_slot(what, |of, at| of.has_changed_much(at, least))
     }

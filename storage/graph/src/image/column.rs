@@ -10,7 +10,7 @@ use super::ids::Life;
 use super::mask::{Mask, each_set, is_set};
 use super::stages::{StageAt, Stages, changes};
 use super::strings::SharedStrings;
-use super::values::{Entries, Values};
+use super::values::{Entries, Values, heap_bytes};
 use crate::blocks::BLOCK_IDS;
 use crate::column::{Bitmap, Column, IntegerSum, NULL_CODE};
 use crate::condition::Condition;
@@ -33,6 +33,10 @@ impl Page for ColumnPage {
 
     fn bytes(&self) -> usize {
         self.stages.bytes(Entries::bytes)
+    }
+
+    fn heap_of(change: &Value) -> usize {
+        heap_bytes(change)
     }
 
     fn rows(&self) -> usize {

@@ -9,6 +9,7 @@
 //! what it sees of later versions it skips.
 
 use std::ops::Range;
+use std::sync::atomic::AtomicUsize;
 
 use super::sync::{AtomicU32, OnceLock, Ordering};
 
@@ -27,6 +28,9 @@ const FIRST: u32 = 1;
 const CHUNKS: usize = 27;
 #[cfg(loom)]
 const CHUNKS: usize = 3;
+
+/// Changes that hold more than this are many, whatever their number.
+const HEAP_BYTES_MAX: usize = 8 << 20;
 
 struct Entry<T> {
     place: u64,
@@ -48,6 +52,8 @@ struct Inner<T> {
 pub(crate) struct Delta<T> {
     inner: OnceLock<Box<Inner<T>>>,
     length: AtomicU32,
+    /// The bytes that the changes have elsewhere.
+    heap: AtomicUsize,
 }
 
 impl<T> Default for Delta<T> {
@@ -55,6 +61,7 @@ impl<T> Default for Delta<T> {
         Self {
             inner: OnceLock::new(),
             length: AtomicU32::new(0),
+            heap: AtomicUsize::new(0),
         }
     }
 }
@@ -105,6 +112,27 @@ impl<T> Delta<T> {
     /// The number of changes.
     pub fn len(&self) -> u32 {
         self.length.load(Ordering::Acquire)
+    }
+
+    /// Notes bytes that changes have elsewhere.
+    pub fn add_heap(&self, bytes: usize) {
+        self.heap.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Roughly its memory.
+    pub fn bytes(&self) -> usize {
+        match self.len() as usize {
+            0 => 0,
+            changes => {
+                20_000 + changes * 2 * (size_of::<T>() + 24) + self.heap.load(Ordering::Relaxed)
+            }
+        }
+    }
+
+    /// Whether a page of so many rows is better built anew, which takes more than `least` changes unless they are large.
+    pub fn is_long(&self, rows: usize, least: u32) -> bool {
+        self.len() as usize > (rows / 32).max(least as usize)
+            || self.heap.load(Ordering::Relaxed) > HEAP_BYTES_MAX
     }
 
     /// Whether nothing has changed.

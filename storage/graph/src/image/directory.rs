@@ -58,6 +58,11 @@ pub(crate) trait Page: Default + Send + Sync + 'static {
     /// Bytes of memory, without the delta.
     fn bytes(&self) -> usize;
 
+    /// The bytes that a change has elsewhere, if they can be many.
+    fn heap_of(_change: &Self::Change) -> usize {
+        0
+    }
+
     /// Entries of the base.
     fn rows(&self) -> usize;
 
@@ -205,23 +210,15 @@ impl<P: Page> Slot<P> {
     }
 
     fn bytes(&self) -> usize {
-        let size = |dated: &Dated<P>| dated.page.bytes() + delta_bytes(dated.page.delta());
+        let size = |dated: &Dated<P>| dated.page.bytes() + dated.page.delta().bytes();
         let (present, spilled) = (self.present.load(), self.spilled.load());
         let rest = spilled.as_ref().map_or(0, |spilled| {
             let delta = spilled.rest.delta();
             let is_counted = Arc::ptr_eq(delta, present.page.delta());
-            spilled.bytes() + if is_counted { 0 } else { delta_bytes(delta) }
+            spilled.bytes() + if is_counted { 0 } else { delta.bytes() }
         });
         let past: usize = self.past.load().iter().map(|past| size(past)).sum();
         size(&present) + rest + past
-    }
-}
-
-/// Roughly the memory of a delta.
-fn delta_bytes<T>(delta: &Delta<T>) -> usize {
-    match delta.len() as usize {
-        0 => 0,
-        changes => 20_000 + changes * 2 * (size_of::<T>() + 24),
     }
 }
 
@@ -400,13 +397,14 @@ impl<P: Page> Directory<P> {
         ))
     }
 
-    /// Hands the deltas that changes of a slot belong to over to `append`. Returns the number of
-    /// changes of the present page and of rows of its base.
+    /// Hands the deltas that changes of a slot belong to over to `append`. Returns whether that of the
+    /// present page, if there is one, [is long](Delta::is_long).
     pub fn record(
         &self,
         at: u64,
+        least: u32,
         mut append: impl FnMut(&Delta<P::Change>),
-    ) -> Option<(u32, usize)> {
+    ) -> Option<bool> {
         let writing = self.writing.lock();
         if let Some(pending) = writing.pending.get(&at) {
             append(pending);
@@ -418,7 +416,7 @@ impl<P: Page> Directory<P> {
         let present = slot.present.load();
         let mut append = |delta: &Delta<P::Change>, rows| {
             append(delta);
-            Some((delta.len(), rows))
+            Some(delta.is_long(rows, least))
         };
         if Arc::ptr_eq(&present, &self.absent) {
             let spilled = slot.spilled.load();

@@ -97,14 +97,15 @@ impl Shared {
         what: impl FnOnce() -> What,
         changes: impl Fn() -> C,
     ) {
-        let changes = directory.record(at, |delta| {
+        let is_long = directory.record(at, self.options.delta_rows, |delta| {
+            let mut heap = 0;
             for (place, change) in changes() {
+                heap += P::heap_of(&change);
                 delta.append(place, version.0, change);
             }
+            delta.add_heap(heap);
         });
-        if let Some((changes, rows)) = changes
-            && changes as usize > (rows / 32).max(self.options.delta_rows as usize)
-        {
+        if is_long == Some(true) {
             self.request(what(), When::Present, version);
         }
     }

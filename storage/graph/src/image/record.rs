@@ -43,6 +43,10 @@ impl Page for RecordPage {
             })
     }
 
+    fn heap_of(change: &Self::Change) -> usize {
+        change.as_deref().map_or(0, <[u8]>::len)
+    }
+
     fn rows(&self) -> usize {
         self.starts.len()
     }

@@ -9,7 +9,7 @@ use super::mask::{bits, bits_but, is_set};
 use super::sketch::Sketch;
 use crate::condition::Condition;
 use crate::instants::{ShownIn, nanoseconds};
-use crate::value::Value;
+use crate::value::{Value, Vector};
 
 /// Values, of which some may be null.
 #[derive(Default)]
@@ -115,6 +115,12 @@ pub(super) fn heap_bytes(value: &Value) -> usize {
                 .iter()
                 .map(|item| size_of::<Value>() + heap_bytes(item))
                 .sum::<usize>()
+        }
+        Value::Vector(vector) => {
+            64 + match &**vector {
+                Vector::F32(items) => size_of_val(&items[..]),
+                Vector::F64(items) => size_of_val(&items[..]),
+            }
         }
         Value::Null | Value::Bool(_) | Value::Int(_) | Value::Float(_) => 0,
         _ => 64,

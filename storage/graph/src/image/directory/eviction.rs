@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 
 use arc_swap::Guard;
 
-use super::{Dated, Directory, Found, Page, Slot, delta_bytes, is_replaced, numbered};
+use super::{Dated, Directory, Found, Page, Slot, is_replaced, numbered};
 use crate::ids::Version;
 use crate::image::spill::{Span, SpillFile};
 
@@ -92,7 +92,7 @@ pub(in crate::image) trait AnyDirectory {
     fn is_settled(&self, at: u64) -> bool;
 
     /// Whether the page of the present has so many changes that it is better built anew.
-    fn has_changed_much(&self, at: u64, least: usize) -> bool;
+    fn has_changed_much(&self, at: u64, least: u32) -> bool;
 
     /// Forgets every page, also those being built.
     fn clear(&self);
@@ -119,7 +119,7 @@ impl<P: Page> Directory<P> {
         let spilled = slot.spilled.load();
         let spilled = spilled.as_ref();
         let spilled = spilled.filter(|_| Arc::ptr_eq(&slot.present.load(), &self.absent));
-        spilled.map_or(0, |it| it.bytes() + delta_bytes(it.rest.delta()))
+        spilled.map_or(0, |it| it.bytes() + it.rest.delta().bytes())
     }
 }
 
@@ -153,10 +153,9 @@ impl<P: Page> AnyDirectory for Directory<P> {
         present.is_some_and(|found| found.page.delta().is_empty())
     }
 
-    fn has_changed_much(&self, at: u64, least: usize) -> bool {
-        self.present(at).is_some_and(|found| {
-            found.page.delta().len() as usize > (found.page.rows() / 32).max(least)
-        })
+    fn has_changed_much(&self, at: u64, least: u32) -> bool {
+        self.present(at)
+            .is_some_and(|found| found.page.delta().is_long(found.page.rows(), least))
     }
 
     fn clear(&self) {
@@ -263,7 +262,7 @@ mod tests {
         };
         (0..3).for_each(install);
         for end in [&replace as &dyn Fn(), &evict].repeat(3) {
-            directory.record(0, |delta| _ = delta.append(0, 2, Value::Int(2)));
+            directory.record(0, 0, |delta| _ = delta.append(0, 2, Value::Int(2)));
             end();
             assert_eq!(directory.bytes(), 300);
         }

@@ -163,7 +163,7 @@ mod tests {
     fn a_page_with_changes_is_left_to_be_found_when_it_is_due() {
         let directory = Directory::default();
         install(&directory, AT, 3);
-        directory.record(AT, |delta| {
+        directory.record(AT, 0, |delta| {
             delta.append(0, 4, Value::Int(4));
         });
         assert_eq!(value(&directory.pages(Version(3), false, 0), AT), None);
