@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::adjacency::AdjacencyPage;
 use super::column::ColumnPage;
 use super::delta::Delta;
-use super::directory::{Absorb, Dated, Directory, Page};
+use super::directory::{Absorb, AnyDirectory, Dated, Directory, Page, Room};
 use super::ends::EndsPage;
 use super::gather::Bounds;
 use super::ids::calm;
@@ -33,6 +33,12 @@ const NEIGHBOURS_SLICE: u32 = 256;
 const REST: u32 = 4;
 /// A page that took the place of one in use is followed by so many times as long in which misses get none from where that has gone.
 const PAUSE: u32 = 16;
+
+/// A page of records or of a column may take this part of the memory, within these bounds.
+const PAGE_PART: usize = 8;
+const PAGE_BYTES: [usize; 2] = [4 << 20, 256 << 20];
+/// One that was too large is not tried again for so many times as long as it took to find that out.
+const TOO_LARGE_REST: u32 = 1_024;
 
 /// For how long a page waits for a commit to be in the deltas before it is built from rows, and how often it looks.
 const RECORDING_PATIENCE: Duration = Duration::from_millis(500);
@@ -93,7 +99,20 @@ impl Shared {
             writing: &self.writing,
             stop: &self.stop,
             bounds: Bounds::within(self.options.memory.bytes_max()),
+            page_bytes_max: self.page_bytes_max(),
         }
+    }
+
+    fn page_bytes_max(&self) -> usize {
+        (self.options.memory.bytes_max() / PAGE_PART).clamp(PAGE_BYTES[0], PAGE_BYTES[1])
+    }
+
+    /// As [`succeed`](Self::succeed), unless the page has grown too large.
+    fn succeed_within_bounds<P: Absorb>(&self, directory: &Directory<P>, at: u64) -> bool {
+        self.succeed(directory, at, |page, version, delta| {
+            page.absorb(version, delta)
+                .filter(|page| page.bytes() <= self.page_bytes_max())
+        })
     }
 
     pub(super) fn recorded(&self) -> Version {
@@ -158,26 +177,40 @@ impl Shared {
         }
     }
 
-    /// Builds pages of the present of several directories from one pass over rows.
+    /// Builds pages of the present of several directories from one pass over rows. If that finds them too large, there are none.
     fn present_together<K: Copy, P: Page>(
         &self,
         wanted: &[(K, &Directory<P>)],
         at: u64,
-        scan: impl FnOnce(&[(K, Arc<Delta<P::Change>>)]) -> Result<(Version, Vec<Option<P>>)>,
+        what: impl Fn(K) -> What,
+        scan: impl FnOnce(&[(K, Arc<Delta<P::Change>>)]) -> Result<Option<(Version, Vec<P>)>>,
     ) -> Result<()> {
         if wanted.is_empty() {
             return Ok(());
         }
         let deltas = wanted.iter().map(|(key, of)| (*key, of.begin(at)));
         let abandon = |_: &GraphError| wanted.iter().for_each(|(_, of)| of.abandon(at));
-        let (from, pages) = scan(&deltas.collect::<Vec<_>>()).inspect_err(abandon)?;
-        for ((_, directory), page) in wanted.iter().zip(pages) {
-            match page {
-                Some(page) => {
-                    directory.install(at, from, self.recorded(), page);
+        let began = Instant::now();
+        let Some((from, pages)) = scan(&deltas.collect::<Vec<_>>()).inspect_err(abandon)? else {
+            let end = Instant::now() + began.elapsed() * TOO_LARGE_REST;
+            for (key, directory) in wanted {
+                directory.abandon(at);
+                directory.evict(
+                    at,
+                    &Room {
+                        bytes: 0,
+                        file: &|| None,
+                    },
+                );
+                // Of several, it is not known which.
+                if wanted.len() == 1 {
+                    self.requests.lock().rest(what(*key), When::Present, end);
                 }
-                None => directory.abandon(at),
             }
+            return Ok(());
+        };
+        for ((_, directory), page) in wanted.iter().zip(pages) {
+            directory.install(at, from, self.recorded(), page);
         }
         Ok(())
     }
@@ -202,7 +235,7 @@ impl Shared {
             // The history is too long for the pages that there may be: reads of all of it would have the thread
             // build without end, at the cost of those reads.
             let end = Instant::now() + began.elapsed() * REST;
-            self.requests.lock().rest(what, end);
+            self.requests.lock().rest(what, When::Interval, end);
         }
         Ok(())
     }
@@ -269,8 +302,9 @@ impl Shared {
         let of = |direction: &Direction| (*direction, &self.adjacency[*direction as usize]);
         let mut missing: Vec<_> = directions.iter().map(of).collect();
         missing.retain(|(_, directory)| !self.succeed(directory, block, AdjacencyPage::absorb));
-        self.present_together(&missing, block, |deltas| {
-            self.scanner().adjacency(block, deltas)
+        let what = |direction| What::Adjacency(direction, block);
+        self.present_together(&missing, block, what, |deltas| {
+            self.scanner().adjacency(block, deltas).map(Some)
         })
     }
 
@@ -280,9 +314,18 @@ impl Shared {
         }
         let directory = &self.records[space as usize];
         match when {
-            When::Present => self.present(directory, block, |delta| {
-                self.scanner().records(space, block, delta)
-            }),
+            When::Present if self.succeed_within_bounds(directory, block) => Ok(()),
+            When::Present => self.present_together(
+                &[((), directory)],
+                block,
+                |()| What::Records(space, block),
+                |deltas| {
+                    let built = self
+                        .scanner()
+                        .records(space, block, Arc::clone(&deltas[0].1))?;
+                    Ok(built.map(|(from, page)| (from, vec![page])))
+                },
+            ),
             When::Interval => self.interval(
                 What::Records(space, block),
                 directory,
@@ -342,7 +385,7 @@ impl Shared {
         }
         let directory = self.make_column_directory(space, key);
         match when {
-            When::Present if self.succeed(&directory, block, ColumnPage::absorb) => Ok(()),
+            When::Present if self.succeed_within_bounds(&directory, block) => Ok(()),
             When::Present => self.present_columns(space, block, &[key]),
             When::Interval => self.interval(
                 What::Column(space, key, block),
@@ -371,7 +414,8 @@ impl Shared {
             .iter()
             .copied()
             .zip(directories.iter().map(Arc::as_ref));
-        self.present_together(&wanted.collect::<Vec<_>>(), block, |deltas| {
+        let what = |key| What::Column(space, key, block);
+        self.present_together(&wanted.collect::<Vec<_>>(), block, what, |deltas| {
             self.scanner().columns(space, block, deltas)
         })
     }

@@ -44,8 +44,8 @@ pub(super) struct Requests {
     later: VecDeque<Task>,
     /// How many of the latter are being built.
     building: usize,
-    /// What gets no page of an interval before an instant.
-    resting: HashMap<What, Instant>,
+    /// What gets no page before an instant.
+    resting: HashMap<(What, When), Instant>,
     /// By source: until when no page is got for being missed.
     pause_ends: [Option<Instant>; 2],
 }
@@ -258,21 +258,18 @@ impl Requests {
         *pause_end = Some(end.min(now + PAUSE_MAX));
     }
 
-    /// Lets no page of an interval be built of something before an instant.
-    pub fn rest(&mut self, what: What, end: Instant) {
-        self.resting.insert(what, end);
+    /// Lets no page be built for being missed before an instant.
+    pub fn rest(&mut self, what: What, when: When, end: Instant) {
+        self.resting.insert((what, when), end);
     }
 
     fn rests(&mut self, what: What, when: When) -> bool {
-        if when != When::Interval {
-            return false;
-        }
-        let Some(end) = self.resting.get(&what) else {
+        let Some(end) = self.resting.get(&(what, when)) else {
             return false;
         };
         let rests = Instant::now() < *end;
         if !rests {
-            self.resting.remove(&what);
+            self.resting.remove(&(what, when));
         }
         rests
     }

@@ -68,6 +68,8 @@ pub(super) struct Scanner<'a> {
     pub stop: &'a AtomicBool,
     /// For pages of intervals.
     pub bounds: Bounds,
+    /// The records of a block, or its columns, get no page of the present if they take more.
+    pub page_bytes_max: usize,
 }
 
 /// A page of an interval, and the versions from and up to which it answers.
@@ -142,7 +144,7 @@ impl Scanner<'_> {
         &self,
         block: u64,
         deltas: &[(Direction, Arc<Delta<AdjacencyChange>>)],
-    ) -> Result<(Version, Vec<Option<AdjacencyPage>>)> {
+    ) -> Result<(Version, Vec<AdjacencyPage>)> {
         let (lower, upper) = node_range(block);
         let mut rows: Vec<_> = deltas.iter().map(|_| AdjacencyRows::new(None)).collect();
         let from = self.current(Family::Adjacency, &lower, &upper, |key, value, version| {
@@ -162,7 +164,7 @@ impl Scanner<'_> {
             Ok(())
         })?;
         let pages = rows.into_iter().zip(deltas);
-        let pages = pages.map(|(rows, (_, delta))| Some(rows.finish(Arc::clone(delta))));
+        let pages = pages.map(|(rows, (_, delta))| rows.finish(Arc::clone(delta)));
         Ok((from, pages.collect()))
     }
 
@@ -231,6 +233,25 @@ impl Scanner<'_> {
         })
     }
 
+    /// The same where `keep` tells how many bytes it has kept of each; `None` as soon as these are too many for a page.
+    fn records_for_page(
+        &self,
+        space: Space,
+        block: u64,
+        mut keep: impl FnMut(usize, &RecordRef<'_>) -> Result<usize>,
+    ) -> Result<Option<Version>> {
+        let mut bytes = 0;
+        let from = self.records_now(space, block, |local, record| {
+            bytes += keep(local, record)?;
+            if bytes > self.page_bytes_max {
+                Err(too_large())
+            } else {
+                Ok(())
+            }
+        });
+        (bytes <= self.page_bytes_max).then_some(from).transpose()
+    }
+
     /// Gathers of the records of a block, as they ever were, what `pick` takes of each; in no particular order.
     fn gather_records<T>(
         &self,
@@ -289,17 +310,21 @@ impl Scanner<'_> {
         space: Space,
         block: u64,
         delta: Arc<Delta<RecordChange>>,
-    ) -> Result<(Version, RecordPage)> {
+    ) -> Result<Option<(Version, RecordPage)>> {
         let mut records = Records::default();
-        let from = self.records_now(space, block, |local, record| {
+        let from = self.records_for_page(space, block, |local, record| {
             let mut fits = true;
             while records.len() < local {
                 fits &= records.push(&[]);
             }
             fits &= records.push(record.bytes());
-            if fits { Ok(()) } else { Err(too_large()) }
+            if fits {
+                Ok(record.bytes().len())
+            } else {
+                Err(too_large())
+            }
         })?;
-        Ok((from, records.finish(None, delta)))
+        Ok(from.map(|from| (from, records.finish(None, delta))))
     }
 
     pub fn records_interval(
@@ -383,22 +408,23 @@ impl Scanner<'_> {
         Ok(found.into_keys().collect())
     }
 
-    /// Pages of several keys of a block, from one pass over its records; none for a key that no
-    /// record has, unless it is the only one.
+    /// Pages of several keys of a block, from one pass over its records.
     pub fn columns(
         &self,
         space: Space,
         block: u64,
         deltas: &[(KeyId, Arc<Delta<Value>>)],
-    ) -> Result<(Version, Vec<Option<ColumnPage>>)> {
+    ) -> Result<Option<(Version, Vec<ColumnPage>)>> {
         let mut columns: Vec<Vec<Value>> = deltas.iter().map(|_| Vec::new()).collect();
         let numbers: BTreeMap<KeyId, usize> = deltas
             .iter()
             .enumerate()
             .map(|(number, (key, _))| (*key, number))
             .collect();
-        let from = self.records_now(space, block, |local, record| {
+        let from = self.records_for_page(space, block, |local, record| {
+            let mut bytes = 0;
             let mut put = |number: usize, value: Value| {
+                bytes += heap_bytes(&value);
                 let column: &mut Vec<Value> = &mut columns[number];
                 column.resize(local, Value::Null);
                 column.push(value);
@@ -407,7 +433,7 @@ impl Scanner<'_> {
                 if let Some(value) = column_value(record, *key)? {
                     put(0, value);
                 }
-                return Ok(());
+                return Ok(bytes);
             }
             for property in record.properties() {
                 let (key, value) = property?;
@@ -415,13 +441,13 @@ impl Scanner<'_> {
                     put(*number, value);
                 }
             }
-            Ok(())
+            Ok(bytes)
         })?;
-        let pages = columns.into_iter().zip(deltas).map(|(values, (_, delta))| {
-            let is_wanted = !values.is_empty() || deltas.len() == 1;
-            is_wanted.then(|| ColumnPage::new(values, Arc::clone(delta)))
-        });
-        Ok((from, pages.collect()))
+        let pages = columns
+            .into_iter()
+            .zip(deltas)
+            .map(|(values, (_, delta))| ColumnPage::new(values, Arc::clone(delta)));
+        Ok(from.map(|from| (from, pages.collect())))
     }
 
     pub fn column_interval(
