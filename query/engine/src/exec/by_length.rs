@@ -11,8 +11,8 @@ use hashbrown::hash_map::Entry;
 use hashbrown::{HashMap, HashSet};
 use retrograph_graph::ids::{NodeId, RelationshipId};
 
+use super::bidirectional::Adjacent;
 use super::context::Context;
-use super::shortest::Adjacent;
 use super::trail::Step;
 use crate::base::error::QueryError;
 

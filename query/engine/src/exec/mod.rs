@@ -24,6 +24,7 @@
 pub(crate) mod account;
 mod aggregate;
 pub(crate) mod batch;
+mod bidirectional;
 mod bound;
 mod by_length;
 pub(crate) mod context;
