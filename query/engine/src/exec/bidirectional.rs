@@ -98,27 +98,27 @@ impl Side {
         Ok(met)
     }
 
-    /// The relationships of all (or one of the) ways from the origin of this side to a node, from
-    /// the node backwards.
-    fn ways(&self, node: NodeId, wants_all: bool) -> Vec<Vec<RelationshipId>> {
-        let mut done = Vec::new();
-        let mut open = vec![(node, Vec::new())];
-        while let Some((node, way)) = open.pop() {
-            let Some(reached) = self.reached.get(&node) else {
-                continue;
-            };
-            if reached.depth == 0 {
-                done.push(way);
-                continue;
+    /// The relationships of each way that was kept from the origin of this side to a node, from the node backwards.
+    fn ways(&self, node: NodeId) -> impl Iterator<Item = Vec<RelationshipId>> {
+        // For each node of the last way, its parents from the one that was taken on.
+        let (mut taken, mut next): (SmallVec<[&[Step]; 8]>, _) = (SmallVec::new(), Some(node));
+        std::iter::from_fn(move || {
+            while next.is_none() {
+                if let [_, others @ ..] = taken.pop()?
+                    && let Some((parent, _)) = others.first()
+                {
+                    next = Some(*parent);
+                    taken.push(others);
+                }
             }
-            let count = if wants_all { reached.parents.len() } else { 1 };
-            for &(parent, id) in reached.parents.iter().take(count).rev() {
-                let mut way = way.clone();
-                way.push(id);
-                open.push((parent, way));
+            while let Some(node) = next.take()
+                && let parents @ [(parent, _), ..] = &self.reached.get(&node)?.parents[..]
+            {
+                next = Some(*parent);
+                taken.push(parents);
             }
-        }
-        done
+            Some(taken.iter().map(|parents| parents[0].1).collect())
+        })
     }
 }
 
@@ -130,60 +130,38 @@ pub(crate) struct BidirectionalSearch {
 }
 
 impl BidirectionalSearch {
-    /// One of the shortest paths between two different nodes, or all of them, of at most `max`
-    /// relationships.
-    pub(crate) fn search(
-        &mut self,
+    /// One of the shortest paths between two nodes, or all of them, of at most `max`
+    /// relationships. They are put together as they are drawn: a grid has more than any memory holds.
+    pub(crate) fn search<'s>(
+        &'s mut self,
         (from, to): (NodeId, NodeId),
         max: u32,
         wants_all: bool,
         adjacent: &dyn Adjacent,
         context: &mut Context<'_>,
-    ) -> Result<Vec<Vec<RelationshipId>>, QueryError> {
-        self.forward.begin(from);
-        self.backward.begin(to);
-        meet(
-            max,
-            wants_all,
-            adjacent,
-            &mut self.forward,
-            &mut self.backward,
-            context,
-        )
-    }
-}
-
-fn meet(
-    max: u32,
-    all: bool,
-    adjacent: &dyn Adjacent,
-    forward: &mut Side,
-    backward: &mut Side,
-    context: &mut Context<'_>,
-) -> Result<Vec<Vec<RelationshipId>>, QueryError> {
-    while forward.depth + backward.depth < max
-        && !forward.frontier.is_empty()
-        && !backward.frontier.is_empty()
-    {
-        let met = match forward.frontier.len() <= backward.frontier.len() {
-            true => forward.advance(backward, false, all, adjacent, context)?,
-            false => backward.advance(forward, true, all, adjacent, context)?,
-        };
-        if met.is_empty() {
-            continue;
+    ) -> Result<impl Iterator<Item = Vec<RelationshipId>> + use<'s>, QueryError> {
+        let Self { forward, backward } = self;
+        forward.begin(from);
+        backward.begin(to);
+        let mut met = Vec::from_iter((from == to).then_some(from));
+        while met.is_empty()
+            && forward.depth + backward.depth < max
+            && !forward.frontier.is_empty()
+            && !backward.frontier.is_empty()
+        {
+            met = match forward.frontier.len() <= backward.frontier.len() {
+                true => forward.advance(backward, false, wants_all, adjacent, context)?,
+                false => backward.advance(forward, true, wants_all, adjacent, context)?,
+            };
         }
-        let mut paths = Vec::new();
-        for node in met {
-            let ends = backward.ways(node, all);
-            for mut begin in forward.ways(node, all) {
-                begin.reverse();
-                for end in &ends {
-                    context.tick(1)?;
-                    paths.push(begin.iter().chain(end).copied().collect());
-                }
-            }
-        }
-        return Ok(paths);
+        let (forward, backward) = (&*forward, &*backward);
+        let begins = met
+            .into_iter()
+            .flat_map(|node| forward.ways(node).map(move |begin| (node, begin)));
+        Ok(begins.flat_map(|(node, begin)| {
+            backward
+                .ways(node)
+                .map(move |end| begin.iter().rev().copied().chain(end).collect())
+        }))
     }
-    Ok(Vec::new())
 }

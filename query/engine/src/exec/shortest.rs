@@ -105,7 +105,7 @@ fn search_rows(
             direction: walk.direction,
             row,
         };
-        let whole = match search.whole {
+        let mut whole = match search.whole {
             Some(whole) => Some(Whole::new(
                 whole,
                 search.relationships,
@@ -121,21 +121,40 @@ fn search_rows(
         let Some(max) = bound.map(|bound| bound.min(search.range.max)) else {
             continue;
         };
-        let mut paths = if from == to {
-            vec![Vec::new()]
-        } else {
-            bidirectional.search((from, to), max, search.wants_all, &adjacent, context)?
-        };
-        if let Some(mut whole) = whole {
-            paths = whole.choose(paths, (from, to), max, search.wants_all, &adjacent, context)?;
-        }
-        for path in paths {
+        let mut give = |path: &[RelationshipId], context: &mut Context<'_>| {
             expander.origins.push(number);
+            expander.items += path.len();
             if let Some(Added::Values(_, lists)) = expander.added.first_mut() {
-                lists.push(path_list(&path, context.view));
+                lists.push(path_list(path, context.view));
             }
-            if expander.flush_full(context, rest)? == Flow::Stop {
-                return Ok(Flow::Stop);
+            expander.flush_full(context, rest)
+        };
+        let (mut length, mut is_given) = (None, false);
+        for path in bidirectional.search((from, to), max, search.wants_all, &adjacent, context)? {
+            context.tick(1)?;
+            length = Some(path.len());
+            if whole
+                .as_mut()
+                .map_or(Ok(true), |whole| whole.holds(&path, context))?
+            {
+                is_given = true;
+                if give(&path, context)? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
+            }
+        }
+        if let (Some(mut whole), Some(length), false) = (whole, length, is_given) {
+            for path in whole.others(
+                length,
+                (from, to),
+                max,
+                search.wants_all,
+                &adjacent,
+                context,
+            )? {
+                if give(&path, context)? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
             }
         }
     }
@@ -208,28 +227,16 @@ impl<'p> Whole<'p> {
         Ok(true)
     }
 
-    /// Of the shortest paths those that meet the conditions; if none does, the next longer ones that do.
-    fn choose(
+    /// The shortest paths that meet the conditions, where none of those does that were found with the least `length`.
+    fn others(
         &mut self,
-        shortest: Vec<Vec<RelationshipId>>,
+        length: usize,
         (from, to): (NodeId, NodeId),
         max: u32,
         wants_all: bool,
         adjacent: &dyn Adjacent,
         context: &mut Context<'_>,
     ) -> Result<Vec<Vec<RelationshipId>>, QueryError> {
-        let Some(length) = shortest.first().map(Vec::len) else {
-            return Ok(Vec::new());
-        };
-        let mut chosen = Vec::new();
-        for path in shortest {
-            if self.holds(&path, context)? {
-                chosen.push(path);
-            }
-        }
-        if !chosen.is_empty() {
-            return Ok(chosen);
-        }
         // If one path was wanted, others that are as short have not been seen.
         let next = if wants_all || length == 0 {
             length + 1

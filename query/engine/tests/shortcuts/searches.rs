@@ -194,3 +194,23 @@ fn a_choice_among_paths_is_made_again_by_the_plan_that_a_receipt_names() {
         assert_eq!(runner.run(&text, &options).unwrap().0, rows, "{path}");
     }
 }
+
+#[test]
+fn the_first_of_countless_shortest_paths_come_at_once() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 80) AS i CREATE (:N {i: i})",
+        "MATCH (a:N), (b:N {i: a.i + 1}) CREATE (a)-[:R]->(b), (a)-[:R]->(b)",
+    ]);
+    for search in [
+        "allShortestPaths((a)-[*]->(b))",
+        "allShortestPaths((a)-[*]->(b)) WHERE length(p) % 2 = 0",
+        "ALL SHORTEST (a)-->+(b)",
+    ] {
+        for (end, count) in [(80, 100), (6, 64)] {
+            let text = format!(
+                "MATCH (a {{i: 0}}), (b {{i: {end}}}) MATCH p = {search} WITH p LIMIT 100 RETURN count(DISTINCT p)"
+            );
+            assert_eq!(runner.rows(&text), runner.rows(&format!("RETURN {count}")));
+        }
+    }
+}

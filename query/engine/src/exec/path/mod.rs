@@ -406,6 +406,7 @@ fn both_sides(
     let max = max.and_then(|(_, max)| max).unwrap_or(u32::MAX);
     let wants_all = paths.program.select == Select::Groups(1);
     for ids in bidirectional.search((start, end), max, wants_all, sides, context)? {
+        context.tick(1)?;
         let steps = steps_along(start, &ids, context)?;
         let passed: Vec<Passed<'_>> = steps
             .iter()
