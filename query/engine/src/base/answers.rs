@@ -40,8 +40,10 @@ pub enum Edition {
     /// once. A pattern may begin at a list of relationships, and the choice of its first part weighs the next one.
     Ends = 3,
     /// The starts of a large pattern are not played through. No path is built for its length alone.
-    #[default]
     Large = 4,
+    /// A search from both ends goes on at the other one where it has come to a hub.
+    #[default]
+    Hubs = 5,
 }
 
 /// An index with how many different values it had.
@@ -203,6 +205,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         2 => Ok(Edition::Seeks),
         3 => Ok(Edition::Ends),
         4 => Ok(Edition::Large),
+        5 => Ok(Edition::Hubs),
         found => Err(DecodeError::Unknown {
             what,
             found,

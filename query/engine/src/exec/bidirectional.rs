@@ -3,19 +3,26 @@
 //! The side with the smaller frontier goes one level further until a node is known to both. The
 //! levels are complete, so the first level on which the sides meet gives the length, and every
 //! shortest path passes exactly one of the nodes met there. Each node keeps the steps by which it was
-//! first reached (all of them for allShortestPaths).
+//! first reached (all of them for allShortestPaths). A small frontier may have a hub, so it waits if the other one has fewer relationships.
 
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
-use retrograph_graph::ids::{NodeId, RelationshipId};
+use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use smallvec::SmallVec;
 
 use super::context::Context;
 use super::trail::Step;
 use crate::base::error::QueryError;
 
+/// A frontier with so many relationships is weighed against the other one. Which of several shortest paths is found depends on
+/// it, so a change is a new [edition](crate::Edition).
+const WEIGHED_FROM: u64 = 4_096;
+
 /// Finds the steps from a node, along the path or against it.
 pub(crate) trait Adjacent {
+    /// Their direction along the path, and their types; `None` if there can be none.
+    fn followed(&self) -> Option<(Option<Direction>, &[TypeId])>;
+
     /// Appends them to `steps`.
     fn of(
         &self,
@@ -123,13 +130,21 @@ impl Side {
 }
 
 /// A search from both sides; it keeps its memory from one pair of nodes to the next.
-#[derive(Default)]
 pub(crate) struct BidirectionalSearch {
+    weighs_ends: bool,
     forward: Side,
     backward: Side,
 }
 
 impl BidirectionalSearch {
+    pub(crate) fn new(weighs_ends: bool) -> Self {
+        Self {
+            weighs_ends,
+            forward: Side::default(),
+            backward: Side::default(),
+        }
+    }
+
     /// One of the shortest paths between two nodes, or all of them, of at most `max`
     /// relationships. They are put together as they are drawn: a grid has more than any memory holds.
     pub(crate) fn search<'s>(
@@ -140,7 +155,8 @@ impl BidirectionalSearch {
         adjacent: &dyn Adjacent,
         context: &mut Context<'_>,
     ) -> Result<impl Iterator<Item = Vec<RelationshipId>> + use<'s>, QueryError> {
-        let Self { forward, backward } = self;
+        let (forward, backward) = (&mut self.forward, &mut self.backward);
+        let followed = adjacent.followed().filter(|_| self.weighs_ends);
         forward.begin(from);
         backward.begin(to);
         let mut met = Vec::from_iter((from == to).then_some(from));
@@ -149,7 +165,7 @@ impl BidirectionalSearch {
             && !forward.frontier.is_empty()
             && !backward.frontier.is_empty()
         {
-            met = match forward.frontier.len() <= backward.frontier.len() {
+            met = match goes_forward([&forward.frontier, &backward.frontier], followed, context)? {
                 true => forward.advance(backward, false, wants_all, adjacent, context)?,
                 false => backward.advance(forward, true, wants_all, adjacent, context)?,
             };
@@ -164,4 +180,27 @@ impl BidirectionalSearch {
                 .map(move |end| begin.iter().rev().copied().chain(end).collect())
         }))
     }
+}
+
+/// Whether the first of the two frontiers is to go further: the smaller one, unless that is far heavier by the relationships that are followed.
+fn goes_forward(
+    frontiers: [&[NodeId]; 2],
+    followed: Option<(Option<Direction>, &[TypeId])>,
+    context: &Context<'_>,
+) -> Result<bool, QueryError> {
+    let smaller = usize::from(frontiers[0].len() > frontiers[1].len());
+    let Some((along, types)) = followed else {
+        return Ok(smaller == 0);
+    };
+    let weight = |side: usize| {
+        let (direction, mut degrees) = ([along, along.map(Direction::reverse)][side], Vec::new());
+        context
+            .read()
+            .degrees(frontiers[side], direction, types, &mut degrees)?;
+        Ok::<u64, QueryError>(degrees.iter().sum())
+    };
+    let (own, other) = (weight(smaller)?, 1 - smaller);
+    let waits =
+        own >= WEIGHED_FROM.max(2 * frontiers[other].len() as u64) && own > 2 * weight(other)?;
+    Ok((smaller == 0) != waits)
 }

@@ -189,8 +189,10 @@ pub(super) fn operate(
             all,
             each,
             whole,
+            weighs_ends,
         } => {
             let search = shortest::Search {
+                weighs_ends: *weighs_ends,
                 walk,
                 relationships: *relationships,
                 range: trail::Range {
@@ -205,12 +207,14 @@ pub(super) fn operate(
         }
         Operator::ExpandPath {
             walk,
+            weighs_ends,
             program,
             relationships,
             reversed,
             ends_only,
         } => {
             let paths = path::Paths {
+                weighs_ends: *weighs_ends,
                 only_ends: *ends_only,
                 walk,
                 program,

@@ -6,7 +6,7 @@
 //! A path from a node to itself is the empty one. If the pattern demands a relationship, that is an error: rows of
 //! a product of nodes with themselves would be missing without notice.
 
-use retrograph_graph::ids::{Direction, NodeId, RelationshipId};
+use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::Value;
 
 use super::batch::{BATCH_ROWS_MAX, Batch};
@@ -34,6 +34,7 @@ pub(crate) struct Search<'p> {
     pub(crate) relationships: Slot,
     pub(crate) range: Range,
     pub(crate) wants_all: bool,
+    pub(crate) weighs_ends: bool,
     pub(crate) each: &'p [Each],
     pub(crate) whole: Option<&'p WholePath>,
 }
@@ -46,6 +47,10 @@ struct RowNeighbours<'n, 'q> {
 }
 
 impl Adjacent for RowNeighbours<'_, '_> {
+    fn followed(&self) -> Option<(Option<Direction>, &[TypeId])> {
+        Some((self.direction, self.neighbours.types.as_deref()?))
+    }
+
     fn of(
         &self,
         node: NodeId,
@@ -86,7 +91,7 @@ fn search_rows(
 ) -> Result<Flow, QueryError> {
     let walk = search.walk;
     let neighbours = Neighbours::new(walk, search.each, batch, context);
-    let mut bidirectional = BidirectionalSearch::default();
+    let mut bidirectional = BidirectionalSearch::new(search.weighs_ends);
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let (Some(from), Some(to)) = (
             node_of(batch.column(walk.from), row)?,

@@ -59,7 +59,7 @@ pub(crate) struct Trails<'p> {
 /// Finds the relationships of nodes that a pattern allows.
 pub(crate) struct Neighbours<'q> {
     /// None if no relationship can match because none of the types exists.
-    types: Option<Vec<TypeId>>,
+    pub(super) types: Option<Vec<TypeId>>,
     /// The tests with what they read of the row.
     each: SmallVec<[(&'q Each, Vec<Slot>); 1]>,
     exclusions: Exclusions<'q>,

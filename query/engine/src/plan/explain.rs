@@ -287,6 +287,7 @@ impl Table<'_> {
                 all,
                 each,
                 whole,
+                ..
             } => {
                 let walk = self.walk(walk, Some(*relationships), &length(*min, *max));
                 let name = if *all {

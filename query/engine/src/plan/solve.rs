@@ -737,6 +737,7 @@ impl<'a> Solver<'a> {
                 ends_only: false,
             },
             Length::Shortest { min, max, all } => Operator::ShortestPath {
+                weighs_ends: self.setting.schema.edition() >= Edition::Hubs,
                 walk,
                 relationships: part.slot,
                 min,
@@ -754,6 +755,7 @@ impl<'a> Solver<'a> {
                 };
                 self.bound.extend(program.outputs());
                 Operator::ExpandPath {
+                    weighs_ends: self.setting.schema.edition() >= Edition::Hubs,
                     walk,
                     program: program.clone(),
                     relationships: Some(part.slot),

@@ -62,6 +62,10 @@ impl Runner {
 
     /// The most rows that leave a step of a query, as an edition of the planner has it.
     fn most_rows_by(&self, edition: Edition, text: &str) -> u64 {
+        most_rows(&self.profile_by(edition, text))
+    }
+
+    fn profile_by(&self, edition: Edition, text: &str) -> Summary {
         let text = &format!("PROFILE {text}");
         let (_, now) = self.run(text, &RunOptions::default()).expect(text);
         let mut bytes = now.answers.as_ref().unwrap().encode();
@@ -70,7 +74,7 @@ impl Runner {
             answers: Some(Arc::new(Answers::decode(&bytes).unwrap())),
             ..RunOptions::default()
         };
-        most_rows(&self.run(text, &options).unwrap().1)
+        self.run(text, &options).unwrap().1
     }
 
     /// The rows of a query, and how many relationships its searches passed.
@@ -78,16 +82,17 @@ impl Runner {
         let (rows, summary) = self
             .run(&format!("PROFILE {text}"), &RunOptions::default())
             .expect(text);
-        (
-            rows,
-            summary
-                .profile
-                .iter()
-                .flatten()
-                .map(|step| step.passed)
-                .sum(),
-        )
+        (rows, passed(&summary))
     }
+}
+
+fn passed(summary: &Summary) -> u64 {
+    summary
+        .profile
+        .iter()
+        .flatten()
+        .map(|step| step.passed)
+        .sum()
 }
 
 fn most_rows(summary: &Summary) -> u64 {

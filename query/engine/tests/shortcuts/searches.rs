@@ -3,7 +3,7 @@
 use rand::prelude::*;
 use retrograph_engine::{Edition, QueryError, RunOptions};
 
-use super::Runner;
+use super::{Runner, passed};
 
 /// Nodes between which relationships of two types are drawn, loops and parallel ones too.
 fn random_graph(nodes: u32, links: u64) -> Runner {
@@ -212,5 +212,27 @@ fn the_first_of_countless_shortest_paths_come_at_once() {
             );
             assert_eq!(runner.rows(&text), runner.rows(&format!("RETURN {count}")));
         }
+    }
+}
+
+#[test]
+fn a_shortest_path_through_a_hub_passes_few_of_its_relationships() {
+    let runner = Runner::new(&[
+        "CREATE (:A)-[:R]->(hub)-[:R]->()-[:R]->()-[:R]->(:B) FOREACH (i IN range(1, 5000) | CREATE ()-[:R]->(hub)-[:R]->())",
+    ]);
+    for search in [
+        "shortestPath((a)-[*]->(b))",
+        "allShortestPaths((b)-[:R*]-(a))",
+        "ANY SHORTEST (a)-->+(b)",
+        "ALL SHORTEST (b)<--+(a)",
+    ] {
+        let text = format!("MATCH (a:A), (b:B) MATCH p = {search} RETURN length(p) LIMIT 9");
+        let (rows, now) = runner.search(&text);
+        assert_eq!(rows, runner.rows("RETURN 4"));
+        assert!(now < 20, "{text}: {now}");
+        assert!(
+            passed(&runner.profile_by(Edition::Large, &text)) > 5_000,
+            "{text}"
+        );
     }
 }

@@ -262,6 +262,12 @@ impl<'q> Machine<'q> {
         Ok(())
     }
 
+    /// The direction and the types of the first relationship; `None` if there can be none.
+    pub(super) fn first_hop(&self) -> Option<(Option<Direction>, &[TypeId])> {
+        let hop = self.lines.first()?.hops.first()?;
+        Some((hop.direction, hop.types.as_deref()?))
+    }
+
     fn neighbours(
         &self,
         line: &Line<'q>,

@@ -9,7 +9,7 @@ mod machine;
 mod product;
 mod search;
 
-use retrograph_graph::ids::{NodeId, RelationshipId};
+use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
 
 use self::machine::{Edge, Iteration, Machine};
@@ -40,6 +40,7 @@ pub(crate) struct Paths<'p> {
     pub(crate) program: &'p PathProgram,
     pub(crate) relationships: Option<Slot>,
     pub(crate) is_reversed: bool,
+    pub(crate) weighs_ends: bool,
     pub(crate) only_ends: bool,
 }
 
@@ -124,7 +125,7 @@ fn walk_rows<'q>(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let Paths { walk, program, .. } = paths;
-    let mut bidirectional = BidirectionalSearch::default();
+    let mut bidirectional = BidirectionalSearch::new(paths.weighs_ends);
     let mut first = FirstTrails::default();
     let are_ends_enough = paths.only_ends
         && outputs
@@ -373,6 +374,10 @@ struct Sides<'s, 'q> {
 }
 
 impl Adjacent for Sides<'_, '_> {
+    fn followed(&self) -> Option<(Option<Direction>, &[TypeId])> {
+        self.forward.first_hop()
+    }
+
     fn of(
         &self,
         node: NodeId,
