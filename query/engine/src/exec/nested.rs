@@ -315,7 +315,13 @@ pub(crate) fn call_procedure(
         }
         let (made, later) = context.call(|functions| {
             functions.columns = columns;
+            let (check, mut bytes, mut checked) = (functions.check, 0, 0);
             (call.procedure.body)(functions, &values, &mut |result| {
+                bytes += size_of_val(&result) + result.iter().map(value_bytes).sum::<usize>();
+                if bytes > checked + DRAWN_BYTES {
+                    checked = bytes;
+                    check(bytes)?;
+                }
                 found.push(result);
                 Ok(())
             })?;

@@ -317,3 +317,13 @@ fn texts_that_functions_make_are_held_to_the_memory_of_the_query() {
         assert!(error_of(&runner, &text(70_000)).contains("digits at most"));
     }
 }
+
+#[test]
+fn the_rows_of_a_procedure_end_with_the_memory_of_its_query() {
+    let options = RunOptions {
+        memory_bytes_max: Some(1 << 20),
+        ..RunOptions::default()
+    };
+    let found = Runner::new(&[]).run("CALL apoc.create.uuids(9223372036854775807)", &options);
+    assert!(matches!(found, Err(QueryError::OutOfMemory { .. })));
+}
