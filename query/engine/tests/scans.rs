@@ -31,7 +31,10 @@ const HISTORY: [&str; 8] = [
 /// From this step of the history on, the present has its pages.
 const WARM_FROM: usize = 6;
 
-const QUERIES: [&str; 21] = [
+const QUERIES: [&str; 24] = [
+    "MATCH (n:N) WHERE n.x IN [777, -5, 20.0, null, 'text', [1]] RETURN n.i",
+    "MATCH (n:N) WHERE n.s IN [] OR n.small > 100 OR 5 < n.f <= 6 AND n.s IN ['v1', 'v3'] RETURN sum(n.i)",
+    "MATCH ()-[r]->(b) WHERE r.x < 3 OR r.x > 997 OR r.x = null RETURN b.i",
     "MATCH (n:N) WHERE n.x > 500 RETURN count(*)",
     "MATCH (n:N) WHERE 200 <= n.x < 400.5 AND n.s = 'v3' RETURN n.i, n.f",
     "MATCH (n:N) WHERE n.f >= 12 AND n.t < datetime({epochSeconds: 2000}) AND n.i % 2 = 0 RETURN sum(n.i)",

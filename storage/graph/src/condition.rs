@@ -1,10 +1,21 @@
-//! A comparison of a property with one value, which scans can make for a whole block at once.
+//! Comparisons of properties with values, which scans can make for a whole block at once.
 
 use std::cmp::Ordering;
 use std::ops::RangeInclusive;
 
 use crate::ids::KeyId;
 use crate::value::Value;
+
+/// What an element has to meet.
+#[derive(Clone, Debug)]
+pub enum Filter {
+    /// A comparison.
+    One(Condition),
+    /// At least one of some.
+    Any(Vec<Self>),
+    /// Each of some.
+    All(Vec<Self>),
+}
 
 /// What a property has to be: `<`, `<=`, `=`, `>=` or `>` a value, as the language compares.
 #[derive(Clone, Debug)]

@@ -76,7 +76,7 @@ pub use bulk::BulkLoader;
 pub use catalog::ReadCatalog;
 pub use column::{Bitmap, Column, IntegerSum, NULL_CODE};
 pub use commit::{CommitHeader, CommitInfo, Committed, JobStep};
-pub use condition::Condition;
+pub use condition::{Condition, Filter};
 pub use digest::{Stretch, StretchEnd};
 pub use disclosure::{ProvenEffect, ProvenProperty};
 pub use encoding::record::{ElementState, set_property};

@@ -1,4 +1,4 @@
-//! What a scan does by itself: comparisons of a property of what it finds with one value, and sums of properties.
+//! What a scan does by itself: comparisons of properties of what it finds with values, and sums of properties.
 //!
 //! The store makes them on the arrays of a whole block, and what is left goes on behind the filters. A scan begins as usual
 //! and turns to this once its batches are full, so that a LIMIT wastes little. Where the store cannot, it goes on as usual.
@@ -7,7 +7,8 @@
 use std::cmp::Ordering;
 
 use retrograph_graph::ids::{KeyId, LabelId, TypeId};
-use retrograph_graph::{Condition, Selection};
+use retrograph_graph::value::Value;
+use retrograph_graph::{Condition, Filter, Selection};
 use smallvec::SmallVec;
 
 use super::batch::Batch;
@@ -24,12 +25,15 @@ use crate::plan::expression::Comparison;
 use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Operator, Slot};
 
+/// `IN` is a comparison for each item of a list of so many at most.
+const ITEMS_MAX: usize = 15;
+
 /// The filters behind a scan, as far as it can apply them.
 pub(super) struct Pushdown {
     /// Where the scan puts what it finds.
     slot: Slot,
     /// One for each of the first steps behind it; known once they are needed.
-    conditions: Option<Vec<Condition>>,
+    conditions: Option<Vec<Filter>>,
     /// The properties that the step behind these adds up, if it does nothing else but count rows.
     summed: Vec<KeyId>,
 }
@@ -153,14 +157,17 @@ impl Pushdown {
         expander: &RowExpander<'_>,
         context: &mut Context<'_>,
         rest: &Rest<'_>,
-    ) -> Result<Option<&[Condition]>, QueryError> {
+    ) -> Result<Option<&[Filter]>, QueryError> {
         if !expander.is_between_full_batches() {
             return Ok(None);
         }
         if self.conditions.is_none() {
             let mut conditions = Vec::new();
             for step in rest.steps() {
-                match self.condition(&step.operator, context)? {
+                let Operator::Filter(test) = &step.operator else {
+                    break;
+                };
+                match self.filter(test, context)? {
                     Some(condition) => conditions.push(condition),
                     None => break,
                 }
@@ -198,16 +205,55 @@ impl Pushdown {
         }
     }
 
+    fn filter(
+        &self,
+        test: &Expression,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Filter>, QueryError> {
+        let mut each = |parts: &[Expression]| {
+            parts
+                .iter()
+                .map(|part| self.filter(part, context))
+                .collect::<Result<Option<_>, _>>()
+        };
+        Ok(match test {
+            Expression::Or(parts) => each(parts)?.map(Filter::Any),
+            Expression::And(parts) => each(parts)?.map(Filter::All),
+            Expression::Compare(comparison, left, right) => self
+                .condition(*comparison, left, right, context)?
+                .map(Filter::One),
+            Expression::In(item, list) => {
+                let Some(key) = self.key(item, context) else {
+                    return Ok(None);
+                };
+                let equal = |value: &Value| {
+                    Filter::One(Condition {
+                        key,
+                        side: Ordering::Equal,
+                        or_equal: true,
+                        value: value.clone(),
+                    })
+                };
+                match constant(list, context)? {
+                    Some(Value::List(items)) if items.len() <= ITEMS_MAX => {
+                        Some(Filter::Any(items.iter().map(equal).collect()))
+                    }
+                    _ => None,
+                }
+            }
+            _ => None,
+        })
+    }
+
     fn condition(
         &self,
-        operator: &Operator,
+        comparison: Comparison,
+        left: &Expression,
+        right: &Expression,
         context: &mut Context<'_>,
     ) -> Result<Option<Condition>, QueryError> {
-        let Operator::Filter(Expression::Compare(comparison, left, right)) = operator else {
-            return Ok(None);
-        };
         let (key, comparison, value) = match (self.key(left, context), self.key(right, context)) {
-            (Some(key), _) => (key, *comparison, right),
+            (Some(key), _) => (key, comparison, right),
             (_, Some(key)) => (key, comparison.mirrored(), left),
             _ => return Ok(None),
         };
@@ -219,16 +265,22 @@ impl Pushdown {
             Comparison::Greater => (Ordering::Greater, false),
             Comparison::NotEqual => return Ok(None),
         };
-        if !used(value).is_empty() || !is_steady(value) {
-            return Ok(None);
-        }
-        // What cannot be computed fails in the filter, if a row comes to it.
-        let value = known(eval_single(value, context))?;
-        Ok(value.map(|value| Condition {
+        Ok(constant(value, context)?.map(|value| Condition {
             key,
             side,
             or_equal,
             value,
         }))
+    }
+}
+
+/// The value of an expression, if all rows have the same. What cannot be computed fails in the filter, if a row comes to it.
+fn constant(
+    expression: &Expression,
+    context: &mut Context<'_>,
+) -> Result<Option<Value>, QueryError> {
+    match used(expression).is_empty() && is_steady(expression) {
+        true => known(eval_single(expression, context)),
+        false => Ok(None),
     }
 }

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::{GraphRead, ScanCursor, id_of, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::IntegerSum;
-use crate::condition::Condition;
+use crate::condition::Filter;
 use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::image::directory::Found;
@@ -71,7 +71,7 @@ impl GraphRead {
     pub fn select_label(
         &self,
         label: LabelId,
-        conditions: &[Condition],
+        conditions: &[Filter],
         cursor: &mut ScanCursor,
     ) -> Option<Selection> {
         if !self.reads_whole_blocks(cursor) {
@@ -98,7 +98,7 @@ impl GraphRead {
     pub fn select_relationships(
         &self,
         types: &[TypeId],
-        conditions: &[Condition],
+        conditions: &[Filter],
         cursor: &mut ScanCursor,
     ) -> Option<Selection> {
         let all = self.next_relationships(types, cursor)?;
@@ -185,25 +185,53 @@ impl GraphRead {
         });
     }
 
+    /// Keeps those of some elements of a block that meet a filter; `None` if a page is missing.
+    fn keep_meeting(
+        &self,
+        (space, block): (Space, u64),
+        filter: &Filter,
+        mask: &mut Mask,
+    ) -> Option<()> {
+        match filter {
+            _ if mask.words().iter().all(|word| *word == 0) => {}
+            Filter::One(condition) => {
+                let found = self
+                    .images()
+                    .column(space, condition.key, block, self.rows)?;
+                *mask &= &found.page.meeting(condition, self.rows.0);
+            }
+            Filter::All(parts) => {
+                for part in parts {
+                    self.keep_meeting((space, block), part, mask)?;
+                }
+            }
+            Filter::Any(parts) => {
+                let mut failing = mask.clone();
+                for part in parts {
+                    let mut meeting = failing.clone();
+                    self.keep_meeting((space, block), part, &mut meeting)?;
+                    failing.remove(meeting.words());
+                }
+                mask.remove(failing.words());
+            }
+        }
+        Some(())
+    }
+
     /// Keeps what meets the conditions, and has the cursor go on behind the block.
     fn select(
         &self,
         space: Space,
         mut selection: Selection,
-        conditions: &[Condition],
+        conditions: &[Filter],
         cursor: &mut ScanCursor,
     ) -> Option<Selection> {
-        let (images, block) = (&self.replica.images, selection.block);
         if !conditions.is_empty() {
             self.note_records(space, &selection);
         }
         for condition in conditions {
-            let left = selection.count();
-            selection.tested.push(left);
-            if left > 0 {
-                let found = images.column(space, condition.key, block, self.rows)?;
-                selection.mask &= &found.page.meeting(condition, self.rows.0);
-            }
+            selection.tested.push(selection.count());
+            self.keep_meeting((space, selection.block), condition, &mut selection.mask)?;
         }
         // The next call finds whether there is another block.
         cursor.advance(Some(&selection.last_of_block().to_be_bytes()), false);
