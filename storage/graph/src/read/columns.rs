@@ -301,6 +301,10 @@ impl GraphRead {
                         None => ControlFlow::Break(()),
                     })
                 })?;
+            for behind in &mut rest {
+                self.note_record(behind);
+                out.push(Value::Null);
+            }
         }
         rest.try_for_each(|element| {
             out.push(self.stored_property(element, key)?);
