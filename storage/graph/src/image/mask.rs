@@ -1,6 +1,6 @@
 //! Sets of the elements of one block, a bit for each.
 
-use std::ops::{BitAndAssign, Range};
+use std::ops::{BitAndAssign, BitOrAssign, Range};
 
 use crate::blocks::BLOCK_IDS;
 
@@ -53,6 +53,10 @@ impl Mask {
 
     pub const fn words(&self) -> &[u64] {
         &self.0
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.iter().all(|word| *word == 0)
     }
 
     pub fn count(&self) -> usize {
@@ -131,6 +135,14 @@ impl BitAndAssign<&Self> for Mask {
     fn bitand_assign(&mut self, other: &Self) {
         for (own, other) in self.0.iter_mut().zip(&other.0) {
             *own &= other;
+        }
+    }
+}
+
+impl BitOrAssign<&Self> for Mask {
+    fn bitor_assign(&mut self, other: &Self) {
+        for (own, other) in self.0.iter_mut().zip(&other.0) {
+            *own |= other;
         }
     }
 }

@@ -2,12 +2,16 @@
 //!
 //! A batch is read from pages as if there were none, and then mended. So a write or a period slows its own element only.
 
+use std::cmp::Ordering;
+
 use super::elements::bounds;
 use super::{GraphRead, Result, id_of};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
+use crate::condition::Condition;
 use crate::encoding::record::ElementState;
 use crate::ids::{ElementId, SystemTime};
+use crate::image::mask::Mask;
 use crate::timeline::columns::{IRREGULAR, PERIOD_KEYS};
 use crate::value::Value;
 
@@ -83,6 +87,29 @@ impl GraphRead {
         Ok(Some(taken))
     }
 
+    /// The stored elements of a block that do not hold, whatever is written or late. `None` unless pages tell it of all.
+    pub(super) fn absent_by_pages(&self, space: Space, block: u64) -> Option<Mask> {
+        let SystemTime(instant) = self.valid_instant()?;
+        let pages = [0, 1].map(|bound| {
+            self.images()
+                .column(space, PERIOD_KEYS[bound], block, self.rows)
+        });
+        let meeting = |bound: usize, side, instant| {
+            let condition = Condition {
+                key: PERIOD_KEYS[bound],
+                side,
+                or_equal: false,
+                value: Value::Int(instant),
+            };
+            Some(pages[bound].as_ref()?.page.meeting(&condition, self.rows.0))
+        };
+        let mut absent = meeting(0, Ordering::Greater, instant)?;
+        absent |= &meeting(1, Ordering::Less, instant)?;
+        meeting(0, Ordering::Equal, IRREGULAR)?
+            .is_empty()
+            .then_some(absent)
+    }
+
     /// The places of those that the transaction has written, or that are late, ascending.
     fn own_or_late<T: Copy + Into<ElementId>>(&self, space: Space, ids: &[T]) -> Vec<usize> {
         let own = self.written_in(space).filter(|_| {
@@ -117,10 +144,9 @@ impl GraphRead {
         }
         for (row, at) in places.iter().enumerate() {
             match (integer(&columns[0], row), integer(&columns[1], row)) {
-                (Some(first), Some(last)) if [first, last] == IRREGULAR => found.unsure.push(*at),
-                (Some(first), Some(last)) if !(first..=last).contains(&instant) => {
-                    found.absent.push(*at)
-                }
+                (Some(IRREGULAR), _) => found.unsure.push(*at),
+                (Some(first), _) if first > instant => found.absent.push(*at),
+                (_, Some(last)) if last < instant => found.absent.push(*at),
                 _ => {}
             }
         }

@@ -5,12 +5,12 @@
 
 use smallvec::SmallVec;
 
-use super::{GraphRead, ScanCursor, id_of, record_in};
+use super::{GraphRead, ScanCursor, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::IntegerSum;
 use crate::condition::Filter;
 use crate::footprint::fact;
-use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::image::directory::Found;
 use crate::image::ends::EndsPage;
 use crate::image::mask::Mask;
@@ -87,7 +87,7 @@ impl GraphRead {
         self.note_range(|| (row(first), row(NodeId((block + 1) * BLOCK_IDS))));
         let all = Selection {
             block,
-            mask: self.holding(Space::Nodes, block, NodeId, mask)?,
+            mask: self.holding(Space::Nodes, block, mask)?,
             tested: SmallVec::new(),
             ends: None,
         };
@@ -142,7 +142,6 @@ impl GraphRead {
             mask: self.holding(
                 Space::Relationships,
                 block,
-                RelationshipId,
                 found.page.mask(local, types, self.rows.0),
             )?,
             tested: SmallVec::new(),
@@ -156,25 +155,11 @@ impl GraphRead {
 
     /// Those among some elements of a block that hold; `None` unless their periods say so.
     #[inline]
-    fn holding<T: Copy + Into<ElementId>>(
-        &self,
-        space: Space,
-        block: u64,
-        id: impl Fn(u64) -> T,
-        mut mask: Mask,
-    ) -> Option<Mask> {
-        let first = block * BLOCK_IDS;
-        if !self.is_timed_at(space, first) {
-            return Some(mask);
+    fn holding(&self, space: Space, block: u64, mut mask: Mask) -> Option<Mask> {
+        if self.is_timed_at(space, block * BLOCK_IDS) {
+            mask.remove(self.absent_by_pages(space, block)?.words());
         }
-        let mut ids = Vec::new();
-        mask.extend(usize::MAX, |local| id(first + local as u64), &mut ids);
-        // The usual scan comes to an error again, and reports it.
-        let exceptions = self.exceptions(space, &ids).ok()?;
-        for at in exceptions.absent {
-            mask.set((id_of(ids[at]) - first) as usize, false);
-        }
-        exceptions.unsure.is_empty().then_some(mask)
+        Some(mask)
     }
 
     fn note_records(&self, space: Space, selection: &Selection) {
@@ -193,7 +178,7 @@ impl GraphRead {
         mask: &mut Mask,
     ) -> Option<()> {
         match filter {
-            _ if mask.words().iter().all(|word| *word == 0) => {}
+            _ if mask.is_empty() => {}
             Filter::One(condition) => {
                 let found = self
                     .images()

@@ -491,18 +491,21 @@ impl GraphRead {
 
     /// The stored elements of a block that do not hold, but for those that are written or late.
     pub(super) fn absent_in(&self, space: Space, block: u64) -> Result<Vec<ElementId>> {
-        let all = Vec::from_iter(
-            (block * BLOCK_IDS..(block + 1) * BLOCK_IDS).map(|id| space.element(id)),
-        );
-        let exceptions = self.exceptions(space, &all)?;
-        let mut absent = Vec::from_iter(exceptions.absent.into_iter().map(|at| all[at]));
-        for element in exceptions.unsure.into_iter().map(|at| all[at]) {
-            if !self.is_written(element)
-                && !self.is_late(element)
-                && self.timed_state(element)? == Some(None)
-            {
-                absent.push(element);
+        let mut absent = Vec::new();
+        match self.absent_by_pages(space, block) {
+            Some(mask) => mask.extend(
+                usize::MAX,
+                |local| space.element(block * BLOCK_IDS + local as u64),
+                &mut absent,
+            ),
+            None => {
+                for element in self.timed_in(space, block)? {
+                    absent.extend((self.timed_state(element)? == Some(None)).then_some(element));
+                }
             }
+        }
+        if self.has_late() || self.written_in(space).is_some() {
+            absent.retain(|element| !self.is_written(*element) && !self.is_late(*element));
         }
         Ok(absent)
     }

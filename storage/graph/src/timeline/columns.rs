@@ -9,14 +9,16 @@ use crate::encoding::varint::Reader;
 use crate::ids::KeyId;
 use crate::value::Value;
 
-/// The first and the last instant of the one period in which an element holds. Both are null if it always does.
+/// The first and the last instant of the one period in which an element holds. Null where it has no bound.
 pub(crate) const PERIOD_KEYS: [KeyId; 2] = [KeyId(u32::MAX - 3), KeyId(u32::MAX - 2)];
 
 /// What they have if it never holds.
-const NEVER: [i64; 2] = [1, 0];
+const NEVER: Bounds = [Some(1), Some(0)];
 
-/// What they have if it holds in several periods, or with other properties.
-pub(crate) const IRREGULAR: [i64; 2] = [2, 0];
+/// The first instant of one that has to be looked at by itself: it holds in several periods, or with other properties.
+pub(crate) const IRREGULAR: i64 = 2;
+
+type Bounds = [Option<i64>; 2];
 
 /// The value that a record has in the column of a key.
 pub(crate) fn column_value(
@@ -29,7 +31,7 @@ pub(crate) fn column_value(
     let Some(Value::Bytes(timeline)) = record.property(TIMELINE_KEY)? else {
         return Ok(None);
     };
-    Ok(bounds(&timeline)?.map(|bounds| Value::Int(bounds[bound])))
+    Ok(bounds(&timeline)?[bound].map(Value::Int))
 }
 
 /// The keys of the columns that a property of a record goes into.
@@ -40,7 +42,7 @@ pub(crate) fn columns_of(key: &KeyId) -> &[KeyId] {
     }
 }
 
-fn bounds(timeline: &[u8]) -> Result<Option<[i64; 2]>, DecodeError> {
+fn bounds(timeline: &[u8]) -> Result<Bounds, DecodeError> {
     let mut reader = Reader::new(timeline);
     read_kind(&mut reader)?;
     let ahead = read_steps(&mut reader, |said| match said {
@@ -51,11 +53,11 @@ fn bounds(timeline: &[u8]) -> Result<Option<[i64; 2]>, DecodeError> {
         .pieces()
         .filter_map(|(period, is_as_recorded)| Some((period, (*is_as_recorded)?)));
     Ok(match (held.next(), held.next()) {
-        (None, _) => Some(NEVER),
-        (Some((Period::ALWAYS, true)), _) => None,
-        (Some((Period { from, to }, true)), None) => {
-            Some([from.0, to.map_or(i64::MAX, |to| to.0 - 1)])
-        }
-        _ => Some(IRREGULAR),
+        (None, _) => NEVER,
+        (Some((Period { from, to }, true)), None) => [
+            (from != Period::ALWAYS.from).then_some(from.0),
+            to.map(|to| to.0 - 1),
+        ],
+        _ => [Some(IRREGULAR), None],
     })
 }
