@@ -9,13 +9,12 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use roaring::RoaringTreemap;
-
+use super::late::Late;
 use super::{GraphRead, Result, place};
 use crate::blocks::{BLOCK_IDS, Space};
-use crate::encoding::record::{ElementState, RecordRef};
+use crate::encoding::record::ElementState;
 use crate::error::GraphError;
-use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime, TypeId, Version};
+use crate::ids::{Direction, ElementId, NodeId, SystemTime, TypeId, Version};
 use crate::kv::Family;
 use crate::overlay::Seen;
 use crate::replica::Replica;
@@ -28,46 +27,9 @@ use crate::transaction::OwnWrites;
 /// The instant that a view is about, and where times were stated.
 #[derive(Clone)]
 pub(crate) struct Moment {
-    instant: SystemTime,
-    stated: Arc<Stated>,
-    late: Option<Late>,
-}
-
-/// Elements of which something was said after the rows of a view.
-#[derive(Clone)]
-struct Late {
-    elements: Arc<LateElements>,
-    /// The rows that say it.
-    newer: Arc<GraphRead>,
-}
-
-/// The elements that some commits touched.
-#[derive(Clone, Default)]
-pub(crate) struct LateElements {
-    /// By space.
-    all: [RoaringTreemap; 2],
-    /// Those that more than one of them touched.
-    repeated: [RoaringTreemap; 2],
-}
-
-impl LateElements {
-    fn add(&mut self, replica: &Replica, versions: &[Version]) -> Result<()> {
-        for version in versions {
-            let commit = replica.commit_record(*version)?;
-            for element in commit.into_iter().flat_map(|commit| commit.touched) {
-                let (space, id) = place(element);
-                if !self.all[space as usize].insert(id) {
-                    self.repeated[space as usize].insert(id);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn contains(&self, element: ElementId) -> bool {
-        let (space, id) = place(element);
-        self.all[space as usize].contains(id)
-    }
+    pub(super) instant: SystemTime,
+    pub(super) stated: Arc<Stated>,
+    pub(super) late: Option<Late>,
 }
 
 /// Keeps the first error of tests in a visit that has no way to fail.
@@ -131,16 +93,7 @@ impl GraphRead {
             replica.check_at_hand(rows)?;
             let versions = stated.late_between(rows, known);
             if !versions.is_empty() {
-                let newer = Arc::new(Self {
-                    rows: known,
-                    own: None,
-                    moment: None,
-                    ..self.clone()
-                });
-                let stated = &replica.stated;
-                let elements =
-                    stated.late_elements(versions, |late, more| late.add(replica, more))?;
-                late = Some(Late { elements, newer });
+                late = Some(Late::new(self, versions)?);
             }
         }
         Ok(Self {
@@ -242,16 +195,11 @@ impl GraphRead {
     }
 
     /// Whether the view's own transaction says how an element is at the view's instant.
-    fn is_written(&self, element: ElementId) -> bool {
+    pub(super) fn is_written(&self, element: ElementId) -> bool {
         self.written().is_some_and(|own| match own.see(element) {
             Seen::Own(state) => self.own_state(own, state).is_some(),
             Seen::AsStored => false,
         })
-    }
-
-    pub(super) fn is_late(&self, element: ElementId) -> bool {
-        let late = self.moment.as_ref().and_then(|moment| moment.late.as_ref());
-        late.is_some_and(|late| late.elements.contains(element))
     }
 
     /// The state at the view's instant of an element whose record has a timeline; `None` if it has none.
@@ -271,150 +219,6 @@ impl GraphRead {
             Ok(record_state_at(record, true, moment.instant)?)
         })?;
         Ok(state.flatten())
-    }
-
-    /// The state at the view's instant of an element of which something was said later: the last word counts.
-    fn late_state(&self, element: ElementId) -> Result<Option<Arc<ElementState>>> {
-        let Some((moment, late)) = self.late() else {
-            return Ok(None);
-        };
-        let said_by = |record: &RecordRef<'_>| {
-            Ok::<_, GraphError>(record_state_at(
-                record,
-                record.from() <= self.rows,
-                moment.instant,
-            )?)
-        };
-        // Its last version is in a page. If that is silent and the only late one, the rows of the view decide.
-        let (space, id) = place(element);
-        let is_only = |version| {
-            moment.stated.is_late(version) && !late.elements.repeated[space as usize].contains(id)
-        };
-        match late
-            .newer
-            .record(element, |record| Ok((record.from(), said_by(record)?)))?
-        {
-            Some((_, Some(state))) => return Ok(state),
-            Some((from, None)) if is_only(from) => {
-                return Ok(self.record(element, said_by)?.flatten().flatten());
-            }
-            _ => {}
-        }
-        let mut last = None;
-        late.newer
-            .stored()
-            .lives(element, self.rows, &mut |record, _| {
-                last = said_by(record)?.or(last.take());
-                Ok(())
-            })?;
-        Ok(last.flatten())
-    }
-
-    /// Whether something was said of the view's instant, or others before its rows' end, after them.
-    pub(crate) fn has_late(&self) -> bool {
-        self.late().is_some()
-    }
-
-    /// Whether the view is of an instant before the first commit, and all that it knows of then was said from a version on.
-    pub(super) fn is_all_said_since(&self, version: Version) -> bool {
-        let stated = self.moment.as_ref().map(|moment| &moment.stated);
-        let first = stated.and_then(|stated| stated.late_between(self.rows, self.version).first());
-        self.rows == Version(0) && version <= *first.unwrap_or(&self.version)
-    }
-
-    fn late(&self) -> Option<(&Moment, &Late)> {
-        let moment = self.moment.as_ref()?;
-        Some((moment, moment.late.as_ref()?))
-    }
-
-    /// Visits the late nodes from `first` on that hold, ascending, until `visit` returns false.
-    pub(super) fn late_nodes(
-        &self,
-        first: NodeId,
-        mut visit: impl FnMut(NodeId, &ElementState) -> bool,
-    ) -> Result<()> {
-        let Some((_, late)) = self.late() else {
-            return Ok(());
-        };
-        let mut nodes = late.elements.all[Space::Nodes as usize].iter();
-        nodes.advance_to(first.0);
-        for id in nodes {
-            if let Some(state) = self.unwritten(NodeId(id).into())?
-                && !visit(NodeId(id), &state)
-            {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Visits the late relationships from `first` on that hold, ascending, until `visit` returns false.
-    pub(super) fn late_relationships(
-        &self,
-        first: RelationshipId,
-        mut visit: impl FnMut(RelationshipId, &ElementState) -> bool,
-    ) -> Result<()> {
-        let Some((_, late)) = self.late() else {
-            return Ok(());
-        };
-        let mut relationships = late.elements.all[Space::Relationships as usize].iter();
-        relationships.advance_to(first.0);
-        for id in relationships {
-            if let Some(state) = self.unwritten(RelationshipId(id).into())?
-                && !visit(RelationshipId(id), &state)
-            {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// The state of a late element that the view's own transaction says nothing of.
-    pub(super) fn unwritten(&self, element: ElementId) -> Result<Option<Arc<ElementState>>> {
-        match self.is_written(element) {
-            true => Ok(None),
-            false => self.late_state(element),
-        }
-    }
-
-    /// The rows of a set between bounds that late elements have, ascending, each once. `element_of` reads whose a row is;
-    /// `has_row` tells whether a state of the element has it.
-    pub(super) fn late_rows<T: Ord>(
-        &self,
-        set: &SetRange,
-        (lower, upper): (&[u8], Option<&[u8]>),
-        mut read: impl FnMut(&[u8]) -> Result<(ElementId, T)>,
-        has_row: impl Fn(&T, &ElementState) -> bool,
-    ) -> Result<Vec<T>> {
-        let Some((_, late)) = self.late() else {
-            return Ok(Vec::new());
-        };
-        let mut found = Vec::new();
-        let stored = late.newer.replica.stored(late.newer.rows);
-        stored.set_since(self.rows, set, lower, upper, &mut |rest| {
-            let (element, row) = read(rest)?;
-            if late.elements.contains(element) {
-                found.push((row, element));
-            }
-            Ok(())
-        })?;
-        found.sort_unstable();
-        found.dedup();
-        let mut rows = Vec::with_capacity(found.len());
-        for (row, element) in found {
-            if self
-                .unwritten(element)?
-                .is_some_and(|state| has_row(&row, &state))
-            {
-                rows.push(row);
-            }
-        }
-        Ok(rows)
-    }
-
-    /// The view of the rows that tell of late elements, if there are any.
-    pub(super) fn newer(&self) -> Option<&Self> {
-        Some(&self.late()?.1.newer)
     }
 
     /// All elements of a space that the view does not show as its rows have them: written by its transaction, late, or with
@@ -459,11 +263,7 @@ impl GraphRead {
                 }
             });
         }
-        for id in self
-            .late()
-            .into_iter()
-            .flat_map(|(_, late)| &late.elements.all[space as usize])
-        {
+        for id in self.late_ids(space, 0) {
             self.unwritten_apart(space.element(id))?
                 .into_iter()
                 .for_each(&mut *visit);
