@@ -23,7 +23,7 @@ use crate::kv::Family;
 use crate::rows::closed::SetRange;
 use crate::rows::label_prefix;
 use crate::rows::meta::{TokenKind, token_key};
-use crate::timeline::columns::PERIOD_KEYS;
+use crate::timeline::columns::TIMELINE_COLUMNS;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -375,7 +375,7 @@ impl Shared {
         if !self.scanner().is_used(space, block)? {
             return Ok(());
         }
-        if !PERIOD_KEYS.contains(&key)
+        if !TIMELINE_COLUMNS.contains(&key)
             && !self
                 .store
                 .get_with(Family::Meta, &token_key(TokenKind::Key, key.0), &mut |_| ())?

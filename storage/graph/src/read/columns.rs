@@ -101,6 +101,9 @@ impl GraphRead {
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
+        if self.has_late() && self.late_properties(space, ids, key, out)? {
+            return Ok(());
+        }
         let mut others = self.with_other_values(space, ids)?;
         if others.is_empty() {
             return self.stored_properties(space, ids, key, out);

@@ -18,6 +18,14 @@ impl GraphRead {
             Some(label) => fact::label(label),
             None => fact::starting_with(Key::from_slice(&fact::node(NodeId(0))[..1])),
         });
+        if self.are_all_late() {
+            let mut count = 0;
+            self.late_nodes(NodeId(0), label, |_| {
+                count += 1;
+                true
+            })?;
+            return Ok(count);
+        }
         let statistic = label.map_or(Statistic::Nodes, Statistic::Label);
         let counts = |state: &ElementState| match (label, state) {
             (None, ElementState::Node { .. }) => true,
@@ -43,6 +51,14 @@ impl GraphRead {
     /// The number of relationships, or of those of a type. Exact, and as cheap as one seek unless times were stated.
     pub fn count_relationships(&self, type_id: Option<TypeId>) -> Result<u64> {
         self.note_range(|| fact::relationships(type_id));
+        if self.are_all_late() {
+            let mut count = 0;
+            self.late_relationships(RelationshipId(0), type_id.as_slice(), |_| {
+                count += 1;
+                true
+            })?;
+            return Ok(count);
+        }
         let statistic = type_id.map_or(Statistic::Relationships, Statistic::Type);
         let counts = |state: &ElementState| {
             ends_of(state).is_some_and(|(found, ..)| type_id.is_none_or(|wanted| wanted == found))

@@ -346,6 +346,15 @@ impl GraphRead {
     /// Takes `has` back for each of some nodes that does not exist or has no such label; asks only
     /// about those that have it.
     pub fn have_label(&self, ids: &[NodeId], label: LabelId, has: &mut [bool]) -> Result<()> {
+        if self.has_late()
+            && self.written_in(Space::Nodes).is_none()
+            && ids.iter().all(|id| self.is_late((*id).into()))
+        {
+            has.iter_mut()
+                .zip(self.late_nodes_hold(ids, Some(label))?)
+                .for_each(|(has, holds)| *has &= holds);
+            return Ok(());
+        }
         let Some(found) = self.replica.images.label(label, self.rows) else {
             for (id, has) in ids.iter().zip(has).filter(|(_, has)| **has) {
                 *has = self.has_label(*id, label)?;

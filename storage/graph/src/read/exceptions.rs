@@ -10,7 +10,7 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::condition::Condition;
 use crate::encoding::record::ElementState;
-use crate::ids::{ElementId, SystemTime};
+use crate::ids::{ElementId, KeyId, SystemTime};
 use crate::image::mask::Mask;
 use crate::timeline::columns::{IRREGULAR, PERIOD_KEYS};
 use crate::value::Value;
@@ -128,6 +128,19 @@ impl GraphRead {
         }
     }
 
+    /// What some elements have in two columns of their timelines.
+    pub(super) fn stored_bounds<T: Copy + Into<ElementId>>(
+        &self,
+        space: Space,
+        ids: &[T],
+        keys: [KeyId; 2],
+    ) -> Result<impl Iterator<Item = (Option<i64>, Option<i64>)>> {
+        let (mut firsts, mut lasts) = (Column::default(), Column::default());
+        self.stored_properties(space, ids, keys[0], &mut firsts)?;
+        self.stored_properties(space, ids, keys[1], &mut lasts)?;
+        Ok((0..ids.len()).map(move |row| (integer(&firsts, row), integer(&lasts, row))))
+    }
+
     /// Adds those at some places whose periods make them exceptions at an instant.
     fn by_periods<T: Copy + Into<ElementId>>(
         &self,
@@ -138,12 +151,11 @@ impl GraphRead {
         found: &mut Exceptions,
     ) -> Result<()> {
         let timed = Vec::from_iter(places.iter().map(|at| ids[*at]));
-        let mut columns = [Column::default(), Column::default()];
-        for (key, column) in PERIOD_KEYS.into_iter().zip(&mut columns) {
-            self.stored_properties(space, &timed, key, column)?;
-        }
-        for (row, at) in places.iter().enumerate() {
-            match (integer(&columns[0], row), integer(&columns[1], row)) {
+        for (at, bounds) in places
+            .iter()
+            .zip(self.stored_bounds(space, &timed, PERIOD_KEYS)?)
+        {
+            match bounds {
                 (Some(IRREGULAR), _) => found.unsure.push(*at),
                 (Some(first), _) if first > instant => found.absent.push(*at),
                 (_, Some(last)) if last < instant => found.absent.push(*at),

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use smallvec::SmallVec;
 
-use super::valid::{Caught, adjacency_set};
+use super::valid::adjacency_set;
 use super::{GraphRead, Result};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
@@ -20,6 +20,29 @@ use crate::stored::closed_types;
 
 /// Is given type, neighbour and relationship.
 type Visit<'v> = &'v mut dyn FnMut(TypeId, NodeId, RelationshipId);
+
+/// Relationships of a node that are yet to be judged.
+#[derive(Default)]
+struct Listed {
+    ids: SmallVec<[RelationshipId; 32]>,
+    ends: SmallVec<[(TypeId, NodeId); 32]>,
+}
+
+impl Listed {
+    fn push(&mut self, type_id: TypeId, neighbour: NodeId, id: RelationshipId) {
+        self.ids.push(id);
+        self.ends.push((type_id, neighbour));
+    }
+
+    /// Visits those that are taken; all if that is not said.
+    fn visit(&self, taken: Option<Vec<bool>>, f: Visit<'_>) {
+        for (at, (id, (type_id, neighbour))) in self.ids.iter().zip(&self.ends).enumerate() {
+            if taken.as_ref().is_none_or(|taken| taken[at]) {
+                f(*type_id, *neighbour, *id);
+            }
+        }
+    }
+}
 
 impl GraphRead {
     /// Calls `f` with neighbour, relationship and type for each relationship of a node, in order
@@ -198,21 +221,13 @@ impl GraphRead {
         if self.hides_no_relationship() {
             self.stored_adjacency(node, direction, types, other, f)?;
         } else {
-            let (mut ends, mut ids) = (SmallVec::<[_; 32]>::new(), SmallVec::<[_; 32]>::new());
-            self.stored_adjacency(
-                node,
-                direction,
-                types,
-                other,
-                &mut |type_id, neighbour, id| {
-                    ends.push((type_id, neighbour));
-                    ids.push(id);
-                },
-            )?;
-            let taken = self.are_scanned(Space::Relationships, &ids, |_| true)?;
-            for at in (0..ids.len()).filter(|at| taken.as_ref().is_none_or(|taken| taken[*at])) {
-                f(ends[at].0, ends[at].1, ids[at]);
-            }
+            let mut listed = Listed::default();
+            let mut push = |type_id, neighbour, id| listed.push(type_id, neighbour, id);
+            self.stored_adjacency(node, direction, types, other, &mut push)?;
+            listed.visit(
+                self.are_scanned(Space::Relationships, &listed.ids, |_| true)?,
+                f,
+            );
         }
         self.own_adjacency(node, direction, types, other, f);
         self.late_adjacency(node, direction, types, other, f)
@@ -287,7 +302,7 @@ impl GraphRead {
             return Ok(());
         };
         // Of a type of which nothing has ended at the node, the newer view has all that there were.
-        let (mut ended, mut caught) = (Vec::new(), Caught::default());
+        let (mut ended, mut listed) = (Vec::new(), Listed::default());
         closed_types(
             &newer.stored(),
             &adjacency_prefix(node, direction),
@@ -305,15 +320,12 @@ impl GraphRead {
             types,
             other,
             &mut |type_id, neighbour, id| {
-                if !ended.contains(&type_id)
-                    && self.is_late(id.into())
-                    && caught.ok(self.unwritten(id.into()).map(|state| state.is_some()))
-                {
-                    f(type_id, neighbour, id);
+                if !ended.contains(&type_id) && self.is_late(id.into()) {
+                    listed.push(type_id, neighbour, id);
                 }
             },
         )?;
-        caught.end()?;
+        listed.visit(Some(self.late_relationships_hold(&listed.ids)?), f);
         let lower = other.map(|other| other.0.to_be_bytes());
         let upper = lower.map(|lower| prefix_end(&lower));
         for type_id in &ended {

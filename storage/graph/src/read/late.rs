@@ -6,14 +6,19 @@ use std::sync::Arc;
 use roaring::RoaringTreemap;
 
 use super::valid::Moment;
-use super::{GraphRead, Result, place};
-use crate::blocks::Space;
+use super::{GraphRead, RelationshipRow, Result, ends_of, id_of, place};
+use crate::blocks::{BLOCK_IDS, Space};
+use crate::column::Column;
 use crate::encoding::record::{ElementState, RecordRef};
 use crate::error::GraphError;
-use crate::ids::{ElementId, NodeId, RelationshipId, Version};
+use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::replica::Replica;
 use crate::rows::closed::SetRange;
+use crate::timeline::columns::KNOWN_KEYS;
 use crate::timeline::record_state_at;
+
+/// A scan judges so many at a time.
+const JUDGED_TOGETHER: usize = 256;
 
 /// Elements of which something was said after the rows of a view.
 #[derive(Clone)]
@@ -21,6 +26,8 @@ pub(super) struct Late {
     elements: Arc<LateElements>,
     /// The rows that say it.
     newer: Arc<GraphRead>,
+    /// The time of the first of these commits.
+    since: SystemTime,
 }
 
 /// The elements that some commits touched.
@@ -53,10 +60,11 @@ impl LateElements {
 }
 
 impl Late {
-    /// Those of some commits, as far as a view knows.
+    /// Those of one commit or more, as far as a view knows.
     pub fn new(known: &GraphRead, versions: &[Version]) -> Result<Self> {
         let replica = &known.replica;
         Ok(Self {
+            since: replica.version_time(versions[0])?,
             elements: replica
                 .stated
                 .late_elements(versions, |late, more| late.add(replica, more))?,
@@ -118,6 +126,11 @@ impl GraphRead {
         self.late().is_some()
     }
 
+    /// Whether the view shows no others: it has no rows, and no writes of its own.
+    pub(super) fn are_all_late(&self) -> bool {
+        self.rows == Version(0) && self.written().is_none()
+    }
+
     /// Whether the view is of an instant before the first commit, and all that it knows of then was said from a version on.
     pub(super) fn is_all_said_since(&self, version: Version) -> bool {
         let stated = self.moment.as_ref().map(|moment| &moment.stated);
@@ -130,20 +143,91 @@ impl GraphRead {
         Some((moment, moment.late.as_ref()?))
     }
 
-    /// Visits the late nodes from `first` on that hold, ascending, until `visit` returns false.
+    /// What columns tell of each of some late elements: that it is as the newer view has it, that it does not hold, or nothing.
+    fn as_newer<T: Copy + Into<ElementId>>(
+        &self,
+        space: Space,
+        ids: &[T],
+    ) -> Result<Vec<Option<bool>>> {
+        let Some((moment, late)) = self.late().filter(|_| self.written_in(space).is_none()) else {
+            return Ok(vec![None; ids.len()]);
+        };
+        let bounds = late.newer.stored_bounds(space, ids, KNOWN_KEYS)?;
+        let told = ids.iter().zip(bounds).map(|(id, (first, last))| {
+            if (first?..=last.unwrap_or(i64::MAX)).contains(&moment.instant.0) {
+                return Some(true);
+            }
+            // It is silent. So is all else if it is the only late version, and the view has no rows.
+            let is_only = first? < late.since.0
+                && !late.elements.repeated[space as usize].contains(id_of(*id));
+            (is_only && self.rows == Version(0)).then_some(false)
+        });
+        Ok(told.collect())
+    }
+
+    /// Whether each of some late nodes holds, with the label if one is given. One that the transaction speaks of does not count.
+    pub(super) fn late_nodes_hold(
+        &self,
+        ids: &[NodeId],
+        label: Option<LabelId>,
+    ) -> Result<Vec<bool>> {
+        let told = self.as_newer(Space::Nodes, ids)?;
+        let mut hold = Vec::from_iter(told.iter().map(|told| *told == Some(true)));
+        if let Some((newer, label)) = self.newer().zip(label) {
+            newer.have_label(ids, label, &mut hold)?;
+        }
+        for at in (0..ids.len()).filter(|at| told[*at].is_none()) {
+            let state = self.unwritten(ids[at].into())?;
+            hold[at] = state
+                .is_some_and(|state| label.is_none_or(|label| state.labels().contains(&label)));
+        }
+        Ok(hold)
+    }
+
+    /// The same of relationships.
+    pub(super) fn late_relationships_hold(&self, ids: &[RelationshipId]) -> Result<Vec<bool>> {
+        let told = ids.iter().zip(self.as_newer(Space::Relationships, ids)?);
+        told.map(|(id, told)| told.map_or_else(|| Ok(self.unwritten((*id).into())?.is_some()), Ok))
+            .collect()
+    }
+
+    /// Replaces a column by a property of some elements, if all are late. Returns whether they are.
+    pub(super) fn late_properties<T: Copy + Into<ElementId>>(
+        &self,
+        space: Space,
+        ids: &[T],
+        key: KeyId,
+        out: &mut Column,
+    ) -> Result<bool> {
+        let Some(newer) = self
+            .newer()
+            .filter(|_| ids.iter().all(|id| self.is_late((*id).into())))
+        else {
+            return Ok(false);
+        };
+        newer.stored_properties(space, ids, key, out)?;
+        for (at, told) in self.as_newer(space, ids)?.into_iter().enumerate() {
+            if told != Some(true) {
+                out.set(at, self.property(ids[at].into(), key)?);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Visits the late nodes from `first` on that hold, with the label if one is given, ascending, until `visit` returns false.
     pub(super) fn late_nodes(
         &self,
         first: NodeId,
-        mut visit: impl FnMut(NodeId, &ElementState) -> bool,
+        label: Option<LabelId>,
+        mut visit: impl FnMut(NodeId) -> bool,
     ) -> Result<()> {
-        let Some((_, late)) = self.late() else {
-            return Ok(());
-        };
-        let mut nodes = late.elements.all[Space::Nodes as usize].iter();
-        nodes.advance_to(first.0);
-        for id in nodes {
-            if let Some(state) = self.unwritten(NodeId(id).into())?
-                && !visit(NodeId(id), &state)
+        let mut all = self.late_ids(Space::Nodes, first.0).map(NodeId).peekable();
+        while all.peek().is_some() {
+            let ids = Vec::from_iter(all.by_ref().take(JUDGED_TOGETHER));
+            if !ids
+                .iter()
+                .zip(self.late_nodes_hold(&ids, label)?)
+                .all(|(id, holds)| !holds || visit(*id))
             {
                 break;
             }
@@ -151,29 +235,48 @@ impl GraphRead {
         Ok(())
     }
 
-    /// Visits the late relationships from `first` on that hold, ascending, until `visit` returns false.
+    /// The same of relationships of some types, of all if none is given.
     pub(super) fn late_relationships(
         &self,
-        first: RelationshipId,
-        mut visit: impl FnMut(RelationshipId, &ElementState) -> bool,
+        RelationshipId(mut next): RelationshipId,
+        types: &[TypeId],
+        mut visit: impl FnMut(RelationshipRow) -> bool,
     ) -> Result<()> {
-        let Some((_, late)) = self.late() else {
+        let Some(newer) = self.newer() else {
             return Ok(());
         };
-        let mut relationships = late.elements.all[Space::Relationships as usize].iter();
-        relationships.advance_to(first.0);
-        for id in relationships {
-            if let Some(state) = self.unwritten(RelationshipId(id).into())?
-                && !visit(RelationshipId(id), &state)
-            {
-                break;
+        let block_from = |id| {
+            self.replica
+                .blocks
+                .read()
+                .relationships_from(id / BLOCK_IDS, types)
+        };
+        while let Some(block) = block_from(next) {
+            let ids = self.late_ids(Space::Relationships, next.max(block * BLOCK_IDS));
+            let ids = Vec::from_iter(ids.take(JUDGED_TOGETHER).map(RelationshipId));
+            let Some(last) = ids.last() else { break };
+            next = last.0 + 1;
+            for (id, told) in ids.iter().zip(self.as_newer(Space::Relationships, &ids)?) {
+                let ends = match told {
+                    Some(true) => newer.ends(*id)?,
+                    Some(false) => None,
+                    None => self
+                        .unwritten((*id).into())?
+                        .and_then(|state| ends_of(&state)),
+                };
+                if let Some((type_id, start, end)) = ends
+                    && (types.is_empty() || types.contains(&type_id))
+                    && !visit((*id, type_id, start, end))
+                {
+                    return Ok(());
+                }
             }
         }
         Ok(())
     }
 
     /// The state of a late element that the view's own transaction says nothing of.
-    pub(super) fn unwritten(&self, element: ElementId) -> Result<Option<Arc<ElementState>>> {
+    fn unwritten(&self, element: ElementId) -> Result<Option<Arc<ElementState>>> {
         match self.is_written(element) {
             true => Ok(None),
             false => self.late_state(element),

@@ -117,7 +117,7 @@ impl GraphRead {
         let last = base.last_if_cut().map(|id| id.0);
         self.each_own(first.into(), last, |id, _| extra.push(NodeId(id)));
         let mut late = Batch::new(limit);
-        self.late_nodes(first, |id, _| late.push(id))?;
+        self.late_nodes(first, None, |id| late.push(id))?;
         let (ids, done) = base.merged(extra).merged(late).end();
         let last = ids.last().map(|id| id.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
@@ -208,7 +208,7 @@ impl GraphRead {
             });
         }
         let mut late = Batch::new(limit);
-        self.late_nodes(first, |id, state| !is_labelled(state) || late.push(id))?;
+        self.late_nodes(first, Some(label), |id| late.push(id))?;
         let (ids, done) = base.merged(extra).merged(late).end();
         let last = ids.last().map(|id| id.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
@@ -412,9 +412,7 @@ impl GraphRead {
             row_of(RelationshipId(id), state).is_none_or(|row| extra.push(row))
         });
         let mut late = Batch::new(limit);
-        self.late_relationships(first, |id, state| {
-            row_of(id, state).is_none_or(|row| late.push(row))
-        })?;
+        self.late_relationships(first, types, |row| late.push(row))?;
         let (rows, done) = base.merged(extra).merged(late).end();
         let last = rows.last().map(|row| row.0.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
@@ -530,6 +528,9 @@ impl<T: Ord> Batch<T> {
     pub(super) fn merged(mut self, other: Self) -> Self {
         if other.rows.is_empty() && !other.is_cut {
             return self;
+        }
+        if self.rows.is_empty() {
+            return other;
         }
         // A source that was cut holds `limit` rows, so the least `limit` of both lie before its end.
         self.rows.extend(other.rows);
