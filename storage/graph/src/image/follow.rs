@@ -51,14 +51,18 @@ impl ApplyObserver for Shared {
     }
 }
 
+/// In the order of their labels.
 type LiveIndexes = SmallVec<[ValuesOf; 4]>;
 
 impl Shared {
     fn live_indexes(&self) -> LiveIndexes {
         let definitions = self.index_definitions.lock();
         let live = self.indexes.live().into_iter();
-        live.filter_map(|at| definitions.get(&IndexId(at as u32)).copied())
-            .collect()
+        let mut live: LiveIndexes = live
+            .filter_map(|at| definitions.get(&IndexId(at as u32)).copied())
+            .collect();
+        live.sort_unstable_by_key(|of| of.label);
+        live
     }
 
     fn live_vectors(&self) -> SmallVec<[VectorsOf; 2]> {
@@ -136,7 +140,14 @@ impl Shared {
                 [(id.0, has)]
             });
         }
-        for &values in indexes {
+        let on = |label: &LabelId| {
+            &indexes[indexes.partition_point(|of| of.label < *label)
+                ..indexes.partition_point(|of| of.label <= *label)]
+        };
+        let either = old
+            .iter()
+            .chain(new.iter().filter(|label| !old.contains(label)));
+        for &values in either.flat_map(on) {
             let ValuesOf { label, key, .. } = values;
             let of = |record: Option<&RecordRef<'_>>, labels: &[LabelId]| {
                 let record = record.filter(|_| labels.contains(&label))?;
