@@ -286,6 +286,10 @@ impl Values {
             let meets: Vec<bool> = values.iter().map(|value| condition.holds(value)).collect();
             return bits_but(nulls, codes, |code| meets[usize::from(*code)]);
         }
+        if let Self::Bool(values) = self {
+            let [no, yes] = [false, true].map(|truth| condition.holds(&Value::Bool(truth)));
+            return bits_but(nulls, values, |truth| *truth & yes | !*truth & no);
+        }
         let meets = (0..self.len()).map(|entry| condition.holds(&self.get(entry)));
         bits_but(nulls, &meets.collect::<Vec<_>>(), |meets| *meets)
     }
