@@ -31,7 +31,9 @@ const HISTORY: [&str; 8] = [
 /// From this step of the history on, the present has its pages.
 const WARM_FROM: usize = 6;
 
-const QUERIES: [&str; 24] = [
+const QUERIES: [&str; 26] = [
+    "MATCH (n:N) WHERE n.mixed CONTAINS '77' OR n.x STARTS WITH 'te' RETURN n.i",
+    "MATCH (n:N) WHERE n.i > 900 AND n.s ENDS WITH '3' RETURN sum(n.i)",
     "MATCH (n:N) WHERE n.x IN [777, -5, 20.0, null, 'text', [1]] RETURN n.i",
     "MATCH (n:N) WHERE n.s IN [] OR n.small > 100 OR 5 < n.f <= 6 AND n.s IN ['v1', 'v3'] RETURN sum(n.i)",
     "MATCH ()-[r]->(b) WHERE r.x < 3 OR r.x > 997 OR r.x = null RETURN b.i",

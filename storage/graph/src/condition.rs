@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use crate::ids::KeyId;
 use crate::value::Value;
@@ -11,6 +12,8 @@ use crate::value::Value;
 pub enum Filter {
     /// A comparison.
     One(Condition),
+    /// A property is a string, and passes a test together with another.
+    Text(KeyId, fn(&str, &str) -> bool, Arc<str>),
     /// At least one of some.
     Any(Vec<Self>),
     /// Each of some.

@@ -21,6 +21,7 @@ use super::scan::known;
 use super::scan_relationships::RelationshipScan;
 use crate::base::error::QueryError;
 use crate::functions::Aggregator;
+use crate::functions::operators::substring_test;
 use crate::plan::expression::Comparison;
 use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Operator, Slot};
@@ -222,6 +223,16 @@ impl Pushdown {
             Expression::Compare(comparison, left, right) => self
                 .condition(*comparison, left, right, context)?
                 .map(Filter::One),
+            Expression::StringTest(test, subject, other) => {
+                let Some((key, test)) = self.key(subject, context).zip(substring_test(*test))
+                else {
+                    return Ok(None);
+                };
+                match constant(other, context)? {
+                    Some(Value::String(other)) => Some(Filter::Text(key, test, other)),
+                    _ => None,
+                }
+            }
             Expression::In(item, list) => {
                 let Some(key) = self.key(item, context) else {
                     return Ok(None);

@@ -320,12 +320,20 @@ pub fn string_test(test: StringTest, subject: &Value, other: &Value) -> Outcome 
     let (Value::String(subject), Value::String(other)) = (subject, other) else {
         return Ok(Value::Null);
     };
-    Ok(Value::Bool(match test {
-        StringTest::StartsWith => subject.starts_with(&**other),
-        StringTest::EndsWith => subject.ends_with(&**other),
-        StringTest::Contains => subject.contains(&**other),
-        StringTest::Matches => regex::is_match(subject, other)?,
+    Ok(Value::Bool(match substring_test(test) {
+        Some(test) => test(subject, other),
+        None => regex::is_match(subject, other)?,
     }))
+}
+
+/// What such a test does, unless it is of a regular expression.
+pub fn substring_test(test: StringTest) -> Option<fn(&str, &str) -> bool> {
+    match test {
+        StringTest::StartsWith => Some(|subject, other| subject.starts_with(other)),
+        StringTest::EndsWith => Some(|subject, other| subject.ends_with(other)),
+        StringTest::Contains => Some(|subject, other| subject.contains(other)),
+        StringTest::Matches => None,
+    }
 }
 
 /// `of[index]` on a list or map; elements of the graph are [`super::property::index`]'s.

@@ -190,6 +190,30 @@ impl ColumnPage {
         mask
     }
 
+    /// Those among some elements that have a string which passes a test. It is asked once of each that the base keeps.
+    pub fn with_text(&self, among: &Mask, version: u64, test: impl Fn(&str) -> bool) -> Mask {
+        let passes = |value: &Value| matches!(value, Value::String(text) if test(text));
+        let stage = self.stages.at(version);
+        let (codes, values) = match stage.as_ref().map(|stage| &stage.entries.values) {
+            Some(Values::Dictionary { codes, values, .. }) => (&codes[..], &values[..]),
+            _ => Default::default(),
+        };
+        let (mut known, mut found) = (vec![None; values.len()], Mask::default());
+        let mut of_base = |local| {
+            let code = usize::from(*codes.get(stage.as_ref()?.known(local)?)?);
+            Some(*known[code].get_or_insert_with(|| passes(&values[code])))
+        };
+        among.all(|local| {
+            let changed = self.changed(local as u64, version).map(passes);
+            found.set(
+                local,
+                changed.or_else(|| of_base(local as u64)) == Some(true),
+            );
+            true
+        });
+        found
+    }
+
     /// The sum of the values of some elements; `None` if the page has others than integers.
     pub fn sum(&self, mut elements: Mask, version: u64) -> Option<IntegerSum> {
         let stage = self.stages.at(version)?;

@@ -185,6 +185,12 @@ impl GraphRead {
                     .column(space, condition.key, block, self.rows)?;
                 *mask &= &found.page.meeting(condition, self.rows.0);
             }
+            Filter::Text(key, test, other) => {
+                let found = self.images().column(space, *key, block, self.rows)?;
+                *mask = found
+                    .page
+                    .with_text(mask, self.rows.0, |text| test(text, other));
+            }
             Filter::All(parts) => {
                 for part in parts {
                     self.keep_meeting((space, block), part, mask)?;
