@@ -37,6 +37,9 @@ type Between<L> = (L, Arc<str>, L);
 /// How many relationships, and the labels at their other ends.
 type Ends = (u64, BTreeSet<Arc<str>>);
 
+/// For each type at a label: the direction in which it is found first, and its ends in that.
+type Walks = BTreeMap<Arc<str>, (&'static str, Ends)>;
+
 /// What the data of a view looks like.
 #[derive(Debug, Default)]
 struct Shape {
@@ -165,6 +168,25 @@ impl Shape {
             }
         }
         groups
+    }
+
+    /// The relationships at each label.
+    fn walks(&self) -> BTreeMap<&Arc<str>, Walks> {
+        let mut all: BTreeMap<_, Walks> = BTreeMap::new();
+        for ((starts, type_name, ends), count) in &self.between {
+            let outgoing = starts.iter().map(|label| (label, ends, "out"));
+            for (label, others, direction) in
+                outgoing.chain(ends.iter().map(|label| (label, starts, "in")))
+            {
+                let walk = all.entry(label).or_default().entry(type_name.clone());
+                let (first, (sum, labels)) = walk.or_insert((direction, Ends::default()));
+                if *first == direction {
+                    *sum += count;
+                    labels.extend(others.iter().cloned());
+                }
+            }
+        }
+        all
     }
 
     /// Counts of relationships by single labels: (start, type, end).
@@ -634,22 +656,9 @@ fn meta_schema(
         }))
     };
     let mut all: Map = Map::default();
+    let mut walks = shape.walks();
     for (label, group) in shape.by_label() {
-        let mut walks: BTreeMap<Arc<str>, (&str, Ends)> = BTreeMap::new();
-        for ((starts, type_name, ends), count) in &shape.between {
-            for (own, others, direction) in [(starts, ends, "out"), (ends, starts, "in")] {
-                if !own.contains(&label) {
-                    continue;
-                }
-                let walk = walks
-                    .entry(type_name.clone())
-                    .or_insert((direction, Ends::default()));
-                if walk.0 == direction {
-                    walk.1.0 += count;
-                    walk.1.1.extend(others.iter().cloned());
-                }
-            }
-        }
+        let walks = walks.remove(&label).unwrap_or_default();
         let relationships = map(walks
             .into_iter()
             .map(|(name, (direction, (count, others)))| {

@@ -1,6 +1,6 @@
 //! Properties with how often they were seen, as APOC lists them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use retrograph_graph::value::Value;
@@ -59,14 +59,14 @@ pub(super) fn relationships(
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
     let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
+    let mut labels: BTreeMap<_, (BTreeSet<_>, BTreeSet<_>)> = BTreeMap::new();
+    for (starts, type_name, ends) in shape.between.keys() {
+        let (sources, targets) = labels.entry(type_name).or_default();
+        sources.extend(starts);
+        targets.extend(ends);
+    }
     for (type_name, group) in &shape.relationships {
-        let (mut sources, mut targets) = (BTreeSet::new(), BTreeSet::new());
-        for (starts, between, ends) in shape.between.keys() {
-            if between == type_name {
-                sources.extend(starts);
-                targets.extend(ends);
-            }
-        }
+        let (sources, targets) = labels.remove(type_name).unwrap_or_default();
         let head = [
             text(format!(":{}", quoted(type_name))),
             list(sources.into_iter().map(text)),

@@ -17,6 +17,9 @@ const BATCH: usize = 1024;
 /// How many elements of a kind are looked at before sampling begins.
 const LOOKED_AT_MIN: u64 = 1_000;
 
+/// About what a type between two sets of labels takes, with their names.
+const BETWEEN_BYTES: usize = 200;
+
 /// A [`Group`] by the numbers of its keys.
 #[derive(Default)]
 struct Counted {
@@ -125,7 +128,7 @@ impl Shape {
         let mut between: BTreeMap<_, u64> = BTreeMap::new();
         let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
         while !cursor.is_done() {
-            (context.check)(0)?;
+            (context.check)(between.len() * BETWEEN_BYTES)?;
             read.scan_relationships(&[], &mut cursor, BATCH, &mut found)?;
             for of_type in found.chunk_by(|left, right| left.1 == right.1) {
                 let group = groups.entry(of_type[0].1).or_default();

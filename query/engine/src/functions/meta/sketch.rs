@@ -115,6 +115,7 @@ fn sketched(
         let (Some(start), Some(end)) = (nodes.get(&between.0), nodes.get(&between.2)) else {
             continue;
         };
+        (context.check)(transaction.memory_bytes())?;
         let properties = keyed(of_type(&between, found))?;
         let type_id = transaction.type_id(&between.1)?;
         relationships.push(transaction.create_relationship(
