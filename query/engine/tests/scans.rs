@@ -31,7 +31,8 @@ const HISTORY: [&str; 8] = [
 /// From this step of the history on, the present has its pages.
 const WARM_FROM: usize = 6;
 
-const QUERIES: [&str; 26] = [
+const QUERIES: [&str; 27] = [
+    "MATCH (n:N) WHERE n.f = 0.25 AND (n.mixed IN ['u1', 'u5051'] OR n.x < 0) RETURN n.i",
     "MATCH (n:N) WHERE n.mixed CONTAINS '77' OR n.x STARTS WITH 'te' RETURN n.i",
     "MATCH (n:N) WHERE n.i > 900 AND n.s ENDS WITH '3' RETURN sum(n.i)",
     "MATCH (n:N) WHERE n.x IN [777, -5, 20.0, null, 'text', [1]] RETURN n.i",

@@ -190,9 +190,33 @@ impl ColumnPage {
         mask
     }
 
-    /// Those among some elements that have a string which passes a test. It is asked once of each that the base keeps.
+    /// Keeps those of some elements that meet a condition. A dictionary is not gone through for a few of them.
+    #[inline]
+    pub fn keep_meeting(&self, elements: &mut Mask, condition: &Condition, version: u64) {
+        match self.stages.at(version).map(|stage| &stage.entries.values) {
+            Some(Values::Dictionary { values, .. }) if values.len() > 2 * elements.count() => {
+                *elements = self.by_dictionary(elements, version, |value| condition.holds(value))
+            }
+            _ => *elements &= &self.meeting(condition, version),
+        }
+    }
+
+    /// Those among some elements that have a string which passes a test.
     pub fn with_text(&self, among: &Mask, version: u64, test: impl Fn(&str) -> bool) -> Mask {
-        let passes = |value: &Value| matches!(value, Value::String(text) if test(text));
+        self.by_dictionary(
+            among,
+            version,
+            |value| matches!(value, Value::String(text) if test(text)),
+        )
+    }
+
+    /// Those among some elements whose value in the delta or the dictionary passes a test, which is asked once of each that is kept.
+    fn by_dictionary(
+        &self,
+        among: &Mask,
+        version: u64,
+        passes: impl Fn(&Value) -> bool + Copy,
+    ) -> Mask {
         let stage = self.stages.at(version);
         let (codes, values) = match stage.as_ref().map(|stage| &stage.entries.values) {
             Some(Values::Dictionary { codes, values, .. }) => (&codes[..], &values[..]),

@@ -183,7 +183,7 @@ impl GraphRead {
                 let found = self
                     .images()
                     .column(space, condition.key, block, self.rows)?;
-                *mask &= &found.page.meeting(condition, self.rows.0);
+                found.page.keep_meeting(mask, condition, self.rows.0);
             }
             Filter::Text(key, test, other) => {
                 let found = self.images().column(space, *key, block, self.rows)?;
