@@ -121,25 +121,27 @@ impl GraphRead {
                     self.rows,
                 );
             }
-            if let Some(found) = &page {
-                self.count_by_page(found, run, counted, counts);
-                continue;
-            }
-            if are_all_shown || hubs.range(run[0]..=run[run.len() - 1]).next().is_some() {
-                for (node, count) in run.iter().zip(&mut *counts) {
-                    *count = hubs
-                        .get(node)
-                        .copied()
-                        .map_or_else(|| self.count_at(*node, counted), Ok)?;
+            let has_hub = hubs.range(run[0]..=run[run.len() - 1]).next().is_some();
+            match &page {
+                Some(found) if !has_hub => self.count_by_page(found, run, counted, counts),
+                None if !has_hub && !are_all_shown => self.count_by_lists(run, counted, counts)?,
+                _ => {
+                    for (node, count) in run.iter().zip(&mut *counts) {
+                        *count = hubs
+                            .get(node)
+                            .copied()
+                            .map_or_else(|| self.count_at(*node, counted), Ok)?;
+                    }
                 }
-            } else {
-                self.count_by_lists(run, counted, counts)?;
             }
-            hubs.extend(
-                run.iter()
-                    .zip(&*counts)
-                    .filter(|(_, count)| **count >= HUB_DEGREE_MIN),
-            );
+            // Those that the transaction has created are in no page.
+            if page.is_none() || self.written().is_some() {
+                hubs.extend(
+                    run.iter()
+                        .zip(&*counts)
+                        .filter(|(_, count)| **count >= HUB_DEGREE_MIN),
+                );
+            }
         }
         Ok(())
     }
