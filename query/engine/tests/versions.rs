@@ -77,7 +77,15 @@ impl World {
 const SHOWN: &str = "elementId(a), a.n, system_from(a)";
 
 /// Patterns, and what tells their versions apart.
-const PATTERNS: [(&str, &str); 8] = [
+const PATTERNS: &[(&str, &str)] = &[
+    (
+        "MATCH (a:B), (b:A {k: a.n})",
+        ", elementId(b), system_from(b)",
+    ),
+    (
+        "MATCH (a:A {k: 1})-[r]-(c), (b:A) WHERE b.k = r.n",
+        ", elementId(r), system_from(r), system_from(c), elementId(b), system_from(b)",
+    ),
     ("MATCH (a:A)", ""),
     ("MATCH (a:A {k: 1})", ""),
     (

@@ -197,7 +197,7 @@ impl Search<'_, '_, '_, '_> {
                 None => Ok(Flow::More),
             },
             Find::Node(node, index) => {
-                let nodes = self.candidates(node, index.as_ref(), context)?;
+                let nodes = self.candidates(node, index.as_ref(), period, context)?;
                 let bytes = nodes.len() * size_of::<NodeId>();
                 context.charge("MatchVersions", bytes)?;
                 for id in nodes {
@@ -235,10 +235,12 @@ impl Search<'_, '_, '_, '_> {
         &mut self,
         node: &VersionsNode,
         index: Option<&(retrograph_graph::ids::IndexId, Expression)>,
+        period: Period,
         context: &mut Context<'_>,
     ) -> Result<Vec<NodeId>, QueryError> {
         let first = self.first;
         if let Some((index, value)) = index {
+            context.move_probe(self.moment(period))?;
             let value = eval(value, &self.known, context)?.get(0);
             if value.is_null() {
                 return Ok(Vec::new());
