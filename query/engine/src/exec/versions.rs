@@ -4,11 +4,11 @@
 //! before it were. So a row has one version of each element and a time at which all of them held, in which the
 //! conditions are tested and the elements are seen by later steps.
 
-use retrograph_graph::ids::{
-    ElementId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version,
-};
+mod periods;
+
+use retrograph_graph::ids::{LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use retrograph_graph::value::{NodeRef, Path, RelationshipRef, Value, ViewNumber};
-use retrograph_graph::{GraphError, GraphRead, Period as Stretch};
+use retrograph_graph::{GraphError, GraphRead};
 
 use super::batch::{All, Batch};
 use super::context::Context;
@@ -23,6 +23,7 @@ use crate::base::error::QueryError;
 use crate::plan::operator::Each;
 use crate::plan::versions::{Axis, Find, MatchVersions, VersionRange, VersionsNode, VersionsWalk};
 use crate::plan::{Expression, Slot};
+use periods::{Lasting, Period};
 
 /// The versions of a range, for all rows.
 pub(crate) fn range(
@@ -42,26 +43,6 @@ fn point_at(batch: &Batch, slot: Slot, row: usize) -> i64 {
     match batch.get(slot, row) {
         Value::Int(number) => number,
         _ => 0,
-    }
-}
-
-/// The points of time from one up to, not including, another: numbers of versions, or instants in microseconds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Period {
-    from: i64,
-    to: i64,
-}
-
-impl Period {
-    const ALL: Self = Self {
-        from: i64::MIN,
-        to: i64::MAX,
-    };
-
-    fn meet(self, other: Self) -> Option<Self> {
-        let from = self.from.max(other.from);
-        let to = self.to.min(other.to);
-        (from < to).then_some(Self { from, to })
     }
 }
 
@@ -95,6 +76,7 @@ pub(crate) fn find(
         known: Batch::default(),
         used: Vec::new(),
         covered: Vec::new(),
+        lasting: Lasting::default(),
     };
     let mut found = Ok(Flow::More);
     for row in 0..batch.rows {
@@ -103,6 +85,7 @@ pub(crate) fn find(
             break;
         }
     }
+    context.resize_memo(&mut search.lasting.bytes, 0);
     let Search { mut out, rest, .. } = search;
     out.end(found, context, rest)
 }
@@ -127,6 +110,7 @@ struct Search<'p, 'b, 'r, 's> {
     used: Vec<RelationshipId>,
     /// Of an OPTIONAL MATCH: when it found something.
     covered: Vec<Period>,
+    lasting: Lasting,
 }
 
 impl Search<'_, '_, '_, '_> {
@@ -172,12 +156,6 @@ impl Search<'_, '_, '_, '_> {
             return Ok(flow);
         }
         self.gaps(before, context)
-    }
-
-    /// What lasts for a while within the range.
-    fn narrow(&self, period: Period, other: Period) -> Option<Period> {
-        let both = period.meet(other)?;
-        both.meet(self.window).map(|_| both)
     }
 
     /// Finds what is left of the pattern, from a leg on.
@@ -259,62 +237,6 @@ impl Search<'_, '_, '_, '_> {
         Ok(self.read.nodes_since(first, label)?)
     }
 
-    /// Since when and until when an element was so; a node only while it had all labels.
-    fn stretches(
-        &self,
-        element: ElementId,
-        labels: &[LabelId],
-        is_seen: bool,
-    ) -> Result<Vec<Period>, QueryError> {
-        let mut stretches: Vec<Period> = Vec::new();
-        for (period, has) in self.states(element, is_seen)? {
-            if !labels.iter().all(|label| has.contains(label)) {
-                continue;
-            }
-            match stretches.last_mut() {
-                Some(last) if !is_seen && last.to == period.from => last.to = period.to,
-                _ => stretches.push(period),
-            }
-        }
-        Ok(stretches)
-    }
-
-    /// The states of an element, each with its labels; where they do not count by themselves, those before the range,
-    /// too, in which what counts may have begun.
-    fn states(
-        &self,
-        element: ElementId,
-        is_seen: bool,
-    ) -> Result<Vec<(Period, Vec<LabelId>)>, QueryError> {
-        if self.pattern.axis == Axis::Valid {
-            let holdings = self.read.holdings(element, Stretch::ALWAYS)?.into_iter();
-            return Ok(holdings
-                .map(|holding| {
-                    let period = Period {
-                        from: holding.period.from.0,
-                        to: holding.period.to.map_or(i64::MAX, |to| to.0),
-                    };
-                    (period, holding.labels)
-                })
-                .collect());
-        }
-        let lives = match is_seen {
-            true => self.read.lives(element, self.first)?,
-            false => self.read.at_latest().lives(element, Version(0))?,
-        };
-        Ok(lives
-            .into_iter()
-            .map(|life| {
-                let to = life.to.unwrap_or(Version::MAX);
-                let period = Period {
-                    from: life.from.0.cast_signed(),
-                    to: to.0.cast_signed(),
-                };
-                (period, life.labels)
-            })
-            .collect())
-    }
-
     /// Goes on with a node in each of its versions.
     fn bind(
         &mut self,
@@ -334,10 +256,7 @@ impl Search<'_, '_, '_, '_> {
             return Ok(Flow::More);
         };
         let is_known = matches!(self.pattern.legs[at].find, Find::Known(_));
-        for stretch in self.stretches(id.into(), &labels, node.is_seen)? {
-            let Some(period) = self.narrow(period, stretch) else {
-                continue;
-            };
+        for period in self.periods(id.into(), &labels, node.is_seen, period, context)? {
             if !is_known {
                 let view = self.probe;
                 let value = Value::Node(NodeRef { id, view });
@@ -410,17 +329,16 @@ impl Search<'_, '_, '_, '_> {
             _ if walk.is_known => return Ok(Flow::More),
             _ => None,
         };
-        let first = self.first;
-        for (id, neighbour) in self.read.expand_since(first, from, walk.direction, types)? {
+        for (id, neighbour) in
+            self.read
+                .expand_within(self.versions(period), from, walk.direction, types)?
+        {
             context.tick(1)?;
             if known.is_some_and(|known| known != id) || self.is_used(id) {
                 continue;
             }
             self.used.push(id);
-            for stretch in self.stretches(id.into(), &[], walk.is_seen)? {
-                let Some(period) = self.narrow(period, stretch) else {
-                    continue;
-                };
+            for period in self.periods(id.into(), &[], walk.is_seen, period, context)? {
                 if known.is_none() {
                     let view = self.probe;
                     let value = Value::Relationship(RelationshipRef { id, view });
@@ -470,15 +388,12 @@ impl Search<'_, '_, '_, '_> {
         context: &mut Context<'_>,
     ) -> Result<Flow, QueryError> {
         // The nodes on the way count where something is asked of them or a path shows them.
-        let stretches = match walk.passes_seen {
-            true => self.stretches(node.into(), &[], true)?,
+        let periods = match walk.passes_seen {
+            true => self.periods(node.into(), &[], true, period, context)?,
             false => vec![period],
         };
         let (min, max) = walk.length.unwrap_or((1, Some(1)));
-        for stretch in stretches {
-            let Some(period) = self.narrow(period, stretch) else {
-                continue;
-            };
+        for period in periods {
             let view = self.probe;
             let seen = Value::Node(NodeRef { id: node, view });
             if !self.meets(&walk.each, true, seen, period, context)? {
@@ -500,18 +415,17 @@ impl Search<'_, '_, '_, '_> {
             if max.is_some_and(|max| trail.len() >= max as usize) {
                 continue;
             }
-            let first = self.first;
-            for (id, neighbour) in self.read.expand_since(first, node, walk.direction, types)? {
+            for (id, neighbour) in
+                self.read
+                    .expand_within(self.versions(period), node, walk.direction, types)?
+            {
                 context.tick(1)?;
                 if self.is_used(id) {
                     continue;
                 }
                 self.used.push(id);
                 trail.push(id);
-                for stretch in self.stretches(id.into(), &[], walk.is_seen)? {
-                    let Some(period) = self.narrow(period, stretch) else {
-                        continue;
-                    };
+                for period in self.periods(id.into(), &[], walk.is_seen, period, context)? {
                     let seen = Value::Relationship(RelationshipRef { id, view });
                     if self.meets(&walk.each, false, seen, period, context)?
                         && context.deeper(|context| {

@@ -205,6 +205,39 @@ impl AdjacencyPage {
         self.visit_base(local, types, other, version, f);
     }
 
+    /// Visits those that it has in any of some versions: at the first, or from a later one on.
+    pub fn visit_within(
+        &self,
+        local: u64,
+        types: &[TypeId],
+        versions: Range<u64>,
+        mut f: impl FnMut(NodeId, RelationshipId),
+    ) {
+        self.visit(local, types, None, versions.start, |_, neighbour, id| {
+            f(neighbour, id)
+        });
+        let later = versions.start + 1..versions.end;
+        for lists in self.of(types) {
+            let Some(past) = &lists.past else { continue };
+            for at in lists.runs(local as usize, types).flat_map(|(_, run)| run) {
+                if later.contains(&(past.from + u64::from(past.spans[at][0]))) {
+                    f(
+                        NodeId(lists.neighbours.get(at)),
+                        RelationshipId(lists.relationships.get(at)),
+                    );
+                }
+            }
+        }
+        for (version, change) in self.delta.of_place(local) {
+            if change.is_there
+                && later.contains(&version)
+                && (types.is_empty() || types.contains(&change.type_id))
+            {
+                f(change.neighbour, change.relationship);
+            }
+        }
+    }
+
     #[inline]
     fn visit_base(
         &self,

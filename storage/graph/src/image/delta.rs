@@ -185,14 +185,21 @@ impl<T> Delta<T> {
 
     /// The changes of a place up to a version, the newest first.
     pub fn changes(&self, place: u64, version: u64) -> impl Iterator<Item = &T> {
+        self.of_place(place)
+            .filter_map(move |(changed, item)| (changed <= version).then_some(item))
+    }
+
+    /// All changes of a place with their versions, the newest first.
+    #[inline]
+    pub fn of_place(&self, place: u64) -> impl Iterator<Item = (u64, &T)> {
         let head = self.inner.get().map(|inner| &inner.heads[bucket(place)]);
         let mut next = head.map_or(0, |head| head.load(Ordering::Acquire));
         std::iter::from_fn(move || {
             loop {
                 let entry = self.entry(next.checked_sub(1)?)?;
                 next = entry.before;
-                if entry.place == place && entry.version <= version {
-                    return Some(&entry.item);
+                if entry.place == place {
+                    return Some((entry.version, &entry.item));
                 }
             }
         })

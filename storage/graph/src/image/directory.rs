@@ -297,6 +297,23 @@ impl<P: Page> Directory<P> {
         }
     }
 
+    /// Of the pages that answer a version, the one that answers most of those behind it.
+    pub fn find_longest(&self, at: u64, version: Version, tick: u64) -> Option<Found<P>> {
+        let slots = self.slots.load();
+        let slot = slots.get(usize::try_from(at).ok()?)?.get()?;
+        slot.note_use(tick);
+        let present = slot.present.load();
+        if present.covers(version) {
+            return Some(present);
+        }
+        let past = slot.past.load();
+        let found = past
+            .iter()
+            .filter(|dated| dated.covers(version))
+            .max_by_key(|dated| dated.to())?;
+        Some(Guard::from_inner(Arc::clone(found)))
+    }
+
     /// Whether there is a page in memory that answers a version.
     pub fn covers(&self, at: u64, version: Version) -> bool {
         self.known_slot(at).is_some_and(|slot| {

@@ -20,7 +20,7 @@
 //!
 //! **Pages of the past are pages of intervals**: their entries carry the versions from and to which
 //! they held, or lie in [`stages`] where whole blocks are read, so one page answers every version in a stretch of
-//! time. One that is read steadily at the same version gets a page of that moment.
+//! time. One that is read steadily at the same version gets a page of that moment. A range of versions is read from one page after the other ([`ranges`]).
 //!
 //! Pages are built after repeated misses by one thread of the graph ([`requests`], [`builder`]), which then also lets go of
 //! those used least lately, so that the pages of all graphs stay within one budget ([`memory`], [`upkeep`]); their arrays go to a
@@ -43,6 +43,7 @@ pub(crate) mod label;
 pub(crate) mod mask;
 mod memory;
 mod node_set;
+mod ranges;
 pub(crate) mod record;
 mod requests;
 mod scan;

@@ -188,6 +188,22 @@ impl RecordPage {
         (local < self.gapless && !self.delta.touches(local)) || self.get(local, version).is_some()
     }
 
+    /// The first version behind one in which an element changes, as far as the page knows.
+    pub fn next_change(&self, local: u64, version: u64) -> Option<u64> {
+        let Some((starts, lives)) = &self.intervals else {
+            let changes = self.delta.of_place(local).map(|(changed, _)| changed);
+            return changes.take_while(|changed| *changed > version).last();
+        };
+        let own = starts.get(local as usize..local as usize + 2)?;
+        let own = &lives[own[0] as usize..own[1] as usize];
+        let life = own.get(own.partition_point(|life| life.to <= version))?;
+        Some(if life.holds(version) {
+            life.to
+        } else {
+            life.from
+        })
+    }
+
     /// The record of an element, if it exists.
     pub fn get(&self, local: u64, version: u64) -> Option<&[u8]> {
         if self.delta.touches(local)

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{GraphRead, Result};
+use super::{GraphRead, Life, Result};
 use crate::encoding::record::{ElementState, RecordRef};
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, LabelId, SystemTime, Version};
@@ -33,21 +33,24 @@ impl Replica {
         element: ElementId,
         period: Period,
     ) -> Result<Steps<Option<Arc<ElementState>>>> {
-        let life =
-            |record: &RecordRef<'_>, to| Ok::<_, GraphError>((record.from(), to, record.state()?));
-        // The last version often says all, and is in a page.
-        let last = self.record(element, known, |record| life(record, None))?;
+        // The last version often says all.
+        let last = self.record(element, known, |record| {
+            Ok(Life {
+                from: record.from(),
+                to: None,
+                state: record.state()?,
+            })
+        })?;
         let mut steps = self.said_by(last.as_slice(), known, period)?;
         if steps
             .pieces()
             .any(|(piece, said)| said.is_none() && piece.meet(&period).is_some())
         {
-            let (first, mut lives) = (self.version_or_zero(period.from)?.min(known), Vec::new());
-            self.stored(known)
-                .lives(element, first, &mut |record, to| {
-                    lives.push(life(record, to)?);
-                    Ok(())
-                })?;
+            let lives = self.lives(
+                element,
+                self.version_or_zero(period.from)?..=known,
+                |record| Ok(record.state()?),
+            )?;
             steps = self.said_by(&lives, known, period)?;
         }
         let mut held = Steps::always(None);
@@ -55,15 +58,15 @@ impl Replica {
         Ok(held)
     }
 
-    /// What some versions of an element, each with its first version and its end, say of the instants of a period.
+    /// What some versions of an element say of the instants of a period.
     fn said_by(
         &self,
-        lives: &[(Version, Option<Version>, ElementState)],
+        lives: &[Life<ElementState>],
         known: Version,
         period: Period,
     ) -> Result<Steps<Said>> {
         let mut steps: Steps<Said> = Steps::always(None);
-        for (from, to, state) in lives.iter().rev() {
+        for Life { from, to, state } in lives.iter().rev() {
             let timeline = Timeline::of(state)?;
             let of = |held: &Held| {
                 held.as_ref()

@@ -111,14 +111,14 @@ impl GraphRead {
             }
             _ => {}
         }
-        let mut last = None;
-        late.newer
-            .stored()
-            .lives(element, self.rows, &mut |record, _| {
-                last = said_by(record)?.or(last.take());
-                Ok(())
-            })?;
-        Ok(last.flatten())
+        let lives = self
+            .replica
+            .lives(element, self.rows..=late.newer.rows, said_by)?;
+        Ok(lives
+            .into_iter()
+            .rev()
+            .find_map(|life| life.state)
+            .flatten())
     }
 
     /// Whether something was said of the view's instant, or others before its rows' end, after them.

@@ -1,12 +1,15 @@
-//! What was there at any time between two versions: the earlier one is given, the later one is that of the view.
+//! What was there at any time between two versions: where only one is given, the later one is that of the view.
 //!
 //! The answers are candidates, each once: who asks goes through their versions ([`GraphRead::lives`]) to see when what
 //! he looks for was so. They are those of the graph: a transaction's own writes belong to no version.
 
+use std::ops::RangeInclusive;
+
 use super::{GraphRead, Result};
-use crate::encoding::record::ElementState;
+use crate::encoding::record::{ElementState, RecordRef};
 use crate::ids::{Direction, ElementId, IndexId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::Family;
+use crate::replica::Replica;
 use crate::rows::closed::SetRange;
 use crate::rows::{
     AdjacencyKey, adjacency_prefix, adjacency_type_prefix, label_prefix, prefix_end,
@@ -19,32 +22,62 @@ use crate::value::key::key_of;
 
 /// One version of an element.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Life {
+pub struct Life<T> {
     /// The version of the graph that made it so.
     pub from: Version,
     /// The first version of the graph in which it is no longer so.
     pub to: Option<Version>,
-    /// The labels of a node, ascending.
-    pub labels: Vec<LabelId>,
+    /// What was asked of it.
+    pub state: T,
+}
+
+impl Replica {
+    /// The versions of an element that were in force within a range, in their order, with what `read` makes of each record.
+    pub(super) fn lives<T>(
+        &self,
+        element: ElementId,
+        versions: RangeInclusive<Version>,
+        read: impl Fn(&RecordRef<'_>) -> Result<T>,
+    ) -> Result<Vec<Life<T>>> {
+        let versions = self.kept(versions);
+        if let Some(lives) = self.images.lives(element, &versions, &read)? {
+            return Ok(lives);
+        }
+        let mut lives = Vec::new();
+        self.stored(*versions.end())
+            .lives(element, *versions.start(), &mut |record, to| {
+                lives.push(Life {
+                    from: record.from(),
+                    to,
+                    state: read(record)?,
+                });
+                Ok(())
+            })?;
+        Ok(lives)
+    }
+
+    /// A range without what lies before the horizon, but for its last version.
+    fn kept(&self, versions: RangeInclusive<Version>) -> RangeInclusive<Version> {
+        let (first, last) = versions.into_inner();
+        first.max(self.horizon()).min(last)..=last
+    }
 }
 
 impl GraphRead {
-    /// The versions of an element that were in force at some time since `first`, in their order.
+    /// The versions of an element that were in force within a range, in their order, and whether each has all of some labels.
     ///
     /// # Errors
     /// The store cannot be read.
-    pub fn lives(&self, element: ElementId, first: Version) -> Result<Vec<Life>> {
+    pub fn lives(
+        &self,
+        element: ElementId,
+        versions: RangeInclusive<Version>,
+        labels: &[LabelId],
+    ) -> Result<Vec<Life<bool>>> {
         self.note_history();
-        let mut lives = Vec::new();
-        self.stored().lives(element, first, &mut |record, to| {
-            lives.push(Life {
-                from: record.from(),
-                to,
-                labels: record.labels().collect(),
-            });
-            Ok(())
-        })?;
-        Ok(lives)
+        self.replica.lives(element, versions, |record| {
+            Ok(labels.iter().all(|label| record.has_label(*label)))
+        })
     }
 
     /// Whether a version of an element that was in force at some time since `first` says when it holds.
@@ -164,24 +197,31 @@ impl GraphRead {
         Ok(usable().map(|_| nodes))
     }
 
-    /// The relationships of a node that were there at some time since `first`, with the node at their other end;
+    /// The relationships of a node that were there at some time of a range, with the node at their other end;
     /// directions and types as in [`expand`](GraphRead::expand).
     ///
     /// # Errors
     /// The store cannot be read.
-    pub fn expand_since(
+    pub fn expand_within(
         &self,
-        first: Version,
+        versions: RangeInclusive<Version>,
         node: NodeId,
         direction: Option<Direction>,
         types: &[TypeId],
     ) -> Result<Vec<(RelationshipId, NodeId)>> {
-        let directions = match direction {
-            Some(direction) => vec![direction],
-            None => vec![Direction::Outgoing, Direction::Incoming],
-        };
-        let mut found = Vec::new();
-        for direction in directions {
+        let (versions, mut found) = (self.replica.kept(versions), Vec::new());
+        for &direction in direction
+            .as_ref()
+            .map_or(&Direction::ALL[..], std::slice::from_ref)
+        {
+            if self
+                .images()
+                .expand_within(node, direction, types, &versions, |neighbour, id| {
+                    found.push((id, neighbour))
+                })
+            {
+                continue;
+            }
             let all;
             let types = match types {
                 [] => {
@@ -193,12 +233,17 @@ impl GraphRead {
             for type_id in types {
                 let prefix = adjacency_type_prefix(node, direction, *type_id);
                 let set = SetRange::new(Family::Adjacency, prefix);
-                self.stored()
-                    .set_since(first, &set, &[], None, &mut |rest| {
+                self.replica.stored(*versions.end()).set_since(
+                    *versions.start(),
+                    &set,
+                    &[],
+                    None,
+                    &mut |rest| {
                         let row = AdjacencyKey::read(&set.current_key(rest))?;
                         found.push((row.relationship, row.neighbour));
                         Ok(())
-                    })?;
+                    },
+                )?;
             }
         }
         found.sort_unstable();

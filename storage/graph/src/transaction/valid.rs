@@ -364,7 +364,9 @@ impl Transaction {
         self.require(fact::starting_with(fact::adjacency(&node.0.to_be_bytes())));
         let replica = &self.state.replica;
         let first = replica.version_or_zero(since)?.min(self.state.view);
-        let found = self.read().expand_since(first, node, None, &[])?;
+        let found = self
+            .read()
+            .expand_within(first..=self.state.view, node, None, &[])?;
         let mut found: Vec<RelationshipId> = found.into_iter().map(|(id, _)| id).collect();
         let overlay = self.state.overlay.read();
         for direction in Direction::ALL {
