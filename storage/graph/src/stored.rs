@@ -167,11 +167,8 @@ impl<'a> Stored<'a> {
         Ok((from <= self.version).then_some((from, to)))
     }
 
-    /// The last version up to this one at which an element was created, changed or deleted.
-    pub fn last_change(&self, element: ElementId) -> Result<Option<Version>> {
-        if let Some((from, _)) = self.interval(element)? {
-            return Ok(Some(from));
-        }
+    /// The last version up to this one at which a version of an element ended.
+    pub fn last_end(&self, element: ElementId) -> Result<Option<Version>> {
         let lower = closed_element_key(element, Version(0));
         let upper = closed_element_key(element, self.version.next());
         let cursor = self.store.scan(Family::Closed, &lower, &upper, true)?;

@@ -425,6 +425,12 @@ impl GraphRead {
             return Ok(None);
         }
         self.note_record(element);
-        self.stored().interval(element)
+        let lives = self
+            .images()
+            .lives(element, &(self.rows..=self.rows), |_| Ok(()))?;
+        lives.map_or_else(
+            || self.stored().interval(element),
+            |lives| Ok(lives.first().map(|life| (life.from, life.to))),
+        )
     }
 }

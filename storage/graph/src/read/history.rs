@@ -81,7 +81,13 @@ impl GraphRead {
         if last <= self.horizon() {
             return Ok(None);
         }
-        let change = self.replica.stored(last).last_change(element)?;
+        let change = match self
+            .replica
+            .record(element, last, |record| Ok(record.from()))?
+        {
+            None => self.replica.stored(last).last_end(element)?,
+            from => from,
+        };
         Ok(change.filter(|version| *version > self.horizon()))
     }
 

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::{GraphRead, Life, Result};
 use crate::encoding::record::{ElementState, RecordRef};
-use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, LabelId, SystemTime, Version};
 use crate::replica::Replica;
 use crate::timeline::{Held, Period, Steps, TIMELINE_KEY, Timeline};
@@ -126,9 +125,8 @@ impl GraphRead {
     /// # Errors
     /// The store cannot be read.
     pub fn has_stated_times(&self, element: ElementId) -> Result<bool> {
-        let stored = self.replica.stored(self.version);
         let has = |record: &RecordRef<'_>| Ok(record.property_bytes(TIMELINE_KEY)?.is_some());
-        Ok(stored.element(element, has)?.unwrap_or(false))
+        Ok(self.replica.record(element, self.version, has)? == Some(true))
     }
 
     /// Since when and until when an element is as the view shows it; `None` if it does not hold.

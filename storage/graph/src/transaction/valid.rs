@@ -124,7 +124,7 @@ impl Transaction {
         if let Some(state) = self.state.replica.record(element, self.state.view, read)? {
             return Ok(Some(Latest::Stored(state)));
         }
-        let Some(end) = stored.last_change(element)? else {
+        let Some(end) = stored.last_end(element)? else {
             return Ok(None);
         };
         Ok(stored.ended_at(element, end, read)?.map(Latest::Gone))
