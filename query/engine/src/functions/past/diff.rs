@@ -36,27 +36,22 @@ pub(super) fn diff(
         first: from.min(to).next(),
     };
     let filter = Filter::read(arguments.get(2))?;
-    let mut found = differences(vec![commits], [read.at(from)?, read.at(to)?], None, context)?;
-    Ok(Rows {
-        bytes: found.bytes,
-        next: Box::new(move |context| {
-            loop {
-                match (found.next)(context)? {
-                    Some(row) if !filter.takes(&row) => {}
-                    found => return Ok(found),
-                }
-            }
-        }),
-    })
+    differences(
+        vec![commits],
+        [read.at(from)?, read.at(to)?],
+        None,
+        filter,
+        context,
+    )
 }
 
 /// Which differences are told; all where nothing is named.
 #[derive(Default)]
 struct Filter {
     /// Of nodes with one of these labels, before or after.
-    labels: Vec<Value>,
+    labels: Vec<Arc<str>>,
     /// Of relationships of one of these types.
-    types: Vec<Value>,
+    types: Vec<Arc<str>>,
     /// Where one of these properties differs.
     properties: Vec<Arc<str>>,
 }
@@ -86,8 +81,8 @@ impl Filter {
             });
             let texts = texts.collect::<Result<Vec<_>, _>>()?;
             match &**name {
-                "labels" => filter.labels = wanted.to_vec(),
-                "types" => filter.types = wanted.to_vec(),
+                "labels" => filter.labels = texts,
+                "types" => filter.types = texts,
                 "properties" => filter.properties = texts,
                 other => {
                     let message = format!(
@@ -100,32 +95,36 @@ impl Filter {
         Ok(filter)
     }
 
-    /// Whether it leaves a row of [`CHANGE`](super::CHANGE).
-    fn takes(&self, row: &[Value]) -> bool {
-        let [_, _, _, before, after] = row else {
-            return true;
+    /// Whether it is about an element as a view has it.
+    fn is_about(&self, read: &GraphRead, element: ElementId) -> Result<bool, QueryError> {
+        let is_among = |names: &[Arc<str>], name: Option<Arc<str>>| {
+            name.is_some_and(|name| names.contains(&name))
         };
-        let states = [before, after];
-        let is_named = states.iter().any(|state| {
-            let (labels, type_name) = (entry(state, "labels"), entry(state, "type"));
-            let has_label = match &labels {
-                Value::List(labels) => labels.iter().any(|label| is_among(label, &self.labels)),
-                _ => false,
-            };
-            has_label || is_among(&type_name, &self.types)
-        });
-        let names_some = !(self.labels.is_empty() && self.types.is_empty());
-        let differs = |name: &Arc<str>| {
-            let [before, after] = states.map(|state| entry(&entry(state, "properties"), name));
-            !before.same(&after)
-        };
-        (is_named || !names_some)
-            && (self.properties.is_empty() || self.properties.iter().any(differs))
+        Ok(match element {
+            ElementId::Node(id) if !self.labels.is_empty() => read
+                .labels_of(id)?
+                .into_iter()
+                .flatten()
+                .any(|label| is_among(&self.labels, read.catalog().label_name(label))),
+            ElementId::Relationship(id) if !self.types.is_empty() => {
+                read.ends(id)?.is_some_and(|(type_id, ..)| {
+                    is_among(&self.types, read.catalog().type_name(type_id))
+                })
+            }
+            _ => self.labels.is_empty() && self.types.is_empty(),
+        })
     }
-}
 
-fn is_among(value: &Value, names: &[Value]) -> bool {
-    names.iter().any(|name| name.same(value))
+    /// Whether two states of an element differ in what it asks for.
+    fn tells_apart(&self, before: &Value, after: &Value) -> bool {
+        let property = |state, name| entry(&entry(state, "properties"), name);
+        match &self.properties[..] {
+            [] => !before.same(after),
+            names => names
+                .iter()
+                .any(|name| !property(before, name).same(&property(after, name))),
+        }
+    }
 }
 
 /// What differs between two graphs that have the past up to a version in common: each element that is in one only or not
@@ -146,7 +145,13 @@ pub fn compare(
     };
     let both = vec![commits(one), commits(other)];
     let common = one.at(common)?;
-    differences(both, [one.clone(), other.clone()], Some(common), context)
+    differences(
+        both,
+        [one.clone(), other.clone()],
+        Some(common),
+        Filter::default(),
+        context,
+    )
 }
 
 /// The elements that commits touched and that are not the same in two views. If those are of two graphs, `common` is the
@@ -155,6 +160,7 @@ fn differences(
     commits: Vec<CommitRange>,
     [before, after]: [GraphRead; 2],
     common: Option<GraphRead>,
+    filter: Filter,
     context: &CallContext<'_>,
 ) -> Result<Rows, QueryError> {
     let mut touched = Touched {
@@ -183,8 +189,11 @@ fn differences(
                 next += 1;
                 (context.check)(0)?;
                 (context.count)(2);
+                if !filter.is_about(&after, element)? && !filter.is_about(&before, element)? {
+                    continue;
+                }
                 let (before, after) = (state(&before, element)?, state(&after, element)?);
-                if before.same(&after) {
+                if !filter.tells_apart(&before, &after) {
                     continue;
                 }
                 let row = |before: Value, after: Value| {
