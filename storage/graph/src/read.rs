@@ -29,6 +29,7 @@ mod rules;
 mod sample;
 mod scans;
 mod seeks;
+mod seeks_since;
 mod selection;
 mod since;
 mod valid;

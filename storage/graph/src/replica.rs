@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
 use parking_lot::{Condvar, Mutex, RwLock};
+use roaring::RoaringTreemap;
 
 use crate::apply::{ApplyObserver, Machine};
 use crate::blocks::Blocks;
@@ -40,6 +41,8 @@ pub(crate) struct Replica {
     pub blocks: RwLock<Blocks>,
     pub counts: RwLock<HashMap<Statistic, u64>>,
     pub distinct: Mutex<HashMap<(IndexId, usize), (u64, u64)>>,
+    /// By index, once asked for: the nodes that had other values before it than when it was complete.
+    pub unindexed: Mutex<HashMap<IndexId, Arc<RoaringTreemap>>>,
     pub observers: ArcSwap<Vec<Arc<dyn ApplyObserver>>>,
     pub images: Images,
     /// The latest version whose rows have begun to be written.
@@ -88,6 +91,7 @@ impl Replica {
             writing,
             horizon: AtomicU64::new(read_horizon(store.as_ref())?.0),
             format: AtomicU32::new(format),
+            unindexed: Mutex::default(),
             moments: Moments::default(),
             stated: StatedTimes::load(store.as_ref())?,
             version: AtomicU64::new(applied.version.0),

@@ -56,13 +56,7 @@ impl<'s> Ascending<'s> {
     /// The record that a node had when this was made.
     pub fn record(&mut self, node: NodeId) -> Result<Option<RecordRef<'_>>> {
         let (rows, key) = (self.0.as_mut(), element_key(node.into()));
-        let is_before = |rows: &dyn RowCursor| rows.valid() && rows.key() < &key[..];
-        if is_before(rows) {
-            rows.next();
-        }
-        if is_before(rows) {
-            rows.seek(&key);
-        }
+        rows.skip_to(&key);
         if rows.valid() && rows.key() == key {
             return Ok(Some(RecordRef::parse(rows.value())?));
         }

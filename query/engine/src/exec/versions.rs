@@ -223,7 +223,10 @@ impl Search<'_, '_, '_, '_> {
             if value.is_null() {
                 return Ok(Vec::new());
             }
-            if let Some(nodes) = self.read.equal_since(first, *index, &value)? {
+            if let Some(nodes) = self
+                .read
+                .equal_since(first, *index, &[value], &mut || context.tick(1))?
+            {
                 return Ok(nodes);
             }
         }

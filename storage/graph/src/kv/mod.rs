@@ -227,6 +227,9 @@ impl WriteBatch {
     }
 }
 
+/// A seek takes longer than so many steps of a cursor.
+const STEPS_PER_SEEK: usize = 4;
+
 /// The rows of a range, one at a time, as they were when the cursor was made.
 pub trait RowCursor {
     /// Whether the cursor stands on a row. False at the end, and after a failure: see [`status`].
@@ -241,6 +244,16 @@ pub trait RowCursor {
     fn next(&mut self);
     /// Goes to the first row at or after `key` in the cursor's direction, within its range.
     fn seek(&mut self, key: &[u8]);
+    /// The same for a cursor that goes forward and is to stay if it has passed the key. Stepping to a near row is quicker than seeking it.
+    fn skip_to(&mut self, key: &[u8]) {
+        for steps in 0..=STEPS_PER_SEEK {
+            match self.valid() && self.key() < key {
+                false => return,
+                true if steps < STEPS_PER_SEEK => self.next(),
+                true => self.seek(key),
+            }
+        }
+    }
     /// Why the cursor stopped, if it failed. To be asked when it is no longer valid.
     fn status(&self) -> Result<(), StoreError>;
 }

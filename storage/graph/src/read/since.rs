@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use super::{GraphRead, Result};
 use crate::encoding::record::{ElementState, RecordRef};
-use crate::ids::{Direction, ElementId, IndexId, LabelId, NodeId, RelationshipId, TypeId, Version};
+use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::Family;
 use crate::replica::Replica;
 use crate::rows::closed::SetRange;
@@ -17,8 +17,6 @@ use crate::rows::{
 };
 use crate::stored::closed_types;
 use crate::timeline::TIMELINE_KEY;
-use crate::value::Value;
-use crate::value::key::key_of;
 
 /// One version of an element.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -162,39 +160,6 @@ impl GraphRead {
                 Ok(())
             })?;
         Ok(found)
-    }
-
-    /// The nodes that had a value in an index at some time since `first`, ascending; `None` if the index does not
-    /// reach back so far.
-    ///
-    /// # Errors
-    /// The store cannot be read.
-    pub fn equal_since(
-        &self,
-        first: Version,
-        index: IndexId,
-        value: &Value,
-    ) -> Result<Option<Vec<NodeId>>> {
-        let usable = || {
-            let catalog = self.replica.catalog.load();
-            let rule = catalog.rule(index).cloned();
-            rule.filter(|rule| rule.dropped.is_none() && rule.covers_from <= first)
-        };
-        let Some(rule) = usable() else {
-            return Ok(None);
-        };
-        let lower = key_of(value);
-        let upper = prefix_end(&lower);
-        let mut nodes = Vec::new();
-        self.stored()
-            .set_since(first, &rule.set(), &lower, Some(&upper), &mut |rest| {
-                nodes.push(read_trailing_node(rest)?);
-                Ok(())
-            })?;
-        nodes.sort_unstable();
-        nodes.dedup();
-        // Dropping an index removes it from the catalog before its rows.
-        Ok(usable().map(|_| nodes))
     }
 
     /// The relationships of a node that were there at some time of a range, with the node at their other end;
