@@ -42,8 +42,10 @@ pub enum Edition {
     /// The starts of a large pattern are not played through. No path is built for its length alone.
     Large = 4,
     /// A search from both ends goes on at the other one where it has come to a hub.
-    #[default]
     Hubs = 5,
+    /// A pattern over a range of time may begin at ids, or at a list of values of an index.
+    #[default]
+    Ranges = 6,
 }
 
 /// An index with how many different values it had.
@@ -206,6 +208,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         3 => Ok(Edition::Ends),
         4 => Ok(Edition::Large),
         5 => Ok(Edition::Hubs),
+        6 => Ok(Edition::Ranges),
         found => Err(DecodeError::Unknown {
             what,
             found,

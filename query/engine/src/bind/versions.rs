@@ -7,16 +7,18 @@
 
 use retrograph_cypher::ast::{FunctionCall, Match};
 use retrograph_cypher::{Detail, Diagnostic, Span};
-use retrograph_graph::ids::IndexId;
 
 use super::{Binder, Bound, Steps, Typed};
+use crate::base::answers::Edition;
 use crate::base::types::Type;
 use crate::functions::internal;
+use crate::plan::access::ids_of;
 use crate::plan::expression::Comparison;
 use crate::plan::graph::{Length, PatternNode, PatternRelationship, QueryGraph};
+use crate::plan::purity::is_steady;
 use crate::plan::slots::{Earlier, SlotSet, expression_reads};
 use crate::plan::versions::{
-    Axis, Find, Leg, MatchVersions, VersionRange, VersionsNode, VersionsWalk,
+    Axis, Find, Leg, MatchVersions, Sought, VersionRange, VersionsNode, VersionsWalk,
 };
 use crate::plan::{Expression, Operator, Slot};
 
@@ -278,7 +280,7 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
             .take_while(|_| !(self.binder.is_stopped)());
         let start = starts.min_by_key(|node| self.cost(node))?;
         reached.insert(start.slot);
-        let sought = self.index(start);
+        let sought = self.sought(start);
         self.known.insert(start.slot);
         Some(Find::Node(self.node(start.slot), sought))
     }
@@ -328,7 +330,7 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
 
     /// How many versions of nodes a start has to look at.
     fn cost(&self, node: &PatternNode) -> u64 {
-        if self.index(node).is_some() {
+        if self.sought(node).is_some() {
             return 0;
         }
         let schema = self.binder.schema;
@@ -339,32 +341,63 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
             .saturating_add(1)
     }
 
-    /// The index that finds a node by an equality whose value is known.
-    fn index(&self, node: &PatternNode) -> Option<(IndexId, Expression)> {
-        let sought = |expression: &Expression| {
-            let Expression::Compare(Comparison::Equal, left, right) = expression else {
-                return None;
-            };
-            for (property, value) in [(left, right), (right, left)] {
-                let Expression::Property(of, key) = &**property else {
-                    continue;
-                };
-                let is_of_node = matches!(**of, Expression::Slot(slot) if slot == node.slot);
-                if !is_of_node || !expression_reads(value).is_subset(&self.known) {
-                    continue;
-                }
-                let mut labels = node.labels.iter().filter_map(|label| label.id);
-                let index = labels.find_map(|label| self.binder.schema.index(label, key.id?));
-                if let Some(index) = index {
-                    return Some((index.id, (**value).clone()));
-                }
-            }
-            None
+    /// What a node is sought by: its id, else one value of an index, else a list of them.
+    fn sought(&self, node: &PatternNode) -> Option<Sought> {
+        let by_id = |test| {
+            ids_of(test, node.slot, &self.known).map(|ids| Sought {
+                index: None,
+                value: ids.value,
+                is_list: ids.is_list,
+            })
         };
-        let predicates = self.graph.predicates.iter();
-        predicates
-            .filter(|predicate| !predicate.reads.is_subset(&self.known))
-            .find_map(|predicate| sought(&predicate.expression))
+        let by_value = |test: &Expression| match test {
+            Expression::Compare(Comparison::Equal, left, right) => self
+                .indexed(node, left, right, false)
+                .or_else(|| self.indexed(node, right, left, false)),
+            _ => None,
+        };
+        let by_list = |test: &Expression| match test {
+            Expression::In(item, list) => self.indexed(node, item, list, true),
+            _ => None,
+        };
+        let tests = || {
+            self.graph
+                .predicates
+                .iter()
+                .map(|predicate| &predicate.expression)
+        };
+        if self.binder.schema.edition() < Edition::Ranges {
+            return tests().find_map(by_value);
+        }
+        let mut all = tests()
+            .filter_map(by_id)
+            .chain(tests().filter_map(by_value))
+            .chain(tests().filter_map(by_list));
+        all.find(|sought| is_steady(&sought.value))
+    }
+
+    /// A seek, if a property is of a node, has an index, and is compared with what is known.
+    fn indexed(
+        &self,
+        node: &PatternNode,
+        property: &Expression,
+        value: &Expression,
+        is_list: bool,
+    ) -> Option<Sought> {
+        let Expression::Property(of, key) = property else {
+            return None;
+        };
+        let is_of_node = matches!(**of, Expression::Slot(slot) if slot == node.slot);
+        if !is_of_node || !expression_reads(value).is_subset(&self.known) {
+            return None;
+        }
+        let mut labels = node.labels.iter().filter_map(|label| label.id);
+        let index = labels.find_map(|label| self.binder.schema.index(label, key.id?))?;
+        Some(Sought {
+            index: Some(index.id),
+            value: value.clone(),
+            is_list,
+        })
     }
 
     /// The predicates that can be tested now. One that may raise an error waits for those before it.

@@ -430,7 +430,7 @@ pub(super) fn id_in(value: &Value, prefix: &str) -> Option<u64> {
     }
 }
 
-fn node_id(value: &Value) -> Option<NodeId> {
+pub(super) fn node_id(value: &Value) -> Option<NodeId> {
     match value {
         Value::Node(node) => Some(node.id),
         id => id_in(id, "n:").map(NodeId),

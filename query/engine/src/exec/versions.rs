@@ -5,6 +5,7 @@
 //! conditions are tested and the elements are seen by later steps.
 
 mod periods;
+mod starts;
 
 use retrograph_graph::ids::{LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use retrograph_graph::value::{NodeRef, Path, RelationshipRef, Value, ViewNumber};
@@ -174,8 +175,8 @@ impl Search<'_, '_, '_, '_> {
                 Some(id) => self.bind(node, id, at, period, context),
                 None => Ok(Flow::More),
             },
-            Find::Node(node, index) => {
-                let nodes = self.candidates(node, index.as_ref(), period, context)?;
+            Find::Node(node, sought) => {
+                let nodes = self.candidates(node, sought.as_ref(), period, context)?;
                 let bytes = nodes.len() * size_of::<NodeId>();
                 context.charge("MatchVersions", bytes)?;
                 for id in nodes {
@@ -207,37 +208,6 @@ impl Search<'_, '_, '_, '_> {
             Value::Node(node) => Some(node.id),
             _ => None,
         }
-    }
-
-    fn candidates(
-        &mut self,
-        node: &VersionsNode,
-        index: Option<&(retrograph_graph::ids::IndexId, Expression)>,
-        period: Period,
-        context: &mut Context<'_>,
-    ) -> Result<Vec<NodeId>, QueryError> {
-        let first = self.first;
-        if let Some((index, value)) = index {
-            context.move_probe(self.moment(period))?;
-            let value = eval(value, &self.known, context)?.get(0);
-            if value.is_null() {
-                return Ok(Vec::new());
-            }
-            if let Some(nodes) = self
-                .read
-                .equal_since(first, *index, &[value], &mut || context.tick(1))?
-            {
-                return Ok(nodes);
-            }
-        }
-        let label = match node.labels.first() {
-            None => None,
-            Some(label) => match context.label(label) {
-                Some(label) => Some(label),
-                None => return Ok(Vec::new()),
-            },
-        };
-        Ok(self.read.nodes_since(first, label)?)
     }
 
     /// Goes on with a node in each of its versions.

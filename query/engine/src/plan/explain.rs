@@ -581,9 +581,9 @@ impl Table<'_> {
                 Find::Known(node) | Find::Node(node, None) => {
                     self.node(node.slot, node.labels.first())
                 }
-                Find::Node(node, Some((_, value))) => {
+                Find::Node(node, Some(sought)) => {
                     let node = self.node(node.slot, node.labels.first());
-                    format!("{node} BY {}", texts.expression(value))
+                    format!("{node} BY {}", texts.expression(&sought.value))
                 }
                 Find::Walk(walk) => {
                     let length = walk.length.map(|(min, max)| length(min, max));

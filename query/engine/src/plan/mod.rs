@@ -6,7 +6,7 @@
 //! rows that reach it. Plans are immutable and know no version: the same plan runs now and in the
 //! past.
 
-mod access;
+pub(crate) mod access;
 pub(crate) mod answers;
 pub(crate) mod cost;
 mod distinct_ends;

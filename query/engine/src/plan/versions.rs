@@ -82,10 +82,21 @@ pub struct VersionsNode {
 pub enum Find {
     /// A node that is known before.
     Known(VersionsNode),
-    /// A node, by the value of an index where there is one.
-    Node(VersionsNode, Option<(IndexId, Expression)>),
+    /// A node, by what it is sought if there is such.
+    Node(VersionsNode, Option<Sought>),
     /// Relationships from a node that is known by now, and the node behind them.
     Walk(Box<VersionsWalk>),
+}
+
+/// What a node is sought by. The condition that says so is tested all the same.
+#[derive(Clone, Debug)]
+pub struct Sought {
+    /// The index that has the value; none if that is an id.
+    pub index: Option<IndexId>,
+    /// The value.
+    pub value: Expression,
+    /// Whether it is a list of them.
+    pub is_list: bool,
 }
 
 /// A walk along a relationship or several.
@@ -123,7 +134,7 @@ impl MatchVersions {
         let legs = self.legs.iter().flat_map(|leg| {
             let (sought, each) = match &leg.find {
                 Find::Known(_) => (None, &[][..]),
-                Find::Node(_, index) => (index.as_ref().map(|(_, value)| value), &[][..]),
+                Find::Node(_, sought) => (sought.as_ref().map(|sought| &sought.value), &[][..]),
                 Find::Walk(walk) => (None, &walk.each[..]),
             };
             let each = each.iter().map(|each| &each.test);
@@ -138,7 +149,7 @@ impl MatchVersions {
         for leg in &mut self.legs {
             match &mut leg.find {
                 Find::Known(_) | Find::Node(_, None) => {}
-                Find::Node(_, Some((_, value))) => f(value),
+                Find::Node(_, Some(sought)) => f(&mut sought.value),
                 Find::Walk(walk) => walk.each.iter_mut().for_each(|each| f(&mut each.test)),
             }
             leg.tests.iter_mut().for_each(&mut *f);

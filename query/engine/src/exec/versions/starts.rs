@@ -1,0 +1,60 @@
+//! The nodes at which a pattern may begin.
+
+use retrograph_graph::ids::NodeId;
+use retrograph_graph::value::Value;
+
+use super::{Period, Search};
+use crate::base::error::QueryError;
+use crate::exec::context::Context;
+use crate::exec::expression::eval;
+use crate::exec::scan::{known, node_id};
+use crate::plan::versions::{Sought, VersionsNode};
+
+impl Search<'_, '_, '_, '_> {
+    /// All that may match a node of the pattern within a period, ascending.
+    pub(super) fn candidates(
+        &self,
+        node: &VersionsNode,
+        sought: Option<&Sought>,
+        period: Period,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<NodeId>, QueryError> {
+        if let Some(sought) = sought
+            && let Some(nodes) = self.seek(sought, period, context)?
+        {
+            return Ok(nodes);
+        }
+        Ok(
+            match node.labels.first().map(|label| context.label(label)) {
+                Some(None) => Vec::new(),
+                label => self.read.nodes_since(self.first, label.flatten())?,
+            },
+        )
+    }
+
+    /// None if the index is gone, or the value is wrong: that fails where a node is tested.
+    fn seek(
+        &self,
+        sought: &Sought,
+        period: Period,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<NodeId>>, QueryError> {
+        context.move_probe(self.moment(period))?;
+        let value = known(eval(&sought.value, &self.known, context))?.map(|value| value.get(0));
+        let values = match (&value, sought.is_list) {
+            (Some(Value::Null), _) => return Ok(Some(Vec::new())),
+            (Some(Value::List(values)), true) => &values[..],
+            (Some(value), false) => std::slice::from_ref(value),
+            _ => return Ok(None),
+        };
+        if let Some(index) = sought.index {
+            return self
+                .read
+                .equal_since(self.first, index, values, &mut || context.tick(1));
+        }
+        let mut nodes = Vec::from_iter(values.iter().filter_map(node_id));
+        nodes.sort_unstable();
+        nodes.dedup();
+        Ok(Some(nodes))
+    }
+}
