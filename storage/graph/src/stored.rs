@@ -31,6 +31,9 @@ type Result<T> = std::result::Result<T, GraphError>;
 /// Is handed elements with their records, and says whether it wants more.
 type VisitElement<'v> = dyn FnMut(ElementId, &RecordRef<'_>) -> Result<ControlFlow<()>> + 'v;
 
+/// Whether a scan goes on, and from which later row if not from the next.
+pub(crate) type Skipping = ControlFlow<(), Option<Vec<u8>>>;
+
 /// The rows of a store as of one version.
 #[derive(Clone, Copy)]
 pub(crate) struct Stored<'a> {
@@ -297,6 +300,19 @@ impl<'a> Stored<'a> {
         upper: Option<&[u8]>,
         visit: &mut dyn FnMut(&[u8]) -> Result<ControlFlow<()>>,
     ) -> Result<()> {
+        self.skip_scan_set(set, lower, upper, |rest| {
+            Ok(visit(rest)?.map_continue(|()| None))
+        })
+    }
+
+    /// The same, where `visit` may have rows skipped.
+    pub fn skip_scan_set(
+        &self,
+        set: &SetRange,
+        lower: &[u8],
+        upper: Option<&[u8]>,
+        mut visit: impl FnMut(&[u8]) -> Result<Skipping>,
+    ) -> Result<()> {
         let skip = set.prefix.len();
         let first = set.current_key(lower);
         let end = upper.map_or_else(|| prefix_end(&set.prefix), |upper| set.current_key(upper));
@@ -308,12 +324,17 @@ impl<'a> Stored<'a> {
         };
         let Some(segment) = segment else {
             while current.valid() {
-                if read_from(current.value())? <= self.version
-                    && visit(&current.key()[skip..])?.is_break()
+                let is_there = read_from(current.value())? <= self.version;
+                match is_there
+                    .then(|| visit(&current.key()[skip..]))
+                    .transpose()?
                 {
-                    return Ok(());
+                    Some(ControlFlow::Break(())) => return Ok(()),
+                    Some(ControlFlow::Continue(Some(next))) => {
+                        current.skip_to(&set.current_key(&next))
+                    }
+                    _ => current.next(),
                 }
-                current.next();
             }
             return Ok(current.status()?);
         };
@@ -354,8 +375,16 @@ impl<'a> Stored<'a> {
                 (None, Some(then)) => (then, false, true),
                 (None, None) => break,
             };
-            if visit(rest)?.is_break() {
+            let ControlFlow::Continue(next) = visit(rest)? else {
                 return self.check_kept();
+            };
+            if let Some(next) = next {
+                if let Some(cursor) = &mut current {
+                    cursor.skip_to(&set.current_key(&next));
+                }
+                closed.cursor.skip_to(&[&prefix[..], &next].concat());
+                closed.settle()?;
+                continue;
             }
             if is_now && let Some(cursor) = &mut current {
                 cursor.next();

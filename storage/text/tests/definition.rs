@@ -117,7 +117,7 @@ impl Judge {
                 let Edits::Count(max) = edits else {
                     return None;
                 };
-                let mut nearness = Nearness::new(word, usize::from(*max));
+                let nearness = Nearness::new(word, usize::from(*max));
                 let all: Vec<&String> = {
                     let mut all: Vec<&String> = self
                         .documents

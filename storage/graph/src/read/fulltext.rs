@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use retrograph_text::ranking::FieldStatistics;
 use retrograph_text::search::{
-    self, Hit, Index, MemoryIndex, Posting, SearchError, TermRange, search,
+    self, Choice, Hit, Index, MemoryIndex, Posting, SearchError, TermRange, search,
 };
 use retrograph_text::{Analyzer, Document, Query};
 
@@ -32,10 +32,9 @@ use crate::rule::fulltext::{
     unescaped,
 };
 use crate::rule::{IndexSort, RuleDefinition, RuleKind, Target};
+use crate::stored::Skipping;
 use crate::value::Value;
 
-/// So many rows of a term that is not wanted are passed before it is skipped.
-const ROWS_PER_TERM: u32 = 16;
 /// So many rows are read between two questions whether to go on.
 const ROWS_PER_CHECK: u32 = 1_024;
 /// So many elements are read at a time.
@@ -78,7 +77,7 @@ pub struct TextSearch<'q> {
 }
 
 /// Looks at a row, behind the number of the index, and says whether to go on.
-type Visit<'v> = dyn FnMut(&[u8]) -> Result<ControlFlow<()>, GraphError> + 'v;
+type Visit<'v> = dyn FnMut(&[u8]) -> Result<Skipping, GraphError> + 'v;
 
 /// Why a search ended early.
 enum Stop<E> {
@@ -370,7 +369,7 @@ impl<'s, E> Searched<'s, E> {
         let (mut passed, mut stopped) = (0, None);
         let (set, read) = (self.definition.set(), self.read);
         let stored = read.stored();
-        stored.scan_set(&set, lower, Some(upper), &mut |rest| {
+        stored.skip_scan_set(&set, lower, Some(upper), |rest| {
             passed += 1;
             if passed % ROWS_PER_CHECK == 0
                 && let Err(error) = self.charged(kept.take())
@@ -432,7 +431,7 @@ impl<E> Index for Searched<'_, E> {
                 kept.set(kept.get() + size_of::<Posting>());
                 out.push(posting);
             }
-            Ok(ControlFlow::Continue(()))
+            Ok(ControlFlow::Continue(None))
         });
         self.hidden = hidden;
         read?;
@@ -446,52 +445,36 @@ impl<E> Index for Searched<'_, E> {
         &mut self,
         field: usize,
         range: &TermRange,
-        takes: &mut dyn FnMut(&str) -> bool,
+        takes: &mut dyn FnMut(&str) -> Choice,
         out: &mut Vec<u64>,
     ) -> Result<(), Stop<E>> {
-        let (mut lower, upper) = term_bounds(field as u8, range);
+        let (lower, upper) = term_bounds(field as u8, range);
         let hidden = std::mem::take(&mut self.hidden);
         let kept = Cell::new(0);
-        loop {
-            let mut term: Option<(Vec<u8>, bool)> = None;
-            let (mut passed, mut resume) = (0, None);
-            let read = self.rows((&lower, &upper), &kept, &mut |rest| {
-                let (found, end) = term_of(rest)?;
-                let document = posting_of(rest, end)?.document;
-                if hidden.contains(&document) {
-                    return Ok(ControlFlow::Continue(()));
-                }
-                let is_taken = match &term {
-                    Some((known, is_taken)) if known == found => *is_taken,
-                    _ => {
-                        let is_taken = takes(&unescaped(found)?);
-                        term = Some((found.to_vec(), is_taken));
-                        passed = 0;
-                        is_taken
+        // What the rows of the last term that was taken start with.
+        let mut taken = Vec::new();
+        let read = self.rows((&lower, &upper), &kept, &mut |rest| {
+            let (term, end) = term_of(rest)?;
+            let document = posting_of(rest, end)?.document;
+            if hidden.contains(&document) {
+                return Ok(ControlFlow::Continue(None));
+            }
+            if taken != rest[..end] {
+                match takes(&unescaped(term)?) {
+                    Choice::Take => rest[..end].clone_into(&mut taken),
+                    Choice::Skip => return Ok(ControlFlow::Continue(Some(behind(&rest[..end])))),
+                    Choice::SkipTo(next) => {
+                        return Ok(ControlFlow::Continue(Some(term_start(field as u8, &next))));
                     }
-                };
-                if is_taken {
-                    kept.set(kept.get() + size_of::<u64>());
-                    out.push(document);
-                    return Ok(ControlFlow::Continue(()));
+                    Choice::SkipAll => return Ok(ControlFlow::Break(())),
                 }
-                passed += 1;
-                if passed == ROWS_PER_TERM {
-                    resume = Some(behind(&rest[..end]));
-                    return Ok(ControlFlow::Break(()));
-                }
-                Ok(ControlFlow::Continue(()))
-            });
-            if let Err(error) = read {
-                self.hidden = hidden;
-                return Err(error);
             }
-            match resume {
-                Some(next) if next < upper => lower = next,
-                _ => break,
-            }
-        }
+            kept.set(kept.get() + size_of::<u64>());
+            out.push(document);
+            Ok(ControlFlow::Continue(None))
+        });
         self.hidden = hidden;
+        read?;
         let before = out.len();
         self.own.matching(field, range, takes, out);
         self.charged(size_of::<u64>() * (out.len() - before))
@@ -507,7 +490,7 @@ impl<E> Index for Searched<'_, E> {
                 kept.set(kept.get() + size_of::<u64>());
                 out.push(document);
             }
-            Ok(ControlFlow::Continue(()))
+            Ok(ControlFlow::Continue(None))
         });
         self.hidden = hidden;
         read?;

@@ -15,12 +15,14 @@
 //!
 //! `\` takes the meaning from the character behind it.
 
+mod nearness;
 mod parse;
 mod words;
 
 use std::sync::Arc;
 
-pub use words::{Nearness, Part, Pattern};
+pub use nearness::Nearness;
+pub use words::{Part, Pattern};
 
 /// A query.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,4 +1,4 @@
-use super::words::{Nearness, Part};
+use super::words::Part;
 use super::*;
 
 use proptest::prelude::*;
@@ -252,11 +252,28 @@ proptest! {
     fn nearness_is_the_distance(a in "[abc]{0,7}", others in proptest::collection::vec("[abc]{0,7}", 1..5)) {
         let letters: Vec<char> = a.chars().collect();
         for max in 0..3 {
-            let mut nearness = Nearness::new(&a, max);
+            let nearness = Nearness::new(&a, max);
             for b in &others {
                 let distance = edits(&letters, &b.chars().collect::<Vec<_>>());
                 prop_assert_eq!(nearness.edits(b), (distance <= max).then_some(distance));
             }
+        }
+    }
+
+    #[test]
+    fn no_near_word_is_skipped(word in "[\0bc\u{d7ff}\u{10ffff}]{0,5}", max in 0..3_usize) {
+        let (nearness, mut all) = (Nearness::new(&word, max), vec![String::new()]);
+        for at in 0..259 {
+            all.extend(['\0', 'b', 'c', '\u{d7ff}', '\u{e000}', char::MAX].map(|next| format!("{}{next}", all[at])));
+        }
+        all.sort();
+        let mut next_near = None;
+        for other in all.into_iter().rev() {
+            match nearness.next_after(&other) {
+                Some(next) => prop_assert!(other < next && next_near.as_ref().is_none_or(|near| next <= *near), "{:?}", other),
+                None => prop_assert_eq!(&next_near, &None),
+            }
+            next_near = nearness.edits(&other).map(|_| other).or(next_near);
         }
     }
 

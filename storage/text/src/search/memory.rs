@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use super::{Posting, TermRange};
+use super::{Choice, Posting, TermRange};
 use crate::analysis::Document;
 use crate::ranking::{FieldStatistics, step_of_length};
 
@@ -74,7 +74,7 @@ impl MemoryIndex {
         &self,
         field: usize,
         range: &TermRange,
-        takes: &mut dyn FnMut(&str) -> bool,
+        takes: &mut dyn FnMut(&str) -> Choice,
         out: &mut Vec<u64>,
     ) {
         let Some(field) = self.fields.get(field) else {
@@ -94,7 +94,7 @@ impl MemoryIndex {
             if is_above {
                 return;
             }
-            if range.contains(term) && takes(term) {
+            if range.contains(term) && takes(term) == Choice::Take {
                 out.extend(postings.iter().map(|posting| posting.document));
             }
         }

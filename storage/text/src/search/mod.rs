@@ -78,6 +78,19 @@ impl TermRange {
     }
 }
 
+/// What a search wants of a term. An index need not skip what it is told it may.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Choice {
+    /// Its documents.
+    Take,
+    /// Nothing.
+    Skip,
+    /// Nothing, nor of those between it and a later text.
+    SkipTo(String),
+    /// Nothing, nor of any later one.
+    SkipAll,
+}
+
 /// The query cannot be asked of the index.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -121,7 +134,7 @@ pub trait Index {
         &mut self,
         field: usize,
         range: &TermRange,
-        takes: &mut dyn FnMut(&str) -> bool,
+        takes: &mut dyn FnMut(&str) -> Choice,
         out: &mut Vec<u64>,
     ) -> Result<(), Self::Error>;
 
@@ -352,7 +365,13 @@ impl<I: Index> Search<'_, I> {
             self.index.matching(
                 field,
                 &TermRange::starting_with(prefix),
-                &mut |term| is_all || pattern.matches(term),
+                &mut |term| {
+                    if is_all || pattern.matches(term) {
+                        Choice::Take
+                    } else {
+                        Choice::Skip
+                    }
+                },
                 &mut documents,
             )?;
         }
@@ -391,7 +410,7 @@ impl<I: Index> Search<'_, I> {
             .is_none_or(|upper| range.lower < *upper)
         {
             self.index
-                .matching(field, &range, &mut |_| true, &mut documents)?;
+                .matching(field, &range, &mut |_| Choice::Take, &mut documents)?;
         }
         self.equally(documents, boost)
     }
@@ -408,10 +427,10 @@ impl<I: Index> Search<'_, I> {
         let word = self.analyzer.normalize(word);
         let length = word.chars().count();
         let max = match edits {
-            Edits::Count(count) => usize::from(count).min(2),
-            Edits::Similarity(share) => (((1.0 - share) * length as f64) as usize).min(2),
+            Edits::Count(count) => usize::from(count),
+            Edits::Similarity(share) => ((1.0 - share) * length as f64) as usize,
         };
-        let mut nearness = Nearness::new(&word, max);
+        let nearness = Nearness::new(&word, max);
         let mut near: Vec<(f64, String)> = Vec::new();
         let everything = TermRange::default();
         let mut none = Vec::new();
@@ -428,7 +447,9 @@ impl<I: Index> Search<'_, I> {
                         keep_nearest(&mut near);
                     }
                 }
-                false
+                nearness
+                    .next_after(term)
+                    .map_or(Choice::SkipAll, Choice::SkipTo)
             },
             &mut none,
         )?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_text::ranking::FieldStatistics;
-use retrograph_text::search::{Index, MemoryIndex, Posting, SearchError, TermRange};
+use retrograph_text::search::{Choice, Index, MemoryIndex, Posting, SearchError, TermRange};
 use retrograph_text::{Analyzer, Document};
 
 /// The texts of each document, by field; those of a list are several.
@@ -66,7 +66,7 @@ impl Index for Held {
         &mut self,
         field: usize,
         range: &TermRange,
-        takes: &mut dyn FnMut(&str) -> bool,
+        takes: &mut dyn FnMut(&str) -> Choice,
         out: &mut Vec<u64>,
     ) -> Result<(), SearchError> {
         let before = out.len();
