@@ -15,7 +15,7 @@ mod phrase;
 use std::sync::Arc;
 
 use crate::analysis::Analyzer;
-use crate::query::{Bound, Clause, Edits, Leaf, Nearness, Pattern, Query};
+use crate::query::{Bound, Clause, Edits, Leaf, Nearness, Occur, Pattern, Query};
 use crate::ranking::{FieldStatistics, Ranking, inverse_frequency};
 
 pub use memory::MemoryIndex;
@@ -165,7 +165,7 @@ pub fn search<I: Index>(
         analyzer,
         of_texts,
     };
-    Ok(search.query(query, 1.0)?.unwrap_or_default())
+    Ok(search.query(query, 1.0, None)?.unwrap_or_default())
 }
 
 /// Orders hits by score, equal ones by document, and keeps `limit` of them behind the first `skip`.
@@ -203,8 +203,21 @@ struct Search<'s, I> {
 /// `None` is a part that is as if it were not there.
 type Found<E> = Result<Option<Vec<Hit>>, E>;
 
+/// The documents that matter, in order, if not all do. What a part says of others is not looked at.
+type Among<'h> = Option<&'h [Hit]>;
+
+/// Whether a query reads texts again.
+fn has_phrase(query: &Query) -> bool {
+    match query {
+        Query::All => false,
+        Query::Boolean(clauses) => clauses.iter().any(|clause| has_phrase(&clause.query)),
+        Query::Boost(query, _) => has_phrase(query),
+        Query::Leaf { leaf, .. } => matches!(leaf, Leaf::Phrase { .. }),
+    }
+}
+
 impl<I: Index> Search<'_, I> {
-    fn query(&mut self, query: &Query, boost: f64) -> Found<I::Error> {
+    fn query(&mut self, query: &Query, boost: f64, among: Among<'_>) -> Found<I::Error> {
         match query {
             Query::All => {
                 let mut documents = Vec::new();
@@ -213,8 +226,8 @@ impl<I: Index> Search<'_, I> {
                 }
                 self.equally(documents, boost).map(Some)
             }
-            Query::Boost(query, factor) => self.query(query, boost * factor),
-            Query::Boolean(clauses) => self.boolean(clauses, boost),
+            Query::Boost(query, factor) => self.query(query, boost * factor, among),
+            Query::Boolean(clauses) => self.boolean(clauses, boost, among),
             Query::Leaf { field, leaf } => {
                 let fields = match field {
                     None => 0..self.index.fields().len(),
@@ -229,7 +242,7 @@ impl<I: Index> Search<'_, I> {
                 };
                 let mut all: Option<Vec<Hit>> = None;
                 for field in fields {
-                    if let Some(hits) = self.leaf(field, leaf, boost)? {
+                    if let Some(hits) = self.leaf(field, leaf, boost, among)? {
                         all = Some(match all {
                             None => hits,
                             Some(before) => self.either(before, hits)?,
@@ -251,13 +264,28 @@ impl<I: Index> Search<'_, I> {
         Ok(both)
     }
 
-    fn boolean(&mut self, clauses: &[Clause], boost: f64) -> Found<I::Error> {
-        let mut parts = Vec::with_capacity(clauses.len());
-        for clause in clauses {
-            if let Some(hits) = self.query(&clause.query, boost)? {
-                parts.push((clause.occur, hits));
-            }
+    fn boolean(&mut self, clauses: &[Clause], boost: f64, among: Among<'_>) -> Found<I::Error> {
+        // What is required comes first, and phrases last: they read the texts of those only that are left.
+        let mut order = Vec::from_iter(clauses.iter().enumerate());
+        order.sort_by_cached_key(|(_, clause)| {
+            (clause.occur != Occur::Must, has_phrase(&clause.query))
+        });
+        let mut parts: Vec<Option<(Occur, Vec<Hit>)>> = vec![None; clauses.len()];
+        for (place, clause) in order {
+            let required = parts
+                .iter()
+                .flatten()
+                .filter(|(occur, _)| *occur == Occur::Must);
+            let among = required
+                .map(|(_, hits)| &hits[..])
+                .chain(among)
+                .min_by_key(|hits| hits.len());
+            parts[place] = self
+                .query(&clause.query, boost, among)?
+                .map(|hits| (clause.occur, hits));
         }
+        // Scores are added in the order of the query.
+        let parts = Vec::from_iter(parts.into_iter().flatten());
         if parts.is_empty() {
             return Ok(None);
         }
@@ -271,7 +299,7 @@ impl<I: Index> Search<'_, I> {
         Ok(Some(hits))
     }
 
-    fn leaf(&mut self, field: usize, leaf: &Leaf, boost: f64) -> Found<I::Error> {
+    fn leaf(&mut self, field: usize, leaf: &Leaf, boost: f64, among: Among<'_>) -> Found<I::Error> {
         match leaf {
             Leaf::Word(word) if !self.analyzer.is_whole() => {
                 let mut all: Option<Vec<Hit>> = None;
@@ -284,8 +312,8 @@ impl<I: Index> Search<'_, I> {
                 }
                 Ok(all)
             }
-            Leaf::Word(text) => self.phrase(field, text, 0, boost),
-            Leaf::Phrase { text, slop } => self.phrase(field, text, *slop, boost),
+            Leaf::Word(text) => self.phrase(field, text, 0, boost, among),
+            Leaf::Phrase { text, slop } => self.phrase(field, text, *slop, boost, among),
             Leaf::Pattern(pattern) => self.pattern(field, pattern, boost).map(Some),
             Leaf::Fuzzy { word, edits } => self.fuzzy(field, word, *edits, boost).map(Some),
             Leaf::Range { lower, upper } => self.range(field, lower, upper, boost).map(Some),
@@ -469,7 +497,14 @@ impl<I: Index> Search<'_, I> {
         Ok(all)
     }
 
-    fn phrase(&mut self, field: usize, text: &str, slop: u32, boost: f64) -> Found<I::Error> {
+    fn phrase(
+        &mut self,
+        field: usize,
+        text: &str,
+        slop: u32,
+        boost: f64,
+        among: Among<'_>,
+    ) -> Found<I::Error> {
         let terms = self.terms(text);
         let (first, rest) = match terms.as_slice() {
             [] => return Ok(None),
@@ -492,7 +527,14 @@ impl<I: Index> Search<'_, I> {
         let phrase = phrase::Phrase::new(&terms, slop);
         let ranking = Ranking::new(statistics);
         let mut hits = Vec::new();
-        for candidate in &candidates {
+        let matters = |found: &&Posting| {
+            among.is_none_or(|among| {
+                among
+                    .binary_search_by_key(&found.document, |hit| hit.document)
+                    .is_ok()
+            })
+        };
+        for candidate in candidates.iter().filter(matters) {
             self.index.charge(0)?;
             let texts = self.index.texts(candidate.document, field)?;
             let texts = texts.iter().map(|text| &**text);
