@@ -61,6 +61,11 @@ pub fn is_letter(c: char) -> bool {
 
 /// Appends the lower case of a word.
 pub fn lower(word: &str, out: &mut String) {
+    if word.is_ascii() {
+        let start = out.len();
+        out.push_str(word);
+        return out[start..].make_ascii_lowercase();
+    }
     for c in word.chars() {
         lower_char(c, out);
     }
