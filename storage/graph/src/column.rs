@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::instants::ShownIn;
 use crate::value::Value;
+use crate::value::temporal::Scale;
 
 /// Which rows of a column are null: one bit a row.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,14 +67,14 @@ pub enum Column {
         /// The rows that are null, if any.
         nulls: Option<Bitmap>,
     },
-    /// Datetimes that are shown in the same zone, as its numbers for them.
-    DateTime {
+    /// Dates or datetimes of one scale, as its numbers for them.
+    Temporal {
         /// The values; 0 where null.
         values: Vec<i64>,
         /// The rows that are null, if any.
         nulls: Option<Bitmap>,
-        /// The zone.
-        shown: ShownIn,
+        /// What they stand for.
+        scale: Scale,
     },
     /// Values of which there are few distinct ones.
     Dictionary {
@@ -113,7 +113,7 @@ impl Column {
             Self::Int { values, .. } => values.len(),
             Self::Float { values, .. } => values.len(),
             Self::Bool { values, .. } => values.len(),
-            Self::DateTime { values, .. } => values.len(),
+            Self::Temporal { values, .. } => values.len(),
             Self::Dictionary { codes, .. } => codes.len(),
             Self::Any(values) => values.len(),
         }
@@ -133,7 +133,7 @@ impl Column {
             Self::Int { nulls, .. }
             | Self::Float { nulls, .. }
             | Self::Bool { nulls, .. }
-            | Self::DateTime { nulls, .. }
+            | Self::Temporal { nulls, .. }
                 if null(nulls) =>
             {
                 Value::Null
@@ -141,7 +141,7 @@ impl Column {
             Self::Int { values, .. } => Value::Int(values[row]),
             Self::Float { values, .. } => Value::Float(values[row]),
             Self::Bool { values, .. } => Value::Bool(values[row]),
-            Self::DateTime { values, shown, .. } => shown.value(values[row]),
+            Self::Temporal { values, scale, .. } => scale.value(values[row]),
             Self::Dictionary { codes, values } => match codes[row] {
                 NULL_CODE => Value::Null,
                 code => values[code as usize].clone(),
@@ -170,14 +170,12 @@ impl Column {
                 values.push(false);
                 nulls.get_or_insert_default().set(row);
             }
-            (Self::DateTime { values, nulls, .. }, Value::Null) => {
+            (Self::Temporal { values, nulls, .. }, Value::Null) => {
                 values.push(0);
                 nulls.get_or_insert_default().set(row);
             }
-            (Self::DateTime { values, shown, .. }, Value::DateTime(time))
-                if shown.number(&time).is_some() =>
-            {
-                values.extend(shown.number(&time));
+            (Self::Temporal { values, scale, .. }, time) if scale.number(&time).is_some() => {
+                values.extend(scale.number(&time));
             }
             (Self::Dictionary { codes, .. }, Value::Null) => codes.push(NULL_CODE),
             (Self::Any(values), value) => {
@@ -210,21 +208,21 @@ impl Column {
                 nulls
             }
             (
-                Self::DateTime {
+                Self::Temporal {
                     values,
                     nulls,
-                    shown,
+                    scale,
                 },
-                Value::DateTime(time),
-            ) if shown.number(&time).is_some() => {
-                values[row] = shown.number(&time).unwrap_or_default();
+                time,
+            ) if scale.number(&time).is_some() => {
+                values[row] = scale.number(&time).unwrap_or_default();
                 nulls
             }
             (
                 Self::Int { nulls, .. }
                 | Self::Float { nulls, .. }
                 | Self::Bool { nulls, .. }
-                | Self::DateTime { nulls, .. },
+                | Self::Temporal { nulls, .. },
                 Value::Null,
             ) => {
                 nulls.get_or_insert_default().set(row);
@@ -327,10 +325,10 @@ mod tests {
             zone: None,
         };
         let value = |epoch_second, offset| Value::DateTime(Arc::new(time(epoch_second, offset)));
-        let mut column = Column::DateTime {
+        let mut column = Column::Temporal {
             values: Vec::new(),
             nulls: None,
-            shown: ShownIn::of(&time(0, 0)),
+            scale: Scale::of(&time(0, 0).into()).unwrap(),
         };
         let mut expected = vec![value(7, 0), Value::Null, value(-7, 0)];
         for value in &expected {
@@ -339,7 +337,7 @@ mod tests {
         column.set(1, value(8, 0));
         column.set(0, Value::Null);
         (expected[0], expected[1]) = (Value::Null, value(8, 0));
-        assert!(matches!(&column, Column::DateTime { .. }));
+        assert!(matches!(&column, Column::Temporal { .. }));
         let text = |column: &Column| {
             format!(
                 "{:?}",

@@ -34,16 +34,16 @@ impl From<Column> for Vector {
                 let nulls = nulls_of(nulls, values.len());
                 Self::Bool { values, nulls }
             }
-            Column::DateTime {
+            Column::Temporal {
                 values,
                 nulls,
-                shown,
+                scale,
             } => {
                 let nulls = nulls_of(nulls, values.len());
-                Self::DateTime {
+                Self::Temporal {
                     values,
                     nulls,
-                    shown,
+                    scale,
                 }
             }
             Column::Dictionary { codes, values } => Self::Dictionary { codes, values },

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
+use retrograph_graph::NULL_CODE;
 use retrograph_graph::value::Value;
-use retrograph_graph::value::temporal::DateTime;
-use retrograph_graph::{NULL_CODE, ShownIn, instants};
+use retrograph_graph::value::temporal::Scale;
 
 use super::expression::{map_pairs, not_a_boolean, per_row};
 use super::vector::{NULL_ID, Nulls, Vector};
@@ -99,18 +99,15 @@ fn compare_slices<T: PartialOrd + Copy>(
     }
 }
 
-/// Compares datetimes of one zone with one that may be shown in another. Of those of the same instant the zones decide.
-fn compare_datetimes(
+/// Compares the numbers of a scale with a value that has a position on it. Of those of the same instant the zones decide.
+fn compare_temporal(
     comparison: Comparison,
     values: &[i64],
-    shown: &ShownIn,
-    right: &DateTime,
+    scale: &Scale,
+    right: &Value,
 ) -> Vec<bool> {
-    let number = instants::nanoseconds(right).unwrap_or_default();
-    let Value::DateTime(same) = shown.value(number) else {
-        return Vec::new();
-    };
-    let comparison = match (comparison, (*same).cmp(right)) {
+    let number = scale.position(right).unwrap_or_default();
+    let comparison = match (comparison, scale.value(number).cmp_order(right)) {
         (comparison, Ordering::Equal) => comparison,
         (Comparison::Equal, _) => return vec![false; values.len()],
         (Comparison::NotEqual, _) => return vec![true; values.len()],
@@ -175,30 +172,30 @@ pub(crate) fn compare(
             };
         }
         (
-            Vector::DateTime {
+            Vector::Temporal {
                 values,
                 nulls,
-                shown,
+                scale,
             },
-            Vector::Constant(Value::DateTime(right)),
-        ) if instants::nanoseconds(right).is_some() => {
+            Vector::Constant(right),
+        ) if scale.position(right).is_some() => {
             return Vector::Bool {
-                values: compare_datetimes(comparison, values, shown, right),
+                values: compare_temporal(comparison, values, scale, right),
                 nulls: nulls.clone(),
             };
         }
         (
-            Vector::DateTime {
+            Vector::Temporal {
                 values,
                 nulls,
-                shown,
+                scale,
             },
-            Vector::DateTime {
+            Vector::Temporal {
                 values: others,
                 nulls: other_nulls,
-                shown: other,
+                scale: other,
             },
-        ) if shown == other => {
+        ) if scale == other => {
             let values = compare_slices(comparison, values, |row| others[row]);
             return Vector::Bool {
                 values,
@@ -468,6 +465,7 @@ mod tests {
     use proptest::prelude::*;
     use retrograph_graph::ids::NodeId;
     use retrograph_graph::value::NodeRef;
+    use retrograph_graph::value::temporal::DateTime;
 
     use super::*;
 
@@ -488,12 +486,12 @@ mod tests {
             offset_seconds,
             zone: None,
         };
-        let shown = ShownIn::of(&time(0, 3_600));
+        let scale = Scale::of(&time(0, 3_600).into()).unwrap();
         let values = vec![0, 1_000_000_000, 2_000_000_000];
-        let flat = Vector::DateTime {
+        let flat = Vector::Temporal {
             values,
             nulls: Some(vec![false, false, true]),
-            shown,
+            scale,
         };
         let whole = Vector::Any((0..3).map(|row| flat.get(row)).collect());
         let others = [(1, 3_600), (1, 0), (1, 7_200), (5, 0), (i64::MAX / 2, 0)];

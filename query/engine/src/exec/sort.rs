@@ -158,8 +158,13 @@ impl SortState {
         };
         // These compare as they are ordered.
         match (first, last) {
-            (Vector::Int { nulls: None, .. }, Value::Int(_))
-            | (Vector::DateTime { nulls: None, .. }, Value::DateTime(_)) => {}
+            (Vector::Int { nulls: None, .. }, Value::Int(_)) => {}
+            (
+                Vector::Temporal {
+                    nulls: None, scale, ..
+                },
+                last,
+            ) if scale.position(last).is_some() => {}
             _ => return Ok(Selected::All),
         }
         let comparison = match key.descending {
@@ -279,8 +284,7 @@ impl<'c> Flat<'c> {
                 values,
                 nulls: None,
             } => Self::Ints(values),
-            // In one zone they are ordered as their numbers.
-            Vector::DateTime {
+            Vector::Temporal {
                 values,
                 nulls: None,
                 ..

@@ -8,9 +8,10 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use retrograph_graph::NULL_CODE;
 use retrograph_graph::ids::{NodeId, RelationshipId};
+use retrograph_graph::value::temporal::Scale;
 use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
-use retrograph_graph::{NULL_CODE, ShownIn};
 
 use super::trail_list::{TrailList, path_list};
 
@@ -46,11 +47,11 @@ pub(crate) enum Vector {
     Float { values: Vec<f64>, nulls: Nulls },
     /// Booleans.
     Bool { values: Vec<bool>, nulls: Nulls },
-    /// Datetimes that are shown in the same zone, as its numbers for them.
-    DateTime {
+    /// Dates or datetimes of one scale, as its numbers for them.
+    Temporal {
         values: Vec<i64>,
         nulls: Nulls,
-        shown: ShownIn,
+        scale: Scale,
     },
     /// Values of which there are few distinct ones: for each row the place of its value, or
     /// [`NULL_CODE`]. Some values may belong to no row.
@@ -255,12 +256,12 @@ impl Vector {
             Self::Int { values, nulls } if !is_null_at(nulls, row) => Value::Int(values[row]),
             Self::Float { values, nulls } if !is_null_at(nulls, row) => Value::Float(values[row]),
             Self::Bool { values, nulls } if !is_null_at(nulls, row) => Value::Bool(values[row]),
-            Self::DateTime {
+            Self::Temporal {
                 values,
                 nulls,
-                shown,
-            } if !is_null_at(nulls, row) => shown.value(values[row]),
-            Self::Int { .. } | Self::Float { .. } | Self::Bool { .. } | Self::DateTime { .. } => {
+                scale,
+            } if !is_null_at(nulls, row) => scale.value(values[row]),
+            Self::Int { .. } | Self::Float { .. } | Self::Bool { .. } | Self::Temporal { .. } => {
                 Value::Null
             }
             Self::Dictionary { codes, values } => match codes[row] {
@@ -298,7 +299,7 @@ impl Vector {
             Self::Int { nulls, .. }
             | Self::Float { nulls, .. }
             | Self::Bool { nulls, .. }
-            | Self::DateTime { nulls, .. } => is_null_at(nulls, row),
+            | Self::Temporal { nulls, .. } => is_null_at(nulls, row),
             Self::Any(values) => values[row].is_null(),
         }
     }
@@ -394,14 +395,14 @@ impl Vector {
                 values: pick(values, rows),
                 nulls: gather_nulls(nulls, rows),
             },
-            Self::DateTime {
+            Self::Temporal {
                 values,
                 nulls,
-                shown,
-            } => Self::DateTime {
+                scale,
+            } => Self::Temporal {
                 values: pick(values, rows),
                 nulls: gather_nulls(nulls, rows),
-                shown: shown.clone(),
+                scale: scale.clone(),
             },
             Self::Any(values) => Self::Any(
                 rows.iter()
@@ -497,17 +498,17 @@ impl Vector {
                 return;
             }
             (
-                Self::DateTime {
+                Self::Temporal {
                     values,
                     nulls,
-                    shown,
+                    scale,
                 },
-                Self::DateTime {
+                Self::Temporal {
                     values: more,
                     nulls: other,
-                    shown: others,
+                    scale: others,
                 },
-            ) if shown == others => {
+            ) if scale == others => {
                 append_nulls(nulls, own, other, more.len());
                 values.extend_from_slice(more);
                 return;
@@ -541,7 +542,7 @@ impl Vector {
             Self::Int { values, nulls } => cut(values, nulls, rows),
             Self::Float { values, nulls } => cut(values, nulls, rows),
             Self::Bool { values, nulls } => cut(values, nulls, rows),
-            Self::DateTime { values, nulls, .. } => cut(values, nulls, rows),
+            Self::Temporal { values, nulls, .. } => cut(values, nulls, rows),
             Self::Any(values) => values.truncate(rows),
         }
     }
@@ -558,7 +559,7 @@ impl Vector {
             Self::Nodes { .. }
             | Self::Relationships { .. }
             | Self::Int { .. }
-            | Self::DateTime { .. }
+            | Self::Temporal { .. }
             | Self::Float { .. } => rows * 8,
             Self::Bool { .. } => rows,
             // As the lists that they become.
@@ -670,10 +671,10 @@ mod tests {
             offset_seconds: 0,
             zone: None,
         };
-        let times = Vector::DateTime {
+        let times = Vector::Temporal {
             values: vec![3, 0, 1_000_000_003],
             nulls: Some(vec![false, true, false]),
-            shown: ShownIn::of(&time(0)),
+            scale: Scale::of(&time(0).into()).unwrap(),
         };
         let of_time = |epoch_second| Value::DateTime(Arc::new(time(epoch_second)));
         let ids = [4, 5, 6].map(RelationshipId);

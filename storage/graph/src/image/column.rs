@@ -383,13 +383,13 @@ impl StageAt<'_, Entries> {
                 self.copy(from, locals, identity, values, nulls);
             }
             (
-                Values::DateTime(from, own),
-                Column::DateTime {
+                Values::Temporal(from, own),
+                Column::Temporal {
                     values,
                     nulls,
-                    shown,
+                    scale,
                 },
-            ) if own == shown => self.copy(from, locals, identity, values, nulls),
+            ) if own == scale => self.copy(from, locals, identity, values, nulls),
             (
                 Values::Dictionary {
                     codes: from,
@@ -455,11 +455,11 @@ impl StageAt<'_, Entries> {
                     nulls: None,
                 };
             }
-            Values::DateTime(_, shown) => {
-                *out = Column::DateTime {
+            Values::Temporal(_, scale) => {
+                *out = Column::Temporal {
                     values: Vec::with_capacity(rows),
                     nulls: None,
-                    shown: shown.clone(),
+                    scale: scale.clone(),
                 };
             }
             // Few values for many rows; a column of a single row is a value.

@@ -65,13 +65,13 @@ fn of_arrays(
             });
             Column::Float { values, nulls }
         }
-        Values::DateTime(_, shown) => Column::DateTime {
+        Values::Temporal(_, scale) => Column::Temporal {
             values: read(&bases, places, &mut open, |values, at| match values {
-                Values::DateTime(values, own) if own == shown => Some(values[at]),
+                Values::Temporal(values, own) if own == scale => Some(values[at]),
                 _ => None,
             }),
             nulls,
-            shown: shown.clone(),
+            scale: scale.clone(),
         },
         Values::Dictionary {
             is_shared: true, ..

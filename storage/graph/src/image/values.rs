@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use super::mask::{bits, bits_but, is_set};
 use super::sketch::Sketch;
 use crate::condition::Condition;
-use crate::instants::{ShownIn, nanoseconds};
+use crate::value::temporal::Scale;
 use crate::value::{Value, Vector};
 
 /// Values, of which some may be null.
@@ -34,8 +34,8 @@ pub(super) enum Values {
     Int64(Box<[i64]>),
     Float(Box<[f64]>),
     Bool(Box<[bool]>),
-    /// Datetimes that are shown in the same zone.
-    DateTime(Box<[i64]>, ShownIn),
+    /// Dates or datetimes of one scale.
+    Temporal(Box<[i64]>, Scale),
     /// Numbers of distinct values; strings are kept once each.
     Dictionary {
         codes: Box<[u16]>,
@@ -70,7 +70,7 @@ impl Entries {
             Values::Int8(values) => values.len(),
             Values::Int16(values) => values.len() * 2,
             Values::Int32(values) => values.len() * 4,
-            Values::Int64(values) | Values::DateTime(values, _) => values.len() * 8,
+            Values::Int64(values) | Values::Temporal(values, _) => values.len() * 8,
             Values::Float(values) => values.len() * 8,
             Values::Bool(values) => values.len(),
             Values::Dictionary {
@@ -144,20 +144,20 @@ impl Values {
                 _ => 0.0,
             })),
             Value::Bool(_) => Self::Bool(each(values, |value| matches!(value, Value::Bool(true)))),
-            Value::DateTime(time) => Self::datetimes(values, ShownIn::of(time))
+            _ => Scale::of(first)
+                .and_then(|scale| Self::temporal(values, scale))
                 .unwrap_or_else(|| Self::dictionary(values)),
-            _ => Self::dictionary(values),
         }
     }
 
-    /// Datetimes as numbers, if all are shown so.
-    fn datetimes(values: &[Value], shown: ShownIn) -> Option<Self> {
+    /// The numbers of a scale, if it has one for each value.
+    fn temporal(values: &[Value], scale: Scale) -> Option<Self> {
         let number = |value: &Value| match value {
-            Value::DateTime(time) => shown.number(time),
-            _ => Some(0),
+            Value::Null => Some(0),
+            _ => scale.number(value),
         };
         let numbers: Option<_> = values.iter().map(number).collect();
-        Some(Self::DateTime(numbers?, shown))
+        Some(Self::Temporal(numbers?, scale))
     }
 
     fn integers(values: &[Value]) -> Self {
@@ -214,7 +214,7 @@ impl Values {
             Self::Int8(values) => out.extend(values.iter().flat_map(|it| it.to_ne_bytes())),
             Self::Int16(values) => out.extend(values.iter().flat_map(|it| it.to_ne_bytes())),
             Self::Int32(values) => out.extend(values.iter().flat_map(|it| it.to_ne_bytes())),
-            Self::Int64(values) | Self::DateTime(values, _) => {
+            Self::Int64(values) | Self::Temporal(values, _) => {
                 out.extend(values.iter().flat_map(|it| it.to_ne_bytes()));
             }
             Self::Float(values) => out.extend(values.iter().flat_map(|it| it.to_ne_bytes())),
@@ -239,8 +239,8 @@ impl Values {
             Self::Int64(_) => Self::Int64(read(array, i64::from_ne_bytes)),
             Self::Float(_) => Self::Float(read(array, f64::from_ne_bytes)),
             Self::Bool(_) => Self::Bool(read(array, |[byte]| byte != 0)),
-            Self::DateTime(_, shown) => {
-                Self::DateTime(read(array, i64::from_ne_bytes), shown.clone())
+            Self::Temporal(_, scale) => {
+                Self::Temporal(read(array, i64::from_ne_bytes), scale.clone())
             }
             Self::Dictionary {
                 values, is_shared, ..
@@ -261,7 +261,7 @@ impl Values {
             Self::Int64(values) => values.len(),
             Self::Float(values) => values.len(),
             Self::Bool(values) => values.len(),
-            Self::DateTime(values, _) => values.len(),
+            Self::Temporal(values, _) => values.len(),
             Self::Dictionary { codes, .. } => codes.len(),
         }
     }
@@ -275,7 +275,7 @@ impl Values {
             Self::Int64(values) => Value::Int(values[entry]),
             Self::Float(values) => Value::Float(values[entry]),
             Self::Bool(values) => Value::Bool(values[entry]),
-            Self::DateTime(values, shown) => shown.value(values[entry]),
+            Self::Temporal(values, scale) => scale.value(values[entry]),
             Self::Dictionary { codes, values, .. } => values[usize::from(codes[entry])].clone(),
         }
     }
@@ -320,9 +320,9 @@ impl Values {
             (Self::Int16(values), _) => within(nulls, values, integers()?, i16::MIN..=i16::MAX),
             (Self::Int32(values), _) => within(nulls, values, integers()?, i32::MIN..=i32::MAX),
             (Self::Int64(values), _) => wide(values, integers()?),
-            (Self::DateTime(values, shown), Value::DateTime(time)) => {
-                let pivot = nanoseconds(time)?;
-                wide(values, condition.around(pivot, &shown.value(pivot)))
+            (Self::Temporal(values, scale), time) => {
+                let pivot = scale.position(time)?;
+                wide(values, condition.around(pivot, &scale.value(pivot)))
             }
             (Self::Float(values), other) => {
                 let pivot = match *other {

@@ -30,6 +30,7 @@ mod construct;
 mod decimal;
 mod format;
 mod parse;
+mod scale;
 mod truncate;
 mod zone;
 
@@ -44,6 +45,7 @@ pub use arithmetic::{add, subtract};
 pub use component::component;
 pub use construct::{at_instant, construct};
 pub use format::with_seconds;
+pub use scale::Scale;
 pub use truncate::truncate;
 pub use zone::Zone;
 

@@ -19,7 +19,7 @@ static DATABASE: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bu
 const SECONDS_PER_ERA: i64 = 146_097 * SECONDS_PER_DAY;
 
 /// A time zone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Zone {
     /// Seconds east of UTC.
     Offset(i32),

@@ -1,0 +1,107 @@
+//! Dates and datetimes as plain numbers, where all are of one type and zone.
+
+use super::calendar::NANOSECONDS_PER_SECOND;
+use super::{Date, DateTime, LocalDateTime, Zone};
+use crate::value::Value;
+
+/// What numbers stand for. Values are in the order of their numbers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Scale {
+    /// Dates, in days since 1970.
+    Days,
+    /// Local datetimes, in nanoseconds since 1970.
+    Local,
+    /// Datetimes that are shown in a zone, likewise.
+    Zoned(Zone),
+}
+
+impl Scale {
+    /// That of a value, if it has one.
+    #[must_use]
+    pub fn of(value: &Value) -> Option<Self> {
+        match value {
+            Value::Date(_) => Some(Self::Days),
+            Value::LocalDateTime(_) => Some(Self::Local),
+            Value::DateTime(time) => time.zone().ok().map(Self::Zoned),
+            _ => None,
+        }
+    }
+
+    /// Where a value lies, in whichever zone it is shown. None if it is of another type, or too far from 1970.
+    #[must_use]
+    pub fn position(&self, value: &Value) -> Option<i64> {
+        let (second, nanosecond) = match (self, value) {
+            (Self::Days, Value::Date(date)) => return Some(date.epoch_day),
+            (Self::Local, Value::LocalDateTime(time)) => (time.epoch_second, time.nanosecond),
+            (Self::Zoned(_), Value::DateTime(time)) => (time.epoch_second, time.nanosecond),
+            _ => return None,
+        };
+        second
+            .checked_mul(NANOSECONDS_PER_SECOND)?
+            .checked_add(nanosecond.into())
+    }
+
+    /// The number that stands for a value, if one does. The offset of a stored one may follow rules that have changed since.
+    #[must_use]
+    pub fn number(&self, value: &Value) -> Option<i64> {
+        self.position(value).filter(|_| match (self, value) {
+            (Self::Zoned(zone), Value::DateTime(time)) => {
+                zone.name() == time.zone.as_ref()
+                    && zone.offset_at(time.epoch_second) == time.offset_seconds
+            }
+            _ => true,
+        })
+    }
+
+    /// The value of a number.
+    #[inline]
+    #[must_use]
+    pub fn value(&self, number: i64) -> Value {
+        match (self, split(number)) {
+            (Self::Days, _) => Value::Date(Date { epoch_day: number }),
+            (Self::Local, time) => Value::LocalDateTime(time),
+            (Self::Zoned(zone), time) => {
+                DateTime::from_instant(time.epoch_second, time.nanosecond, zone).into()
+            }
+        }
+    }
+}
+
+const fn split(nanoseconds: i64) -> LocalDateTime {
+    LocalDateTime {
+        epoch_second: nanoseconds.div_euclid(NANOSECONDS_PER_SECOND),
+        nanosecond: nanoseconds.rem_euclid(NANOSECONDS_PER_SECOND) as u32,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_has_a_number_only_if_it_comes_back_as_it_was() {
+        let berlin = Zone::named("Europe/Berlin").unwrap();
+        let scales = [
+            Scale::Days,
+            Scale::Local,
+            Scale::Zoned(Zone::Offset(3_600)),
+            Scale::Zoned(berlin.clone()),
+        ];
+        for scale in &scales {
+            for number in [0, -1, 1_690_000_000_000_000_005, -9_000_000_000_000_000_001] {
+                let value = scale.value(number);
+                assert_eq!(Scale::of(&value).as_ref(), Some(scale));
+                for other in &scales {
+                    assert_eq!(other.number(&value), (other == scale).then_some(number));
+                }
+            }
+        }
+        let by_other_rules = DateTime {
+            offset_seconds: 0,
+            ..DateTime::from_instant(0, 0, &berlin)
+        };
+        for time in [by_other_rules, DateTime::from_instant(1 << 40, 0, &berlin)] {
+            assert_eq!(scales[3].number(&time.into()), None);
+        }
+    }
+}
