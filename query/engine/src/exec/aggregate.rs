@@ -390,6 +390,17 @@ fn take(
                             0
                         });
                     }
+                    Vector::Temporal {
+                        values,
+                        nulls,
+                        scale,
+                    } if matches!(aggregator, Aggregator::Min | Aggregator::Max) => {
+                        let known = without_nulls(values, nulls);
+                        for number in known.iter().min().into_iter().chain(known.iter().max()) {
+                            groups[0].push(&scale.value(*number), None)?;
+                        }
+                        return Ok(0);
+                    }
                     argument if *aggregator == Aggregator::Count => {
                         let count = argument.count_known(rows);
                         groups[0].push_rows(count as u64);

@@ -85,6 +85,18 @@ pub(crate) fn property(
     context: &Context<'_>,
 ) -> Result<Vector, QueryError> {
     check_vector(of, rows, context)?;
+    if let Vector::Temporal {
+        values,
+        nulls,
+        scale,
+    } = of
+        && let Some(values) = scale.components(&key.name, values)
+    {
+        return Ok(Vector::Int {
+            values,
+            nulls: nulls.clone(),
+        });
+    }
     match of {
         Vector::Absent => Ok(Vector::Constant(Value::Null)),
         Vector::Constant(value) => Ok(Vector::Constant(property_of(value, key, context)?)),

@@ -342,6 +342,26 @@ fn flat_arithmetic(
     if matches!((left, right), (Vector::Constant(_), Vector::Constant(_))) {
         return None;
     }
+    if let (
+        Vector::Temporal {
+            values,
+            nulls,
+            scale,
+        },
+        Vector::Constant(Value::Duration(duration)),
+    ) = (left, right)
+    {
+        let values = match operator {
+            Arithmetic::Add => scale.sums(values, duration),
+            Arithmetic::Subtract => scale.sums(values, &duration.negated().ok()?),
+            _ => None,
+        }?;
+        return Some(Vector::Temporal {
+            values,
+            nulls: nulls.clone(),
+            scale: scale.clone(),
+        });
+    }
     if let Some(((left, nulls), (right, others))) = ints(left, rows).zip(ints(right, rows)) {
         let nulls = merge_nulls(nulls, others);
         let values = match operator {

@@ -32,28 +32,36 @@ pub fn component(value: &Value, name: &str) -> Result<Option<Value>, TemporalErr
 }
 
 fn date_component(date: Date, name: &str) -> Option<i64> {
+    Some(of_date(name)?(date))
+}
+
+pub(super) fn of_date(name: &str) -> Option<fn(Date) -> i64> {
     Some(match name {
-        "year" => date.year(),
-        "quarter" => date.quarter(),
-        "month" => date.month(),
-        "week" => date.week(),
-        "weekYear" => date.week_year(),
-        "dayOfQuarter" | "quarterDay" => date.day_of_quarter(),
-        "day" => date.day(),
-        "ordinalDay" => date.ordinal_day(),
-        "dayOfWeek" | "weekDay" => date.day_of_week(),
+        "year" => Date::year,
+        "quarter" => Date::quarter,
+        "month" => Date::month,
+        "week" => Date::week,
+        "weekYear" => Date::week_year,
+        "dayOfQuarter" | "quarterDay" => Date::day_of_quarter,
+        "day" => Date::day,
+        "ordinalDay" => Date::ordinal_day,
+        "dayOfWeek" | "weekDay" => Date::day_of_week,
         _ => return None,
     })
 }
 
 fn time_component(time: LocalTime, name: &str) -> Option<i64> {
+    Some(of_time(name)?(time))
+}
+
+pub(super) fn of_time(name: &str) -> Option<fn(LocalTime) -> i64> {
     Some(match name {
-        "hour" => time.hour(),
-        "minute" => time.minute(),
-        "second" => time.second(),
-        "millisecond" => time.nanosecond() / 1_000_000,
-        "microsecond" => time.nanosecond() / 1_000,
-        "nanosecond" => time.nanosecond(),
+        "hour" => LocalTime::hour,
+        "minute" => LocalTime::minute,
+        "second" => LocalTime::second,
+        "millisecond" => |time| time.nanosecond() / 1_000_000,
+        "microsecond" => |time| time.nanosecond() / 1_000,
+        "nanosecond" => LocalTime::nanosecond,
         _ => return None,
     })
 }

@@ -1,7 +1,8 @@
 //! Dates and datetimes as plain numbers, where all are of one type and zone.
 
-use super::calendar::NANOSECONDS_PER_SECOND;
-use super::{Date, DateTime, LocalDateTime, Zone};
+use super::calendar::{NANOSECONDS_PER_SECOND, SECONDS_PER_DAY};
+use super::component::{of_date, of_time};
+use super::{Date, DateTime, Duration, LocalDateTime, NANOSECONDS_PER_DAY, Zone};
 use crate::value::Value;
 
 /// What numbers stand for. Values are in the order of their numbers.
@@ -64,6 +65,64 @@ impl Scale {
                 DateTime::from_instant(time.epoch_second, time.nanosecond, zone).into()
             }
         }
+    }
+
+    /// What calendar and clock show at a number.
+    #[inline]
+    #[must_use]
+    pub fn local(&self, number: i64) -> LocalDateTime {
+        match (self, split(number)) {
+            (Self::Days, _) => Date { epoch_day: number }.at_midnight(),
+            (Self::Local, time) => time,
+            (Self::Zoned(zone), time) => LocalDateTime {
+                epoch_second: time.epoch_second + i64::from(zone.offset_at(time.epoch_second)),
+                ..time
+            },
+        }
+    }
+
+    /// A [component](super::component) of each of some numbers; none if they lack it, or it is one of the zone.
+    #[must_use]
+    pub fn components(&self, name: &str, numbers: &[i64]) -> Option<Vec<i64>> {
+        let locals = numbers.iter().map(|number| self.local(*number));
+        let units = |unit| {
+            numbers
+                .iter()
+                .map(|number| number.div_euclid(unit))
+                .collect()
+        };
+        Some(match (self, name, of_date(name), of_time(name)) {
+            (_, _, Some(part), _) => locals.map(|local| part(local.date())).collect(),
+            (Self::Local | Self::Zoned(_), _, _, Some(part)) => {
+                locals.map(|local| part(local.time())).collect()
+            }
+            (Self::Zoned(_), "epochSeconds", ..) => units(NANOSECONDS_PER_SECOND),
+            (Self::Zoned(_), "epochMillis", ..) => units(NANOSECONDS_PER_SECOND / 1_000),
+            _ => return None,
+        })
+    }
+
+    /// The [sum](super::add) of each of some numbers and a duration; none if its length depends on the date, or a sum is far away.
+    #[must_use]
+    pub fn sums(&self, numbers: &[i64], duration: &Duration) -> Option<Vec<i64>> {
+        let days = i128::from(i32::try_from(duration.days).ok()?);
+        let (step, far) = match self {
+            _ if duration.months != 0 => return None,
+            Self::Zoned(Zone::Named(..)) if days != 0 => return None,
+            Self::Days => (
+                days + i128::from(duration.seconds / SECONDS_PER_DAY),
+                1 << 32,
+            ),
+            _ => (
+                days * i128::from(NANOSECONDS_PER_DAY) + duration.second_nanoseconds(),
+                1 << 62,
+            ),
+        };
+        let (step, is_near) = (i64::try_from(step).ok()?, |number: &i64| {
+            number.unsigned_abs() < far
+        });
+        (is_near(&step) && numbers.iter().all(is_near))
+            .then(|| numbers.iter().map(|number| number + step).collect())
     }
 }
 
