@@ -15,6 +15,7 @@ use retrograph_graph::value::{Map, Value};
 use smallvec::SmallVec;
 
 use super::batch::{Batch, all_rows};
+use super::conditional::{case, coalesce};
 use super::context::Context;
 use super::liveness::expression_slots;
 use super::scan::known;
@@ -546,88 +547,6 @@ fn map_projection(
         Ok::<(), QueryError>(())
     })?;
     Ok(Vector::Any(projected))
-}
-
-fn case(
-    operand: Option<&Expression>,
-    arms: &[(Expression, Expression)],
-    otherwise: Option<&Expression>,
-    batch: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Vector, QueryError> {
-    let operand = operand
-        .map(|operand| eval(operand, batch, context))
-        .transpose()?;
-    let mut result = vec![Value::Null; batch.rows];
-    let mut open = all_rows(batch.rows);
-    for (when, then) in arms {
-        let tests = eval_on(when, batch, &open, context)?;
-        let (mut taken, mut still_open) = (Vec::new(), Vec::new());
-        for (at, &row) in open.iter().enumerate() {
-            let holds = match &operand {
-                Some(operand) => operand.get(row as usize).equals(&tests.get(at)) == Some(true),
-                None => kernels::ternary(&tests, at)? == Some(true),
-            };
-            if holds {
-                taken.push(row)
-            } else {
-                still_open.push(row)
-            }
-        }
-        if !taken.is_empty() {
-            let values = eval_on(then, batch, &taken, context)?;
-            for (at, &row) in taken.iter().enumerate() {
-                result[row as usize] = values.get(at);
-            }
-        }
-        open = still_open;
-        if open.is_empty() {
-            break;
-        }
-    }
-    if let Some(otherwise) = otherwise
-        && !open.is_empty()
-    {
-        let values = eval_on(otherwise, batch, &open, context)?;
-        for (at, &row) in open.iter().enumerate() {
-            result[row as usize] = values.get(at);
-        }
-    }
-    Ok(collected(result))
-}
-
-fn coalesce(
-    parts: &[Expression],
-    batch: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Vector, QueryError> {
-    let mut result = vec![Value::Null; batch.rows];
-    let mut open = all_rows(batch.rows);
-    for part in parts {
-        let values = eval_on(part, batch, &open, context)?;
-        let mut still_open = Vec::new();
-        for (at, &row) in open.iter().enumerate() {
-            if values.is_null(at) {
-                still_open.push(row);
-            } else {
-                result[row as usize] = values.get(at);
-            }
-        }
-        open = still_open;
-        if open.is_empty() {
-            break;
-        }
-    }
-    Ok(collected(result))
-}
-
-fn collected(mut values: Vec<Value>) -> Vector {
-    if values.len() == 1
-        && let Some(value) = values.pop()
-    {
-        return Vector::Constant(value);
-    }
-    Vector::from_values(values)
 }
 
 fn call(

@@ -314,7 +314,7 @@ fn int_loop(
 }
 
 /// The integers of a vector that has nothing else but nulls.
-fn ints(vector: &Vector, rows: usize) -> Option<(Cow<'_, [i64]>, &Nulls)> {
+pub(super) fn ints(vector: &Vector, rows: usize) -> Option<(Cow<'_, [i64]>, &Nulls)> {
     match vector {
         Vector::Int { values, nulls } => Some((values.into(), nulls)),
         Vector::Constant(Value::Int(value)) => Some((vec![*value; rows].into(), &None)),
@@ -323,7 +323,7 @@ fn ints(vector: &Vector, rows: usize) -> Option<(Cow<'_, [i64]>, &Nulls)> {
 }
 
 /// The same for numbers, as floats.
-fn floats(vector: &Vector, rows: usize) -> Option<(Cow<'_, [f64]>, &Nulls)> {
+pub(super) fn floats(vector: &Vector, rows: usize) -> Option<(Cow<'_, [f64]>, &Nulls)> {
     match vector {
         Vector::Float { values, nulls } => Some((values.into(), nulls)),
         Vector::Constant(Value::Float(value)) => Some((vec![*value; rows].into(), &None)),
@@ -410,39 +410,36 @@ pub(crate) enum Selected {
     Some(Vec<u32>),
 }
 
-/// The rows for which a predicate is true.
-pub(crate) fn selected(predicate: &Vector, rows: usize) -> Result<Selected, QueryError> {
-    let flags;
-    let keep: &[bool] = match predicate {
-        Vector::Constant(_) | Vector::Absent => {
-            let keep = ternary(predicate, 0)? == Some(true);
-            return Ok(if keep {
-                Selected::All
-            } else {
-                Selected::Some(Vec::new())
-            });
-        }
+/// Whether a predicate is true, for each row.
+pub(super) fn truths(predicate: &Vector, rows: usize) -> Result<Cow<'_, [bool]>, QueryError> {
+    match predicate {
         Vector::Bool {
             values,
             nulls: None,
-        } => values,
+        } => Ok(values.into()),
         Vector::Bool {
             values,
             nulls: Some(nulls),
-        } => {
-            flags = values
-                .iter()
-                .zip(nulls)
-                .map(|(keep, null)| keep & !null)
-                .collect::<Vec<_>>();
-            &flags
-        }
-        predicate => {
-            let truths = (0..rows).map(|row| Ok(ternary(predicate, row)? == Some(true)));
-            flags = truths.collect::<Result<Vec<_>, QueryError>>()?;
-            &flags
-        }
-    };
+        } => Ok(values
+            .iter()
+            .zip(nulls)
+            .map(|(keep, null)| keep & !null)
+            .collect()),
+        _ => (0..rows)
+            .map(|row| Ok(ternary(predicate, row)? == Some(true)))
+            .collect(),
+    }
+}
+
+/// The rows for which a predicate is true.
+pub(crate) fn selected(predicate: &Vector, rows: usize) -> Result<Selected, QueryError> {
+    if let Vector::Constant(_) | Vector::Absent = predicate {
+        return Ok(match ternary(predicate, 0)? {
+            Some(true) => Selected::All,
+            _ => Selected::Some(Vec::new()),
+        });
+    }
+    let keep = &*truths(predicate, rows)?;
     let count = keep.iter().filter(|keep| **keep).count();
     if count == keep.len() {
         return Ok(Selected::All);

@@ -27,6 +27,7 @@ pub(crate) mod batch;
 mod bidirectional;
 mod bound;
 mod by_length;
+mod conditional;
 pub(crate) mod context;
 mod create;
 mod csv;
