@@ -232,7 +232,10 @@ pub(crate) fn per_row(
     if rows == 1 {
         return Ok(Vector::Constant(value(0)?));
     }
-    let values = (0..rows).map(&mut value).collect::<Result<Vec<_>, _>>()?;
+    let mut values = Vec::with_capacity(rows);
+    for row in 0..rows {
+        values.push(value(row)?);
+    }
     Ok(Vector::from_values(values))
 }
 
@@ -485,10 +488,14 @@ fn map(
         batch.rows
     };
     per_row(rows, |row| {
-        let pairs = entries.iter().zip(&values);
-        let map: Map = pairs
-            .map(|((key, _), value)| (Arc::clone(key), value.get(row)))
-            .collect();
+        // Collecting would sort a copy first.
+        let mut map = Map::new();
+        map.extend(
+            entries
+                .iter()
+                .zip(&values)
+                .map(|((key, _), value)| (Arc::clone(key), value.get(row))),
+        );
         Ok(Value::Map(Arc::new(map)))
     })
 }
@@ -569,27 +576,35 @@ fn call(
         batch.rows
     };
     let deleted = context.deleted.is_some();
-    let value = |values: &[Value]| {
-        if function.null_propagates && values.iter().any(Value::is_null) {
-            return Ok(Value::Null);
-        }
-        if deleted && let Some(known) = elements::of_deleted(function.name, values, context)? {
-            return Ok(known);
-        }
-        context.call(|call| (function.body)(call, values))
-    };
-    match &arguments[..] {
-        [only] if function.is_deterministic && !deleted => {
-            match names::of(function.name, only, rows, context)? {
+    context.call(|call| {
+        let mut value = |values: &[Value]| {
+            if function.null_propagates && values.iter().any(Value::is_null) {
+                return Ok(Value::Null);
+            }
+            if deleted && let Some(known) = elements::of_deleted(function.name, values, context)? {
+                return Ok(known);
+            }
+            (function.body)(call, values)
+        };
+        if let [only] = &arguments[..]
+            && function.is_deterministic
+            && !deleted
+        {
+            return match names::of(function.name, only, rows, context)? {
                 Some(names) => Ok(names),
                 None => map_rows(only, rows, |only| value(std::slice::from_ref(only))),
-            }
+            };
         }
-        all => per_row(rows, |row| {
-            let values: SmallVec<[Value; 4]> = all.iter().map(|one| one.get(row)).collect();
+        let mut values = SmallVec::<[Value; 4]>::from_elem(Value::Null, arguments.len());
+        per_row(rows, |row| {
+            for (value, argument) in values.iter_mut().zip(&arguments) {
+                if row == 0 || !matches!(**argument, Vector::Constant(_)) {
+                    *value = argument.get(row);
+                }
+            }
             value(&values)
-        }),
-    }
+        })
+    })
 }
 
 /// The error for a value that should be a boolean.
