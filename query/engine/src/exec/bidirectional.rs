@@ -18,6 +18,9 @@ use crate::base::error::QueryError;
 /// it, so a change is a new [edition](crate::Edition).
 const WEIGHED_FROM: u64 = 4_096;
 
+/// So many steps wait to be entered as reached. The last level is the largest, and of it only the step that meets the other side is needed.
+const WAITING_STEPS: usize = 1_024;
+
 /// Finds the steps from a node, along the path or against it.
 pub(crate) trait Adjacent {
     /// Their direction along the path, and their types; `None` if there can be none.
@@ -73,36 +76,54 @@ impl Side {
         adjacent: &dyn Adjacent,
         context: &mut Context<'_>,
     ) -> Result<Vec<NodeId>, QueryError> {
-        let mut met = Vec::new();
         let frontier = std::mem::take(&mut self.frontier);
         self.depth += 1;
-        let depth = self.depth;
-        let mut steps = Vec::new();
-        for node in frontier {
-            steps.clear();
+        let (mut steps, mut origins) = (Vec::new(), Vec::new());
+        for (at, &node) in frontier.iter().enumerate() {
             adjacent.of(node, is_backward, &mut steps, context)?;
-            for &(neighbour, id) in &steps {
-                match self.reached.entry(neighbour) {
-                    Entry::Vacant(place) => {
-                        let parents = SmallVec::from_buf([(node, id)]);
-                        place.insert(Reached { depth, parents });
-                        self.frontier.push(neighbour);
-                        met.extend(other.reached.contains_key(&neighbour).then_some(neighbour));
-                    }
-                    Entry::Occupied(mut known) if wants_all && known.get().depth == depth => {
-                        known.get_mut().parents.push((node, id));
-                    }
-                    Entry::Occupied(_) => {}
-                }
+            if !wants_all
+                && let Some(&step) = steps[origins.len()..]
+                    .iter()
+                    .find(|step| other.reached.contains_key(&step.0))
+            {
+                self.reach(node, step, false);
+                return Ok(vec![step.0]);
             }
-            if !wants_all && !met.is_empty() {
-                met.truncate(1);
-                break;
+            origins.resize(steps.len(), node);
+            if steps.len() >= WAITING_STEPS || at + 1 == frontier.len() {
+                self.reached.reserve(steps.len().min(WAITING_STEPS));
+                for (origin, step) in origins.drain(..).zip(steps.drain(..)) {
+                    self.reach(origin, step, wants_all);
+                }
+                context.charge_at_least(
+                    "ShortestPath",
+                    self.reached.len() * size_of::<(NodeId, Reached)>(),
+                )?;
             }
         }
-        let bytes = self.reached.len() * (size_of::<Reached>() + size_of::<NodeId>());
-        context.charge_at_least("ShortestPath", bytes)?;
-        Ok(met)
+        Ok(self
+            .frontier
+            .iter()
+            .copied()
+            .filter(|node| wants_all && other.reached.contains_key(node))
+            .collect())
+    }
+
+    #[inline]
+    fn reach(&mut self, origin: NodeId, (node, id): Step, wants_all: bool) {
+        match self.reached.entry(node) {
+            Entry::Vacant(place) => {
+                place.insert(Reached {
+                    depth: self.depth,
+                    parents: SmallVec::from_buf([(origin, id)]),
+                });
+                self.frontier.push(node);
+            }
+            Entry::Occupied(mut known) if wants_all && known.get().depth == self.depth => {
+                known.get_mut().parents.push((origin, id))
+            }
+            Entry::Occupied(_) => {}
+        }
     }
 
     /// The relationships of each way that was kept from the origin of this side to a node, from the node backwards.
