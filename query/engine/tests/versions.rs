@@ -12,9 +12,10 @@ use std::sync::Arc;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use retrograph_engine::{Collected, Engine, EngineSettings, Output, Parameters, RunOptions};
-use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
+use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::text::to_text;
+use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions, Reads};
 
 struct World {
     engine: Engine,
@@ -23,14 +24,28 @@ struct World {
 
 impl World {
     fn new() -> Self {
+        Self::with(ImageOptions::default())
+    }
+
+    fn with(images: ImageOptions) -> Self {
+        let options = GraphOptions {
+            images,
+            ..GraphOptions::default()
+        };
         Self {
             engine: Engine::new(EngineSettings::default()),
-            graph: Graph::in_memory().unwrap(),
+            graph: Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap(),
         }
     }
 
     fn run(&self, text: &str, found: &mut Collected) -> Result<(), String> {
-        let (parameters, options) = (Parameters::new(), RunOptions::default());
+        let (parameters, options) = (
+            Parameters::new(),
+            RunOptions {
+                is_anew: true,
+                ..RunOptions::default()
+            },
+        );
         let run = self
             .engine
             .run(&self.graph, text, &parameters, &options, found);
@@ -53,24 +68,37 @@ impl World {
     fn random(seed: u64) -> Self {
         let world = Self::new();
         let mut random = SmallRng::seed_from_u64(seed);
-        world.rows("CREATE INDEX FOR (a:A) ON (a.k)");
-        for _ in 0..60 {
-            let [k, n, other] = [4, 3, 4].map(|end| random.random_range(0..end));
-            let text = match random.random_range(0..10) {
-                0..2 => format!("MERGE (a:A {{k: {k}}}) SET a.n = {n}"),
-                2 => format!("CREATE (:B {{k: {k}, n: {n}}})"),
-                3 => format!("MATCH (a {{k: {k}}}) SET a.n = {n}"),
-                4 => format!("MATCH (a:A {{k: {k}}}) SET a:B"),
-                5 => format!("MATCH (a:B {{k: {k}}}) REMOVE a:B"),
-                6..8 => format!(
-                    "MATCH (a {{k: {k}}}), (b {{k: {other}}}) WITH a, b LIMIT 2 CREATE (a)-[:R {{n: {n}}}]->(b)"
-                ),
-                8 => format!("MATCH ()-[r {{n: {n}}}]->() WITH r LIMIT 1 SET r.n = {k}"),
-                _ => format!("MATCH (a {{k: {k}, n: {n}}}) WITH a LIMIT 1 DETACH DELETE a"),
-            };
-            world.rows(&text);
+        for step in 0..60 {
+            if step == seed % 4 * 15 {
+                world.index();
+            }
+            world.rows(&write(&mut random));
         }
         world
+    }
+
+    fn index(&self) {
+        self.rows("CREATE INDEX FOR (a:A) ON (a.k)");
+        self.graph.build_indexes(|| true).unwrap();
+    }
+}
+
+fn write(random: &mut SmallRng) -> String {
+    let [k, n, other] = [4, 3, 4].map(|end| random.random_range(0..end));
+    match random.random_range(0..13) {
+        0..2 => format!("MERGE (a:A {{k: {k}}}) SET a.n = {n}"),
+        2 => format!("CREATE (:B {{k: {k}, n: {n}}})"),
+        3 => format!("MATCH (a {{k: {k}}}) SET a.n = {n}"),
+        4 => format!("MATCH (a:A {{k: {k}}}) SET a:B"),
+        5 => format!("MATCH (a:B {{k: {k}}}) REMOVE a:B"),
+        6..8 => format!(
+            "MATCH (a {{k: {k}}}), (b {{k: {other}}}) WITH a, b LIMIT 2 CREATE (a)-[:R {{n: {n}}}]->(b)"
+        ),
+        8 => format!("MATCH ()-[r {{n: {n}}}]->() WITH r LIMIT 1 SET r.n = {k}"),
+        9 => format!("MATCH (a {{k: {k}, n: {n}}}) SET a.k = {other}"),
+        10 => format!("MATCH (a {{k: {k}, n: {n}}}) REMOVE a:A"),
+        11 => format!("MATCH ()-[r {{n: {n}}}]->() WITH r LIMIT 1 DELETE r"),
+        _ => format!("MATCH (a {{k: {k}, n: {n}}}) WITH a LIMIT 1 DETACH DELETE a"),
     }
 }
 
@@ -87,6 +115,16 @@ const PATTERNS: &[(&str, &str)] = &[
         ", elementId(r), system_from(r), system_from(c), elementId(b), system_from(b)",
     ),
     ("MATCH (a:A)", ""),
+    ("MATCH (a:A) WHERE a.k IN [1, 3.0, null, 1, 'x', {}]", ""),
+    (
+        "MATCH (a)<--(b) WHERE elementId(b) = 'n:0'",
+        ", system_from(b)",
+    ),
+    (
+        "MATCH (a) WHERE id(a) IN [1, 2.0, -1, 1, 'n:0', 9223372036854775807]",
+        "",
+    ),
+    ("MATCH (a)--(:A)-->()", ""),
     ("MATCH (a:A {k: 1})", ""),
     (
         "MATCH (a)-[r]->(b:B)",
@@ -310,4 +348,122 @@ fn undoing_brings_back_what_was_believed_of_every_time_and_changes_no_past() {
         world.graph.verify().unwrap();
     }
     assert!(undone > 100, "little was undone: {undone}");
+}
+
+/// Pages that are built only when a test says so, and replaced after few changes.
+fn pages_on_demand() -> ImageOptions {
+    ImageOptions {
+        misses: 1,
+        delta_rows: 2,
+        background: false,
+        ..ImageOptions::default()
+    }
+}
+
+#[test]
+fn pages_and_indexes_of_any_age_change_no_row_of_a_range() {
+    let mut compared = 0;
+    for seed in 0..24 {
+        let plain = World::with(ImageOptions {
+            memory: ImageMemory::new(0),
+            ..ImageOptions::default()
+        });
+        let (paged, mut random) = (
+            World::with(pages_on_demand()),
+            SmallRng::seed_from_u64(seed),
+        );
+        for step in 0..70 {
+            if step == 2 * seed {
+                paged.index();
+                // It takes a version, too.
+                plain.rows("CREATE INDEX FOR (a:A) ON (a.other)");
+            }
+            let (horizon, latest) = (
+                plain.graph.read_latest().horizon().0,
+                plain.graph.latest().0,
+            );
+            let first = random.random_range(horizon..=latest);
+            let text = match random.random_range(0..12) {
+                0 => format!("CALL graph.restoreAll({first})"),
+                1..6 if seed % 2 == 1 => timed_write(&mut random),
+                _ => write(&mut random),
+            };
+            for world in [&plain, &paged] {
+                // Some stated times are refused.
+                let _ = world.run(&text, &mut Collected::default());
+                if step == 50 && seed % 3 == 0 {
+                    world.graph.retain_from(Version(first)).unwrap();
+                }
+            }
+            match random.random_range(0..16) {
+                0 => paged.graph.clear_images(),
+                1..8 => paged.graph.build_images().unwrap(),
+                _ => {}
+            }
+            let between = format!(
+                "SYSTEM_TIME BETWEEN {first} AND {}",
+                random.random_range(first..=latest)
+            );
+            for range in ["SYSTEM_TIME ALL", &between, "VALID_TIME ALL"] {
+                for pattern in [
+                    "(a:A {k: 1})",
+                    "(a:A WHERE a.k IN [0, 2])--(b)",
+                    "(a)-[r:R]->()",
+                ] {
+                    let text = format!(
+                        "FOR {range} MATCH {pattern} RETURN id(a), a.n, system_to(a) IS NULL"
+                    );
+                    let expected = plain.rows(&text);
+                    assert_eq!(
+                        paged.rows(&text),
+                        expected,
+                        "seed {seed}, step {step}: {text}"
+                    );
+                    compared += expected.len();
+                }
+            }
+        }
+    }
+    assert!(compared > 10_000, "{compared} rows are few");
+}
+
+#[test]
+fn a_question_about_history_reads_by_the_size_of_its_answer() {
+    let world = World::with(pages_on_demand());
+    world.rows(
+        "CREATE (hub:A:Hub {k: 0}) FOREACH (k IN range(1, 2000) | CREATE (:A {k: k})-[:R]->(hub))",
+    );
+    world.index();
+    for n in 0..100 {
+        world.rows(&format!("MATCH (a:A) WHERE a.k IN [0, 1] SET a.n = {n}"));
+    }
+    for (text, rows) in [
+        ("FOR SYSTEM_TIME ALL MATCH (a:A {k: 7}) RETURN a.n", 1),
+        (
+            "FOR SYSTEM_TIME ALL MATCH (a:A) WHERE a.k IN [7, 8] RETURN a.n",
+            2,
+        ),
+        (
+            "FOR SYSTEM_TIME ALL MATCH (:A)<--(a) WHERE elementId(a) = 'n:4100' RETURN a.n",
+            1,
+        ),
+        (
+            "FOR SYSTEM_TIME ALL MATCH (a:A {k: 1})-->(hub) RETURN a.n, hub.n",
+            101,
+        ),
+        ("FOR SYSTEM_TIME ALL MATCH (:Hub)<--(a) RETURN a.n", 2100),
+        ("MATCH ()-[r]->() RETURN system_from(r), system_to(r)", 2000),
+    ] {
+        for _ in 0..4 {
+            world.rows(text);
+            world.graph.build_images().unwrap();
+        }
+        let before = Reads::of_thread();
+        assert_eq!(world.rows(text).len() as u64, rows, "{text}");
+        let after = Reads::of_thread();
+        assert!(
+            after.rows - before.rows < 20 && after.pages - before.pages < 20 * rows,
+            "{text}: {before:?}, {after:?}"
+        );
+    }
 }
