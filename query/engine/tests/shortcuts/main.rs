@@ -9,6 +9,7 @@ mod joins;
 mod long;
 mod searches;
 mod seeks;
+mod texts;
 mod trails;
 mod values;
 
