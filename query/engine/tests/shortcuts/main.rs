@@ -10,6 +10,7 @@ mod long;
 mod searches;
 mod seeks;
 mod texts;
+mod times;
 mod trails;
 mod values;
 

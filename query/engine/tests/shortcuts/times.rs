@@ -1,0 +1,110 @@
+//! Dates and datetimes that lie in arrays of numbers, and CASE over whole batches.
+
+use retrograph_engine::RunOptions;
+
+use crate::Runner;
+
+/// The text of the rows of a query, which tells types and zones apart; or of its error.
+fn outcome(runner: &Runner, text: &str) -> Result<String, String> {
+    let ran = runner.run(text, &RunOptions::default());
+    ran.map(|(rows, _)| format!("{rows:?}"))
+        .map_err(|error| error.to_string())
+}
+
+#[test]
+fn times_in_arrays_answer_as_single_values_do() {
+    let kinds = [
+        "date(@)",
+        "localdatetime(@)",
+        "@",
+        "datetime({datetime: @, timezone: '-09:30'})",
+        "datetime({datetime: @, timezone: 'America/New_York'})",
+    ];
+    // Around 1970, and through both changes of the clocks.
+    let time = |i: &str| format!("datetime.fromEpoch(({i} - 150) * 90001, {i} * 3000001)");
+    let mut questions = Vec::from_iter(
+        [
+            "RETURN @, date(@)",
+            "RETURN min(@), max(@), count(DISTINCT @)",
+            "RETURN date(@), count(*)",
+            "RETURN n.i ORDER BY @ DESC, n.i LIMIT 40",
+            "WHERE n.i % 9 > 0 RETURN n.i ORDER BY @, n.i LIMIT 3",
+        ]
+        .map(str::to_owned),
+    );
+    for part in "year quarter month week weekYear day ordinalDay dayOfWeek hour minute second millisecond nanosecond epochSeconds epochMillis offset none".split(' ') {
+        questions.push(format!("RETURN @.{part}"));
+    }
+    for length in [
+        "P3D",
+        "PT36H0.5S",
+        "P1DT-25H",
+        "PT-0.5S",
+        "P1M",
+        "P200000D",
+        "P999999999999D",
+    ] {
+        questions.push(format!("RETURN @ + duration('{length}'), @ - duration('{length}'), @ < @ + duration('{length}')"));
+    }
+    for other in kinds
+        .map(|kind| kind.replace('@', &time("200")))
+        .into_iter()
+        .chain(["datetime('9999-12-31')".to_owned()])
+    {
+        for operator in ["<", "<=", "=", "<>", ">=", ">"] {
+            questions.extend([
+                format!("WHERE @ {operator} {other} RETURN count(*)"),
+                format!("RETURN {other} {operator} @"),
+            ]);
+        }
+    }
+    for kind in kinds {
+        let value = kind.replace('@', &time("i"));
+        let runner = Runner::new(&[&format!(
+            "UNWIND range(0, 299) AS i CREATE (:N {{i: i, t: CASE WHEN i % 9 > 0 THEN {value} END}})"
+        )]);
+        let mut failures = 0;
+        for question in &questions {
+            let [flat, single] = ["n.t", "properties(n).t"].map(|t| {
+                outcome(
+                    &runner,
+                    &format!("MATCH (n:N) {}", question.replace('@', t)),
+                )
+            });
+            assert_eq!(flat, single, "{kind}: {question}");
+            failures += usize::from(flat.is_err());
+        }
+        assert!((2..=10).contains(&failures), "{kind}: {failures}");
+    }
+}
+
+#[test]
+fn case_and_coalesce_give_each_row_the_value_of_its_arm() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 99) AS i CREATE (:N {k: [0, 1, 2, null][i % 4], int: [i, null, 7][i % 3], float: [i / 2.0, null][i % 5 / 4], text: ['a', null][i % 7 / 5]})",
+    ]);
+    let arms = [
+        "1", "0.5", "'x'", "'y'", "null", "n.int", "n.float", "n.text", "n",
+    ];
+    for (one, other) in arms.iter().flat_map(|one| arms.map(|other| (one, other))) {
+        for both in [
+            [
+                format!("CASE n.k WHEN 0 THEN {one} WHEN 1.0 THEN {other} END"),
+                format!("[{one}, {other}][n.k]"),
+            ],
+            [
+                format!("CASE WHEN n.k < 1 THEN {one} ELSE {other} END"),
+                format!("[{other}, {one}][size([k IN [n.k] WHERE k < 1])]"),
+            ],
+            [
+                format!("coalesce({one}, {other})"),
+                format!("[x IN [{one}, {other}] WHERE x IS NOT NULL][0]"),
+            ],
+        ] {
+            let [found, expected] = both
+                .each_ref()
+                .map(|value| outcome(&runner, &format!("MATCH (n:N) RETURN {value}")).unwrap());
+            assert_eq!(found, expected, "{both:?}");
+        }
+    }
+}
