@@ -467,3 +467,18 @@ fn a_question_about_history_reads_by_the_size_of_its_answer() {
         );
     }
 }
+
+#[test]
+fn what_is_deleted_for_all_of_its_time_is_in_force_no_more() {
+    let world = World::new();
+    world.rows("CREATE (:A)-[:R]->(:B) VALID FROM date('2001-01-01')");
+    world.rows("MATCH (a:A) DETACH DELETE a VALID FROM date('2001-01-01')");
+    for pattern in ["(a:A)", "(:A)", "()-[r]->()"] {
+        assert_eq!(
+            world.rows(&format!(
+                "FOR SYSTEM_TIME ALL MATCH {pattern} RETURN system_to() IS NULL"
+            )),
+            [["false"]]
+        );
+    }
+}

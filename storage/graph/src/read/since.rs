@@ -62,7 +62,8 @@ impl Replica {
 }
 
 impl GraphRead {
-    /// The versions of an element that were in force within a range, in their order, and whether each has all of some labels.
+    /// The versions of an element that were in force within a range, in their order, and whether it is there in each, with all of some labels.
+    /// One that holds at no time is a deletion, and has a record only to say so of the past.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -74,7 +75,9 @@ impl GraphRead {
     ) -> Result<Vec<Life<bool>>> {
         self.note_history();
         self.replica.lives(element, versions, |record| {
-            Ok(labels.iter().all(|label| record.has_label(*label)))
+            Ok(labels.iter().all(|label| record.has_label(*label))
+                && (record.property_bytes(TIMELINE_KEY)?.is_none()
+                    || !record.state()?.at_any_time().is_empty()))
         })
     }
 
