@@ -482,3 +482,18 @@ fn what_is_deleted_for_all_of_its_time_is_in_force_no_more() {
         );
     }
 }
+
+#[test]
+fn without_stated_times_what_held_is_what_was_in_force() {
+    for seed in 0..12 {
+        let world = World::random(seed);
+        for (pattern, _) in PATTERNS {
+            let [system, valid] = ["system", "valid"].map(|time| {
+                world.rows(&format!(
+                    "FOR {time}_TIME ALL {pattern} RETURN id(a), a.n, {time}_from()"
+                ))
+            });
+            assert_eq!(valid, system, "seed {seed}: {pattern}");
+        }
+    }
+}

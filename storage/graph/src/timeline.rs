@@ -140,7 +140,10 @@ impl<T: Clone + PartialEq> Steps<T> {
         for (_, value) in &mut self.0[first..end.max(first)] {
             *value = change(value);
         }
-        self.0.dedup_by(|next, before| next.1 == before.1);
+        // Earlier steps are not looked at, so that changes in the order of time cost by their number.
+        let mut later = self.0.split_off(first.saturating_sub(1));
+        later.dedup_by(|next, before| next.1 == before.1);
+        self.0.append(&mut later);
     }
 
     /// Changes the values within a period to those that another has there, where `change` tells from both.

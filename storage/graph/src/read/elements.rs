@@ -425,6 +425,14 @@ impl GraphRead {
             return Ok(None);
         }
         self.note_record(element);
+        self.stored_interval(element)
+    }
+
+    /// The same as it is stored.
+    pub(super) fn stored_interval(
+        &self,
+        element: ElementId,
+    ) -> Result<Option<(Version, Option<Version>)>> {
         let lives = self
             .images()
             .lives(element, &(self.rows..=self.rows), |_| Ok(()))?;

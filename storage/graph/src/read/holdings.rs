@@ -45,9 +45,14 @@ impl Replica {
             .pieces()
             .any(|(piece, said)| said.is_none() && piece.meet(&period).is_some())
         {
+            // Only stated times say anything of instants before their commit.
+            let end = period.to.filter(|_| self.stated.get().is_none());
+            let last = end
+                .map_or(Ok(known), |end| self.version_or_zero(end))?
+                .min(known);
             let lives = self.lives(
                 element,
-                self.version_or_zero(period.from)?..=known,
+                self.version_or_zero(period.from)?..=last,
                 |record| Ok(record.state()?),
             )?;
             steps = self.said_by(&lives, known, period)?;
@@ -65,7 +70,7 @@ impl Replica {
         period: Period,
     ) -> Result<Steps<Said>> {
         let mut steps: Steps<Said> = Steps::always(None);
-        for Life { from, to, state } in lives.iter().rev() {
+        for Life { from, to, state } in lives {
             let timeline = Timeline::of(state)?;
             let of = |held: &Held| {
                 held.as_ref()
@@ -79,21 +84,23 @@ impl Replica {
                 to: until,
             };
             if let Some(period) = in_force.meet(&period) {
-                steps.join(period, &timeline.ahead, |said, held| {
-                    said.clone().or_else(|| Some(of(held)))
-                });
+                steps.join(period, &timeline.ahead, |_, held| Some(of(held)));
             }
             if let Some(period) = until.and_then(|until| Period::since(until).meet(&period)) {
-                steps.change(period, |said| said.clone().or(Some(None)));
+                steps.change(period, |_| Some(None));
             }
             let earlier = Period {
                 to: Some(since),
                 ..Period::ALWAYS
             };
-            if let Some(period) = earlier.meet(&period) {
-                steps.join(period, &timeline.known, |said, known| {
-                    said.clone().or_else(|| known.as_ref().map(of))
-                });
+            for (piece, known) in timeline.known.pieces() {
+                if let Some((period, held)) = earlier
+                    .meet(&period)
+                    .and_then(|period| period.meet(&piece))
+                    .zip(known.as_ref())
+                {
+                    steps.change(period, |_| Some(of(held)));
+                }
             }
         }
         Ok(steps)
@@ -145,11 +152,7 @@ impl GraphRead {
             })?
             .unwrap_or(true);
         if !is_timed && !self.is_late(element) {
-            let interval = self
-                .replica
-                .stored(self.version.min(self.rows))
-                .interval(element)?;
-            let Some((from, to)) = interval else {
+            let Some((from, to)) = self.stored_interval(element)? else {
                 return Ok(None);
             };
             let to = to.filter(|to| *to <= self.version);

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use hashbrown::HashMap;
-use retrograph_graph::ids::{ElementId, LabelId, Version};
+use retrograph_graph::ids::{ElementId, LabelId, SystemTime, Version};
 
 use super::Search;
 use crate::base::error::QueryError;
@@ -63,7 +63,7 @@ impl Search<'_, '_, '_, '_> {
         context: &mut Context<'_>,
     ) -> Result<Vec<Period>, QueryError> {
         let all = match is_seen {
-            true => self.states(element, labels, self.versions(period))?,
+            true => self.states(element, labels, Some(period))?,
             false => self.lasting(element, labels, context)?,
         };
         context.tick(all.len())?;
@@ -84,7 +84,7 @@ impl Search<'_, '_, '_, '_> {
         if let Some(periods) = self.lasting.periods.get(&key) {
             return Ok(periods.clone());
         }
-        let states = self.states(element, labels, Version(0)..=self.read.latest())?;
+        let states = self.states(element, labels, None)?;
         context.tick(states.len())?;
         let runs = states.chunk_by(|one, next| one.to == next.from);
         let periods = Vec::from_iter(runs.map(|run| Period {
@@ -98,17 +98,26 @@ impl Search<'_, '_, '_, '_> {
         Ok(periods)
     }
 
-    /// The periods of the states of an element that have all of some labels; in system time, of those in force in some versions.
+    /// The periods of the states of an element that have all of some labels; all of them, or as far as they tell of a period.
     fn states(
         &self,
         element: ElementId,
         labels: &[LabelId],
-        versions: RangeInclusive<Version>,
+        within: Option<Period>,
     ) -> Result<Vec<Period>, QueryError> {
+        let versions = within.map_or_else(
+            || Version(0)..=self.read.latest(),
+            |period| self.versions(period),
+        );
+        let Period { from, to } = within.unwrap_or(Period::ALL);
+        let instants = retrograph_graph::Period {
+            from: SystemTime(from),
+            to: (to < i64::MAX).then_some(SystemTime(to)),
+        };
         Ok(match self.pattern.axis {
             Axis::Valid => self
                 .read
-                .holdings(element, retrograph_graph::Period::ALWAYS)?
+                .holdings(element, instants)?
                 .into_iter()
                 .filter(|holding| labels.iter().all(|label| holding.labels.contains(label)))
                 .map(|holding| Period {
