@@ -272,7 +272,7 @@ impl<'a> Stored<'a> {
                 && then == Some(element)
             {
                 if seen.is_none() {
-                    cursor.seek(&closed_element_key(element, self.version.next()));
+                    cursor.skip_to(&closed_element_key(element, self.version.next()));
                     if key_of(cursor.as_ref(), 1)? == Some(element) {
                         let record = parse(element, cursor.value())?;
                         if record.from() <= self.version {
@@ -280,7 +280,7 @@ impl<'a> Stored<'a> {
                         }
                     }
                 }
-                cursor.seek(&behind_versions_of(element));
+                cursor.skip_to(&behind_versions_of(element));
             }
             if now == Some(element) {
                 current.next();
@@ -458,15 +458,13 @@ impl<'a> Stored<'a> {
         let upper = prefix_end(&lower);
         let mut closed = self.store.scan(Family::Closed, &lower, &upper, false)?;
         while let Some(element) = key_of(closed.as_ref(), 1)? {
-            closed.seek(&closed_element_key(element, first.next()));
+            closed.skip_to(&closed_element_key(element, first.next()));
             if key_of(closed.as_ref(), 1)? == Some(element)
                 && parse(element, closed.value())?.from() <= self.version
             {
                 visit(element)?;
             }
-            closed.seek(&prefix_end(
-                &closed_element_key(element, Version(0))[..=ELEMENT_KEY_BYTES],
-            ));
+            closed.skip_to(&behind_versions_of(element));
         }
         Ok(closed.status()?)
     }
