@@ -115,6 +115,14 @@ const PATTERNS: &[(&str, &str)] = &[
         ", elementId(r), system_from(r), system_from(c), elementId(b), system_from(b)",
     ),
     ("MATCH (a:A)", ""),
+    (
+        "MATCH (a)-[r]-() WHERE id(r) IN [0, 2, 3]",
+        ", system_from(r)",
+    ),
+    (
+        "MATCH ()-[r {n: 1}]->() MATCH (a)<-[r]-()",
+        ", system_from(r)",
+    ),
     ("MATCH (a:A) WHERE a.k IN [1, 3.0, null, 1, 'x', {}]", ""),
     (
         "MATCH (a)<--(b) WHERE elementId(b) = 'n:0'",
@@ -438,6 +446,10 @@ fn a_question_about_history_reads_by_the_size_of_its_answer() {
         world.rows(&format!("MATCH (a:A) WHERE a.k IN [0, 1] SET a.n = {n}"));
     }
     for (text, rows) in [
+        (
+            "FOR SYSTEM_TIME ALL MATCH ()-[r]->() WHERE elementId(r) = 'r:7' RETURN r",
+            1,
+        ),
         ("FOR SYSTEM_TIME ALL MATCH (a:A {k: 7}) RETURN a.n", 1),
         (
             "FOR SYSTEM_TIME ALL MATCH (a:A) WHERE a.k IN [7, 8] RETURN a.n",

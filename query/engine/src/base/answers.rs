@@ -43,7 +43,7 @@ pub enum Edition {
     Large = 4,
     /// A search from both ends goes on at the other one where it has come to a hub.
     Hubs = 5,
-    /// A pattern over a range of time may begin at ids, or at a list of values of an index.
+    /// A pattern over a range of time may begin at ids, at a relationship that is known, or at a list of values of an index.
     #[default]
     Ranges = 6,
 }

@@ -18,7 +18,7 @@ use crate::plan::graph::{Length, PatternNode, PatternRelationship, QueryGraph};
 use crate::plan::purity::is_steady;
 use crate::plan::slots::{Earlier, SlotSet, expression_reads};
 use crate::plan::versions::{
-    Axis, Find, Leg, MatchVersions, Sought, VersionRange, VersionsNode, VersionsWalk,
+    Axis, Find, Leg, MatchVersions, Sought, SoughtBy, VersionRange, VersionsNode, VersionsWalk,
 };
 use crate::plan::{Expression, Operator, Slot};
 
@@ -330,8 +330,8 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
 
     /// How many versions of nodes a start has to look at.
     fn cost(&self, node: &PatternNode) -> u64 {
-        if self.sought(node).is_some() {
-            return 0;
+        if let Some(sought) = self.sought(node) {
+            return sought.is_list.into();
         }
         let schema = self.binder.schema;
         let labels = node.labels.iter().filter_map(|label| label.id);
@@ -341,15 +341,8 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
             .saturating_add(1)
     }
 
-    /// What a node is sought by: its id, else one value of an index, else a list of them.
+    /// What a node is sought by: its id, else a relationship of it, else one value of an index, else a list of them.
     fn sought(&self, node: &PatternNode) -> Option<Sought> {
-        let by_id = |test| {
-            ids_of(test, node.slot, &self.known).map(|ids| Sought {
-                index: None,
-                value: ids.value,
-                is_list: ids.is_list,
-            })
-        };
         let by_value = |test: &Expression| match test {
             Expression::Compare(Comparison::Equal, left, right) => self
                 .indexed(node, left, right, false)
@@ -369,8 +362,32 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
         if self.binder.schema.edition() < Edition::Ranges {
             return tests().find_map(by_value);
         }
-        let mut all = tests()
-            .filter_map(by_id)
+        let by_id = |slot, by| {
+            tests()
+                .filter_map(move |test| ids_of(test, slot, &self.known))
+                .map(move |ids| Sought {
+                    by,
+                    value: ids.value,
+                    is_list: ids.is_list,
+                })
+        };
+        let parts = self.graph.relationships.iter().filter(|part| {
+            matches!(part.length, Length::One) && [part.left, part.right].contains(&node.slot)
+        });
+        let by_relationship = parts.flat_map(|part| {
+            let (by, value) = (SoughtBy::Relationship, Expression::Slot(part.slot));
+            self.known
+                .contains(&part.slot)
+                .then_some(Sought {
+                    by,
+                    value,
+                    is_list: false,
+                })
+                .into_iter()
+                .chain(by_id(part.slot, by))
+        });
+        let mut all = by_id(node.slot, SoughtBy::Id)
+            .chain(by_relationship)
             .chain(tests().filter_map(by_value))
             .chain(tests().filter_map(by_list));
         all.find(|sought| is_steady(&sought.value))
@@ -394,7 +411,7 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
         let mut labels = node.labels.iter().filter_map(|label| label.id);
         let index = labels.find_map(|label| self.binder.schema.index(label, key.id?))?;
         Some(Sought {
-            index: Some(index.id),
+            by: SoughtBy::Index(index.id),
             value: value.clone(),
             is_list,
         })

@@ -204,7 +204,7 @@ pub(crate) fn relationships_by_id(
     expander.flush(context, rest)
 }
 
-fn relationship_id(value: &Value) -> Option<RelationshipId> {
+pub(super) fn relationship_id(value: &Value) -> Option<RelationshipId> {
     match value {
         Value::Relationship(relationship) => Some(relationship.id),
         id => id_in(id, "r:").map(RelationshipId),

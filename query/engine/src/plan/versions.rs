@@ -91,12 +91,23 @@ pub enum Find {
 /// What a node is sought by. The condition that says so is tested all the same.
 #[derive(Clone, Debug)]
 pub struct Sought {
-    /// The index that has the value; none if that is an id.
-    pub index: Option<IndexId>,
+    /// What the value is.
+    pub by: SoughtBy,
     /// The value.
     pub value: Expression,
     /// Whether it is a list of them.
     pub is_list: bool,
+}
+
+/// What a value that is sought is to a node.
+#[derive(Clone, Copy, Debug)]
+pub enum SoughtBy {
+    /// Its id.
+    Id,
+    /// One of its relationships, or the id of one.
+    Relationship,
+    /// What it has in an index.
+    Index(IndexId),
 }
 
 /// A walk along a relationship or several.

@@ -8,7 +8,8 @@ use crate::base::error::QueryError;
 use crate::exec::context::Context;
 use crate::exec::expression::eval;
 use crate::exec::scan::{known, node_id};
-use crate::plan::versions::{Sought, VersionsNode};
+use crate::exec::scan_relationships::relationship_id;
+use crate::plan::versions::{Sought, SoughtBy, VersionsNode};
 
 impl Search<'_, '_, '_, '_> {
     /// All that may match a node of the pattern within a period, ascending.
@@ -47,12 +48,23 @@ impl Search<'_, '_, '_, '_> {
             (Some(value), false) => std::slice::from_ref(value),
             _ => return Ok(None),
         };
-        if let Some(index) = sought.index {
-            return self
-                .read
-                .equal_since(self.first, index, values, &mut || context.tick(1));
+        let mut nodes = Vec::new();
+        match sought.by {
+            SoughtBy::Index(index) => {
+                return self
+                    .read
+                    .equal_since(self.first, index, values, &mut || context.tick(1));
+            }
+            SoughtBy::Id => nodes.extend(values.iter().filter_map(node_id)),
+            SoughtBy::Relationship => {
+                for id in values.iter().filter_map(relationship_id) {
+                    context.tick(1)?;
+                    if let Some((_, start, end)) = self.read.ends_ever(id)? {
+                        nodes.extend([start, end]);
+                    }
+                }
+            }
         }
-        let mut nodes = Vec::from_iter(values.iter().filter_map(node_id));
         nodes.sort_unstable();
         nodes.dedup();
         Ok(Some(nodes))
