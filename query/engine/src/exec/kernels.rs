@@ -410,6 +410,18 @@ pub(crate) enum Selected {
     Some(Vec<u32>),
 }
 
+impl Selected {
+    /// Keeps these of the items of a list from a place on.
+    pub(super) fn retain_from<T: Copy>(&self, items: &mut Vec<T>, begin: usize) {
+        if let Self::Some(kept) = self {
+            for (to, from) in kept.iter().enumerate() {
+                items[begin + to] = items[begin + *from as usize];
+            }
+            items.truncate(begin + kept.len());
+        }
+    }
+}
+
 /// Whether a predicate is true, for each row.
 pub(super) fn truths(predicate: &Vector, rows: usize) -> Result<Cow<'_, [bool]>, QueryError> {
     match predicate {

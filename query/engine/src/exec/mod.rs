@@ -61,6 +61,7 @@ mod nested;
 mod path;
 pub(crate) mod pipeline;
 mod profiler;
+mod pruning;
 mod pushdown;
 mod row_expander;
 mod scan;

@@ -21,9 +21,10 @@ use super::expression::{eval, used};
 use super::first_trails::{FirstTrails, Search};
 use super::id_set::IdSet;
 use super::kept::filters_on;
-use super::kernels::{self, Selected};
+use super::kernels;
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
+use super::pruning::Pruning;
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
 use super::stack_set::StackSet;
 use super::trail_list::TrailList;
@@ -142,12 +143,7 @@ impl<'q> Neighbours<'q> {
             };
             inner.set(each.item, looked_at);
             let keep = eval(&each.test, &inner, context)?;
-            if let Selected::Some(kept) = kernels::selected(&keep, inner.rows)? {
-                for (to, from) in kept.iter().enumerate() {
-                    steps[before + to] = steps[before + *from as usize];
-                }
-                steps.truncate(before + kept.len());
-            }
+            kernels::selected(&keep, inner.rows)?.retain_from(steps, before);
         }
         Ok(())
     }
@@ -236,6 +232,9 @@ fn walk_rows(
         ..Reach::default()
     };
     let (mut search, mut first) = (DepthFirst::default(), FirstTrails::default());
+    if !are_ends_enough {
+        search.prunings = Pruning::of(trails, rest.steps());
+    }
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let Some(start) = node_of(batch.column(walk.from), row)? else {
             continue;
@@ -419,6 +418,7 @@ struct DepthFirst {
     /// For each depth the place in `steps` of the next step to try.
     frames: Vec<usize>,
     path: StackSet<RelationshipId>,
+    prunings: Vec<Pruning>,
 }
 
 impl DepthFirst {
@@ -455,6 +455,14 @@ impl DepthFirst {
                 distances.grow(self.steps.len() - begin, *steps, context)?;
             }
             context.charge_at_least("ExpandVariable", self.steps.len() * size_of::<Step>())?;
+            for pruning in &self.prunings {
+                pruning.apply(
+                    (neighbours.batch, row),
+                    &self.path,
+                    (&mut self.steps, begin),
+                    context,
+                )?;
+            }
             if !is_last {
                 // Steps are taken from the end, and are to keep the store's order.
                 self.steps[begin..].reverse();

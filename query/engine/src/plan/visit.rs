@@ -254,7 +254,7 @@ pub fn children<'e>(expression: &'e Expression, f: &mut dyn FnMut(&'e Expression
 }
 
 /// The same, to change the parts.
-fn children_mut(expression: &mut Expression, f: &mut dyn FnMut(&mut Expression)) {
+pub fn children_mut(expression: &mut Expression, f: &mut dyn FnMut(&mut Expression)) {
     each_part!(expression, f, iter_mut);
 }
 

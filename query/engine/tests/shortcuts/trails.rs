@@ -241,3 +241,88 @@ fn a_path_has_its_length_without_being_built() {
         }
     }
 }
+
+#[test]
+fn trails_end_at_the_first_step_that_is_out_of_order() {
+    let runner = graph();
+    runner.rows(
+        "MATCH (a)-[r]->() SET r.t = CASE WHEN a.i % 17 > 0 THEN (a.i * 7 + r.k * 3) % 10 END",
+    );
+    let forward = "MATCH (a:N WHERE a.i < 4) WITH a SKIP 0 MATCH p = (a)-[r:R*0..5]->(b)";
+    for (test, prunes) in [
+        (
+            "all(i IN range(0, size(r) - 2) WHERE r[i].t < r[i + 1].t)",
+            true,
+        ),
+        (
+            "all(i IN range(1, length(p) - 1) WHERE relationships(p)[i].t > relationships(p)[i - 1].t + a.i % 2)",
+            true,
+        ),
+        (
+            "none(i IN range(2, size(r)) WHERE r[i - 2].t >= r[i - 1].t)",
+            true,
+        ),
+        (
+            "allReduce(sum = a.i, x IN relationships(p) | sum * 2 + x.t, sum < 20)",
+            true,
+        ),
+        (
+            "allReduce(sum = 0, x IN r | sum + x.t, sum < 4 * size(r))",
+            false,
+        ),
+        (
+            "all(i IN range(0, size(r) - 3) WHERE r[i].t < r[i + 1].t)",
+            false,
+        ),
+        (
+            "all(i IN range(1, size(r) - 2) WHERE r[i].t < r[i + 1].t)",
+            false,
+        ),
+        (
+            "all(i IN range(0, size(r) - 2) WHERE r[i].t <= r[i - 1].t)",
+            false,
+        ),
+        (
+            "all(i IN range(0, size(r) - 2, 2) WHERE r[i].t < r[i + 1].t)",
+            false,
+        ),
+        (
+            "all(i IN range(0, size(r) - 2) WHERE r[i].t < r[i + 1].t + i)",
+            false,
+        ),
+        (
+            "all(i IN range(0, size(r) - 2) WHERE r[i].t < r[i + 1].t + length(p))",
+            false,
+        ),
+        (
+            "all(i IN range(0, size(r) - 2) WHERE r[i].t < r[i + 1].t + b.i % 3)",
+            false,
+        ),
+        (
+            "any(i IN range(0, size(r) - 2) WHERE r[i].t < r[i + 1].t)",
+            false,
+        ),
+    ] {
+        let renamed = "MATCH (a:N WHERE a.i < 4) WITH a SKIP 0 MATCH p = (a)-[:R]->{1,5}(b) WITH a, b, p, relationships(p) AS r";
+        for pattern in [
+            forward,
+            renamed,
+            "MATCH p = (b)-[r:R*2..4]->(a:N {i: 3})",
+            "MATCH (a:N {i: 3}) OPTIONAL MATCH p = (a)-[r*..4]-(b:N {i: 9})",
+            "MATCH p = (a:N {i: 3})-->()-[r:R*..3]->(b)",
+        ] {
+            let [found, all] = [test, &format!("[{test}][0]")].map(|test| {
+                runner.search(&format!("{pattern} WHERE {test} RETURN [x IN r | id(x)]"))
+            });
+            assert_eq!(found.0, all.0, "{pattern}: {test}");
+            if [forward, renamed].contains(&pattern) {
+                assert!(
+                    found.0.len() > 4 && (found.1 * 3 < all.1) == prunes,
+                    "{pattern}: {test}: {} of {}",
+                    found.1,
+                    all.1
+                );
+            }
+        }
+    }
+}
