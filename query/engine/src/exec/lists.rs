@@ -12,9 +12,12 @@ use super::context::Context;
 use super::depth;
 use super::expression::{check_joined_bytes, eval, per_row, used};
 use super::kernels::{self, Selected};
+use super::row_expander::relationship_vector;
+use super::scan::known;
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::expression::{Arithmetic, Quantifier};
+use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Slot, nesting};
 
 /// The items of the lists of a batch.
@@ -245,7 +248,62 @@ pub(crate) struct Reduction<'p> {
     pub(crate) predicate: Option<&'p Expression>,
 }
 
+/// So many trails are reduced side by side.
+const SIDE_BY_SIDE_MIN: usize = 16;
+
 impl Reduction<'_> {
+    /// The results of many trails, by one relationship of each at a time; none unless all values on the way are numbers.
+    fn of_all_rows(
+        &self,
+        initial: &Vector,
+        lists: &Vector,
+        batch: &Batch,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vector>, QueryError> {
+        let Vector::Trails { trails, view } = lists else {
+            return Ok(None);
+        };
+        if batch.rows < SIDE_BY_SIDE_MIN || self.predicate.is_some() || !is_steady(self.body) {
+            return Ok(None);
+        }
+        // The longest first, so that those which have ended can be cut off.
+        let mut open = all_rows(batch.rows);
+        open.sort_by_key(|row| std::cmp::Reverse(trails.get(*row as usize).len()));
+        let (mut values, mut results) = (initial.gather(&open), vec![Value::Null; batch.rows]);
+        let slots = used(self.body);
+        for place in 0.. {
+            if !matches!(
+                values,
+                Vector::Int { .. }
+                    | Vector::Float { .. }
+                    | Vector::Constant(Value::Int(_) | Value::Float(_))
+            ) {
+                return Ok(None);
+            }
+            while let Some(row) = open.pop_if(|row| trails.get(*row as usize).len() == place) {
+                results[row as usize] = values.get(open.len());
+            }
+            if open.is_empty() {
+                break;
+            }
+            context.tick(open.len())?;
+            values.truncate(open.len());
+            let mut inner = batch.gather(&open, &slots);
+            inner.set(self.accumulator, values);
+            inner.set(
+                self.item,
+                relationship_vector(
+                    open.iter()
+                        .map(|row| trails.get(*row as usize)[place])
+                        .collect(),
+                    *view,
+                ),
+            );
+            values = eval(self.body, &inner, context)?.into_owned();
+        }
+        Ok(Some(Vector::from_values(results)))
+    }
+
     /// What is added, last first, if the body is `accumulator + … + …` and nothing else reads the accumulator.
     fn addends(&self) -> Vec<&Expression> {
         let (mut first, mut addends) = (self.body, Vec::new());
@@ -325,6 +383,9 @@ pub(crate) fn reduce(
 ) -> Result<Vector, QueryError> {
     let initial = eval(of.initial, batch, context)?.into_owned();
     let lists = eval(of.list, batch, context)?.into_owned();
+    if let Some(Some(numbers)) = known(of.of_all_rows(&initial, &lists, batch, context))? {
+        return Ok(numbers);
+    }
     let addends = of.addends();
     let between_looks = nesting::UNCHECKED_MAX.div_ceil(nesting::of_expression(of.body).max(1));
     let mut slots = used(of.body);

@@ -326,3 +326,22 @@ fn trails_end_at_the_first_step_that_is_out_of_order() {
         }
     }
 }
+
+#[test]
+fn trails_are_reduced_side_by_side_as_each_by_itself() {
+    let runner = graph();
+    for (initial, body) in [
+        ("0", "2 * s + x.k"),
+        ("b.i", "s / 2.0 + x.k + a.i"),
+        ("0", "s + x.none"),
+        ("1", "[s, x.k]"),
+        ("1", "s / (x.k - 5)"),
+    ] {
+        let [found, expected] = ["r", "r[0..]"].map(|list| {
+            let text = format!("MATCH (a:N WHERE a.i < 3)-[r:R*0..3]->(b) RETURN reduce(s = {initial}, x IN {list} | {body})");
+            runner.run(&text, &Default::default()).map(|(rows, _)| rows).map_err(|error| error.to_string())
+        });
+        assert_eq!(found, expected, "{body}");
+        assert_eq!(found.is_err(), body.contains("- 5"));
+    }
+}
