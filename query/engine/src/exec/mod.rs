@@ -58,6 +58,7 @@ mod moment;
 mod morsels;
 mod names;
 mod nested;
+mod ordering;
 mod path;
 pub(crate) mod pipeline;
 mod profiler;

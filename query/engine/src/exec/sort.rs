@@ -2,10 +2,9 @@
 //!
 //! Rows are kept in columns next to the columns of their keys; sorting permutes row numbers. With a
 //! limit, whatever cannot be among the first rows any more is dropped now and then; from then on, rows whose first key
-//! is a number or a datetime behind that of the last row kept are not taken in, nor their other properties read.
+//! is a number, a string or a time behind that of the last row kept are not taken in, nor their other properties read.
 
 use std::borrow::Cow;
-use std::cmp::Ordering;
 
 use retrograph_graph::value::Value;
 use smallvec::{SmallVec, smallvec};
@@ -16,6 +15,7 @@ use super::expression::{eval, eval_on};
 use super::held::bytes_behind;
 use super::kernels::{self, Selected};
 use super::live::Live;
+use super::ordering::first_rows;
 use super::pipeline::{Flow, Rest, row_count};
 use super::vector::Vector;
 use crate::base::error::QueryError;
@@ -156,58 +156,38 @@ impl SortState {
         let Some(last) = &self.last_kept else {
             return Ok(Selected::All);
         };
-        // These compare as they are ordered.
-        match (first, last) {
-            (Vector::Int { nulls: None, .. }, Value::Int(_)) => {}
-            (
-                Vector::Temporal {
-                    nulls: None, scale, ..
-                },
-                last,
-            ) if scale.position(last).is_some() => {}
-            _ => return Ok(Selected::All),
+        // What is less or greater than one of these is ordered so; of all else nothing is known.
+        if !matches!(
+            last,
+            Value::Int(_)
+                | Value::Float(_)
+                | Value::String(_)
+                | Value::Date(_)
+                | Value::LocalDateTime(_)
+                | Value::DateTime(_)
+        ) {
+            return Ok(Selected::All);
         }
         let comparison = match key.descending {
-            true => Comparison::GreaterOrEqual,
-            false => Comparison::LessOrEqual,
+            true => Comparison::Less,
+            false => Comparison::Greater,
         };
-        let last = Vector::Constant(last.clone());
-        kernels::selected(&kernels::compare(comparison, first, &last, rows), rows)
+        let behind = kernels::compare(comparison, first, &Vector::Constant(last.clone()), rows);
+        let others = kernels::truths(&behind, rows)?
+            .iter()
+            .map(|is_behind| !is_behind)
+            .collect();
+        kernels::selected(&Vector::bools(others), rows)
     }
 
     /// The row numbers in order; only the first `limit` if there is one.
     fn order(&self, keys: &[SortKey]) -> Vec<u32> {
-        let mut order = all_rows(self.rows.rows);
-        let columns: Vec<(Flat<'_>, bool)> = self
+        let columns = self
             .keys
             .iter()
             .zip(keys)
-            .map(|(column, key)| (Flat::new(column, self.rows.rows), key.descending))
-            .collect();
-        let compare = |left: &u32, right: &u32| {
-            for (column, descending) in &columns {
-                let ordering = column.compare(*left as usize, *right as usize);
-                if ordering != Ordering::Equal {
-                    return if *descending {
-                        ordering.reverse()
-                    } else {
-                        ordering
-                    };
-                }
-            }
-            // Rows that are equal stay in the order in which they came.
-            left.cmp(right)
-        };
-        match self.limit {
-            Some(0) => order.clear(),
-            Some(limit) if limit < order.len() => {
-                order.select_nth_unstable_by(limit - 1, compare);
-                order.truncate(limit);
-                order.sort_unstable_by(compare);
-            }
-            _ => order.sort_unstable_by(compare),
-        }
-        order
+            .map(|(column, key)| (column, key.descending));
+        first_rows(columns, self.rows.rows, self.limit.unwrap_or(usize::MAX))
     }
 
     fn prune(&mut self, keys: &[SortKey], limit: usize, live: &Live, context: &mut Context<'_>) {
@@ -268,37 +248,4 @@ fn cannot_fail(expression: &Expression, batch: &Batch, context: &Context<'_>) ->
         Vector::Nodes { .. } | Vector::NodeRange { .. } | Vector::Relationships { .. }
     );
     are_elements && context.writer.is_none()
-}
-
-/// A key column as it is compared.
-enum Flat<'c> {
-    Ints(&'c [i64]),
-    Same,
-    Values(Vec<Value>),
-}
-
-impl<'c> Flat<'c> {
-    fn new(column: &'c Vector, rows: usize) -> Self {
-        match column {
-            Vector::Int {
-                values,
-                nulls: None,
-            } => Self::Ints(values),
-            Vector::Temporal {
-                values,
-                nulls: None,
-                ..
-            } => Self::Ints(values),
-            Vector::Constant(_) | Vector::Absent => Self::Same,
-            column => Self::Values((0..rows).map(|row| column.get(row)).collect()),
-        }
-    }
-
-    fn compare(&self, left: usize, right: usize) -> Ordering {
-        match self {
-            Self::Ints(values) => values[left].cmp(&values[right]),
-            Self::Same => Ordering::Equal,
-            Self::Values(values) => values[left].cmp_order(&values[right]),
-        }
-    }
 }

@@ -226,3 +226,25 @@ fn a_list_that_held_rows_share_is_charged_once() {
         assert!(runner.run(&text("range(i, i + 300)"), &options).is_err());
     }
 }
+
+#[test]
+fn the_first_rows_of_an_order_are_those_of_all() {
+    let runner = Runner::new(&[]);
+    for value in [
+        "i / 4.0",
+        "toString(i)",
+        "[i, null, 0.0 / 0, i + 0.5, 'a' + i][i % 5]",
+        "[0.0 / 0, null, i * 1.0][CASE WHEN i < 2 THEN i ELSE 2 END]",
+    ] {
+        for direction in ["ASC", "DESC"] {
+            let text = format!(
+                "UNWIND range(1, 9000) AS n WITH n, n * 7919 % 4001 AS i RETURN n ORDER BY {value} {direction}"
+            );
+            assert_eq!(
+                runner.rows(&format!("{text} LIMIT 9")),
+                runner.rows(&text)[..9],
+                "{text}"
+            );
+        }
+    }
+}
