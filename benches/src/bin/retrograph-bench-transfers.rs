@@ -1,0 +1,174 @@
+//! `retrograph-bench-transfers`: questions about accounts, transfers and their history, each beside a plainer one that touches as much.
+
+use std::io::Write as _;
+use std::sync::Arc;
+use std::time::Instant;
+
+use anyhow::ensure;
+use clap::Parser;
+use retrograph_engine::{Collected, Engine, EngineSettings, Parameters, RunOptions};
+use retrograph_graph::kv::{RocksOptions, RocksStore};
+use retrograph_graph::{Graph, GraphOptions};
+
+/// Measures ranges of versions, dates, orders, fuzzy names and paths in the order of time.
+#[derive(Parser)]
+#[command(version)]
+struct Settings {
+    /// The accounts of the larger graph. It has ten times as many transfers, and a tenth as many commits that change some.
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1_000..))]
+    accounts: u32,
+}
+
+/// A name, a text, and what stands for `@` in the question and in the plainer one.
+const QUESTIONS: [(&str, &str, [&str; 2]); 14] = [
+    (
+        "all versions of a 1-hop / now",
+        "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
+        ["FOR SYSTEM_TIME ALL", ""],
+    ),
+    (
+        "all versions of a label / now",
+        "@ MATCH (a:A) RETURN count(DISTINCT a.risk)",
+        ["FOR SYSTEM_TIME ALL", ""],
+    ),
+    (
+        "busy node, valid / system time",
+        "FOR @_TIME ALL MATCH (a:A {k: 0}) RETURN max(a.risk)",
+        ["VALID", "SYSTEM"],
+    ),
+    (
+        "system_from / a datetime",
+        "MATCH ()-[r]->() RETURN max(@)",
+        ["system_from(r)", "r.at"],
+    ),
+    (
+        "changes with states / without",
+        "CALL graph.changes(2) YIELD @ AS x WITH x LIMIT 10000 RETURN count(x)",
+        ["after", "id"],
+    ),
+    (
+        "filter by date / integer",
+        "MATCH ()-[r]->() WHERE @ RETURN count(*)",
+        ["r.day > date('2022-01-01')", "r.n > 500"],
+    ),
+    (
+        "filter by zoned time / integer",
+        "MATCH ()-[r]->() WHERE @ RETURN count(*)",
+        ["r.at > datetime('2022-01-01')", "r.n > 500"],
+    ),
+    (
+        "group by month / remainder",
+        "MATCH ()-[r]->() RETURN @, count(*)",
+        ["r.day.month", "r.n % 12"],
+    ),
+    (
+        "sum of CASE / product",
+        "MATCH ()-[r]->() RETURN sum(@)",
+        ["CASE WHEN r.n > 500 THEN r.amount END", "r.n * r.amount"],
+    ),
+    (
+        "top ten floats / integers",
+        "MATCH ()-[r]->() RETURN r ORDER BY @ DESC LIMIT 10",
+        ["r.amount", "r.n"],
+    ),
+    (
+        "sorted / as found",
+        "MATCH ()-[r]->() WITH r.amount AS x @ RETURN collect(x)[5]",
+        ["ORDER BY x", ""],
+    ),
+    (
+        "fuzzy name / exact",
+        "CALL db.index.fulltext.queryNodes('names', 'c4ca42@') YIELD node RETURN node",
+        ["~1", ""],
+    ),
+    (
+        "5 hops in order of time / all",
+        "MATCH (:A {k: 7})-[rs*1..5]->(b) @ RETURN sum(b.risk)",
+        [
+            "WHERE all(i IN range(1, size(rs) - 1) WHERE rs[i - 1].day < rs[i].day)",
+            "",
+        ],
+    ),
+    (
+        "sums of paths / last amounts",
+        "MATCH (:A {k: 7})-[rs*1..5]->() RETURN max(@)",
+        [
+            "reduce(sum = 0, r IN rs | sum + r.amount)",
+            "last(rs).amount",
+        ],
+    ),
+];
+
+/// What makes the graph. The indexes come after the accounts, as after an import.
+fn statements(accounts: u32) -> [String; 5] {
+    [
+        format!("UNWIND range(0, {accounts} - 1) AS k CREATE (:A {{k: k, risk: 0, name: left(apoc.util.md5([k]), 6)}})"),
+        "CREATE CONSTRAINT FOR (a:A) REQUIRE a.k IS UNIQUE".to_owned(),
+        "CREATE FULLTEXT INDEX names FOR (a:A) ON EACH [a.name]".to_owned(),
+        format!(
+            "UNWIND range(0, 10 * {accounts} - 1) AS i CALL (i) {{
+               MATCH (a:A {{k: i / 10}}), (b:A {{k: i * i % 1000003 % {accounts}}})
+               WITH *, datetime({{epochSeconds: 1600000000 + i * 61803399 % 100000000, timezone: 'Europe/Berlin'}}) AS at
+               CREATE (a)-[:T {{n: i % 1000, amount: i * i % 99991 / 100.0, at: at, day: date(at)}}]->(b)
+             }} IN TRANSACTIONS"
+        ),
+        format!(
+            "UNWIND range(1, {accounts} / 10) AS i CALL (i) {{
+               MATCH (a:A) WHERE a.k IN [0] + range(10 * i - 10, 10 * i - 1) SET a.risk = 1 + i % 9
+             }} IN TRANSACTIONS OF 1 ROW"
+        ),
+    ]
+}
+
+/// The least milliseconds of each question and of its plainer one.
+fn measure(accounts: u32) -> anyhow::Result<Vec<[f64; 2]>> {
+    let directory = tempfile::tempdir()?;
+    let store = RocksStore::open(directory.path(), &RocksOptions::default())?;
+    let graph = Graph::loopback(Arc::new(store), GraphOptions::default())?;
+    let (engine, none) = (Engine::new(EngineSettings::default()), Parameters::new());
+    let options = RunOptions {
+        is_anew: true,
+        ..RunOptions::default()
+    };
+    for text in statements(accounts) {
+        engine.run(&graph, &text, &none, &options, &mut Collected::default())?;
+        graph.build_indexes(|| true)?;
+    }
+    graph.warm()?;
+    let mut figures = vec![[f64::MAX; 2]; QUESTIONS.len()];
+    for ((_, text, parts), least) in QUESTIONS.iter().zip(&mut figures) {
+        for side in [0, 1].repeat(9) {
+            graph.build_images()?;
+            let (text, mut found, begun) = (
+                text.replace('@', parts[side]),
+                Collected::default(),
+                Instant::now(),
+            );
+            engine.run(&graph, &text, &none, &options, &mut found)?;
+            least[side] = least[side].min(begun.elapsed().as_secs_f64() * 1e3);
+            ensure!(!found.rows.is_empty(), "nothing was found: {text}");
+        }
+    }
+    Ok(figures)
+}
+
+fn main() -> anyhow::Result<()> {
+    let (accounts, mut out) = (Settings::parse().accounts, std::io::stdout().lock());
+    let (small, large) = (measure(accounts / 10)?, measure(accounts)?);
+    writeln!(
+        out,
+        "{:<32}{:>10}{accounts:>10}{:>10}{:>8}",
+        "milliseconds, by accounts",
+        accounts / 10,
+        "plainer",
+        "ratio"
+    )?;
+    for (((name, ..), [small, _]), [large, plain]) in QUESTIONS.iter().zip(small).zip(large) {
+        writeln!(
+            out,
+            "{name:<32}{small:>10.3}{large:>10.3}{plain:>10.3}{:>8.2}",
+            large / plain
+        )?;
+    }
+    Ok(())
+}
