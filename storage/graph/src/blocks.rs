@@ -14,6 +14,7 @@ use crate::entry::Grant;
 use crate::error::GraphError;
 use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::kv::{Family, OrderedStore, WriteBatch};
+use crate::read::id_of;
 use crate::rows::closed::closed_element_key;
 use crate::rows::meta::{
     BLOCKS_GIVEN_KEY, block_prefix, integer_value, read_block_key, read_blocks_given, read_integer,
@@ -339,13 +340,6 @@ fn first_unused(
     }
     closed.status()?;
     Ok(unused)
-}
-
-const fn id_of(element: ElementId) -> u64 {
-    match element {
-        ElementId::Node(id) => id.0,
-        ElementId::Relationship(id) => id.0,
-    }
 }
 
 #[cfg(test)]

@@ -301,7 +301,7 @@ pub(crate) const fn place(element: ElementId) -> (Space, u64) {
 }
 
 #[inline]
-fn id_of(element: impl Into<ElementId>) -> u64 {
+pub(crate) fn id_of(element: impl Into<ElementId>) -> u64 {
     place(element.into()).1
 }
 
