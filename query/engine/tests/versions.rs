@@ -509,3 +509,30 @@ fn without_stated_times_what_held_is_what_was_in_force() {
         }
     }
 }
+
+#[test]
+fn a_range_has_every_version_while_commits_and_pages_come() {
+    let world = World::with(ImageOptions {
+        background: true,
+        ..pages_on_demand()
+    });
+    world.rows("CREATE (:A {n: 0})-[:R {n: 0}]->(:B)");
+    std::thread::scope(|scope| {
+        let writer = scope.spawn(|| {
+            for n in 1..400 {
+                world.rows(&format!(
+                    "MATCH (a:A)-[r]->(b) SET a.n = {n} DELETE r CREATE (a)-[:R {{n: {n}}}]->(b)"
+                ));
+            }
+        });
+        let mut is_last = false;
+        while !is_last {
+            is_last = writer.is_finished();
+            let least = world.graph.latest().0;
+            let found = world.rows("FOR SYSTEM_TIME ALL MATCH (a:A)-[r]->() RETURN a.n, r.n");
+            let expected =
+                (0..least.max(found.len() as u64)).map(|n| [n.to_string(), n.to_string()]);
+            assert_eq!(found, Vec::from_iter(expected));
+        }
+    });
+}
