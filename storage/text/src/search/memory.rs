@@ -86,7 +86,9 @@ impl MemoryIndex {
             std::borrow::Cow::Borrowed(text) => Bound::Included(text),
             std::borrow::Cow::Owned(_) => Bound::Unbounded,
         };
-        for (term, postings) in field.terms.range::<str, _>((from, Bound::Unbounded)) {
+        let terms_from = |from: Bound<&str>| field.terms.range::<str, _>((from, Bound::Unbounded));
+        let mut terms = terms_from(from);
+        while let Some((term, postings)) = terms.next() {
             let is_above = range
                 .upper
                 .as_ref()
@@ -94,9 +96,41 @@ impl MemoryIndex {
             if is_above {
                 return;
             }
-            if range.contains(term) && takes(term) == Choice::Take {
-                out.extend(postings.iter().map(|posting| posting.document));
+            match range.contains(term).then(|| takes(term)) {
+                Some(Choice::Take) => out.extend(postings.iter().map(|posting| posting.document)),
+                Some(Choice::Skip) | None => {}
+                Some(Choice::SkipTo(next)) => terms = terms_from(Bound::Included(&next)),
+                Some(Choice::SkipAll) => return,
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Analyzer;
+
+    #[test]
+    fn terms_that_are_skipped_are_not_asked_about() {
+        let (mut index, mut asked, mut found) = (MemoryIndex::default(), String::new(), Vec::new());
+        index.add(
+            7,
+            0,
+            Document::of(Analyzer::named("simple").unwrap(), ["a b c d e f"]),
+        );
+        let mut choices = [
+            Choice::Skip,
+            Choice::SkipTo("d".into()),
+            Choice::Take,
+            Choice::SkipAll,
+        ]
+        .into_iter();
+        let mut takes = |term: &str| {
+            asked.push_str(term);
+            choices.next().unwrap()
+        };
+        index.matching(0, &TermRange::default(), &mut takes, &mut found);
+        assert_eq!((&*asked, &*found), ("abde", &[7][..]));
     }
 }

@@ -78,7 +78,7 @@ impl TermRange {
     }
 }
 
-/// What a search wants of a term. An index need not skip what it is told it may.
+/// What a search wants of a term.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Choice {
     /// Its documents.
