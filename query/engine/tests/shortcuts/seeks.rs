@@ -163,3 +163,32 @@ fn a_pattern_begins_at_the_relationships_of_a_list() {
     assert_eq!(sought.0, scanned.0);
     assert!(!sought.0.is_empty() && sought.1 < 40);
 }
+
+#[test]
+fn a_range_of_time_begins_as_its_edition_has_it() {
+    let runner = Runner::new(&[
+        "CREATE INDEX FOR (a:A) ON (a.k)",
+        "CREATE (:A {k: 1})-[:R]->()",
+    ]);
+    for (test, was_sought) in [
+        ("a.k = 1", true),
+        ("a.k IN [1]", false),
+        ("id(a) = 0", false),
+        ("id(r) = 0", false),
+    ] {
+        let text =
+            format!("FOR SYSTEM_TIME ALL MATCH (a:A)-[r]->() WHERE {test} RETURN collect(a.k)");
+        let is_sought = |edition| {
+            runner
+                .profile_by(edition, &text)
+                .plan
+                .unwrap()
+                .contains(" BY ")
+        };
+        assert_eq!(
+            [Edition::Hubs, Edition::Ranges].map(is_sought),
+            [was_sought, true],
+            "{test}"
+        );
+    }
+}
