@@ -37,7 +37,7 @@ use crate::stored::Stored;
 pub(crate) struct Replica {
     pub store: Arc<dyn OrderedStore>,
     pub machine: Mutex<Machine>,
-    pub catalog: ArcSwap<Catalog>,
+    pub catalog: Arc<ArcSwap<Catalog>>,
     pub blocks: RwLock<Blocks>,
     pub counts: RwLock<HashMap<Statistic, u64>>,
     pub distinct: Mutex<HashMap<(IndexId, usize), (u64, u64)>>,
@@ -66,13 +66,14 @@ impl Replica {
         let format = store.get(Family::Meta, &FORMAT_KEY)?;
         let format = format.map_or(Ok(0), |format| read_format(&format))?;
         let (machine, counts) = Machine::load(store.as_ref())?;
-        let catalog = Catalog::load(store.as_ref())?;
+        let catalog = Arc::new(ArcSwap::from_pointee(Catalog::load(store.as_ref())?));
         let blocks = Blocks::load(store.as_ref())?;
         let applied = machine.applied();
         let writing = Arc::new(AtomicU64::new(applied.version.0));
         let images = Images::new(
             options.images.clone(),
             Arc::clone(&store),
+            Arc::clone(&catalog),
             Arc::clone(&writing),
             applied.version,
         );
@@ -82,7 +83,7 @@ impl Replica {
         }
         let replica = Self {
             machine: Mutex::new(machine),
-            catalog: ArcSwap::from_pointee(catalog),
+            catalog,
             blocks: RwLock::new(blocks),
             counts: RwLock::new(counts),
             distinct: Mutex::default(),

@@ -19,8 +19,8 @@ use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
     CommitError, CommitInfo, Fulltext, Genesis, Graph, GraphError, GraphOptions, GraphRead,
-    IndexSort, Isolation, RuleKind, Sequence, StepBounds, Target, TextIndex, TextSearch,
-    Transaction,
+    ImageOptions, IndexSort, Isolation, RuleKind, Sequence, StepBounds, Target, TextIndex,
+    TextSearch, Transaction,
 };
 use retrograph_text::search::{best, search};
 use retrograph_text::{Analyzer, Query};
@@ -202,6 +202,11 @@ fn graph(segment_rows_min: u32) -> (Arc<Graph>, Names) {
             ..Genesis::default()
         },
         index_builder: Some(Arc::new(|| ())),
+        images: ImageOptions {
+            background: false,
+            delta_rows: 8,
+            ..ImageOptions::default()
+        },
         ..GraphOptions::default()
     };
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
@@ -310,12 +315,15 @@ proptest! {
     fn every_version_is_searched_as_if_its_texts_were_read(
         commits in prop::collection::vec(prop::collection::vec(any_write(), 1..6), 1..16),
         segment_rows_min in prop_oneof![Just(1_u32), Just(64)],
+        has_pages: bool,
     ) {
         let (graph, names) = graph(segment_rows_min);
         let mut elements = BTreeMap::new();
         let mut history: Vec<(Version, Documents, bool)> = Vec::new();
         let mut has_index = true;
+        let build_pages = || if has_pages { graph.build_images().unwrap() };
         for commit in &commits {
+            build_pages();
             let drops = commit.iter().any(|write| matches!(write, Write::DropIndex));
             let creates = commit.iter().any(|write| matches!(write, Write::CreateIndex));
             if drops && has_index {
@@ -349,6 +357,7 @@ proptest! {
             prop_assert!(has_rows(&index, &graph.read_latest()));
         }
         for (version, documents, had_index) in history {
+            build_pages();
             let read = graph.read_at(version).unwrap();
             match had_index || has_index {
                 true => same_everywhere(&read, "texts", &documents),

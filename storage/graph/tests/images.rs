@@ -6,6 +6,7 @@
 #[allow(dead_code, reason = "the other histories use the rest")]
 mod model;
 
+use std::ops::Bound;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -75,6 +76,7 @@ fn step() -> impl Strategy<Value = Step> {
         14 => Just(Step::Commit),
         1 => Just(Step::Rollback),
         2 => (byte(), byte()).prop_map(|(label, key)| Step::CreateIndex { label, key }),
+        2 => byte().prop_map(|shape| Step::CreateRule { shape }),
         1 => Just(Step::DropIndex),
         1 => Just(Step::Crash),
         1 => Just(Step::Flush),
@@ -413,6 +415,10 @@ fn read_everything(read: &GraphRead, people: &[NodeId]) -> usize {
             .unwrap()
             .equivalent(&Value::Int(7))
     );
+    let (cursor, below) = (&mut ScanCursor::default(), Bound::Excluded(&Value::Int(5)));
+    read.seek_range(index.id, Bound::Unbounded, below, cursor, 10, &mut found)
+        .unwrap();
+    assert_eq!(found[1..], people[..5]);
     assert_eq!(read.node(people[7]).unwrap().unwrap().labels(), [label]);
     assert_eq!(read.labels_of(people[7]).unwrap().unwrap(), [label]);
     assert!(read.node_exists(people[7]).unwrap());
@@ -479,6 +485,8 @@ fn warm_reads_do_not_touch_the_store() {
     };
     assert!(asked(&graph.read_latest()) > 0);
     graph.warm().unwrap();
+    // Sorted pages are built only where they were missed.
+    graph.build_images().unwrap();
     read_everything(&graph.read_latest(), &people);
     assert_eq!(asked(&graph.read_latest()), 0);
 
@@ -497,6 +505,8 @@ fn warm_reads_do_not_touch_the_store() {
     // The past is warm after it has been asked for.
     graph.clear_images();
     graph.warm().unwrap();
+    asked(&graph.read_latest());
+    graph.build_images().unwrap();
     assert!(asked(&graph.read_at(indexed).unwrap()) > 0);
     graph.build_images().unwrap();
     // Dated counts are not remembered.

@@ -87,7 +87,7 @@ fn elements_that_the_transaction_changed_are_passed_once() {
         .iter()
         .map(|step| step.store_reads)
         .max();
-    assert!((13_000..26_000).contains(&reads.unwrap()), "{reads:?}");
+    assert!((1..26_000).contains(&reads.unwrap()), "{reads:?}");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::adjacency::AdjacencyPage;
 use super::column::ColumnPage;
 use super::delta::Delta;
-use super::directory::{Absorb, AnyDirectory, Dated, Directory, Page, Room};
+use super::directory::{Absorb, Dated, Directory, Page};
 use super::ends::EndsPage;
 use super::gather::Bounds;
 use super::ids::calm;
@@ -34,7 +34,7 @@ const REST: u32 = 4;
 /// A page that took the place of one in use is followed by so many times as long in which misses get none from where that has gone.
 const PAUSE: u32 = 16;
 
-/// A page of records or of a column may take this part of the memory, within these bounds.
+/// A sorted page, one of records or of a column may take this part of the memory, within these bounds.
 const PAGE_PART: usize = 8;
 const PAGE_BYTES: [usize; 2] = [4 << 20, 256 << 20];
 /// One that was too large is not tried again for so many times as long as it took to find that out.
@@ -62,6 +62,11 @@ impl Shared {
                 .map(none),
             What::Label(label) => self.build_label(label, when, version).map(none),
             What::Index(of) => self.build_index(of, when, version).map(none),
+            What::Sorted(index) => self.build_sorted(index, when, version).map(none),
+            What::Order(index) => {
+                self.order_changes(index);
+                Ok(None)
+            }
             What::Vectors(of) => self.build_vectors(of, when),
             What::Neighbours(index) => Ok(self.grow_neighbours(index)),
         };
@@ -89,8 +94,10 @@ impl Shared {
     /// Whether a page of the present has so many changes that it is better built anew.
     fn has_changed_much(&self, what: What) -> bool {
         let least = self.options.delta_rows;
-        !matches!(what, What::Vectors(_) | What::Neighbours(_))
-            && self.at_slot(what, |of, at| of.has_changed_much(at, least))
+        !matches!(
+            what,
+            What::Order(_) | What::Vectors(_) | What::Neighbours(_)
+        ) && self.at_slot(what, |of, at| of.has_changed_much(at, least))
     }
 
     pub(super) fn scanner(&self) -> Scanner<'_> {
@@ -194,14 +201,7 @@ impl Shared {
         let Some((from, pages)) = scan(&deltas.collect::<Vec<_>>()).inspect_err(abandon)? else {
             let end = Instant::now() + began.elapsed() * TOO_LARGE_REST;
             for (key, directory) in wanted {
-                directory.abandon(at);
-                directory.evict(
-                    at,
-                    &Room {
-                        bytes: 0,
-                        file: &|| None,
-                    },
-                );
+                directory.forget(at);
                 // Of several, it is not known which.
                 if wanted.len() == 1 {
                     self.requests.lock().rest(what(*key), When::Present, end);
@@ -229,13 +229,17 @@ impl Shared {
             return Ok(());
         }
         let began = Instant::now();
-        let Interval { page, from, to } = scan(version, recorded)?;
+        let rest = |times: u32| {
+            let end = Instant::now() + began.elapsed() * times;
+            self.requests.lock().rest(what, When::Interval, end);
+        };
+        let scanned = scan(version, recorded).inspect_err(|_| rest(TOO_LARGE_REST));
+        let Interval { page, from, to } = scanned?;
         let made_way = directory.install_past(at, Dated::new(from, to, true, page));
         if made_way && self.options.background {
             // The history is too long for the pages that there may be: reads of all of it would have the thread
             // build without end, at the cost of those reads.
-            let end = Instant::now() + began.elapsed() * REST;
-            self.requests.lock().rest(what, When::Interval, end);
+            rest(REST);
         }
         Ok(())
     }
@@ -441,8 +445,6 @@ impl Shared {
 
     fn build_index(&self, of: ValuesOf, when: When, version: Version) -> Result<()> {
         let set = of.set();
-        // Before the page begins, so that no commit looks for it in vain.
-        self.index_definitions.lock().insert(of.index, of);
         let (directory, at) = (&self.indexes, of.index.0.into());
         match when {
             When::Present => self.present(directory, at, |delta| self.scanner().index(&set, delta)),
@@ -455,6 +457,40 @@ impl Shared {
             ),
             // A value has few nodes, whose lives are looked at as they are found.
             When::Moment(_) => Ok(()),
+        }
+    }
+
+    fn build_sorted(&self, index: IndexId, when: When, version: Version) -> Result<()> {
+        let Some(set) = self.standing(index).map(|rule| rule.set()) else {
+            return Ok(());
+        };
+        let (what, directory, at) = (What::Sorted(index), &self.sorted, index.0.into());
+        match when {
+            When::Present if self.succeed_within_bounds(directory, at) => {}
+            When::Present => self.present_together(
+                &[((), directory)],
+                at,
+                |()| what,
+                |deltas| {
+                    let built = self.scanner().sorted(&set, Arc::clone(&deltas[0].1))?;
+                    Ok(built.map(|(from, page)| (from, vec![page])))
+                },
+            )?,
+            When::Interval => {
+                self.interval(what, directory, at, version, |version, recorded| {
+                    self.scanner().sorted_interval(&set, version, recorded)
+                })?
+            }
+            // A life is looked at in less time than is spent on what is found.
+            When::Moment(_) => {}
+        }
+        self.order_changes(index);
+        Ok(())
+    }
+
+    fn order_changes(&self, index: IndexId) {
+        if let Some(found) = self.sorted.present(index.0.into()) {
+            found.page.order_changes();
         }
     }
 

@@ -176,6 +176,11 @@ impl<T> Delta<T> {
         self.inner.get()?.chunks[chunk].get()?[at].get()
     }
 
+    /// A change by its number, with its version.
+    pub fn get(&self, number: u32) -> Option<(u64, &T)> {
+        self.entry(number).map(|entry| (entry.version, &entry.item))
+    }
+
     /// All entries, the oldest first.
     fn entries(&self) -> impl Iterator<Item = &Entry<T>> {
         let chunks = self.inner.get().into_iter().flat_map(|inner| &inner.chunks);

@@ -18,7 +18,7 @@ use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, Version}
 use crate::read::place;
 use crate::rows::Key;
 use crate::rows::meta::Statistic;
-use crate::rule::Target;
+use crate::rule::{RuleDefinition, Target};
 use crate::timeline::columns::{column_value, columns_of};
 use crate::value::key::key_of;
 
@@ -33,6 +33,10 @@ impl ApplyObserver for Shared {
         }
         self.relationships(version, changes);
         let indexes = LazyCell::new(|| self.live_indexes());
+        if changes.is_empty() {
+            // It may have dropped one.
+            LazyCell::force(&indexes);
+        }
         let vectors = self.live_vectors();
         for change in changes {
             if let ElementId::Node(id) = change.element {
@@ -41,6 +45,9 @@ impl ApplyObserver for Shared {
             for of in &vectors {
                 self.vector(version, of, change);
             }
+        }
+        for rule in self.live(&self.sorted) {
+            self.rows(version, &rule, changes);
         }
         self.recorded.store(version.0, Ordering::Release);
     }
@@ -55,21 +62,70 @@ impl ApplyObserver for Shared {
 type LiveIndexes = SmallVec<[ValuesOf; 4]>;
 
 impl Shared {
+    /// An index, unless it was dropped.
+    pub(super) fn standing(&self, index: IndexId) -> Option<Arc<RuleDefinition>> {
+        let rule = self.catalog.load().rule(index).cloned();
+        rule.filter(|rule| rule.dropped.is_none())
+    }
+
+    /// The indexes that have a page of the present in a directory, or are getting one. The pages of dropped ones go.
+    fn live<P: Page>(&self, directory: &Directory<P>) -> impl Iterator<Item = Arc<RuleDefinition>> {
+        directory.live().into_iter().filter_map(|at| {
+            let rule = self.standing(IndexId(at as u32));
+            if rule.is_none() {
+                directory.forget(at);
+            }
+            rule
+        })
+    }
+
     fn live_indexes(&self) -> LiveIndexes {
-        let definitions = self.index_definitions.lock();
-        let live = self.indexes.live().into_iter();
-        let mut live: LiveIndexes = live
-            .filter_map(|at| definitions.get(&IndexId(at as u32)).copied())
-            .collect();
+        let live = self
+            .live(&self.indexes)
+            .filter_map(|rule| ValuesOf::new(&rule));
+        let mut live: LiveIndexes = live.collect();
         live.sort_unstable_by_key(|of| of.label);
         live
     }
 
     fn live_vectors(&self) -> SmallVec<[VectorsOf; 2]> {
-        let definitions = self.vector_definitions.lock();
-        let live = self.vectors.live().into_iter();
-        live.filter_map(|at| definitions.get(&IndexId(at as u32)).copied())
+        let live = self.live(&self.vectors);
+        live.filter_map(|rule| self.vector_definitions.lock().get(&rule.id).copied())
             .collect()
+    }
+
+    /// Appends the rows that came or went to the sorted page of an index.
+    fn rows(&self, version: Version, rule: &RuleDefinition, changes: &[Change<'_>]) {
+        let (common, mut changed) = (rule.prefix().len(), Vec::new());
+        for change in changes {
+            let records = [&change.before, &change.after].map(|record| {
+                record
+                    .as_ref()
+                    .filter(|record| rule.is_about_record(record))
+            });
+            match records {
+                [None, None] => continue,
+                [Some(old), Some(new)] if rule.has_same_rows(old, new) == Ok(true) => continue,
+                _ => {}
+            }
+            // What cannot be read here could not have been written a moment ago.
+            let [old, new] = records
+                .map(|record| rule.rows_of_record(change.element, record?).ok())
+                .map(Option::unwrap_or_default);
+            for (rows, others, is_there) in [(&old, &new, false), (&new, &old, true)] {
+                let own = rows.iter().filter(|row| others.binary_search(row).is_err());
+                changed.extend(own.map(|row| (0, (Key::from_slice(&row[common..]), is_there))));
+            }
+        }
+        if !changed.is_empty() {
+            let what = || What::Sorted(rule.id);
+            self.append(&self.sorted, rule.id.0.into(), version, what, || {
+                changed.iter().cloned()
+            });
+            if let Some(found) = self.sorted.present(rule.id.0.into()) {
+                found.page.order_few_changes(changes.len());
+            }
+        }
     }
 
     /// Appends what an element has from now on to the page of a vector index.

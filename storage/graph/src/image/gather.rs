@@ -33,6 +33,14 @@ impl Bounds {
             most: memory / 2,
         }
     }
+
+    /// The same, with no page beyond so many bytes.
+    pub fn at_most(self, bytes: usize) -> Self {
+        Self {
+            most: self.most.min(bytes),
+            ..self
+        }
+    }
 }
 
 /// Rows that were in force within a stretch of versions.

@@ -152,7 +152,7 @@ impl ImageMemory {
 const fn is_dear(what: What) -> bool {
     matches!(
         what,
-        What::Label(_) | What::Index(_) | What::Vectors(_) | What::Neighbours(_)
+        What::Label(_) | What::Index(_) | What::Sorted(_) | What::Vectors(_) | What::Neighbours(_)
     )
 }
 

@@ -10,6 +10,7 @@
 //! | [`ends`] | type, start and end of a block of relationships | scans of relationships, ends |
 //! | [`label`] | the nodes of a label, as runs or a bitmap | label scans and tests |
 //! | [`index`] | nodes by the hash of a value | equality seeks |
+//! | [`sorted`] | the rows of an index in their order | all other seeks, searches of texts |
 //! | [`vector`] | the vectors of an index, and a graph of neighbours | searches for the nearest |
 //! | [`count`] | no page, but numbers | counts of nodes and relationships |
 //!
@@ -50,6 +51,7 @@ mod scan;
 pub(crate) mod scattered;
 mod sets;
 mod sketch;
+pub(crate) mod sorted;
 mod spill;
 mod stages;
 mod strings;
@@ -67,6 +69,7 @@ use arc_swap::ArcSwap;
 use parking_lot::{Condvar, Mutex};
 
 use crate::blocks::{BLOCK_IDS, Space};
+use crate::catalog::Catalog;
 use crate::encoding::DecodeError;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
@@ -89,6 +92,7 @@ pub use memory::ImageMemory;
 use record::RecordPage;
 pub(crate) use requests::Everything;
 use requests::{Requests, Source};
+use sorted::SortedPage;
 use spill::SpillFile;
 use vector::{VectorChange, VectorPage};
 
@@ -149,6 +153,9 @@ enum What {
     Column(Space, KeyId, u64),
     Label(LabelId),
     Index(ValuesOf),
+    Sorted(IndexId),
+    /// The order of the changes of a sorted page.
+    Order(IndexId),
     Vectors(VectorsOf),
     /// More of the graph of neighbours of a page of vectors.
     Neighbours(IndexId),
@@ -247,6 +254,7 @@ type Columns = HashMap<KeyId, Arc<Directory<ColumnPage>>, foldhash::fast::Random
 pub(crate) struct Shared {
     options: ImageOptions,
     store: Arc<dyn OrderedStore>,
+    catalog: Arc<ArcSwap<Catalog>>,
     /// The latest version whose rows have begun to be written.
     writing: Arc<AtomicU64>,
     /// The latest version whose changes are in the deltas.
@@ -259,11 +267,10 @@ pub(crate) struct Shared {
     columns: [ArcSwap<Columns>; 2],
     labels: Directory<LabelPage>,
     indexes: Directory<IndexPage>,
+    sorted: Directory<SortedPage>,
     vectors: Directory<VectorPage>,
     /// What the vector indexes that have pages are on.
     vector_definitions: Mutex<HashMap<IndexId, VectorsOf>>,
-    /// What the indexes that have pages are on.
-    index_definitions: Mutex<HashMap<IndexId, ValuesOf>>,
     counts: Counts,
     spill: Mutex<Option<Arc<SpillFile>>>,
     /// How many pages were built.
@@ -280,12 +287,14 @@ impl Images {
     pub fn new(
         options: ImageOptions,
         store: Arc<dyn OrderedStore>,
+        catalog: Arc<ArcSwap<Catalog>>,
         writing: Arc<AtomicU64>,
         applied: Version,
     ) -> Self {
         let shared = Arc::new(Shared {
             options,
             store,
+            catalog,
             writing,
             recorded: AtomicU64::new(applied.0),
             adjacency: Default::default(),
@@ -294,9 +303,9 @@ impl Images {
             columns: Default::default(),
             labels: Directory::default(),
             indexes: Directory::default(),
+            sorted: Directory::default(),
             vectors: Directory::default(),
             vector_definitions: Mutex::default(),
-            index_definitions: Mutex::default(),
             counts: Counts::default(),
             spill: Mutex::default(),
             built: AtomicU64::new(0),
@@ -470,6 +479,28 @@ impl Images {
             .indexes
             .present(ValuesOf::new(rule)?.index.0.into());
         found.filter(|found| found.covers(version) && rule.covers_from <= version)
+    }
+
+    /// The sorted page of an index, at a version that it covers.
+    pub fn sorted(&self, rule: &RuleDefinition, version: Version) -> Option<Found<SortedPage>> {
+        let at = (rule.covers_from <= version).then_some(rule.id.0.into())?;
+        let found = self.find(&self.shared.sorted, at, version, || What::Sorted(rule.id))?;
+        if !found.page.is_ordered(version.0) {
+            self.shared
+                .request(What::Order(rule.id), When::Present, version);
+            return None;
+        }
+        Some(found)
+    }
+
+    /// That of the present, if it is there and answers a version. It does not count as missed.
+    pub fn built_sorted(
+        &self,
+        rule: &RuleDefinition,
+        version: Version,
+    ) -> Option<Found<SortedPage>> {
+        let found = self.shared.sorted.present(rule.id.0.into());
+        found.filter(|found| found.covers(version) && found.page.is_ordered(version.0))
     }
 
     /// The page of a vector index.

@@ -68,7 +68,7 @@ pub(super) struct Scanner<'a> {
     pub stop: &'a AtomicBool,
     /// For pages of intervals.
     pub bounds: Bounds,
-    /// The records of a block, or its columns, get no page of the present if they take more.
+    /// The records of a block, its columns, or the sorted rows of an index get no page of the present if they take more.
     pub page_bytes_max: usize,
 }
 
@@ -107,7 +107,7 @@ impl Scanner<'_> {
 
     /// Visits current rows; returns from which version on they are what there is. Rows of later
     /// versions, which a bulk batch writes before it begins, are left out.
-    fn current(
+    pub(super) fn current(
         &self,
         family: Family,
         lower: &[u8],
@@ -608,7 +608,7 @@ fn no_ends() -> GraphError {
     GraphError::corrupt("relationship", "it has the record of a node")
 }
 
-fn too_large() -> GraphError {
+pub(super) fn too_large() -> GraphError {
     GraphError::corrupt("image", "a page would pass 4 GiB")
 }
 

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 
 use super::directory::{AnyDirectory, Room, Usage};
 use super::spill::SpillFile;
-use super::{Shared, VectorsOf, What};
+use super::{Shared, ValuesOf, VectorsOf, What};
 use crate::blocks::Space;
 use crate::ids::{Direction, IndexId, LabelId};
 
@@ -27,10 +27,9 @@ impl Shared {
         }
         visit(&self.ends, &|at| Some(What::Ends(at)));
         visit(&self.labels, &|at| Some(What::Label(LabelId(at as u32))));
-        let definitions = self.index_definitions.lock();
-        let definition = |at| definitions.get(&IndexId(at as u32)).copied();
+        let definition = |at| ValuesOf::new(self.catalog.load().rule(IndexId(at as u32))?);
         visit(&self.indexes, &|at| definition(at).map(What::Index));
-        drop(definitions);
+        visit(&self.sorted, &|at| Some(What::Sorted(IndexId(at as u32))));
         visit(&self.vectors, &|at| {
             Some(What::Neighbours(IndexId(at as u32)))
         });
@@ -52,6 +51,7 @@ impl Shared {
             }
             What::Label(label) => ask(&self.labels, label.0.into()),
             What::Index(of) => ask(&self.indexes, of.index.0.into()),
+            What::Sorted(index) | What::Order(index) => ask(&self.sorted, index.0.into()),
             What::Vectors(VectorsOf { index, .. }) | What::Neighbours(index) => {
                 ask(&self.vectors, index.0.into())
             }

@@ -20,11 +20,10 @@ use retrograph_text::search::{
 use retrograph_text::{Analyzer, Document, Query};
 
 use super::{GraphRead, ScanCursor, place};
-use crate::blocks::Space;
 use crate::encoding::record::ElementState;
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{ElementId, LabelId, TypeId};
 use crate::overlay::Seen;
 use crate::rows::rule_prefix;
 use crate::rule::fulltext::{
@@ -75,9 +74,6 @@ pub struct TextSearch<'q> {
     /// At most so many are wanted.
     pub limit: Option<usize>,
 }
-
-/// Looks at a row, behind the number of the index, and says whether to go on.
-type Visit<'v> = dyn FnMut(&[u8]) -> Result<Skipping, GraphError> + 'v;
 
 /// Why a search ended early.
 enum Stop<E> {
@@ -145,11 +141,8 @@ impl GraphRead {
                 Stop::Query(error) => GraphError::Search(error).into(),
                 Stop::Caller(error) => error,
             })?;
-        let is_relationship = index.definition.is_about_relationships();
-        let element = |hit: Hit| match is_relationship {
-            false => (NodeId(hit.document).into(), hit.score),
-            true => (RelationshipId(hit.document).into(), hit.score),
-        };
+        let space = index.definition.space();
+        let element = |hit: Hit| (space.element(hit.document), hit.score);
         Ok(found.into_iter().map(element).collect())
     }
 
@@ -256,10 +249,7 @@ impl<'s, E> Searched<'s, E> {
 
     /// Takes out what the transaction changed and adds what it made of it.
     fn add_own(&mut self, analyzer: &Analyzer) -> Result<(), Stop<E>> {
-        let space = match self.definition.is_about_relationships() {
-            true => Space::Relationships,
-            false => Space::Nodes,
-        };
+        let space = self.definition.space();
         if self.read.is_plain(space) {
             return Ok(());
         }
@@ -349,10 +339,7 @@ impl<'s, E> Searched<'s, E> {
     }
 
     fn element(&self, id: u64) -> ElementId {
-        match self.definition.is_about_relationships() {
-            false => NodeId(id).into(),
-            true => RelationshipId(id).into(),
-        }
+        self.definition.space().element(id)
     }
 
     /// Visits the stored rows of the index between two bounds, asking every so often whether to go on
@@ -361,15 +348,14 @@ impl<'s, E> Searched<'s, E> {
         &mut self,
         (lower, upper): (&[u8], &[u8]),
         kept: &Cell<usize>,
-        visit: &mut Visit<'_>,
+        mut visit: impl FnMut(&[u8]) -> Result<Skipping, GraphError>,
     ) -> Result<(), Stop<E>> {
         if !self.has_rows {
             return Ok(());
         }
         let (mut passed, mut stopped) = (0, None);
-        let (set, read) = (self.definition.set(), self.read);
-        let stored = read.stored();
-        stored.skip_scan_set(&set, lower, Some(upper), |rest| {
+        let (definition, read) = (self.definition, self.read);
+        read.scan_rule(definition, (lower, upper), |rest| {
             passed += 1;
             if passed % ROWS_PER_CHECK == 0
                 && let Err(error) = self.charged(kept.take())
@@ -425,7 +411,7 @@ impl<E> Index for Searched<'_, E> {
         let hidden = std::mem::take(&mut self.hidden);
         let first = out.len();
         let (end, kept) = (behind(&start), Cell::new(0));
-        let read = self.rows((&start, &end), &kept, &mut |rest| {
+        let read = self.rows((&start, &end), &kept, |rest| {
             let posting = posting_of(rest, start.len())?;
             if !hidden.contains(&posting.document) {
                 kept.set(kept.get() + size_of::<Posting>());
@@ -437,7 +423,8 @@ impl<E> Index for Searched<'_, E> {
         read?;
         self.charged(size_of_val(self.own.postings(field, term)))?;
         out.extend_from_slice(self.own.postings(field, term));
-        out[first..].sort_unstable_by_key(|posting| posting.document);
+        // They come in ascending runs, which this sort merges.
+        out[first..].sort_by_key(|posting| posting.document);
         Ok(())
     }
 
@@ -453,7 +440,7 @@ impl<E> Index for Searched<'_, E> {
         let kept = Cell::new(0);
         // What the rows of the last term that was taken start with.
         let mut taken = Vec::new();
-        let read = self.rows((&lower, &upper), &kept, &mut |rest| {
+        let read = self.rows((&lower, &upper), &kept, |rest| {
             let (term, end) = term_of(rest)?;
             let document = posting_of(rest, end)?.document;
             if hidden.contains(&document) {
@@ -484,7 +471,7 @@ impl<E> Index for Searched<'_, E> {
         let (lower, upper) = text_bounds(field as u8);
         let hidden = std::mem::take(&mut self.hidden);
         let kept = Cell::new(0);
-        let read = self.rows((&lower, &upper), &kept, &mut |rest| {
+        let read = self.rows((&lower, &upper), &kept, |rest| {
             let document = crate::rows::read_trailing_node(rest)?.0;
             if !hidden.contains(&document) {
                 kept.set(kept.get() + size_of::<u64>());
@@ -505,12 +492,10 @@ impl<E> Index for Searched<'_, E> {
         // Of a stored element only its texts count, which the index stands for.
         let value = match self.read.see(element)? {
             Seen::Own(state) => state.and_then(|state| state.property(key).cloned()),
-            Seen::AsStored if self.has_rows => {
-                let stored = self.read.stored();
-                stored
-                    .element(element, |record| Ok(record.property(key)?))?
-                    .flatten()
-            }
+            Seen::AsStored if self.has_rows => self
+                .read
+                .record(element, |record| Ok(record.property(key)?))?
+                .flatten(),
             Seen::AsStored => Some(self.read.property(element, key)?),
         };
         let value = value.unwrap_or_default();

@@ -7,7 +7,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::{GraphRead, NextProperty, Result, RowsSought, ScanCursor};
+use super::rules::RowScan;
+use super::{GraphRead, Result, RowsSought, ScanCursor};
 use crate::ids::{ElementId, IndexId, KeyId};
 use crate::rows::{Key, prefix_end};
 use crate::rule::{IndexSort, RuleDefinition, RuleKind};
@@ -94,30 +95,38 @@ impl OrderedSeek {
             let cut = self.next_cut(read)?;
             self.part = cut.clone()..std::mem::replace(&mut self.below.end, cut);
         }
-        let (all, mut cursor) = (
-            RowsSought::Values(&[], NextProperty::Any),
-            ScanCursor::default(),
-        );
-        let rows = read.seek_range_of(
-            &self.rule,
-            &all,
-            (&self.part.start, &self.part.end),
-            &mut cursor,
+        let (mut cursor, mut found, space) = (ScanCursor::default(), Vec::new(), self.rule.space());
+        let scan = RowScan {
+            rule: &self.rule,
+            sought: &RowsSought::ALL,
+            between: (&self.part.start, &self.part.end),
             limit,
-        )?;
+        };
+        read.seek_between(&scan, &mut cursor, |id| space.element(id), &mut found)?;
         read.usable_index(self.rule.id)?;
         self.part.start = if cursor.done {
             self.part.end.clone()
         } else {
             cursor.next_key()
         };
-        rows.iter()
-            .map(|row| Ok(self.rule.element_of(row)?))
-            .collect()
+        Ok(found)
     }
 
-    /// Where the next part begins. The current rows tell, whatever the view: a bad cut costs time only.
+    /// Where the next part begins. Rows of other versions may tell: a bad cut costs time only.
     fn next_cut(&mut self, read: &GraphRead) -> Result<Key> {
+        let mut cut = match read.images().sorted(&self.rule, read.rows) {
+            Some(found) => found
+                .page
+                .near_end((&self.below.start, &self.below.end), self.part_rows),
+            None => self.current_row_near_end(read)?,
+        }
+        .unwrap_or_default();
+        self.part_rows = (self.part_rows * GROWTH).min(PART_ROWS_MAX);
+        cut.truncate(cut.len().saturating_sub(size_of::<u64>()));
+        Ok(cut.max(self.below.start.clone()))
+    }
+
+    fn current_row_near_end(&self, read: &GraphRead) -> Result<Option<Key>> {
         let set = self.rule.set();
         let [lower, upper] = [&self.below.start, &self.below.end].map(|end| set.current_key(end));
         let mut rows = read.replica.store.scan(set.family, &lower, &upper, true)?;
@@ -127,10 +136,8 @@ impl OrderedSeek {
             passed += 1;
         }
         rows.status()?;
-        self.part_rows = (self.part_rows * GROWTH).min(PART_ROWS_MAX);
-        let row = rows.valid().then(|| &rows.key()[set.prefix.len()..]);
-        let values = row.and_then(<[u8]>::split_last_chunk::<8>);
-        let cut = values.map(|(values, _element)| Key::from_slice(values));
-        Ok(cut.unwrap_or_default().max(self.below.start.clone()))
+        Ok(rows
+            .valid()
+            .then(|| Key::from_slice(&rows.key()[set.prefix.len()..])))
     }
 }

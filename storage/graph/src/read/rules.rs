@@ -4,16 +4,18 @@
 //! rows themselves say, so that no record is read. Rows of own writes are merged in as in other
 //! seeks.
 
-use std::ops::Bound;
+use std::ops::{Bound, ControlFlow};
 
 use super::scans::{Batch, ScanCursor};
 use super::seeks::value_range;
 use super::{GraphRead, Result, proceed};
 use crate::encoding::record::ElementState;
 use crate::ids::{ElementId, IndexId};
+use crate::image::sorted::Between;
 use crate::overlay::Seen;
-use crate::rows::{Key, prefix_end};
+use crate::rows::{Key, prefix_end, read_trailing_node};
 use crate::rule::{IndexSort, RuleDefinition, RuleKind};
+use crate::stored::Skipping;
 use crate::value::Value;
 use crate::value::curve::{PointBox, encode_point};
 use crate::value::key::{encode_key, string_prefix_range, text_in_key};
@@ -50,6 +52,9 @@ pub enum RowsSought<'a> {
 type Ranges = Vec<(Key, Key)>;
 
 impl RowsSought<'_> {
+    /// Every row.
+    pub(super) const ALL: Self = Self::Values(&[], NextProperty::Any);
+
     /// The ranges of rows to look at, ascending and disjoint.
     pub(super) fn ranges(&self, rule: &RuleDefinition) -> Ranges {
         let of_prefix = |prefix: &[u8]| (Key::from_slice(prefix), prefix_end(prefix));
@@ -124,6 +129,14 @@ fn all_rows() -> Ranges {
     vec![(Key::new(), Key::from_slice(&[0xff]))]
 }
 
+/// One batch of a seek within one range of rows.
+pub(super) struct RowScan<'a> {
+    pub rule: &'a RuleDefinition,
+    pub sought: &'a RowsSought<'a>,
+    pub between: Between<'a>,
+    pub limit: usize,
+}
+
 impl GraphRead {
     /// Appends at most `limit` elements that have rows as sought under a rule, in the order of rows.
     /// A page may be empty though the cursor is not done.
@@ -142,7 +155,7 @@ impl GraphRead {
             return Ok(());
         }
         let rule = self.usable_index(rule)?;
-        let from = cursor.next_key();
+        let (space, from) = (rule.space(), cursor.next_key());
         let mut left = limit.max(1);
         let mut ranges = sought.ranges(&rule).into_iter().peekable();
         cursor.done = true;
@@ -151,11 +164,15 @@ impl GraphRead {
                 continue;
             }
             let lower = lower.max(from.clone());
-            let found = self.seek_range_of(&rule, sought, (&lower, &upper), cursor, left)?;
-            for row in &found {
-                out.push(rule.element_of(row)?);
-            }
-            left = left.saturating_sub(found.len());
+            let before = out.len();
+            let scan = RowScan {
+                rule: &rule,
+                sought,
+                between: (&lower, &upper),
+                limit: left,
+            };
+            self.seek_between(&scan, cursor, |id| space.element(id), out)?;
+            left = left.saturating_sub(out.len() - before);
             if !cursor.done {
                 break;
             }
@@ -170,16 +187,72 @@ impl GraphRead {
         Ok(())
     }
 
-    /// At most `limit` rows of a range, without what they have in common; moves the cursor behind
-    /// them.
-    pub(super) fn seek_range_of(
+    /// Visits the stored rows of a range of a rule, on its page if there is one.
+    pub(super) fn scan_rule(
         &self,
         rule: &RuleDefinition,
-        sought: &RowsSought<'_>,
-        (lower, upper): (&Key, &Key),
+        (lower, upper): Between<'_>,
+        visit: impl FnMut(&[u8]) -> Result<Skipping>,
+    ) -> Result<()> {
+        match self.images().sorted(rule, self.rows) {
+            Some(found) => found.page.scan((lower, upper), self.rows.0, visit),
+            None => self
+                .stored()
+                .skip_scan_set(&rule.set(), lower, Some(upper), visit),
+        }
+    }
+
+    /// Appends what `make` makes of the ids of a batch, and moves the cursor behind it.
+    pub(super) fn seek_between<T>(
+        &self,
+        scan: &RowScan<'_>,
         cursor: &mut ScanCursor,
-        limit: usize,
+        make: impl Fn(u64) -> T + Copy,
+        out: &mut Vec<T>,
+    ) -> Result<()> {
+        let RowScan {
+            rule,
+            between: (lower, upper),
+            ..
+        } = *scan;
+        let rows = match self.images().sorted(rule, self.rows) {
+            Some(found) if self.is_plain(rule.space()) && !scan.sought.tests_rows() => {
+                let last = found
+                    .page
+                    .elements(scan.between, self.rows.0, scan.limit, make, out);
+                cursor.advance(last.as_deref(), last.is_none());
+                self.note_scan(&rule.set(), lower, Some(upper), cursor);
+                return Ok(());
+            }
+            Some(found) => self.seen_rows(scan, cursor, |visit| {
+                found.page.scan(scan.between, self.rows.0, |row| {
+                    Ok(visit(row)?.map_continue(|()| None))
+                })
+            }),
+            None => self.seen_rows(scan, cursor, |visit| {
+                self.stored()
+                    .scan_set(&rule.set(), lower, Some(upper), visit)
+            }),
+        };
+        for row in rows? {
+            out.push(make(read_trailing_node(&row)?.0));
+        }
+        Ok(())
+    }
+
+    /// The rows of a batch as the view sees them, of which `stored` visits those that are stored. Moves the cursor behind them.
+    pub(super) fn seen_rows(
+        &self,
+        scan: &RowScan<'_>,
+        cursor: &mut ScanCursor,
+        stored: impl FnOnce(&mut dyn FnMut(&[u8]) -> Result<ControlFlow<()>>) -> Result<()>,
     ) -> Result<Vec<Key>> {
+        let RowScan {
+            rule,
+            sought,
+            between: (lower, upper),
+            limit,
+        } = *scan;
         let set = rule.set();
         let has_row = |element: ElementId, row: &[u8], state: &ElementState| {
             let rows = rule.rows_of_state(element, state);
@@ -200,14 +273,16 @@ impl GraphRead {
             if tested == tested_max {
                 stopped = Some(Key::from_slice(rest));
             }
+            if !is_sought(rest) {
+                return Ok(proceed(true));
+            }
             let element = rule.element_of(rest)?;
-            let is_given = is_sought(rest)
-                && self.is_scanned(element, |state| has_row(element, rest, state))?;
+            let is_given = self.is_scanned(element, |state| has_row(element, rest, state))?;
             Ok(proceed(!is_given || base.push(Key::from_slice(rest))))
         };
-        self.stored().scan_set(&set, lower, Some(upper), visit)?;
+        stored(visit)?;
         let end = stopped.as_ref().map(|row| prefix_end(row));
-        let end = end.as_ref().unwrap_or(upper);
+        let end = end.as_deref().unwrap_or(upper);
         let mut extra = Batch::new(limit);
         if let Some(own) = self.written() {
             own.with(|overlay, below| {

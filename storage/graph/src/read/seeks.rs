@@ -3,16 +3,16 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
-use super::scans::{Batch, ScanCursor};
+use super::rules::{RowScan, RowsSought};
+use super::scans::ScanCursor;
 use super::valid::Caught;
-use super::{GraphRead, Result, proceed};
+use super::{GraphRead, Result};
 use crate::blocks::Space;
-use crate::encoding::record::ElementState;
 use crate::error::GraphError;
 use crate::footprint::fact;
 use crate::ids::{IndexId, NodeId};
+use crate::image::sorted::Between;
 use crate::key_list::KeyList;
-use crate::overlay::Seen;
 use crate::rows::{Key, prefix_end, read_trailing_node};
 use crate::rule::RuleDefinition;
 use crate::value::Value;
@@ -20,14 +20,6 @@ use crate::value::key::{encode_key, key_of, string_prefix_range, type_range};
 
 /// So many values are looked up in one short loop, in which the processor waits for the memory of several at once.
 const SOUGHT_TOGETHER: usize = 64;
-
-/// What is looked for in an index.
-struct Sought<'a> {
-    lower: &'a [u8],
-    upper: Option<&'a [u8]>,
-    /// Whether `lower` is a whole value and nothing else is wanted.
-    is_value: bool,
-}
 
 /// The keys of the values between bounds, of the type of a bound if there is one; none if no value
 /// can lie there.
@@ -73,12 +65,7 @@ impl GraphRead {
             _ => None,
         };
         let Some(found) = page else {
-            let sought = Sought {
-                lower: &lower,
-                upper: Some(&prefix_end(&lower)),
-                is_value: true,
-            };
-            return self.seek(index, &sought, cursor, limit, out);
+            return self.seek_value(&definition, &lower, cursor, limit, out);
         };
         if found.is_interval {
             // It may have been built from rows that were being dropped.
@@ -176,12 +163,8 @@ impl GraphRead {
             cursor.done = true;
             return Ok(());
         };
-        let sought = Sought {
-            lower: &lower,
-            upper: upper_key.as_deref(),
-            is_value: false,
-        };
-        self.seek(index, &sought, cursor, limit, out)
+        let upper = upper_key.unwrap_or_else(|| prefix_end(&[]).to_vec());
+        self.seek_nodes(index, (&lower, &upper), cursor, limit, out)
     }
 
     /// Appends at most `limit` nodes whose value in an index is a string that starts with `prefix`.
@@ -194,12 +177,7 @@ impl GraphRead {
         out: &mut Vec<NodeId>,
     ) -> Result<()> {
         let (lower, upper) = string_prefix_range(prefix);
-        let sought = Sought {
-            lower: &lower,
-            upper: Some(&upper),
-            is_value: false,
-        };
-        self.seek(index, &sought, cursor, limit, out)
+        self.seek_nodes(index, (&lower, &upper), cursor, limit, out)
     }
 
     /// A rule whose rows answer for the view.
@@ -223,10 +201,10 @@ impl GraphRead {
         }
     }
 
-    fn seek(
+    fn seek_nodes(
         &self,
         index: IndexId,
-        sought: &Sought<'_>,
+        (lower, upper): Between<'_>,
         cursor: &mut ScanCursor,
         limit: usize,
         out: &mut Vec<NodeId>,
@@ -234,73 +212,62 @@ impl GraphRead {
         if cursor.done {
             return Ok(());
         }
-        let definition = self.index_for(index, sought.is_value)?;
-        let (value, upper) = (sought.lower, sought.upper);
-        let set = definition.set();
-        let lower = cursor
-            .after
-            .as_ref()
-            .map_or_else(|| Key::from_slice(value), |_| cursor.next_key());
-        let mut base = Batch::new(limit);
-        let has_row = |id: NodeId, row: &[u8], state: &ElementState| {
-            let rows = definition.rows_of_state(id.into(), state);
-            rows.iter().any(|found| found[set.prefix.len()..] == *row)
+        let (rule, next, before) = (self.usable_index(index)?, cursor.next_key(), out.len());
+        let scan = RowScan {
+            rule: &rule,
+            sought: &RowsSought::ALL,
+            between: (lower.max(&next), upper),
+            limit,
         };
-        let is_given =
-            |id: NodeId, row: &[u8]| self.is_scanned(id.into(), |state| has_row(id, row, state));
-        let page = match sought.is_value && self.has_all_values(Space::Nodes) {
-            true => self.replica.images.index(&definition, self.rows),
-            false => None,
+        let mut moved = cursor.clone();
+        self.seek_between(&scan, &mut moved, NodeId, out)?;
+        // Dropping an index removes it from the catalog before its rows: if it is still there, what was read was whole.
+        self.usable_index(index)
+            .inspect_err(|_| out.truncate(before))?;
+        *cursor = moved;
+        Ok(())
+    }
+
+    /// As [`seek_equal`](Self::seek_equal), where a page is missing or does not tell all.
+    fn seek_value(
+        &self,
+        rule: &RuleDefinition,
+        value: &[u8],
+        cursor: &mut ScanCursor,
+        limit: usize,
+        out: &mut Vec<NodeId>,
+    ) -> Result<()> {
+        if cursor.done {
+            return Ok(());
+        }
+        let (next, upper) = (cursor.next_key(), prefix_end(value));
+        let lower = value.max(&next);
+        let scan = RowScan {
+            rule,
+            sought: &RowsSought::ALL,
+            between: (lower, &upper),
+            limit,
         };
-        if let Some(found) = page {
-            let mut caught = Caught::default();
-            found.page.find(value, self.rows.0, |id| {
-                let mut rest = Key::from_slice(value);
-                rest.extend_from_slice(&id.0.to_be_bytes());
-                rest < lower || !caught.ok(is_given(id, &rest)) || base.push(rest)
-            });
-            caught.end()?;
-        } else {
-            self.stored().scan_set(&set, &lower, upper, &mut |rest| {
-                let id = read_trailing_node(rest)?;
-                Ok(proceed(
-                    !is_given(id, rest)? || base.push(Key::from_slice(rest)),
-                ))
-            })?;
-        }
-        // Dropping an index removes it from the catalog before its rows: if it is still there, what
-        // was read was whole.
-        self.index_for(index, sought.is_value)?;
-        let mut extra = Batch::new(limit);
-        if let Some(own) = self.written() {
-            let end = upper.map_or_else(|| prefix_end(&set.prefix), |u| set.current_key(u));
-            own.with(|overlay, below| {
-                for row in overlay.values.range(set.current_key(&lower)..end) {
-                    let Ok(id) = read_trailing_node(row) else {
-                        continue;
-                    };
-                    let Seen::Own(state) = overlay.see(id.into(), below) else {
-                        continue;
-                    };
-                    let state = self.own_state(own, state).flatten();
-                    let has_row =
-                        state.is_some_and(|state| has_row(id, &row[set.prefix.len()..], &state));
-                    if has_row && !extra.push(Key::from_slice(&row[set.prefix.len()..])) {
-                        break;
-                    }
-                }
-            });
-        }
-        let mut late = Batch::new(limit);
-        let read = |rest: &[u8]| Ok((read_trailing_node(rest)?.into(), Key::from_slice(rest)));
-        let rows = self.late_rows(&set, (&lower, upper), read, |row, state| {
-            read_trailing_node(row).is_ok_and(|id| has_row(id, row, state))
+        let rows = self.seen_rows(&scan, cursor, |visit| {
+            if !self.has_all_values(Space::Nodes) {
+                self.scan_rule(rule, scan.between, |row| {
+                    Ok(visit(row)?.map_continue(|()| None))
+                })?;
+            } else if let Some(found) = self.images().index(rule, self.rows) {
+                let mut caught = Caught::default();
+                found.page.find(value, self.rows.0, |id| {
+                    let mut row = Key::from_slice(value);
+                    row.extend_from_slice(&id.0.to_be_bytes());
+                    row[..] < *lower || caught.ok(visit(&row).map(|flow| flow.is_continue()))
+                });
+                caught.end()?;
+            } else {
+                self.stored()
+                    .scan_set(&rule.set(), lower, Some(&upper), visit)?;
+            }
+            // As above.
+            self.index_for(rule.id, true).map(drop)
         })?;
-        // All of them, of which the batch takes the least.
-        let _ = rows.into_iter().all(|row| late.push(row));
-        let (rows, done) = base.merged(extra).merged(late).end();
-        cursor.advance(rows.last().map(Key::as_slice), done);
-        self.note_scan(&set, &lower, upper, cursor);
         for row in &rows {
             out.push(read_trailing_node(row)?);
         }

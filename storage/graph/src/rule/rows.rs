@@ -17,9 +17,10 @@
 use smallvec::SmallVec;
 
 use super::{IndexSort, RuleDefinition, RuleKind, Target};
+use crate::blocks::Space;
 use crate::encoding::DecodeError;
 use crate::encoding::record::{ElementState, RecordRef};
-use crate::ids::{ElementId, KeyId, RelationshipId};
+use crate::ids::{ElementId, KeyId};
 use crate::kv::Family;
 use crate::rows::Key;
 use crate::rows::closed::SetRange;
@@ -141,13 +142,7 @@ impl RuleDefinition {
         old: &RecordRef<'_>,
         new: &RecordRef<'_>,
     ) -> Result<bool, DecodeError> {
-        let is_about = |record: &RecordRef<'_>| match record.ends() {
-            Some((type_id, ..)) => self.targets.contains(&Target::Type(type_id)),
-            None => record
-                .labels()
-                .any(|label| self.targets.contains(&Target::Label(label))),
-        };
-        if is_about(old) != is_about(new) {
+        if self.is_about_record(old) != self.is_about_record(new) {
             return Ok(false);
         }
         for key in self.keys.iter().chain([&TIMELINE_KEY]) {
@@ -158,13 +153,28 @@ impl RuleDefinition {
         Ok(true)
     }
 
+    /// Whether its elements are nodes or relationships.
+    pub(crate) fn space(&self) -> Space {
+        match self.is_about_relationships() {
+            true => Space::Relationships,
+            false => Space::Nodes,
+        }
+    }
+
     /// The element at the end of one of its rows.
     pub(crate) fn element_of(&self, row: &[u8]) -> Result<ElementId, DecodeError> {
         let id = crate::rows::read_trailing_node(row)?;
-        Ok(match self.is_about_relationships() {
-            false => id.into(),
-            true => RelationshipId(id.0).into(),
-        })
+        Ok(self.space().element(id.0))
+    }
+
+    /// Whether an element as recorded is one that the rule is about.
+    pub(crate) fn is_about_record(&self, record: &RecordRef<'_>) -> bool {
+        match record.ends() {
+            Some((type_id, ..)) => self.targets.contains(&Target::Type(type_id)),
+            None => record
+                .labels()
+                .any(|label| self.targets.contains(&Target::Label(label))),
+        }
     }
 
     /// Whether an element in this state is one that the rule is about.

@@ -169,14 +169,19 @@ impl Replica {
             Some(found) => found.page.find(values, version.0, |node| look(node.into())),
             None => {
                 let end = prefix_end(start);
-                let end = Some(&end[set.prefix.len()..]);
-                self.stored(version)
-                    .scan_set(&set, values, end, &mut |rest| {
-                        Ok(match look(rule.element_of(rest)?) {
-                            true => ControlFlow::Continue(()),
-                            false => ControlFlow::Break(()),
-                        })
-                    })?;
+                let end = &end[set.prefix.len()..];
+                let visit = |row: &[u8]| {
+                    Ok(match look(rule.element_of(row)?) {
+                        true => ControlFlow::Continue(None),
+                        false => ControlFlow::Break(()),
+                    })
+                };
+                match self.images.built_sorted(rule, version) {
+                    Some(found) => found.page.scan((values, end), version.0, visit)?,
+                    None => self
+                        .stored(version)
+                        .skip_scan_set(&set, values, Some(end), visit)?,
+                }
             }
         }
         Ok(having)

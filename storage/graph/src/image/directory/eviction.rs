@@ -108,6 +108,18 @@ pub(in crate::image) trait AnyDirectory {
 }
 
 impl<P: Page> Directory<P> {
+    /// Drops the pages of a slot, and one that is being built.
+    pub fn forget(&self, at: u64) {
+        self.abandon(at);
+        self.evict(
+            at,
+            &Room {
+                bytes: 0,
+                file: &|| None,
+            },
+        );
+    }
+
     /// The page of the present that is in the file, if it answers a version.
     pub fn spilled(&self, at: u64, version: Version) -> Option<Arc<Spilled<P>>> {
         let spilled = self.known_slot(at)?.spilled.load_full();
