@@ -6,7 +6,7 @@
 
 use std::ops::Bound;
 
-use retrograph_graph::ids::ElementId;
+use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphError, IndexSort, NextProperty, PointBox, RowsSought, ScanCursor};
 
@@ -353,15 +353,22 @@ pub(super) fn add_found(
     row: u32,
     context: &Context<'_>,
 ) -> Result<(), QueryError> {
-    for element in elements {
-        match *element {
-            ElementId::Node(node) => expander.add_node(row, node),
-            ElementId::Relationship(id) => {
-                if let Some((_, start, end)) = context.read().ends(id)? {
-                    expander.add_relationship(row, id, [start, end], found.is_directed());
-                }
-            }
-        }
+    let numbers = elements.iter().map(|element| match *element {
+        ElementId::Node(NodeId(id)) | ElementId::Relationship(RelationshipId(id)) => id,
+    });
+    let Found::Relationship(slots) = found else {
+        numbers.for_each(|id| expander.add_node(row, NodeId(id)));
+        return Ok(());
+    };
+    let (ids, is_directed) = (numbers.map(RelationshipId), found.is_directed());
+    let needs_ends = !is_directed
+        || [slots.start, slots.end]
+            .iter()
+            .any(|end| expander.live().contains(end));
+    let mut add = |id, ends| expander.add_relationship(row, id, ends, is_directed);
+    match needs_ends {
+        true => context.read().visit_ends(ids, add)?,
+        false => ids.for_each(|id| add(id, [NodeId(0); 2])),
     }
     Ok(())
 }

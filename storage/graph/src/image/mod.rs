@@ -434,6 +434,11 @@ impl Images {
         self.pages(&self.shared.adjacency[direction as usize], version)
     }
 
+    /// Those with the ends of relationships.
+    pub fn ends_pages(&self, version: Version) -> Pages<EndsPage> {
+        self.pages(&self.shared.ends, version)
+    }
+
     /// Those with a property, for a batch of elements.
     #[inline]
     pub fn column_pages(&self, space: Space, key: KeyId, version: Version) -> Pages<ColumnPage> {

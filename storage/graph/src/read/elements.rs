@@ -375,6 +375,33 @@ impl GraphRead {
         Ok(())
     }
 
+    /// Visits those of some relationships that exist, with their start and end.
+    pub fn visit_ends(
+        &self,
+        ids: impl Iterator<Item = RelationshipId>,
+        mut visit: impl FnMut(RelationshipId, [NodeId; 2]),
+    ) -> Result<()> {
+        let pages = self
+            .is_plain(Space::Relationships)
+            .then(|| self.images().ends_pages(self.rows));
+        for id in ids {
+            let ends = match pages
+                .as_ref()
+                .and_then(|pages| pages.listed(id.0 / BLOCK_IDS))
+            {
+                Some(page) => {
+                    self.note_record(id.into());
+                    page.get(id.0 % BLOCK_IDS, self.rows.0)
+                }
+                None => self.ends(id)?,
+            };
+            if let Some((_, start, end)) = ends {
+                visit(id, [start, end]);
+            }
+        }
+        Ok(())
+    }
+
     /// Type, start and end of a relationship; `None` if it does not exist.
     pub fn ends(&self, id: RelationshipId) -> Result<Option<(TypeId, NodeId, NodeId)>> {
         match self.see(id.into())? {
