@@ -24,14 +24,12 @@ pub enum Orientation {
     Both,
 }
 
-/// A graph as compressed sparse rows: 4 bytes a node, 8 a neighbour, 8 more with weights.
+/// A graph as compressed sparse rows: 4 bytes a node, 4 a neighbour, 8 more with weights.
 #[derive(Clone, Debug, Default)]
 pub struct Graph {
     /// For each node where its neighbours begin, and one more.
     first: Vec<u32>,
     neighbours: Vec<u32>,
-    /// By neighbour, the relationship by its place in the list the graph was built from.
-    edges: Vec<u32>,
     /// By neighbour; empty if all weigh 1.
     weights: Vec<f64>,
 }
@@ -44,7 +42,7 @@ impl Graph {
             Orientation::Both => 2 * edges,
             _ => edges,
         };
-        4 * (nodes + 1) + neighbours * if weighted { 16 } else { 8 }
+        4 * (nodes + 1) + neighbours * if weighted { 12 } else { 4 }
     }
 
     /// A graph of `nodes` nodes; the neighbours of each stand in the order of the edges. Without
@@ -84,19 +82,17 @@ impl Graph {
         let mut graph = Self {
             first,
             neighbours: vec![0; total],
-            edges: vec![0; total],
             weights: if weighted {
                 vec![0.0; total]
             } else {
                 Vec::new()
             },
         };
-        for (number, edge) in (0u32..).zip(edges) {
+        for edge in edges {
             for (from, to) in ways(edge).into_iter().flatten() {
                 let place = next[from as usize] as usize;
                 next[from as usize] += 1;
                 graph.neighbours[place] = to;
-                graph.edges[place] = number;
                 if weighted {
                     graph.weights[place] = edge.weight;
                 }
@@ -135,12 +131,6 @@ impl Graph {
         self.neighbours[place]
     }
 
-    /// The relationship at a place, by its place in the list the graph was built from.
-    #[must_use]
-    pub fn edge(&self, place: usize) -> u32 {
-        self.edges[place]
-    }
-
     /// The weight at a place.
     #[must_use]
     pub fn weight(&self, place: usize) -> f64 {
@@ -150,11 +140,11 @@ impl Graph {
     /// The bytes it takes.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        4 * (self.first.len() + self.neighbours.len() + self.edges.len()) + 8 * self.weights.len()
+        4 * (self.first.len() + self.neighbours.len()) + 8 * self.weights.len()
     }
 
     /// The same graph with each neighbour once, in ascending order, no node its own neighbour, and no
-    /// weights. Relationships lose their places.
+    /// weights.
     ///
     /// # Errors
     ///
@@ -199,10 +189,6 @@ mod tests {
         assert_eq!(along.neighbours(0), [1, 1]);
         assert_eq!(along.neighbours(1), [1]);
         assert_eq!(along.neighbours(2), [0]);
-        assert_eq!(
-            along.places(0).map(|at| along.edge(at)).collect::<Vec<_>>(),
-            [1, 2]
-        );
         assert_eq!(along.weight(along.places(2).start), 2.0);
         let against = Graph::new(3, &edges, Orientation::Against, false).expect("a graph");
         assert_eq!(against.neighbours(1), [0, 0, 1]);

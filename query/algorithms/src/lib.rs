@@ -12,11 +12,11 @@
 //! | [`betweenness`] | betweenness centrality |
 //! | [`community`] | Louvain, label propagation |
 //! | [`cohesion`] | triangles, k-core |
-//! | [`shortest`] | Dijkstra, A*, k shortest paths |
+//! | [`shortest`] | Dijkstra, A*, k shortest paths, which copy only what they come to |
 //!
 //! Invariants: a result is a function of the graph, the options and the seed alone. Loops report their work
 //! to a [`Watch`], which may end them; memory that grows with the graph is announced to it before it is
-//! taken. Weights are finite and not negative: the caller sees to it.
+//! taken, by searches for paths as they take it. Weights are finite and not negative: the caller sees to it.
 
 pub mod betweenness;
 pub mod cohesion;

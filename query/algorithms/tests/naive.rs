@@ -10,7 +10,6 @@ use retrograph_algorithms::cohesion::{clustering, cores, triangles};
 use retrograph_algorithms::community::{self, label_propagation, louvain, modularity};
 use retrograph_algorithms::components::{strong, weak};
 use retrograph_algorithms::rank::{self, page_rank};
-use retrograph_algorithms::shortest::{Path, a_star, dijkstra, k_shortest};
 use retrograph_algorithms::{Edge, Graph, Orientation, Unwatched, Watch};
 
 fn ok<T>(result: Result<T, std::convert::Infallible>) -> T {
@@ -61,60 +60,6 @@ fn reach(graph: &Graph, start: u32) -> BTreeSet<u32> {
         );
     }
     seen
-}
-
-fn bellman_ford(graph: &Graph, start: u32) -> Vec<f64> {
-    let mut distance = vec![f64::INFINITY; graph.nodes() as usize];
-    distance[start as usize] = 0.0;
-    for _ in 0..graph.nodes() {
-        for node in 0..graph.nodes() {
-            for place in graph.places(node) {
-                let reached = distance[node as usize] + graph.weight(place);
-                let other = &mut distance[graph.neighbour(place) as usize];
-                *other = other.min(reached);
-            }
-        }
-    }
-    distance
-}
-
-/// All paths between two nodes that pass no node twice.
-fn simple_paths(graph: &Graph, start: u32, end: u32) -> Vec<Path> {
-    fn walk(
-        graph: &Graph,
-        node: u32,
-        end: u32,
-        path: &mut Path,
-        seen: &mut Vec<u32>,
-        all: &mut Vec<Path>,
-    ) {
-        if node == end {
-            all.push(path.clone());
-            return;
-        }
-        for place in graph.places(node) {
-            let other = graph.neighbour(place);
-            if seen.contains(&other) {
-                continue;
-            }
-            let before = path.weight;
-            path.places.push(place);
-            path.weight += graph.weight(place);
-            seen.push(other);
-            walk(graph, other, end, path, seen, all);
-            seen.pop();
-            path.places.pop();
-            path.weight = before;
-        }
-    }
-    let mut path = Path {
-        start,
-        places: Vec::new(),
-        weight: 0.0,
-    };
-    let mut all = Vec::new();
-    walk(graph, start, end, &mut path, &mut vec![start], &mut all);
-    all
 }
 
 /// Power iteration with the full matrix.
@@ -292,57 +237,6 @@ proptest! {
             let wanted: BTreeSet<u32> = (0..nodes).filter(|node| found[*node as usize] >= k).collect();
             prop_assert_eq!(left, wanted);
         }
-    }
-
-    #[test]
-    fn dijkstra_is_bellman_ford((nodes, edges) in some_graph(), end in 0u32..12) {
-        for orientation in [Orientation::Along, Orientation::Against, Orientation::Both] {
-            let graph = graph(nodes, &edges, orientation);
-            let tree = ok(dijkstra(&graph, 0, None, &mut Unwatched));
-            let wanted = bellman_ford(&graph, 0);
-            prop_assert_eq!(&tree.distance, &wanted);
-            for end in 0..nodes {
-                let path = tree.path_to(end);
-                prop_assert_eq!(path.is_some(), wanted[end as usize].is_finite());
-                if let Some(path) = path {
-                    let mut node = 0;
-                    let mut sum = 0.0;
-                    for place in &path.places {
-                        prop_assert!(graph.places(node).contains(place));
-                        node = graph.neighbour(*place);
-                        sum += graph.weight(*place);
-                    }
-                    prop_assert_eq!((node, sum), (end, path.weight));
-                }
-            }
-            // Any estimate that is not too great, consistent or not.
-            let end = end % nodes;
-            let back = match orientation {
-                Orientation::Along => Orientation::Against,
-                Orientation::Against => Orientation::Along,
-                Orientation::Both => Orientation::Both,
-            };
-            let exact = bellman_ford(&Graph::new(nodes, &edges, back, true).unwrap(), end);
-            let estimate = |node: u32| if node.is_multiple_of(2) { exact[node as usize].min(1e9) } else { 0.0 };
-            let found = ok(a_star(&graph, 0, end, &estimate, &mut Unwatched));
-            prop_assert_eq!(found.map(|path| path.weight), Some(wanted[end as usize]).filter(|w| w.is_finite()));
-        }
-    }
-
-    #[test]
-    fn yen_finds_the_shortest_simple_paths((nodes, edges) in some_graph(), end in 0u32..12, count in 1usize..6) {
-        let end = end % nodes;
-        let small = &edges[..edges.len().min(14)];
-        let graph = graph(nodes, small, Orientation::Along);
-        let mut wanted: Vec<f64> = simple_paths(&graph, 0, end).iter().map(|path| path.weight).collect();
-        wanted.sort_by(f64::total_cmp);
-        wanted.truncate(count);
-        let found = ok(k_shortest(&graph, 0, end, count, &mut Unwatched));
-        prop_assert_eq!(found.iter().map(|path| path.weight).collect::<Vec<_>>(), wanted);
-        let different: BTreeSet<&Vec<usize>> = found.iter().map(|path| &path.places).collect();
-        prop_assert_eq!(different.len(), found.len());
-        let all = simple_paths(&graph, 0, end);
-        prop_assert!(found.iter().all(|path| all.iter().any(|known| known.places == path.places)));
     }
 
     #[test]
@@ -560,8 +454,6 @@ fn a_watch_ends_every_algorithm() {
             label_propagation(&graph, 10, 0, watch).err(),
             cores(&graph, watch).err(),
             triangles(&graph, watch).err(),
-            dijkstra(&graph, 0, None, watch).err(),
-            k_shortest(&graph, 0, 500, 3, watch).err(),
             graph.simple(watch).err(),
         ]
     };

@@ -1,12 +1,16 @@
 //! Graph algorithms as procedures: `CALL algo.pageRank({labels: 'Person'}) YIELD node, score`.
 //!
 //! A procedure copies the part of its view that the settings name into a compact graph, runs an algorithm
-//! of `retrograph-algorithms` over it, and yields its rows one by one as they are wanted. Because it reads
+//! of `retrograph-algorithms` over it, and yields its rows one by one as they are wanted; one for [`paths`] copies only what it comes to. Because it reads
 //! the view that the query reads, AS OF gives the answer of the past. `docs/reference/algorithms.md`
 //! describes each of them.
 
+mod guard;
+mod part;
+mod paths;
 mod projection;
 mod settings;
+mod steps;
 
 use std::sync::Arc;
 
@@ -16,19 +20,14 @@ use retrograph_algorithms::cohesion::{clustering, cores, triangles};
 use retrograph_algorithms::community::{self, label_propagation, louvain};
 use retrograph_algorithms::components::{strong, weak};
 use retrograph_algorithms::rank::{self, page_rank};
-use retrograph_algorithms::shortest::{Path, a_star, dijkstra, k_shortest};
-use retrograph_graph::column::Column;
-use retrograph_graph::value::{Path as PathValue, Value};
+use retrograph_graph::value::Value;
 
-use self::projection::{Guard, Keep, Projection};
+use self::guard::Guard;
+use self::projection::Projection;
 use self::settings::Settings;
 use super::{CallContext, Procedure, Rows, wrong_type};
-use crate::base::error::{QueryError, RuntimeError};
+use crate::base::error::QueryError;
 use crate::base::types::Type;
-
-/// The radius of the sphere that distances are estimated on, in metres: the least of the Earth's, so that
-/// an estimate is never too great.
-const EARTH_RADIUS_M: f64 = 6_356_752.0;
 
 /// What computes the rows of an algorithm.
 type Body = fn(&CallContext<'_>, &[Value]) -> Result<Rows, QueryError>;
@@ -49,7 +48,7 @@ pub(super) fn procedures() -> Vec<Procedure> {
             &[node.clone(), component.clone()],
             |context, arguments| {
                 let of = Run::new("algo.wcc", context, arguments.first(), &["labels", "types"])?;
-                let (projection, mut guard) = of.project(Orientation::Along, Keep::Structure)?;
+                let (projection, mut guard) = of.project(Orientation::Along)?;
                 let found = weak(&projection.graph, &mut guard)?;
                 Ok(numbered(projection, found))
             },
@@ -61,7 +60,7 @@ pub(super) fn procedures() -> Vec<Procedure> {
             &[node.clone(), component],
             |context, arguments| {
                 let of = Run::new("algo.scc", context, arguments.first(), &["labels", "types"])?;
-                let (projection, mut guard) = of.project(Orientation::Along, Keep::Structure)?;
+                let (projection, mut guard) = of.project(Orientation::Along)?;
                 let found = strong(&projection.graph, &mut guard)?;
                 Ok(numbered(projection, found))
             },
@@ -99,7 +98,7 @@ pub(super) fn procedures() -> Vec<Procedure> {
                     resolution: of.settings.number("resolution", 1.0, (0.0, f64::MAX))?,
                     seed: of.settings.seed()?,
                 };
-                let (projection, mut guard) = of.project(Orientation::Both, Keep::Structure)?;
+                let (projection, mut guard) = of.project(Orientation::Both)?;
                 let found = louvain(&projection.graph, options, &mut guard)?;
                 Ok(numbered(projection, found))
             },
@@ -121,7 +120,7 @@ pub(super) fn procedures() -> Vec<Procedure> {
                 let of = Run::new("algo.labelPropagation", context, arguments.first(), &known)?;
                 let iterations = of.settings.count("iterations", 100, 1)?;
                 let seed = of.settings.seed()?;
-                let (projection, mut guard) = of.project(Orientation::Both, Keep::Structure)?;
+                let (projection, mut guard) = of.project(Orientation::Both)?;
                 let found = label_propagation(&projection.graph, iterations, seed, &mut guard)?;
                 Ok(numbered(projection, found))
             },
@@ -138,7 +137,7 @@ pub(super) fn procedures() -> Vec<Procedure> {
                     arguments.first(),
                     &["labels", "types"],
                 )?;
-                let (projection, mut guard) = of.project(Orientation::Both, Keep::Structure)?;
+                let (projection, mut guard) = of.project(Orientation::Both)?;
                 let simple = projection.graph.simple(&mut guard)?;
                 let found = cores(&simple, &mut guard)?;
                 Ok(numbered(projection, found))
@@ -160,33 +159,21 @@ pub(super) fn procedures() -> Vec<Procedure> {
             "The weight of the shortest path from a node to each that it reaches (Dijkstra).",
             &[("source", Type::Node)],
             &[node, weight.clone()],
-            distances,
+            paths::distances,
         ),
         algorithm(
             "algo.dijkstra",
             "The path of least weight between two nodes.",
             &[("source", Type::Node), ("target", Type::Node)],
             &[path.clone(), weight.clone()],
-            |context, arguments| {
-                let of = Run::new("algo.dijkstra", context, arguments.get(2), &WEIGHTED)?;
-                let (projection, mut guard) = of.walk()?;
-                let Some((start, end)) = of.ends(&projection, arguments)? else {
-                    return Ok(paths(projection, Vec::new(), false));
-                };
-                let tree = dijkstra(&projection.graph, start, Some(end), &mut guard)?;
-                Ok(paths(
-                    projection,
-                    tree.path_to(end).into_iter().collect(),
-                    false,
-                ))
-            },
+            paths::lightest,
         ),
         algorithm(
             "algo.aStar",
             "The path of least weight between two nodes, led by their coordinates.",
             &[("source", Type::Node), ("target", Type::Node)],
             &[path.clone(), weight.clone()],
-            led_path,
+            paths::led,
         ),
         algorithm(
             "algo.kShortestPaths",
@@ -197,30 +184,10 @@ pub(super) fn procedures() -> Vec<Procedure> {
                 ("k", Type::Integer),
             ],
             &[("index", Type::Integer), path, weight],
-            |context, arguments| {
-                let of = Run::new("algo.kShortestPaths", context, arguments.get(3), &WEIGHTED)?;
-                let count = match arguments.get(2) {
-                    Some(Value::Int(count)) if *count > 0 => {
-                        usize::try_from(*count).unwrap_or(usize::MAX)
-                    }
-                    other => {
-                        let other = other.cloned().unwrap_or_default();
-                        return Err(of.settings.wrong("k", "a whole number from 1", &other));
-                    }
-                };
-                let (projection, mut guard) = of.walk()?;
-                let Some((start, end)) = of.ends(&projection, arguments)? else {
-                    return Ok(paths(projection, Vec::new(), true));
-                };
-                let found = k_shortest(&projection.graph, start, end, count, &mut guard)?;
-                Ok(paths(projection, found, true))
-            },
+            paths::several,
         ),
     ]
 }
-
-/// The settings of walks by weight.
-const WEIGHTED: [&str; 5] = ["labels", "types", "weight", "defaultWeight", "direction"];
 
 /// A procedure with some parameters of its own and the settings behind them.
 fn algorithm(
@@ -269,20 +236,10 @@ impl<'r, 'c> Run<'r, 'c> {
         Ok(Self { context, settings })
     }
 
-    fn project(
-        &self,
-        orientation: Orientation,
-        keep: Keep,
-    ) -> Result<(Projection, Guard<'c>), QueryError> {
+    fn project(&self, orientation: Orientation) -> Result<(Projection, Guard<'c>), QueryError> {
         let mut guard = Guard::new(self.context);
-        let projection =
-            Projection::new(self.context, &self.settings, orientation, keep, &mut guard)?;
+        let projection = Projection::new(self.context, &self.settings, orientation, &mut guard)?;
         Ok((projection, guard))
-    }
-
-    /// Projects for walks, in the direction of the settings.
-    fn walk(&self) -> Result<(Projection, Guard<'c>), QueryError> {
-        self.project(self.direction()?, Keep::Relationships)
     }
 
     fn direction(&self) -> Result<Orientation, QueryError> {
@@ -298,23 +255,6 @@ impl<'r, 'c> Run<'r, 'c> {
                 }
             },
         }
-    }
-
-    /// Source and target; none if either is null.
-    fn ends(
-        &self,
-        projection: &Projection,
-        arguments: &[Value],
-    ) -> Result<Option<(u32, u32)>, QueryError> {
-        let [source, target, ..] = arguments else {
-            return Ok(None);
-        };
-        if source.is_null() || target.is_null() {
-            return Ok(None);
-        }
-        let start = projection.number(&self.settings, "source", source)?;
-        let end = projection.number(&self.settings, "target", target)?;
-        Ok(Some((start, end)))
     }
 }
 
@@ -337,7 +277,7 @@ fn ranks(context: &CallContext<'_>, arguments: &[Value]) -> Result<Rows, QueryEr
         tolerance: of.settings.number("tolerance", 1e-9, (0.0, 1.0))?,
         sources: Vec::new(),
     };
-    let (projection, mut guard) = of.project(of.direction()?, Keep::Structure)?;
+    let (projection, mut guard) = of.project(of.direction()?)?;
     match of.settings.get("sources") {
         None => {}
         Some(Value::List(sources)) if !sources.is_empty() => {
@@ -369,7 +309,7 @@ fn betweennesses(context: &CallContext<'_>, arguments: &[Value]) -> Result<Rows,
         seed: of.settings.seed()?,
         is_undirected: orientation == Orientation::Both,
     };
-    let (projection, mut guard) = of.project(orientation, Keep::Structure)?;
+    let (projection, mut guard) = of.project(orientation)?;
     let simple = projection.graph.simple(&mut guard)?;
     let found = betweenness(&simple, options, &mut guard)?;
     Ok(scored(projection, found))
@@ -382,7 +322,7 @@ fn corners(context: &CallContext<'_>, arguments: &[Value]) -> Result<Rows, Query
         arguments.first(),
         &["labels", "types"],
     )?;
-    let (projection, mut guard) = of.project(Orientation::Both, Keep::Structure)?;
+    let (projection, mut guard) = of.project(Orientation::Both)?;
     let simple = projection.graph.simple(&mut guard)?;
     let found = triangles(&simple, &mut guard)?;
     let bytes = projection.bytes() + simple.bytes() + found.len() * 8;
@@ -398,108 +338,6 @@ fn corners(context: &CallContext<'_>, arguments: &[Value]) -> Result<Rows, Query
             Value::Float(clustering(count, degree)),
         ])
     }))
-}
-
-fn distances(context: &CallContext<'_>, arguments: &[Value]) -> Result<Rows, QueryError> {
-    let of = Run::new("algo.distances", context, arguments.get(1), &WEIGHTED)?;
-    let (projection, mut guard) = of.project(of.direction()?, Keep::Structure)?;
-    let found = match arguments.first() {
-        None | Some(Value::Null) => Vec::new(),
-        Some(source) => {
-            let start = projection.number(&of.settings, "source", source)?;
-            dijkstra(&projection.graph, start, None, &mut guard)?.distance
-        }
-    };
-    let bytes = projection.bytes() + found.len() * 8;
-    let mut reached = (0u32..)
-        .zip(found)
-        .filter(|(_, distance)| distance.is_finite());
-    Ok(Rows::found(bytes, move || {
-        let (node, distance) = reached.next()?;
-        Some(vec![projection.node(node), Value::Float(distance)])
-    }))
-}
-
-fn led_path(context: &CallContext<'_>, arguments: &[Value]) -> Result<Rows, QueryError> {
-    let known = [
-        "labels",
-        "types",
-        "weight",
-        "defaultWeight",
-        "direction",
-        "latitude",
-        "longitude",
-        "x",
-        "y",
-    ];
-    let of = Run::new("algo.aStar", context, arguments.get(2), &known)?;
-    let geographic = (
-        of.settings.name("latitude")?,
-        of.settings.name("longitude")?,
-    );
-    let plane = (of.settings.name("x")?, of.settings.name("y")?);
-    let (keys, is_geographic) = match (geographic, plane) {
-        ((Some(latitude), Some(longitude)), (None, None)) => ([latitude, longitude], true),
-        ((None, None), (Some(x), Some(y))) => ([x, y], false),
-        _ => {
-            return Err(RuntimeError::argument(
-                "algo.aStar() takes the names of the properties with coordinates: `latitude` and \
-                 `longitude` in degrees for weights in metres, or `x` and `y`",
-            )
-            .into());
-        }
-    };
-    let (projection, mut guard) = of.walk()?;
-    let Some((start, end)) = of.ends(&projection, arguments)? else {
-        return Ok(paths(projection, Vec::new(), false));
-    };
-    let places = coordinates(context, &projection, keys)?;
-    let goal = places[end as usize];
-    let estimate = |node: u32| match (places[node as usize], goal) {
-        (Some(from), Some(to)) if is_geographic => arc_m(from, to),
-        (Some((x, y)), Some((goal_x, goal_y))) => (x - goal_x).hypot(y - goal_y),
-        // Without coordinates nothing is known of the distance.
-        _ => 0.0,
-    };
-    let found = a_star(&projection.graph, start, end, &estimate, &mut guard)?;
-    Ok(paths(projection, found.into_iter().collect(), false))
-}
-
-/// Two properties of each node, where both are numbers.
-fn coordinates(
-    context: &CallContext<'_>,
-    projection: &Projection,
-    keys: [&str; 2],
-) -> Result<Vec<Option<(f64, f64)>>, QueryError> {
-    let catalog = context.read.catalog();
-    let mut columns = [Column::default(), Column::default()];
-    (context.check)(projection.bytes() + projection.nodes.len() * 40)?;
-    for (column, name) in columns.iter_mut().zip(keys) {
-        match catalog.key(name) {
-            Some(key) => context
-                .read
-                .node_properties(&projection.nodes, key, column)?,
-            None => return Ok(vec![None; projection.nodes.len()]),
-        }
-    }
-    let number = |value: Value| match value {
-        Value::Int(number) => Some(number as f64),
-        Value::Float(number) => Some(number).filter(|number| number.is_finite()),
-        _ => None,
-    };
-    Ok((0..projection.nodes.len())
-        .map(|row| Some((number(columns[0].get(row))?, number(columns[1].get(row))?)))
-        .collect())
-}
-
-/// The great-circle distance between two places given as latitude and longitude in degrees.
-fn arc_m((latitude, longitude): (f64, f64), (to_latitude, to_longitude): (f64, f64)) -> f64 {
-    let half = |from: f64, to: f64| ((to - from).to_radians() / 2.0).sin().powi(2);
-    let share = half(latitude, to_latitude)
-        + latitude.to_radians().cos()
-            * to_latitude.to_radians().cos()
-            * half(longitude, to_longitude);
-    2.0 * EARTH_RADIUS_M * share.clamp(0.0, 1.0).sqrt().asin()
 }
 
 /// A row for each node with a number.
@@ -527,32 +365,4 @@ fn by_node<T: Copy + 'static>(
             Some(vec![node, value(found)])
         },
     )
-}
-
-/// A row for each path, with its number if it is asked for.
-fn paths(projection: Projection, found: Vec<Path>, with_index: bool) -> Rows {
-    let steps: usize = found.iter().map(|path| path.places.len()).sum();
-    let mut left = found.into_iter().enumerate();
-    Rows::found(projection.bytes() + steps * size_of::<usize>(), move || {
-        let (index, path) = left.next()?;
-        let mut node = path.start;
-        let mut nodes = vec![projection.nodes[node as usize]];
-        let mut relationships = Vec::with_capacity(path.places.len());
-        for place in &path.places {
-            relationships.push(projection.relationship(projection.graph.edge(*place), node));
-            node = projection.graph.neighbour(*place);
-            nodes.push(projection.nodes[node as usize]);
-        }
-        let value = PathValue {
-            nodes,
-            relationships,
-            view: projection.view,
-        };
-        let mut row = Vec::with_capacity(3);
-        if with_index {
-            row.push(Value::Int(i64::try_from(index).unwrap_or(i64::MAX)));
-        }
-        row.extend([Value::Path(Arc::new(value)), Value::Float(path.weight)]);
-        Some(row)
-    })
 }

@@ -133,4 +133,21 @@ impl<'a> Settings<'a> {
         };
         Err(self.wrong(key, &wanted, &Value::Float(number)))
     }
+
+    /// The error of a node that the labels leave out.
+    pub(super) fn outside(&self, what: &str) -> QueryError {
+        let procedure = self.procedure();
+        let message = format!(
+            "{procedure}() was given a node as {what} that is not among the nodes it looks at"
+        );
+        RuntimeError::argument(message).into()
+    }
+
+    /// The error of a graph that is too large.
+    pub(super) fn too_many(&self) -> QueryError {
+        let procedure = self.procedure();
+        let message =
+            format!("{procedure}() can look at 4,294,967,295 nodes and neighbours at most");
+        RuntimeError::argument(message).into()
+    }
 }
