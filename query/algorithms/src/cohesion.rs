@@ -6,14 +6,14 @@ use crate::{Graph, Watch};
 /// For each node the number of triangles that it belongs to.
 ///
 /// Relationships are turned from lower to higher degree, so that each node looks along at most √(2m) of
-/// them: time m^1.5, 4 bytes a neighbour and 8 a node.
+/// them: time m^1.5, 2 bytes a neighbour and 20 a node.
 ///
 /// # Errors
 ///
 /// If the watch ends it.
 pub fn triangles<W: Watch>(graph: &Graph, watch: &mut W) -> Result<Vec<u64>, W::Error> {
     let nodes = graph.nodes() as usize;
-    watch.hold(12 * nodes + 2 * graph.size())?;
+    watch.hold(20 * nodes + 2 * graph.size())?;
     let rank = |node: u32| (graph.neighbours(node).len(), node);
     // The neighbours of higher rank, in ascending order of id.
     let mut first = vec![0usize; nodes + 1];
@@ -27,23 +27,20 @@ pub fn triangles<W: Watch>(graph: &Graph, watch: &mut W) -> Result<Vec<u64>, W::
     }
     let of = |node: u32| &higher[first[node as usize]..first[node as usize + 1]];
     let mut count = vec![0u64; nodes];
+    // For each node the last one that had it among those.
+    let mut marks = vec![u32::MAX; nodes];
     for node in 0..graph.nodes() {
+        of(node)
+            .iter()
+            .for_each(|other| marks[*other as usize] = node);
         for &second in of(node) {
-            let (mut left, mut right) = (of(node), of(second));
-            watch.work(1 + left.len() + right.len())?;
-            while let (Some((a, more_left)), Some((b, more_right))) =
-                (left.split_first(), right.split_first())
+            watch.work(1 + of(second).len())?;
+            for &third in of(second)
+                .iter()
+                .filter(|third| marks[**third as usize] == node)
             {
-                if a <= b {
-                    left = more_left;
-                }
-                if b <= a {
-                    right = more_right;
-                }
-                if a == b {
-                    for corner in [node, second, *a] {
-                        count[corner as usize] += 1;
-                    }
+                for corner in [node, second, third] {
+                    count[corner as usize] += 1;
                 }
             }
         }
