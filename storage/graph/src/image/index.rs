@@ -14,7 +14,7 @@ use super::delta::Delta;
 use super::directory::{Absorb, Page};
 use super::ids::{Ids, Life};
 use crate::ids::NodeId;
-use crate::key_list::KeyList;
+use crate::key_list::{KeyList, partition};
 use crate::rows::Key;
 
 /// A node that got or lost a value.
@@ -27,6 +27,9 @@ pub(crate) struct IndexChange {
 
 /// The longest key that an entry holds itself: those of all numbers, and of short strings.
 const SHORT_KEY_BYTES: usize = 14;
+
+/// About as many as a batch has rows.
+const CHANGES_MAX: usize = 1_024;
 
 /// A value and its nodes.
 enum Entry {
@@ -195,15 +198,36 @@ impl IndexPage {
         }
     }
 
+    /// Whether a value has more changes than each batch of a seek should sort.
+    pub fn has_changed_much(&self, key: &[u8]) -> bool {
+        self.delta.len() as usize > CHANGES_MAX
+            && self.delta.of_place(hash(key)).nth(CHANGES_MAX).is_some()
+    }
+
     /// Visits the nodes of a value, ascending, until `visit` returns false.
-    pub fn find(&self, key: &[u8], version: u64, mut visit: impl FnMut(NodeId) -> bool) {
+    pub fn find(&self, key: &[u8], version: u64, visit: impl FnMut(NodeId) -> bool) {
+        self.find_from(key, NodeId(0), version, visit);
+    }
+
+    /// The same from a node on.
+    pub fn find_from(
+        &self,
+        key: &[u8],
+        first: NodeId,
+        version: u64,
+        mut visit: impl FnMut(NodeId) -> bool,
+    ) {
         let hash = hash(key);
         let (range, single) = match self.entry(key, hash) {
-            Some(Entry::Single(_, _, node)) => (0..0, Some(*node)),
+            Some(Entry::Single(_, _, node)) => (0..0, Some(*node).filter(|node| *node >= first)),
             Some(Entry::Listed { nodes, .. }) => (wide(nodes), None),
             None => (0..0, None),
         };
-        let mut base = range
+        let before = match first {
+            NodeId(0) => 0,
+            NodeId(first) => partition(range.len(), |at| self.nodes.get(range.start + at) < first),
+        };
+        let mut base = (range.start + before..range.end)
             .filter(|at| {
                 self.lives
                     .as_ref()
@@ -218,7 +242,7 @@ impl IndexPage {
         let mut changed: SmallVec<[(NodeId, bool); 8]> = self
             .delta
             .changes(hash, version)
-            .filter(|change| change.key.as_slice() == key)
+            .filter(|change| change.node >= first && change.key.as_slice() == key)
             .map(|change| (change.node, change.is_there))
             .collect();
         changed.sort_by_key(|(node, _)| *node);
@@ -253,6 +277,14 @@ mod tests {
             found.push(node.0);
             true
         });
+        for first in 0..10 {
+            let mut later = found.iter().filter(|node| **node >= first);
+            page.find_from(key, NodeId(first), version, |node| {
+                assert_eq!(Some(&node.0), later.next());
+                true
+            });
+            assert_eq!(later.next(), None);
+        }
         found
     }
 

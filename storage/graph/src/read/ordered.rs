@@ -7,7 +7,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::rules::RowScan;
+use super::row_scan::RowScan;
 use super::{GraphRead, Result, RowsSought, ScanCursor};
 use crate::ids::{ElementId, IndexId, KeyId};
 use crate::rows::{Key, prefix_end};

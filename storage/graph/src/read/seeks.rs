@@ -3,7 +3,8 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
-use super::rules::{RowScan, RowsSought};
+use super::row_scan::RowScan;
+use super::rules::RowsSought;
 use super::scans::ScanCursor;
 use super::valid::Caught;
 use super::{GraphRead, Result};
@@ -11,6 +12,7 @@ use crate::blocks::Space;
 use crate::error::GraphError;
 use crate::footprint::fact;
 use crate::ids::{IndexId, NodeId};
+use crate::image::index::IndexPage;
 use crate::image::sorted::Between;
 use crate::key_list::KeyList;
 use crate::rows::{Key, prefix_end, read_trailing_node};
@@ -58,49 +60,78 @@ impl GraphRead {
         limit: usize,
         out: &mut Vec<NodeId>,
     ) -> Result<()> {
-        let lower = key_of(value);
-        let definition = self.index_for(index, true)?;
-        let page = match self.is_plain(Space::Nodes) {
-            true if !cursor.done => self.replica.images.index(&definition, self.rows),
-            _ => None,
-        };
-        let Some(found) = page else {
-            return self.seek_value(&definition, &lower, cursor, limit, out);
-        };
-        if found.is_interval {
-            // It may have been built from rows that were being dropped.
-            self.usable_index(index)?;
+        let (value, rule) = (key_of(value), self.index_for(index, true)?);
+        if cursor.done {
+            return Ok(());
         }
-        let set = definition.set();
+        let (next, upper) = (cursor.next_key(), prefix_end(&value));
+        let scan = RowScan {
+            rule: &rule,
+            sought: &RowsSought::ALL,
+            between: (value.as_slice().max(&next), &upper),
+            limit,
+        };
+        let page = self
+            .has_all_values(Space::Nodes)
+            .then(|| self.images().index(&rule, self.rows));
+        match page {
+            Some(Some(found)) if cursor.after.is_none() || !found.page.has_changed_much(&value) => {
+                if found.is_interval {
+                    // It may have been built from rows that were being dropped.
+                    self.usable_index(index)?;
+                }
+                self.seek_hashed(&found.page, &value, &scan, cursor, out)
+            }
+            // It will have a page of hashes, so no sorted one is asked for.
+            Some(None) => self.if_whole(index, cursor, out, |cursor, out| {
+                self.seek_stored(&scan, cursor, NodeId, out)
+            }),
+            _ => self.if_whole(index, cursor, out, |cursor, out| {
+                self.seek_between(&scan, cursor, NodeId, out)
+            }),
+        }
+    }
+
+    fn seek_hashed(
+        &self,
+        page: &IndexPage,
+        value: &[u8],
+        scan: &RowScan<'_>,
+        cursor: &mut ScanCursor,
+        out: &mut Vec<NodeId>,
+    ) -> Result<()> {
         let after = cursor
             .after
-            .as_ref()
-            .map(|after| read_trailing_node(after))
+            .as_deref()
+            .map(read_trailing_node)
             .transpose()?;
-        let noted = cursor
-            .after
-            .as_ref()
-            .map_or_else(|| Key::from_slice(&lower), |_| cursor.next_key());
-        let first = out.len();
-        let mut is_cut = false;
-        found.page.find(&lower, self.rows.0, |node| {
-            if after.is_some_and(|after| node <= after) {
-                return true;
-            }
-            is_cut = out.len() - first == limit.max(1);
-            if !is_cut {
-                out.push(node);
-            }
-            !is_cut
-        });
-        let last = out.last().filter(|_| is_cut).map(|node| {
-            let mut rest = Key::from_slice(&lower);
-            rest.extend_from_slice(&node.0.to_be_bytes());
-            rest
-        });
-        cursor.advance(last.as_deref(), !is_cut);
-        self.note_scan(&set, &noted, Some(&prefix_end(&lower)), cursor);
-        Ok(())
+        let first = NodeId(after.map_or(0, |after| after.0 + 1));
+        let row = |node: NodeId| {
+            let mut row = Key::from_slice(value);
+            row.extend_from_slice(&node.0.to_be_bytes());
+            row
+        };
+        let is_done = self.seek_by_ids(scan, cursor, out, |out| {
+            let (full, mut is_cut) = (out.len().saturating_add(scan.limit.max(1)), false);
+            page.find_from(value, first, self.rows.0, |node| {
+                is_cut = out.len() == full;
+                if !is_cut {
+                    out.push(node);
+                }
+                !is_cut
+            });
+            out.last().filter(|_| is_cut).map(|node| row(*node))
+        })?;
+        if is_done {
+            return Ok(());
+        }
+        self.seek_by_rows(scan, cursor, NodeId, out, |visit| {
+            let mut caught = Caught::default();
+            page.find_from(value, first, self.rows.0, |node| {
+                caught.ok(visit(&row(node)).map(|flow| flow.is_continue()))
+            });
+            caught.end()
+        })
     }
 
     /// Appends the nodes of several values, each with the number of its value, as long as `out` then has `limit` entries at most.
@@ -212,65 +243,31 @@ impl GraphRead {
         if cursor.done {
             return Ok(());
         }
-        let (rule, next, before) = (self.usable_index(index)?, cursor.next_key(), out.len());
+        let (rule, next) = (self.usable_index(index)?, cursor.next_key());
         let scan = RowScan {
             rule: &rule,
             sought: &RowsSought::ALL,
             between: (lower.max(&next), upper),
             limit,
         };
-        let mut moved = cursor.clone();
-        self.seek_between(&scan, &mut moved, NodeId, out)?;
-        // Dropping an index removes it from the catalog before its rows: if it is still there, what was read was whole.
-        self.usable_index(index)
-            .inspect_err(|_| out.truncate(before))?;
-        *cursor = moved;
-        Ok(())
+        self.if_whole(index, cursor, out, |cursor, out| {
+            self.seek_between(&scan, cursor, NodeId, out)
+        })
     }
 
-    /// As [`seek_equal`](Self::seek_equal), where a page is missing or does not tell all.
-    fn seek_value(
+    /// Keeps what `seek` does only if the index is still there afterwards: dropping it removes it from the catalog before its rows.
+    fn if_whole(
         &self,
-        rule: &RuleDefinition,
-        value: &[u8],
+        index: IndexId,
         cursor: &mut ScanCursor,
-        limit: usize,
         out: &mut Vec<NodeId>,
+        seek: impl FnOnce(&mut ScanCursor, &mut Vec<NodeId>) -> Result<()>,
     ) -> Result<()> {
-        if cursor.done {
-            return Ok(());
-        }
-        let (next, upper) = (cursor.next_key(), prefix_end(value));
-        let lower = value.max(&next);
-        let scan = RowScan {
-            rule,
-            sought: &RowsSought::ALL,
-            between: (lower, &upper),
-            limit,
-        };
-        let rows = self.seen_rows(&scan, cursor, |visit| {
-            if !self.has_all_values(Space::Nodes) {
-                self.scan_rule(rule, scan.between, |row| {
-                    Ok(visit(row)?.map_continue(|()| None))
-                })?;
-            } else if let Some(found) = self.images().index(rule, self.rows) {
-                let mut caught = Caught::default();
-                found.page.find(value, self.rows.0, |id| {
-                    let mut row = Key::from_slice(value);
-                    row.extend_from_slice(&id.0.to_be_bytes());
-                    row[..] < *lower || caught.ok(visit(&row).map(|flow| flow.is_continue()))
-                });
-                caught.end()?;
-            } else {
-                self.stored()
-                    .scan_set(&rule.set(), lower, Some(&upper), visit)?;
-            }
-            // As above.
-            self.index_for(rule.id, true).map(drop)
-        })?;
-        for row in &rows {
-            out.push(read_trailing_node(row)?);
-        }
+        let (mut moved, before) = (cursor.clone(), out.len());
+        seek(&mut moved, out)?;
+        self.index_for(index, true)
+            .inspect_err(|_| out.truncate(before))?;
+        *cursor = moved;
         Ok(())
     }
 }
