@@ -1,5 +1,9 @@
 //! Many keys in one piece of memory, and the order of keys.
 
+use std::ops::Range;
+
+use memchr::memmem::Finder;
+
 /// The room that the first key is given: for those of a small transaction.
 const FIRST_KEYS: usize = 16;
 const FIRST_BYTES: usize = 256;
@@ -36,8 +40,18 @@ impl KeyList {
     }
 
     pub fn get(&self, at: usize) -> &[u8] {
-        let start = at.checked_sub(1).map_or(0, |before| self.ends[before]);
-        &self.bytes[start..self.ends[at]]
+        &self.bytes[self.start(at)..self.ends[at]]
+    }
+
+    fn start(&self, at: usize) -> usize {
+        at.checked_sub(1).map_or(0, |before| self.ends[before])
+    }
+
+    /// The first of some keys in which some bytes begin. They may reach into the next.
+    pub fn find(&self, keys: Range<usize>, part: &Finder<'_>) -> Option<usize> {
+        let start = self.start(keys.start);
+        let found = start + part.find(&self.bytes[start..self.start(keys.end)])?;
+        keys.into_iter().find(|at| found < self.ends[*at])
     }
 
     pub const fn len(&self) -> usize {

@@ -14,6 +14,7 @@ use std::ops::{Bound, ControlFlow, Range};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use memchr::memmem::Finder;
 use parking_lot::RwLock;
 use smallvec::SmallVec;
 
@@ -257,10 +258,22 @@ impl SortedPage {
     /// Visits the rows of a range as [those of the store](crate::stored::Stored::skip_scan_set) are visited.
     pub fn scan(
         &self,
+        between: Between<'_>,
+        version: u64,
+        visit: impl FnMut(&[u8]) -> Result<Skipping, GraphError>,
+    ) -> Result<(), GraphError> {
+        self.scan_for(&[], between, version, visit)
+    }
+
+    /// The same, where rows may be left out whose values lack some bytes: these are looked for in all values at once.
+    pub fn scan_for(
+        &self,
+        part: &[u8],
         (lower, upper): Between<'_>,
         version: u64,
         mut visit: impl FnMut(&[u8]) -> Result<Skipping, GraphError>,
     ) -> Result<(), GraphError> {
+        let part = (!part.is_empty()).then(|| Finder::new(part));
         let (mut lower, mut row) = (Key::from_slice(lower), Vec::new());
         let mut take = |row: &[u8]| match visit(row) {
             Ok(ControlFlow::Continue(None)) => ControlFlow::Continue(()),
@@ -269,15 +282,21 @@ impl SortedPage {
         loop {
             let left = self.runs((&lower, upper), version, |run| match run {
                 Run::Changed(row) => take(row),
-                Run::Base(rows) => self.base.by_value(rows).try_for_each(|(value, rows)| {
-                    value.clone_into(&mut row);
-                    rows.filter(|at| self.holds(*at, version))
-                        .try_for_each(|at| {
-                            row.truncate(value.len());
-                            row.extend_from_slice(&self.base.elements.get(at).to_be_bytes());
-                            take(&row)
+                Run::Base(rows) => {
+                    self.base
+                        .by_value(rows, part.as_ref())
+                        .try_for_each(|(value, rows)| {
+                            value.clone_into(&mut row);
+                            rows.filter(|at| self.holds(*at, version))
+                                .try_for_each(|at| {
+                                    row.truncate(value.len());
+                                    row.extend_from_slice(
+                                        &self.base.elements.get(at).to_be_bytes(),
+                                    );
+                                    take(&row)
+                                })
                         })
-                }),
+                }
             });
             match left.break_value().transpose()? {
                 Some(ControlFlow::Continue(Some(next))) => lower = Key::from_vec(next),

@@ -60,7 +60,7 @@ impl GraphRead {
             return Ok(());
         }
         self.seek_by_rows(scan, cursor, make, out, |visit| {
-            page.scan(scan.between, version, |row| {
+            page.scan_for(scan.sought.part(), scan.between, version, |row| {
                 Ok(visit(row)?.map_continue(|()| None))
             })
         })

@@ -106,6 +106,16 @@ impl RowsSought<'_> {
         !matches!(self, Self::Values(..))
     }
 
+    /// Bytes that all rows have which are accepted: of a text those up to the first that keys escape.
+    pub(super) fn part(&self) -> &[u8] {
+        match self {
+            Self::Containing(text) | Self::EndingWith(text) => {
+                text.split('\0').next().unwrap_or_default().as_bytes()
+            }
+            _ => &[],
+        }
+    }
+
     /// Whether what a row keeps is what is sought.
     pub(super) fn accepts(&self, kept: &[u8]) -> bool {
         match self {

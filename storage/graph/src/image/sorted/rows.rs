@@ -4,6 +4,8 @@
 
 use std::ops::Range;
 
+use memchr::memmem::Finder;
+
 use crate::image::ids::Ids;
 use crate::key_list::{KeyList, partition};
 use crate::rows::Key;
@@ -35,7 +37,7 @@ impl NewRows {
 
     /// Adds some of other rows.
     pub fn extend(&mut self, other: &SortedRows, rows: Range<usize>) {
-        for (value, rows) in other.by_value(rows) {
+        for (value, rows) in other.by_value(rows, None) {
             self.begin(value);
             other.elements.extend(rows, |id| id, &mut self.elements);
         }
@@ -109,11 +111,25 @@ impl SortedRows {
             })
     }
 
-    /// The values of some rows, each with those among them that have it.
-    pub fn by_value(&self, rows: Range<usize>) -> impl Iterator<Item = (&[u8], Range<usize>)> {
-        (self.value_of(rows.start)..).map_while(move |value| {
-            let own = self.start(value).max(rows.start)..self.start(value + 1).min(rows.end);
-            (!own.is_empty()).then(|| (self.values.get(value), own))
+    /// The values of some rows, each with those among them that have it. Values without a part may be left out.
+    pub fn by_value(
+        &self,
+        rows: Range<usize>,
+        part: Option<&Finder<'_>>,
+    ) -> impl Iterator<Item = (&[u8], Range<usize>)> {
+        let mut values = match rows.is_empty() {
+            true => 0..0,
+            false => self.value_of(rows.start)..self.value_of(rows.end - 1) + 1,
+        };
+        std::iter::from_fn(move || {
+            if let Some(part) = part {
+                values.start = self.values.find(values.clone(), part)?;
+            }
+            let value = values.next()?;
+            Some((
+                self.values.get(value),
+                self.start(value).max(rows.start)..self.start(value + 1).min(rows.end),
+            ))
         })
     }
 }

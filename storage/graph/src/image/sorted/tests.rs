@@ -35,6 +35,17 @@ fn check(page: &SortedPage, version: u64, rows: &BTreeSet<Key>, random: &mut Std
         elements,
         Vec::from_iter(expected.iter().map(|row| parts(row).1))
     );
+    for part in [[2, 2], [0xff, 0], [0, 1]] {
+        let has = |row: &[u8]| parts(row).0.windows(2).any(|own| own == part);
+        let mut having = expected.iter().filter(|row| has(row));
+        let visit = |row: &[u8]| {
+            assert!(!has(row) || having.next().unwrap()[..] == *row);
+            Ok(ControlFlow::Continue(None))
+        };
+        page.scan_for(&part, (&lower, &upper), version, visit)
+            .unwrap();
+        assert_eq!(having.next(), None);
+    }
     for skips in [false, true] {
         let mut found = Vec::new();
         let visit = |row: &[u8]| {
