@@ -111,16 +111,23 @@ impl PointBox {
             return false;
         }
         let axes = self.axes();
-        let mut found = [0_u64; 3];
-        let bits = place
-            .iter()
-            .flat_map(|byte| (0..u8::BITS).rev().map(move |bit| byte >> bit & 1));
-        for (at, bit) in bits.enumerate() {
-            let axis = &mut found[at % axes];
-            *axis = *axis << 1 | u64::from(bit);
-        }
         let (lower, upper) = self.bits();
-        (0..axes).all(|axis| (lower[axis]..=upper[axis]).contains(&found[axis]))
+        // The bits of an axis are in the order of its coordinates also where they lie apart.
+        (0..axes).all(|axis| {
+            let own = place.chunks(axes).map(|bytes| {
+                let all = bytes
+                    .iter()
+                    .fold(0, |all, byte| all << 8 | u32::from(*byte));
+                all >> (axes - 1 - axis) & spread(0xff, axes)
+            });
+            let of = |bound: u64| {
+                bound
+                    .to_be_bytes()
+                    .into_iter()
+                    .map(|byte| spread(byte, axes))
+            };
+            own.clone().ge(of(lower[axis])) && own.le(of(upper[axis]))
+        })
     }
 }
 
@@ -162,16 +169,25 @@ impl Cell {
 
 /// Appends the bits of coordinates in turn, the highest first.
 fn put_place(axes: &[u64], out: &mut Vec<u8>) {
-    let (mut byte, mut bits) = (0_u8, 0);
-    for bit in (0..u64::BITS).rev() {
-        for axis in axes {
-            byte = byte << 1 | (axis >> bit & 1) as u8;
-            bits += 1;
-            if bits == u8::BITS {
-                out.push(byte);
-                (byte, bits) = (0, 0);
-            }
-        }
+    for at in 0..size_of::<u64>() {
+        let all = axes.iter().fold(0, |all, axis| {
+            all << 1 | spread(axis.to_be_bytes()[at], axes.len())
+        });
+        out.extend_from_slice(&all.to_be_bytes()[size_of::<u32>() - axes.len()..]);
+    }
+}
+
+/// The bits of a byte with room between them for those of the other axes, of which there are three at most.
+fn spread(byte: u8, axes: usize) -> u32 {
+    let apart = |bits: u32, (by, mask): (u32, u32)| (bits | bits << by) & mask;
+    match axes {
+        2 => [(4, 0x0f0f), (2, 0x3333), (1, 0x5555)]
+            .into_iter()
+            .fold(byte.into(), apart),
+        3 => [(8, 0xf00f), (4, 0x0c_30c3), (2, 0x24_9249)]
+            .into_iter()
+            .fold(byte.into(), apart),
+        _ => byte.into(),
     }
 }
 
@@ -261,6 +277,20 @@ mod tests {
                 }
                 let elsewhere = PointBox { srid: 2, ..one };
                 assert!(!elsewhere.contains(&one.key(&[1 << 63; 3])));
+            }
+        }
+    }
+
+    #[test]
+    fn each_bit_of_a_coordinate_has_its_place() {
+        for axes in 1..=3 {
+            for bit in 0..64 * axes {
+                let (mut coordinates, mut expected, mut place) =
+                    (vec![0; axes], vec![0; 8 * axes], Vec::new());
+                coordinates[bit % axes] = 1 << (63 - bit / axes);
+                expected[bit / 8] = 0x80 >> (bit % 8);
+                put_place(&coordinates, &mut place);
+                assert_eq!(place, expected);
             }
         }
     }
