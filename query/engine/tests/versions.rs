@@ -79,6 +79,8 @@ impl World {
 
     fn index(&self) {
         self.rows("CREATE INDEX FOR (a:A) ON (a.k)");
+        self.rows("CREATE INDEX FOR (a:B) ON (a.k, a.n)");
+        self.rows("CREATE INDEX FOR ()-[r:R]-() ON (r.n)");
         self.graph.build_indexes(|| true).unwrap();
     }
 }
@@ -115,6 +117,11 @@ const PATTERNS: &[(&str, &str)] = &[
         ", elementId(r), system_from(r), system_from(c), elementId(b), system_from(b)",
     ),
     ("MATCH (a:A)", ""),
+    ("MATCH (a:B {k: 1, n: 1.0})", ""),
+    (
+        "MATCH (a)<-[r:R]-() WHERE r.n IN [0, 2, null]",
+        ", elementId(r), system_from(r)",
+    ),
     (
         "MATCH (a)-[r]-() WHERE id(r) IN [0, 2, 3]",
         ", system_from(r)",
@@ -383,8 +390,10 @@ fn pages_and_indexes_of_any_age_change_no_row_of_a_range() {
         for step in 0..70 {
             if step == 2 * seed {
                 paged.index();
-                // It takes a version, too.
-                plain.rows("CREATE INDEX FOR (a:A) ON (a.other)");
+                // They take versions, too.
+                for other in ["x", "y", "z"] {
+                    plain.rows(&format!("CREATE INDEX FOR (a:A) ON (a.{other})"));
+                }
             }
             let (horizon, latest) = (
                 plain.graph.read_latest().horizon().0,
@@ -417,6 +426,8 @@ fn pages_and_indexes_of_any_age_change_no_row_of_a_range() {
                     "(a:A {k: 1})",
                     "(a:A WHERE a.k IN [0, 2])--(b)",
                     "(a)-[r:R]->()",
+                    "(a)-[r:R {n: 1}]-()",
+                    "(a:B {n: 1, k: 2})",
                 ] {
                     let text = format!(
                         "FOR {range} MATCH {pattern} RETURN id(a), a.n, system_to(a) IS NULL"

@@ -41,7 +41,7 @@ pub(crate) struct Replica {
     pub blocks: RwLock<Blocks>,
     pub counts: RwLock<HashMap<Statistic, u64>>,
     pub distinct: Mutex<HashMap<(IndexId, usize), (u64, u64)>>,
-    /// By index, once asked for: the nodes that had other values before it than when it was complete.
+    /// By index, once asked for: the elements that had other values before it than when it was complete.
     pub unindexed: Mutex<HashMap<IndexId, Arc<RoaringTreemap>>>,
     pub observers: ArcSwap<Vec<Arc<dyn ApplyObserver>>>,
     pub images: Images,

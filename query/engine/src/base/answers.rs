@@ -44,8 +44,10 @@ pub enum Edition {
     /// A search from both ends goes on at the other one where it has come to a hub.
     Hubs = 5,
     /// A pattern over a range of time may begin at ids, at a relationship that is known, or at a list of values of an index.
-    #[default]
     Ranges = 6,
+    /// It may also begin at an index on several properties, or on relationships.
+    #[default]
+    Keys = 7,
 }
 
 /// An index with how many different values it had.
@@ -209,6 +211,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         4 => Ok(Edition::Large),
         5 => Ok(Edition::Hubs),
         6 => Ok(Edition::Ranges),
+        7 => Ok(Edition::Keys),
         found => Err(DecodeError::Unknown {
             what,
             found,

@@ -5,20 +5,18 @@
 //! which were in force together; the rows carry since when and until when, which the next MATCH narrows down. What
 //! reads one state only (procedures, patterns within expressions) has no meaning there and is refused.
 
+mod starts;
+
 use retrograph_cypher::ast::{FunctionCall, Match};
 use retrograph_cypher::{Detail, Diagnostic, Span};
 
 use super::{Binder, Bound, Steps, Typed};
-use crate::base::answers::Edition;
 use crate::base::types::Type;
 use crate::functions::internal;
-use crate::plan::access::ids_of;
-use crate::plan::expression::Comparison;
 use crate::plan::graph::{Length, PatternNode, PatternRelationship, QueryGraph};
-use crate::plan::purity::is_steady;
 use crate::plan::slots::{Earlier, SlotSet, expression_reads};
 use crate::plan::versions::{
-    Axis, Find, Leg, MatchVersions, Sought, SoughtBy, VersionRange, VersionsNode, VersionsWalk,
+    Axis, Find, Leg, MatchVersions, VersionRange, VersionsNode, VersionsWalk,
 };
 use crate::plan::{Expression, Operator, Slot};
 
@@ -278,9 +276,10 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
             .iter()
             .filter(is_left)
             .take_while(|_| !(self.binder.is_stopped)());
-        let start = starts.min_by_key(|node| self.cost(node))?;
+        let (start, (_, sought)) = starts
+            .map(|node| (node, self.start(node)))
+            .min_by_key(|(_, (cost, _))| *cost)?;
         reached.insert(start.slot);
-        let sought = self.sought(start);
         self.known.insert(start.slot);
         Some(Find::Node(self.node(start.slot), sought))
     }
@@ -326,95 +325,6 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
             passes_seen: self.graph.paths_of(part.slot).next().is_some()
                 || part.each.iter().any(|each| each.is_node),
         }
-    }
-
-    /// How many versions of nodes a start has to look at.
-    fn cost(&self, node: &PatternNode) -> u64 {
-        if let Some(sought) = self.sought(node) {
-            return sought.is_list.into();
-        }
-        let schema = self.binder.schema;
-        let labels = node.labels.iter().filter_map(|label| label.id);
-        let fewest = labels.map(|label| schema.node_versions(Some(label))).min();
-        fewest
-            .unwrap_or_else(|| schema.node_versions(None))
-            .saturating_add(1)
-    }
-
-    /// What a node is sought by: its id, else a relationship of it, else one value of an index, else a list of them.
-    fn sought(&self, node: &PatternNode) -> Option<Sought> {
-        let by_value = |test: &Expression| match test {
-            Expression::Compare(Comparison::Equal, left, right) => self
-                .indexed(node, left, right, false)
-                .or_else(|| self.indexed(node, right, left, false)),
-            _ => None,
-        };
-        let by_list = |test: &Expression| match test {
-            Expression::In(item, list) => self.indexed(node, item, list, true),
-            _ => None,
-        };
-        let tests = || {
-            self.graph
-                .predicates
-                .iter()
-                .map(|predicate| &predicate.expression)
-        };
-        if self.binder.schema.edition() < Edition::Ranges {
-            return tests().find_map(by_value);
-        }
-        let by_id = |slot, by| {
-            tests()
-                .filter_map(move |test| ids_of(test, slot, &self.known))
-                .map(move |ids| Sought {
-                    by,
-                    value: ids.value,
-                    is_list: ids.is_list,
-                })
-        };
-        let parts = self.graph.relationships.iter().filter(|part| {
-            matches!(part.length, Length::One) && [part.left, part.right].contains(&node.slot)
-        });
-        let by_relationship = parts.flat_map(|part| {
-            let (by, value) = (SoughtBy::Relationship, Expression::Slot(part.slot));
-            self.known
-                .contains(&part.slot)
-                .then_some(Sought {
-                    by,
-                    value,
-                    is_list: false,
-                })
-                .into_iter()
-                .chain(by_id(part.slot, by))
-        });
-        let mut all = by_id(node.slot, SoughtBy::Id)
-            .chain(by_relationship)
-            .chain(tests().filter_map(by_value))
-            .chain(tests().filter_map(by_list));
-        all.find(|sought| is_steady(&sought.value))
-    }
-
-    /// A seek, if a property is of a node, has an index, and is compared with what is known.
-    fn indexed(
-        &self,
-        node: &PatternNode,
-        property: &Expression,
-        value: &Expression,
-        is_list: bool,
-    ) -> Option<Sought> {
-        let Expression::Property(of, key) = property else {
-            return None;
-        };
-        let is_of_node = matches!(**of, Expression::Slot(slot) if slot == node.slot);
-        if !is_of_node || !expression_reads(value).is_subset(&self.known) {
-            return None;
-        }
-        let mut labels = node.labels.iter().filter_map(|label| label.id);
-        let index = labels.find_map(|label| self.binder.schema.index(label, key.id?))?;
-        Some(Sought {
-            by: SoughtBy::Index(index.id),
-            value: value.clone(),
-            is_list,
-        })
     }
 
     /// The predicates that can be tested now. One that may raise an error waits for those before it.

@@ -106,7 +106,7 @@ pub enum SoughtBy {
     Id,
     /// One of its relationships, or the id of one.
     Relationship,
-    /// What it has in an index.
+    /// What it, or one of its relationships, has in an index: a list, if that is on several properties.
     Index(IndexId),
 }
 

@@ -168,16 +168,22 @@ fn a_pattern_begins_at_the_relationships_of_a_list() {
 fn a_range_of_time_begins_as_its_edition_has_it() {
     let runner = Runner::new(&[
         "CREATE INDEX FOR (a:A) ON (a.k)",
-        "CREATE (:A {k: 1})-[:R]->()",
+        "CREATE INDEX FOR (a:A) ON (a.x, a.y)",
+        "CREATE INDEX FOR ()-[r:R]-() ON (r.k)",
+        "UNWIND range(1, 9) AS k CREATE (:A {k: k, x: k, y: k})-[:R {k: k}]->()",
     ]);
-    for (test, was_sought) in [
-        ("a.k = 1", true),
-        ("a.k IN [1]", false),
-        ("id(a) = 0", false),
-        ("id(r) = 0", false),
+    for (test, first) in [
+        ("a.k = 1", Some(Edition::Greedy)),
+        ("a.k IN [1]", Some(Edition::Ranges)),
+        ("id(a) = 0", Some(Edition::Ranges)),
+        ("id(r) = 0", Some(Edition::Ranges)),
+        ("r.k = 1", Some(Edition::Keys)),
+        ("r.k IN [1]", Some(Edition::Keys)),
+        ("a.y = 1 AND 1 = a.x", Some(Edition::Keys)),
+        ("a.x = 1", None),
     ] {
         let text =
-            format!("FOR SYSTEM_TIME ALL MATCH (a:A)-[r]->() WHERE {test} RETURN collect(a.k)");
+            format!("FOR SYSTEM_TIME ALL MATCH (a:A)-[r:R]->() WHERE {test} RETURN collect(a.k)");
         let is_sought = |edition| {
             runner
                 .profile_by(edition, &text)
@@ -185,10 +191,12 @@ fn a_range_of_time_begins_as_its_edition_has_it() {
                 .unwrap()
                 .contains(" BY ")
         };
-        assert_eq!(
-            [Edition::Hubs, Edition::Ranges].map(is_sought),
-            [was_sought, true],
-            "{test}"
-        );
+        for edition in [Edition::Hubs, Edition::Ranges, Edition::Keys] {
+            assert_eq!(
+                is_sought(edition),
+                first.is_some_and(|first| first <= edition),
+                "{test}"
+            );
+        }
     }
 }

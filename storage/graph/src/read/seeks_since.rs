@@ -1,26 +1,26 @@
-//! The nodes that had a value at any time of a range, by an index.
+//! The elements that had a value at any time of a range, by an index.
 //!
-//! An index has no rows of the versions before it was complete. But a node either had its value of then all along, or is one of a set that
+//! An index has no rows of the versions before it was complete. But an element either had its value of then all along, or is one of a set that
 //! never grows: those whose value or label ended before. That set is found once, and is among the candidates for each value.
 
 use std::sync::Arc;
 
 use roaring::RoaringTreemap;
 
-use super::GraphRead;
+use super::{GraphRead, id_of};
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::ids::{IndexId, KeyId, LabelId, NodeId, Version};
+use crate::ids::{ElementId, IndexId, Version};
 use crate::kv::{Family, RowCursor};
 use crate::rows::closed::{closed_element_key, closed_kind_prefix};
-use crate::rows::{prefix_end, read_trailing_node};
-use crate::timeline::TIMELINE_KEY;
+use crate::rows::{VERSION_BYTES, prefix_end, read_element_key};
+use crate::rule::{RuleDefinition, Target};
 use crate::value::Value;
 use crate::value::key::key_of;
 
 impl GraphRead {
-    /// The nodes that may have had one of some values in an index at some time since `first`, ascending; `None` if the index does not
-    /// answer. `tick` is called on the way and may end it.
+    /// The elements that may have had one of some values in an index at some time since `first`, ascending; `None` if the index does not
+    /// answer. For one on several properties each value is a list. `tick` is called on the way and may end it.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -30,25 +30,25 @@ impl GraphRead {
         index: IndexId,
         values: &[Value],
         tick: &mut dyn FnMut() -> Result<(), E>,
-    ) -> Result<Option<Vec<NodeId>>, E> {
+    ) -> Result<Option<Vec<ElementId>>, E> {
         let usable = || {
             let rule = self.replica.catalog.load().rule(index).cloned();
             rule.filter(|rule| rule.dropped.is_none() && rule.covers_from <= self.latest())
         };
-        let Some((on, rule)) = usable().and_then(|rule| Some((rule.one_property()?, rule))) else {
+        let Some(rule) = usable() else {
             return Ok(None);
         };
-        let (complete, mut nodes) = (rule.covers_from, Vec::new());
+        let (complete, mut found) = (rule.covers_from, Vec::new());
         if first.max(self.horizon()) < complete {
-            nodes.extend(
-                self.at(complete)?
-                    .unindexed(index, on, tick)?
-                    .iter()
-                    .map(NodeId),
-            );
+            let unindexed = self.at(complete)?.unindexed(&rule, tick)?;
+            found.extend(unindexed.iter().map(|id| rule.space().element(id)));
         }
         let stored = self.replica.stored(self.rows.max(complete));
-        let mut keys = Vec::from_iter(values.iter().filter(|value| !value.is_null()).map(key_of));
+        let key = |value: &Value| match value {
+            Value::List(values) if rule.keys.len() > 1 => values.iter().flat_map(key_of).collect(),
+            value => key_of(value),
+        };
+        let mut keys = Vec::from_iter(values.iter().filter(|value| !value.is_null()).map(key));
         keys.sort_unstable();
         keys.dedup();
         for key in keys {
@@ -59,39 +59,49 @@ impl GraphRead {
                 &key,
                 Some(&prefix_end(&key)),
                 &mut |rest| {
-                    nodes.push(read_trailing_node(rest)?);
+                    found.push(rule.element_of(rest)?);
                     Ok(())
                 },
             )?;
         }
-        nodes.sort_unstable();
-        nodes.dedup();
+        found.sort_unstable();
+        found.dedup();
         // Dropping an index removes it from the catalog before its rows.
-        Ok(usable().map(|_| nodes))
+        Ok(usable().map(|_| found))
     }
 
-    /// The nodes that had other values than in this view, from which on an index has rows.
+    /// The elements that had other values than in this view, from which on an index has rows.
     fn unindexed<E: From<GraphError>>(
         &self,
-        index: IndexId,
-        on: (LabelId, KeyId),
+        rule: &RuleDefinition,
         tick: &mut dyn FnMut() -> Result<(), E>,
     ) -> Result<Arc<RoaringTreemap>, E> {
-        if let Some(known) = self.replica.unindexed.lock().get(&index) {
+        if let Some(known) = self.replica.unindexed.lock().get(&rule.id) {
             return Ok(Arc::clone(known));
         }
-        let (first, mut found) = (closed_kind_prefix(NodeId(0).into()), RoaringTreemap::new());
+        let (first, mut found) = (
+            closed_kind_prefix(rule.space().element(0)),
+            RoaringTreemap::new(),
+        );
         let mut closed = self
             .replica
             .store
             .scan(Family::Closed, &first, &prefix_end(&first), false)
             .map_err(GraphError::from)?;
-        for node in self.nodes_since(Version(0), Some(on.0))? {
+        // A label may have few of the nodes that ever changed.
+        let mut of_label = match rule.targets[..] {
+            [Target::Label(label)] => Some(self.nodes_since(Version(0), Some(label))?.into_iter()),
+            _ => None,
+        };
+        while let Some(element) = match &mut of_label {
+            Some(nodes) => nodes.next().map(ElementId::from),
+            None => element_at(closed.as_ref())?,
+        } {
             tick()?;
-            found.extend(
-                self.had_others(node, on, closed.as_mut())?
-                    .then_some(node.0),
-            );
+            if self.had_others(element, rule, closed.as_mut())? {
+                found.insert(id_of(element));
+            }
+            closed.skip_to(&prefix_end(&closed_element_key(element, Version::MAX)));
         }
         let (found, catalog) = (Arc::new(found), self.replica.catalog.load());
         let mut known = self.replica.unindexed.lock();
@@ -100,30 +110,25 @@ impl GraphRead {
                 .rule(*index)
                 .is_some_and(|rule| rule.dropped.is_none())
         });
-        known.insert(index, Arc::clone(&found));
+        known.insert(rule.id, Arc::clone(&found));
         Ok(found)
     }
 
-    /// Whether a node is one of them. The cursor over closed versions stands at its first, or before.
+    /// Whether an element is one of them. The cursor over closed versions stands at its first, or before.
     fn had_others(
         &self,
-        node: NodeId,
-        (label, key): (LabelId, KeyId),
+        element: ElementId,
+        rule: &RuleDefinition,
         closed: &mut dyn RowCursor,
     ) -> Result<bool, GraphError> {
-        let indexed = |record: &RecordRef<'_>| {
-            let bytes = [
-                record.property_bytes(key)?,
-                record.property_bytes(TIMELINE_KEY)?,
-            ];
-            let has_any = record.has_label(label) && bytes != [None; 2];
-            Ok::<_, GraphError>(has_any.then(|| bytes.map(|bytes| bytes.map(<[u8]>::to_vec))))
-        };
-        let [first, last] = [Version(0), self.rows].map(|to| closed_element_key(node.into(), to));
+        let [first, last] = [Version(0), self.rows].map(|to| closed_element_key(element, to));
         closed.skip_to(&first);
         while closed.valid() && closed.key() <= &last[..] {
-            let then = indexed(&RecordRef::parse(closed.value())?)?;
-            if then.is_some() && then != self.record(node.into(), indexed)?.flatten() {
+            let then = RecordRef::parse(closed.value())?;
+            if rule.is_about_record(&then)
+                && !rule.rows_of_record(element, &then)?.is_empty()
+                && self.record(element, |now| Ok(rule.has_same_rows(&then, now)?))? != Some(true)
+            {
                 return Ok(true);
             }
             closed.next();
@@ -131,4 +136,15 @@ impl GraphRead {
         closed.status()?;
         Ok(false)
     }
+}
+
+/// The element of the closed version at which a cursor stands.
+fn element_at(closed: &dyn RowCursor) -> Result<Option<ElementId>, GraphError> {
+    closed.status()?;
+    let key = closed.valid().then(|| closed.key());
+    let current = key.map(|key| {
+        key.get(1..key.len().saturating_sub(VERSION_BYTES))
+            .unwrap_or_default()
+    });
+    Ok(current.map(read_element_key).transpose()?)
 }

@@ -1,6 +1,6 @@
 //! The nodes at which a pattern may begin.
 
-use retrograph_graph::ids::NodeId;
+use retrograph_graph::ids::{ElementId, NodeId};
 use retrograph_graph::value::Value;
 
 use super::{Period, Search};
@@ -48,16 +48,28 @@ impl Search<'_, '_, '_, '_> {
             (Some(value), false) => std::slice::from_ref(value),
             _ => return Ok(None),
         };
-        let mut nodes = Vec::new();
-        match sought.by {
+        let elements = match sought.by {
             SoughtBy::Index(index) => {
-                return self
-                    .read
-                    .equal_since(self.first, index, values, &mut || context.tick(1));
+                self.read
+                    .equal_since(self.first, index, values, &mut || context.tick(1))?
             }
-            SoughtBy::Id => nodes.extend(values.iter().filter_map(node_id)),
-            SoughtBy::Relationship => {
-                for id in values.iter().filter_map(relationship_id) {
+            SoughtBy::Id => Some(values.iter().filter_map(node_id).map(Into::into).collect()),
+            SoughtBy::Relationship => Some(
+                values
+                    .iter()
+                    .filter_map(relationship_id)
+                    .map(Into::into)
+                    .collect(),
+            ),
+        };
+        let Some(elements) = elements else {
+            return Ok(None);
+        };
+        let mut nodes = Vec::new();
+        for element in elements {
+            match element {
+                ElementId::Node(node) => nodes.push(node),
+                ElementId::Relationship(id) => {
                     context.tick(1)?;
                     if let Some((_, start, end)) = self.read.ends_ever(id)? {
                         nodes.extend([start, end]);
