@@ -10,7 +10,7 @@ use retrograph_engine::{Collected, Engine, EngineSettings, Parameters, RunOption
 use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphOptions};
 
-/// Measures ranges of versions, dates, orders, fuzzy names and paths in the order of time.
+/// Measures ranges of versions, dates, orders, indexes, fuzzy names and paths.
 #[derive(Parser)]
 #[command(version)]
 struct Settings {
@@ -20,7 +20,7 @@ struct Settings {
 }
 
 /// A name, a text, and what stands for `@` in the question and in the plainer one.
-const QUESTIONS: [(&str, &str, [&str; 2]); 14] = [
+const QUESTIONS: [(&str, &str, [&str; 2]); 23] = [
     (
         "all versions of a 1-hop / now",
         "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
@@ -97,21 +97,72 @@ const QUESTIONS: [(&str, &str, [&str; 2]); 14] = [
             "last(rs).amount",
         ],
     ),
+    (
+        "versions of a transfer / now",
+        "@ MATCH ()-[r:T {number: 77}]->() RETURN r.amount",
+        ["FOR SYSTEM_TIME ALL", ""],
+    ),
+    (
+        "half the accounts, index / scan",
+        "MATCH (a:A) WHERE a.k@ >= $accounts / 2 RETURN sum(a.risk)",
+        ["", " + 0"],
+    ),
+    (
+        "a common value, index / scan",
+        "MATCH (a:A) WHERE a.kind@ = 1 RETURN sum(a.risk)",
+        ["", " + 0"],
+    ),
+    (
+        "half the transfers, index / scan",
+        "MATCH ()-[r:T]->() WHERE r.number@ >= 5 * $accounts RETURN count(*)",
+        ["", " + 0"],
+    ),
+    (
+        "part of a name, index / scan",
+        "MATCH (a@) WHERE a.name CONTAINS '4ca4' RETURN a.k",
+        [":A", ""],
+    ),
+    (
+        "1,000 ranges / values",
+        "UNWIND range(1, 1000) AS i MATCH (a:A) WHERE @ RETURN count(*)",
+        ["i <= a.k < i + 1", "a.k = i"],
+    ),
+    (
+        "lightest path / shortest",
+        "MATCH (a:A {k: 7}), (b:A {k: 900}) @ RETURN length(path)",
+        [
+            "CALL algo.dijkstra(a, b, {weight: 'amount'}) YIELD path",
+            "MATCH path = shortestPath((a)-[*]->(b))",
+        ],
+    ),
+    (
+        "ten lightest paths / one",
+        "MATCH (a:A {k: 7}), (b:A {k: 900}) CALL algo.kShortestPaths(a, b, @, {weight: 'amount'}) YIELD weight RETURN weight",
+        ["10", "1"],
+    ),
+    (
+        "triangles / components",
+        "CALL algo.@() YIELD node RETURN count(node)",
+        ["triangles", "wcc"],
+    ),
 ];
 
 /// What makes the graph. The indexes come after the accounts, as after an import.
-fn statements(accounts: u32) -> [String; 5] {
+fn statements(accounts: u32) -> [String; 8] {
     [
-        format!("UNWIND range(0, {accounts} - 1) AS k CREATE (:A {{k: k, risk: 0, name: left(apoc.util.md5([k]), 6)}})"),
+        format!("UNWIND range(0, {accounts} - 1) AS k CREATE (:A {{k: k, kind: k % 2, risk: 0, name: left(apoc.util.md5([k]), 6)}})"),
         "CREATE CONSTRAINT FOR (a:A) REQUIRE a.k IS UNIQUE".to_owned(),
         "CREATE FULLTEXT INDEX names FOR (a:A) ON EACH [a.name]".to_owned(),
         format!(
             "UNWIND range(0, 10 * {accounts} - 1) AS i CALL (i) {{
                MATCH (a:A {{k: i / 10}}), (b:A {{k: i * i % 1000003 % {accounts}}})
                WITH *, datetime({{epochSeconds: 1600000000 + i * 61803399 % 100000000, timezone: 'Europe/Berlin'}}) AS at
-               CREATE (a)-[:T {{n: i % 1000, amount: i * i % 99991 / 100.0, at: at, day: date(at)}}]->(b)
+               CREATE (a)-[:T {{number: i * 7919 % (10 * {accounts}), n: i % 1000, amount: i * i % 99991 / 100.0, at: at, day: date(at)}}]->(b)
              }} IN TRANSACTIONS"
         ),
+        "CREATE INDEX FOR (a:A) ON (a.kind)".to_owned(),
+        "CREATE TEXT INDEX FOR (a:A) ON (a.name)".to_owned(),
+        "CREATE INDEX FOR ()-[r:T]-() ON (r.number)".to_owned(),
         format!(
             "UNWIND range(1, {accounts} / 10) AS i CALL (i) {{
                MATCH (a:A) WHERE a.k IN [0] + range(10 * i - 10, 10 * i - 1) SET a.risk = 1 + i % 9
@@ -140,7 +191,8 @@ fn measure(accounts: u32) -> anyhow::Result<Vec<[f64; 2]>> {
         for side in [0, 1].repeat(9) {
             graph.build_images()?;
             let (text, mut found, begun) = (
-                text.replace('@', parts[side]),
+                text.replace('@', parts[side])
+                    .replace("$accounts", &accounts.to_string()),
                 Collected::default(),
                 Instant::now(),
             );
