@@ -479,12 +479,35 @@ impl<'a> Stored<'a> {
         upper: Option<&[u8]>,
         visit: &mut dyn FnMut(&[u8]) -> Result<()>,
     ) -> Result<()> {
+        self.some_since(first, set, (lower, upper), usize::MAX, visit)
+            .map(drop)
+    }
+
+    /// The same, passing about `most` of the current rows and of those of each segment. If that leaves some out, returns a row up to which
+    /// none is.
+    pub fn some_since(
+        &self,
+        first: Version,
+        set: &SetRange,
+        (lower, upper): (&[u8], Option<&[u8]>),
+        most: usize,
+        visit: &mut dyn FnMut(&[u8]) -> Result<()>,
+    ) -> Result<Option<Key>> {
+        let (mut last, mut passed) = (None::<Key>, 0);
+        let mut is_behind = |row: &[u8], passed: &mut usize| {
+            let is_behind = last.as_deref().is_some_and(|last| row > last);
+            *passed += 1;
+            if *passed == most && !is_behind {
+                last = Some(Key::from_slice(row));
+            }
+            is_behind
+        };
         let skip = set.prefix.len();
         let first = self.at_hand(first);
         let begin = set.current_key(lower);
         let end = upper.map_or_else(|| prefix_end(&set.prefix), |upper| set.current_key(upper));
         let mut current = self.store.scan(set.family, &begin, &end, false)?;
-        while current.valid() {
+        while current.valid() && !is_behind(&current.key()[skip..], &mut passed) {
             if read_from(current.value())? <= self.version {
                 visit(&current.key()[skip..])?;
             }
@@ -509,15 +532,21 @@ impl<'a> Stored<'a> {
             let mut closed = self
                 .store
                 .scan(Family::Closed, &within(lower), &end, false)?;
+            passed = 0;
             while closed.valid() {
                 let key = closed.key();
                 // The marker has nothing behind the prefix and says nothing about any row.
                 if let Some(rest) = key.get(prefix.len()..key.len().saturating_sub(VERSION_BYTES))
                     && !rest.is_empty()
-                    && trailing_version(key).is_some_and(|to| to > first)
-                    && read_from(closed.value())? <= self.version
                 {
-                    visit(rest)?;
+                    if is_behind(rest, &mut passed) {
+                        break;
+                    }
+                    if trailing_version(key).is_some_and(|to| to > first)
+                        && read_from(closed.value())? <= self.version
+                    {
+                        visit(rest)?;
+                    }
                 }
                 closed.next();
             }
@@ -526,7 +555,7 @@ impl<'a> Stored<'a> {
             let next = self.store.scan(Family::Closed, &next, &all, false)?;
             segment = segment_at(next.as_ref(), offset)?;
         }
-        Ok(())
+        Ok(last)
     }
 
     /// The segment of a set that answers the version; `None` if nothing of the set ever ended.

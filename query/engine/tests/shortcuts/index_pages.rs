@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use retrograph_engine::{Engine, EngineSettings, RunOptions};
+use retrograph_engine::{Engine, EngineSettings, Output, RunOptions};
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
 
@@ -173,4 +173,52 @@ fn the_pages_of_an_index_go_with_it() {
     assert!(bytes() > hashed);
     twins.rows("DROP INDEX k").unwrap();
     assert!(bytes() < hashed - 100_000);
+}
+
+/// How often the store is read for each of so many nodes, by seeks whose rows come from several sources.
+fn reads_by_node(nodes: u64) -> [f64; 4] {
+    let Twins([runner, _]) = Twins::new(512);
+    let Output::Value(begun) = &runner.rows("RETURN datetime()")[0][0] else {
+        unreachable!("a time is no element");
+    };
+    runner.rows(&format!(
+        "UNWIND range(1, {nodes}) AS n CREATE (:A {{k: n, x: 1, y: n}}) {SINCE}"
+    ));
+    runner.rows(&format!(
+        "UNWIND range(1, {nodes}) AS n CREATE (:A {{k: 0}}) {SINCE} TO '2004-01-01'"
+    ));
+    // The rows of that time are closed by now.
+    runner.rows("MATCH (a:A) WHERE a.k % 3 = 0 SET a.k = -a.k, a.x = 2");
+    let late = format!("FOR VALID_TIME AS OF '{begun}'");
+    [
+        ("FOR VALID_TIME AS OF '2003-01-01'", "a.k = 0"),
+        (&*late, "a.k > 0"),
+        (&*late, "a.x = 1 AND a.y > 0"),
+        (
+            "MATCH (a:A) SET a.k = a.k - 100000 WITH count(*) AS moved",
+            "a.k < 100000",
+        ),
+    ]
+    .map(|(before, test)| {
+        let text = format!("PROFILE {before} MATCH (a:A) WHERE {test} RETURN id(a)");
+        let (rows, summary) = runner.run(&text, &RunOptions::default()).unwrap();
+        assert_eq!(rows.len() as u64, nodes, "{text}");
+        assert!(summary.plan.unwrap().contains("Seek"), "{text}");
+        let reads = summary
+            .profile
+            .unwrap()
+            .iter()
+            .map(|step| step.store_reads)
+            .max();
+        reads.unwrap() as f64 / nodes as f64
+    })
+}
+
+#[test]
+fn no_batch_of_a_seek_passes_what_the_others_do() {
+    let [few, many] = [5_000, 25_000].map(reads_by_node);
+    assert!(
+        few.iter().zip(many).all(|(few, many)| many < 1.2 * few),
+        "{few:?} {many:?}"
+    );
 }

@@ -338,7 +338,7 @@ impl GraphRead {
                 Ok((id.into(), (neighbour, id)))
             };
             let set = adjacency_set(node, direction, *type_id);
-            for (neighbour, id) in self.late_rows(&set, bounds, read, |_, _| true)? {
+            for (neighbour, id) in self.late_rows(&set, bounds, read)? {
                 f(*type_id, neighbour, id);
             }
         }

@@ -13,6 +13,7 @@ use crate::encoding::record::{ElementState, RecordRef};
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::replica::Replica;
+use crate::rows::Key;
 use crate::rows::closed::SetRange;
 use crate::timeline::columns::KNOWN_KEYS;
 use crate::timeline::record_state_at;
@@ -283,21 +284,34 @@ impl GraphRead {
         }
     }
 
-    /// The rows of a set between bounds that late elements have, ascending, each once. `element_of` reads whose a row is;
-    /// `has_row` tells whether a state of the element has it.
+    /// What `read` makes of the rows of a set between bounds whose elements are late and hold, ascending, each once. It also reads whose a row is.
     pub(super) fn late_rows<T: Ord>(
         &self,
         set: &SetRange,
-        (lower, upper): (&[u8], Option<&[u8]>),
+        bounds: (&[u8], Option<&[u8]>),
+        read: impl FnMut(&[u8]) -> Result<(ElementId, T)>,
+    ) -> Result<Vec<T>> {
+        Ok(self
+            .some_late_rows(set, bounds, usize::MAX, read, |_, _| true)?
+            .0)
+    }
+
+    /// The same of [about so many](crate::stored::Stored::some_since) rows, and up to which one none is left out, if any is. `has_row` tells
+    /// whether a state of the element has a row.
+    pub(super) fn some_late_rows<T: Ord>(
+        &self,
+        set: &SetRange,
+        bounds: (&[u8], Option<&[u8]>),
+        most: usize,
         mut read: impl FnMut(&[u8]) -> Result<(ElementId, T)>,
         has_row: impl Fn(&T, &ElementState) -> bool,
-    ) -> Result<Vec<T>> {
+    ) -> Result<(Vec<T>, Option<Key>)> {
         let Some((_, late)) = self.late() else {
-            return Ok(Vec::new());
+            return Ok((Vec::new(), None));
         };
         let mut found = Vec::new();
         let stored = late.newer.replica.stored(late.newer.rows);
-        stored.set_since(self.rows, set, lower, upper, &mut |rest| {
+        let last = stored.some_since(self.rows, set, bounds, most, &mut |rest| {
             let (element, row) = read(rest)?;
             if late.elements.contains(element) {
                 found.push((row, element));
@@ -315,7 +329,7 @@ impl GraphRead {
                 rows.push(row);
             }
         }
-        Ok(rows)
+        Ok((rows, last))
     }
 
     /// The view of the rows that tell of late elements, if there are any.

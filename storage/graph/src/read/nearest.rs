@@ -160,7 +160,7 @@ impl GraphRead {
             });
         }
         let read = |rest: &[u8]| Ok((index.element_of(rest)?, read_trailing_node(rest)?.0));
-        ids.extend(self.late_rows(&set, (&[], None), read, |_, _| true)?);
+        ids.extend(self.late_rows(&set, (&[], None), read)?);
         // What has other vectors at other times has rows of its record only.
         for space in Space::ALL
             .into_iter()

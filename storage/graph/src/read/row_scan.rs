@@ -3,7 +3,7 @@
 
 use std::ops::ControlFlow;
 
-use super::scans::{Batch, ScanCursor};
+use super::scans::ScanCursor;
 use super::{GraphRead, Result, RowsSought, proceed};
 use crate::encoding::record::ElementState;
 use crate::ids::ElementId;
@@ -13,8 +13,9 @@ use crate::rows::{Key, prefix_end, read_trailing_node};
 use crate::rule::RuleDefinition;
 use crate::stored::Skipping;
 
-/// How many rows one page of a seek that tests rows looks at, so that its caller can stop it.
-const TESTED_MAX: usize = 1 << 14;
+/// A batch passes so many rows more than it may give. So its caller can stop it, and no source of rows runs far ahead of the others, only to
+/// pass the same ones again for the next batch.
+const PASSED_MORE: usize = 512;
 
 /// One batch of a seek within one range of rows.
 pub(super) struct RowScan<'a> {
@@ -22,6 +23,24 @@ pub(super) struct RowScan<'a> {
     pub sought: &'a RowsSought<'a>,
     pub between: Between<'a>,
     pub limit: usize,
+}
+
+impl RowScan<'_> {
+    /// Whether a row of its range is sought.
+    fn accepts(&self, row: &[u8]) -> bool {
+        self.sought
+            .accepts(&row[..row.len().saturating_sub(size_of::<u64>())])
+    }
+
+    /// Whether the element of a row has it in a state.
+    fn is_row_of(&self, row: &[u8], state: &ElementState) -> bool {
+        let common = self.rule.prefix().len();
+        let rows = self
+            .rule
+            .element_of(row)
+            .map(|element| self.rule.rows_of_state(element, state));
+        rows.is_ok_and(|rows| rows.iter().any(|own| own[common..] == *row))
+    }
 }
 
 impl GraphRead {
@@ -59,10 +78,13 @@ impl GraphRead {
         {
             return Ok(());
         }
-        self.seek_by_rows(scan, cursor, make, out, |visit| {
-            page.scan_for(scan.sought.part(), scan.between, version, |row| {
-                Ok(visit(row)?.map_continue(|()| None))
-            })
+        self.seek_by_rows(scan, cursor, make, out, |upper, visit| {
+            page.scan_for(
+                scan.sought.part(),
+                (scan.between.0, upper),
+                version,
+                |row| Ok(visit(row)?.map_continue(|()| None)),
+            )
         })
     }
 
@@ -74,10 +96,9 @@ impl GraphRead {
         make: impl Fn(u64) -> T,
         out: &mut Vec<T>,
     ) -> Result<()> {
-        let (lower, upper) = scan.between;
-        self.seek_by_rows(scan, cursor, make, out, |visit| {
+        self.seek_by_rows(scan, cursor, make, out, |upper, visit| {
             self.stored()
-                .scan_set(&scan.rule.set(), lower, Some(upper), visit)
+                .scan_set(&scan.rule.set(), scan.between.0, Some(upper), visit)
         })
     }
 
@@ -124,91 +145,94 @@ impl GraphRead {
         Ok(true)
     }
 
-    /// The same, where `stored` visits the stored rows.
+    /// The same, where `stored` visits the stored rows of the range before one.
     pub(super) fn seek_by_rows<T>(
         &self,
         scan: &RowScan<'_>,
         cursor: &mut ScanCursor,
         make: impl Fn(u64) -> T,
         out: &mut Vec<T>,
-        stored: impl FnOnce(&mut dyn FnMut(&[u8]) -> Result<ControlFlow<()>>) -> Result<()>,
+        stored: impl FnOnce(&[u8], &mut dyn FnMut(&[u8]) -> Result<ControlFlow<()>>) -> Result<()>,
     ) -> Result<()> {
-        let RowScan {
-            rule,
-            sought,
-            between: (lower, upper),
-            limit,
-        } = *scan;
-        let set = rule.set();
-        let has_row = |element: ElementId, row: &[u8], state: &ElementState| {
-            let rows = rule.rows_of_state(element, state);
-            rows.iter().any(|found| found[set.prefix.len()..] == *row)
+        let (rule, set, (lower, upper)) = (scan.rule, scan.rule.set(), scan.between);
+        let (limit, most) = (scan.limit.max(1), scan.limit.saturating_add(PASSED_MORE));
+        // The batch ends with the least row at which a source has stopped.
+        let (mut rows, mut passed, mut last) = (Vec::new(), 0, None);
+        let end = |last: &Option<Key>| {
+            last.as_deref()
+                .map_or_else(|| Key::from_slice(upper), prefix_end)
         };
-        let is_sought = |rest: &[u8]| sought.accepts(&rest[..rest.len().saturating_sub(8)]);
-        let tested_max = match sought.tests_rows() {
-            true => TESTED_MAX,
-            false => usize::MAX,
-        };
-        let (mut tested, mut stopped) = (0, None);
-        let mut base = Batch::new(limit);
-        let visit = &mut |rest: &[u8]| {
-            if tested == tested_max {
-                return Ok(proceed(false));
-            }
-            tested += 1;
-            if tested == tested_max {
-                stopped = Some(Key::from_slice(rest));
-            }
-            if !is_sought(rest) {
-                return Ok(proceed(true));
-            }
-            let element = rule.element_of(rest)?;
-            let is_given = self.is_scanned(element, |state| has_row(element, rest, state))?;
-            Ok(proceed(!is_given || base.push(Key::from_slice(rest))))
-        };
-        stored(visit)?;
-        let end = stopped.as_ref().map(|row| prefix_end(row));
-        let end = end.as_deref().unwrap_or(upper);
-        let mut extra = Batch::new(limit);
-        if let Some(own) = self.written() {
-            own.with(|overlay, below| {
-                for row in overlay
-                    .values
-                    .range(set.current_key(lower)..set.current_key(end))
-                {
-                    let rest = &row[set.prefix.len()..];
-                    let Ok(element) = rule.element_of(rest) else {
-                        continue;
-                    };
-                    let Seen::Own(state) = overlay.see(element, below) else {
-                        continue;
-                    };
-                    let state = self.own_state(own, state).flatten();
-                    let has_row = state.is_some_and(|state| has_row(element, rest, &state));
-                    if has_row && is_sought(rest) && !extra.push(Key::from_slice(rest)) {
-                        break;
-                    }
-                }
-            });
+        if self.has_late() {
+            let read = |row: &[u8]| Ok((rule.element_of(row)?, Key::from_slice(row)));
+            (rows, last) =
+                self.some_late_rows(&set, (lower, Some(upper)), most, read, |row, state| {
+                    scan.accepts(row) && scan.is_row_of(row, state)
+                })?;
         }
-        let mut late = Batch::new(limit);
-        let read = |rest: &[u8]| Ok((rule.element_of(rest)?, Key::from_slice(rest)));
-        let rows = self.late_rows(&set, (lower, Some(end)), read, |row, state| {
-            is_sought(row)
-                && rule
-                    .element_of(row)
-                    .is_ok_and(|element| has_row(element, row, state))
+        let full = rows.len().saturating_add(limit);
+        stored(&end(&last), &mut |row| {
+            if scan.accepts(row)
+                && self.is_scanned(rule.element_of(row)?, |state| scan.is_row_of(row, state))?
+            {
+                rows.push(Key::from_slice(row));
+            }
+            passed += 1;
+            let stops = passed == most || rows.len() > full;
+            if stops {
+                last = Some(Key::from_slice(row));
+            }
+            Ok(proceed(!stops))
         })?;
-        let _ = rows.into_iter().all(|row| late.push(row));
-        let (rows, is_all) = base.merged(extra).merged(late).end();
-        match stopped {
-            Some(row) if is_all => cursor.advance(Some(&row), false),
-            _ => cursor.advance(rows.last().map(Key::as_slice), is_all),
+        rows.extend(self.own_rows(&RowScan {
+            between: (lower, &end(&last)),
+            limit: limit.saturating_add(1),
+            ..*scan
+        }));
+        rows.retain(|row| last.as_ref().is_none_or(|last| row <= last));
+        rows.sort();
+        rows.dedup();
+        if rows.len() > limit {
+            rows.truncate(limit);
+            last = rows.last().cloned();
         }
+        // Also at the end of the range, as another may follow.
+        cursor.advance(
+            last.as_ref().or(rows.last()).map(Key::as_slice),
+            last.is_none(),
+        );
         self.note_scan(&set, lower, Some(upper), cursor);
         for row in &rows {
             out.push(make(read_trailing_node(row)?.0));
         }
         Ok(())
+    }
+
+    /// The first rows of a batch that elements have which the transaction has written.
+    fn own_rows(&self, scan: &RowScan<'_>) -> Vec<Key> {
+        let Some(own) = self.written() else {
+            return Vec::new();
+        };
+        let (set, (lower, upper)) = (scan.rule.set(), scan.between);
+        own.with(|overlay, below| {
+            let is_had = |row: &[u8]| match scan
+                .rule
+                .element_of(row)
+                .map(|element| overlay.see(element, below))
+            {
+                Ok(Seen::Own(state)) => self
+                    .own_state(own, state)
+                    .flatten()
+                    .is_some_and(|state| scan.is_row_of(row, &state)),
+                _ => false,
+            };
+            let rows = overlay
+                .values
+                .range(set.current_key(lower)..set.current_key(upper))
+                .map(|row| &row[set.prefix.len()..]);
+            rows.filter(|row| scan.accepts(row) && is_had(row))
+                .take(scan.limit)
+                .map(Key::from_slice)
+                .collect()
+        })
     }
 }

@@ -1,4 +1,4 @@
-//! Nodes by the values of an index on one property.
+//! Nodes by the values of an index on one property. A batch may be short or empty though the cursor is not done.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -125,10 +125,11 @@ impl GraphRead {
         if is_done {
             return Ok(());
         }
-        self.seek_by_rows(scan, cursor, NodeId, out, |visit| {
+        self.seek_by_rows(scan, cursor, NodeId, out, |upper, visit| {
             let mut caught = Caught::default();
             page.find_from(value, first, self.rows.0, |node| {
-                caught.ok(visit(&row(node)).map(|flow| flow.is_continue()))
+                let row = row(node);
+                row[..] < *upper && caught.ok(visit(&row).map(|flow| flow.is_continue()))
             });
             caught.end()
         })
