@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::{IndexId, NodeId};
 use retrograph_graph::value::Value;
-use retrograph_graph::{GraphError, GraphRead, NextProperty, RowsSought, ScanCursor};
+use retrograph_graph::{Column, GraphError, GraphRead, NextProperty, RowsSought, ScanCursor};
 use smallvec::SmallVec;
 
 use super::batch::{BATCH_ROWS_FIRST, Batch};
@@ -123,11 +123,13 @@ impl Sought<'_> {
             };
             let mut page = Vec::new();
             read.scan_label(label, cursor, limit.max(BATCH_ROWS_FIRST), &mut page)?;
-            for id in page {
-                if test(&read.property(id.into(), key)?) {
-                    ids.push(id);
-                }
-            }
+            let mut values = Column::default();
+            read.node_properties(&page, key, &mut values)?;
+            ids.extend(
+                (0..page.len())
+                    .filter(|row| test(&values.get(*row)))
+                    .map(|row| page[row]),
+            );
             Ok(true)
         })
     }
