@@ -23,7 +23,7 @@ use super::{GraphRead, ScanCursor, place};
 use crate::encoding::record::ElementState;
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{ElementId, LabelId, TypeId};
+use crate::ids::{ElementId, KeyId, LabelId, TypeId};
 use crate::overlay::Seen;
 use crate::rows::rule_prefix;
 use crate::rule::fulltext::{
@@ -259,7 +259,14 @@ impl<'s, E> Searched<'s, E> {
             let (_, id) = place(apart.element);
             let is_about = |state: &Arc<ElementState>| self.definition.is_about(state.as_ref());
             let states = (apart.stored.filter(is_about), apart.seen.filter(is_about));
-            changed.insert(id, states);
+            let differs = |key: &KeyId| {
+                let [stored, seen] =
+                    [&states.0, &states.1].map(|state| state.as_ref()?.property(*key));
+                stored != seen
+            };
+            if self.definition.keys.iter().any(differs) {
+                changed.insert(id, states);
+            }
         }
         for (id, (base, now)) in changed {
             self.hidden.insert(id);
