@@ -222,3 +222,28 @@ fn no_batch_of_a_seek_passes_what_the_others_do() {
         "{few:?} {many:?}"
     );
 }
+
+#[test]
+fn a_range_is_whole_while_commits_are_applied_and_pages_replaced() {
+    let runner = Runner::new(&[
+        "CREATE INDEX FOR (a:A) ON (a.k)",
+        "UNWIND range(1, 1000) AS n CREATE (:A {k: n, n: n})",
+    ]);
+    let both = "RETURN COLLECT { MATCH (a:A) WHERE a.k >= 100 RETURN a } \
+                = COLLECT { MATCH (a:A) WHERE a.k + 0 >= 100 RETURN a ORDER BY a.k, id(a) }";
+    std::thread::scope(|threads| {
+        let writer = threads.spawn(|| {
+            for round in 0..400 {
+                let step = 3 + round % 50;
+                runner.rows(&format!(
+                    "MATCH (a:A) WHERE a.n % {step} = 0 SET a.k = (a.k * 31 + {round}) % 700"
+                ));
+            }
+        });
+        let mut is_last = false;
+        while !is_last {
+            is_last = writer.is_finished();
+            assert_eq!(runner.rows(both), runner.rows("RETURN true"));
+        }
+    });
+}
