@@ -1,4 +1,4 @@
-//! Shortest paths against all paths there are, and their ties against the plain algorithms: receipts hold them to these.
+//! Shortest paths against all paths there are, and their ties against the plain algorithms, whose answers earlier releases gave.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -57,7 +57,7 @@ pub fn k_shortest<S: Source>(
         yen.network.other_bytes += size_of::<Path>() + places.len() * size_of::<Step>();
         let mut path = yen.network.path(ends[0], &places);
         if !found.is_empty() {
-            // Receipts have it so where all weights are -0.0.
+            // It differs where all weights are -0.0, as in earlier releases.
             path.weight = yen.network.weight(&places);
         }
         found.push(path);

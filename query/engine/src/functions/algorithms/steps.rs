@@ -45,7 +45,7 @@ impl Source for Steps<'_> {
             _ => &[Direction::Incoming],
         };
         self.read_steps(NodeId(node), directions, out)?;
-        // Relationships are in the order of their starts. That decides between paths of one weight, and receipts hold it.
+        // Relationships are in the order of their starts. That decides between paths of one weight, alike in every release.
         out.sort_by_key(|step| if step.is_along { node } else { step.to });
         Ok(())
     }
