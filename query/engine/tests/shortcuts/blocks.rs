@@ -1,8 +1,9 @@
 //! Whole blocks and parts of indexes in a transaction: it sees its own writes, and is certified against what it read.
 
 use retrograph_engine::{Collected, Parameters, RunOptions};
+use retrograph_graph::ImageOptions;
 
-use super::{Rows, Runner};
+use super::{Rows, Runner, most_reads};
 
 const GRAPH: [&str; 3] = [
     "CREATE INDEX FOR (n:N) ON (n.i)",
@@ -77,17 +78,20 @@ fn a_transaction_conflicts_with_changes_of_what_it_read_and_no_others() {
 
 #[test]
 fn elements_that_the_transaction_changed_are_passed_once() {
-    let runner = Runner::new(&GRAPH);
+    // No sorted page is built meanwhile, so the store counts each row that is passed.
+    let runner = Runner::with_images(ImageOptions {
+        background: false,
+        ..ImageOptions::default()
+    });
+    for statement in GRAPH {
+        runner.rows(statement);
+    }
+    runner.graph.warm().unwrap();
     let text = "PROFILE MATCH (n:N) SET n.x = 1 WITH count(*) AS all MATCH (n:N) WHERE n.i >= 0 RETURN sum(n.x) - max(all)";
     let (rows, summary) = runner.run(text, &RunOptions::default()).unwrap();
     assert_eq!(rows, runner.rows("RETURN 0"));
-    let reads = summary
-        .profile
-        .unwrap()
-        .iter()
-        .map(|step| step.store_reads)
-        .max();
-    assert!((1..26_000).contains(&reads.unwrap()), "{reads:?}");
+    let reads = most_reads(&summary);
+    assert!((13_000..26_000).contains(&reads), "{reads:?}");
 }
 
 #[test]

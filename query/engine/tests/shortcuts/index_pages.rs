@@ -1,14 +1,11 @@
 //! Pages of indexes give the rows that the store gives, in their order: in the past, with stated times and own writes too.
 
-use std::sync::Arc;
-
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use retrograph_engine::{Engine, EngineSettings, Output, RunOptions};
-use retrograph_graph::kv::MemoryStore;
-use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
+use retrograph_engine::{Output, RunOptions};
+use retrograph_graph::{Graph, ImageMemory, ImageOptions};
 
-use super::{Rows, Runner};
+use super::{Rows, Runner, most_reads};
 
 const INDEXES: [&str; 6] = [
     "INDEX k FOR (a:A) ON (a.k)",
@@ -52,14 +49,7 @@ impl Twins {
                 background: false,
                 ..ImageOptions::default()
             };
-            let options = GraphOptions {
-                images,
-                ..GraphOptions::default()
-            };
-            Runner {
-                engine: Engine::new(EngineSettings::default()),
-                graph: Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap(),
-            }
+            Runner::with_images(images)
         }));
         for index in INDEXES {
             twins.rows(&format!("CREATE {index}")).unwrap();
@@ -203,14 +193,8 @@ fn reads_by_node(nodes: u64) -> [f64; 4] {
         let text = format!("PROFILE {before} MATCH (a:A) WHERE {test} RETURN id(a)");
         let (rows, summary) = runner.run(&text, &RunOptions::default()).unwrap();
         assert_eq!(rows.len() as u64, nodes, "{text}");
-        assert!(summary.plan.unwrap().contains("Seek"), "{text}");
-        let reads = summary
-            .profile
-            .unwrap()
-            .iter()
-            .map(|step| step.store_reads)
-            .max();
-        reads.unwrap() as f64 / nodes as f64
+        assert!(summary.plan.as_ref().unwrap().contains("Seek"), "{text}");
+        most_reads(&summary) as f64 / nodes as f64
     })
 }
 

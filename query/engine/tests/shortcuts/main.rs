@@ -21,7 +21,8 @@ use retrograph_engine::{
     Answers, Collected, Edition, Engine, EngineSettings, Output, Parameters, QueryError,
     RunOptions, Summary,
 };
-use retrograph_graph::Graph;
+use retrograph_graph::kv::MemoryStore;
+use retrograph_graph::{Graph, GraphOptions, ImageOptions};
 
 type Rows = Vec<Vec<Output>>;
 
@@ -41,6 +42,17 @@ impl Runner {
         }
         runner.graph.warm().unwrap();
         runner
+    }
+
+    fn with_images(images: ImageOptions) -> Self {
+        let options = GraphOptions {
+            images,
+            ..GraphOptions::default()
+        };
+        Self {
+            engine: Engine::new(EngineSettings::default()),
+            graph: Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap(),
+        }
     }
 
     fn run(&self, text: &str, options: &RunOptions) -> Result<(Rows, Summary), QueryError> {
@@ -106,4 +118,9 @@ fn most_rows(summary: &Summary) -> u64 {
         .map(|step| step.rows)
         .max()
         .unwrap()
+}
+
+fn most_reads(summary: &Summary) -> u64 {
+    let steps = summary.profile.iter().flatten();
+    steps.map(|step| step.store_reads).max().unwrap()
 }
