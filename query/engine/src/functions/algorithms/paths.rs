@@ -119,17 +119,7 @@ pub(super) fn several(context: &CallContext<'_>, arguments: &[Value]) -> Result<
 }
 
 pub(super) fn led(context: &CallContext<'_>, arguments: &[Value]) -> Result<Rows, QueryError> {
-    let known = [
-        "labels",
-        "types",
-        "weight",
-        "defaultWeight",
-        "direction",
-        "latitude",
-        "longitude",
-        "x",
-        "y",
-    ];
+    let known = [&WEIGHTED[..], &["latitude", "longitude", "x", "y"]].concat();
     let of = Run::new("algo.aStar", context, arguments.get(2), &known)?;
     let geographic = (
         of.settings.name("latitude")?,
