@@ -4,7 +4,8 @@
 //! complete subtrees seen so far, largest to the left, and a carry joins two of them. So the whole
 //! state is one hash per bit, and a leaf costs one node hash on average and no allocation.
 
-use crate::hash::{Hash, empty_root, leaf_hash, node_hash};
+use crate::hash::{Hash, empty_root, leaf_hash, node_hash, node_message};
+use crate::many::sha256_each;
 
 /// The most leaves a tree may have: log indexes and versions are 48 bits wide in keys.
 pub const LEAVES_MAX: u64 = 1 << 48;
@@ -52,6 +53,33 @@ impl Builder {
     /// Appends a leaf of which only the [`leaf_hash`] is known.
     pub fn push_hash(&mut self, leaf: Hash) {
         self.push_hash_with(leaf, |_, _| {});
+    }
+
+    /// Appends many such leaves. The nodes of each level are hashed together, which is quicker.
+    pub fn push_hashes(&mut self, mut hashes: Vec<[u8; 32]>) {
+        let before = self.size;
+        self.size += hashes.len() as u64;
+        assert!(
+            self.size <= LEAVES_MAX,
+            "a tree has at most {LEAVES_MAX} leaves"
+        );
+        for (level, subtree) in self.subtrees.iter_mut().enumerate() {
+            if hashes.is_empty() {
+                break;
+            }
+            if before >> level & 1 == 1 {
+                hashes.insert(0, subtree.0);
+            }
+            let (pairs, rest) = hashes.as_chunks();
+            if let [last] = rest {
+                *subtree = Hash(*last);
+            }
+            let nodes: Vec<_> = pairs
+                .iter()
+                .map(|[left, right]| node_message(left, right))
+                .collect();
+            hashes = sha256_each(nodes.iter().map(|node| &node[..]));
+        }
     }
 
     /// Appends a leaf and reports each subtree it completes, lowest first, as (level, root).
@@ -115,6 +143,27 @@ impl<T: AsRef<[u8]>> Extend<T> for Builder {
     fn extend<I: IntoIterator<Item = T>>(&mut self, leaves: I) {
         for leaf in leaves {
             self.push(leaf.as_ref());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn leaves_that_come_together_make_the_tree_that_they_make_one_by_one() {
+        for count in 0..70_u8 {
+            let (mut together, mut singly) = (Builder::new(), Builder::new());
+            for round in 0..9 {
+                let leaves = (0..count).map(|at| leaf_hash(&[round, at]));
+                together.push_hashes(leaves.clone().map(|leaf| leaf.0).collect());
+                leaves.for_each(|leaf| singly.push_hash(leaf));
+                assert_eq!(
+                    (together.size(), together.root()),
+                    (singly.size(), singly.root())
+                );
+            }
         }
     }
 }

@@ -9,7 +9,7 @@ use std::str::FromStr;
 use ring::digest;
 
 /// The prefix that makes a hash a leaf's.
-const LEAF_PREFIX: u8 = 0x00;
+pub const LEAF_PREFIX: u8 = 0x00;
 /// The prefix that makes a hash an inner node's.
 const NODE_PREFIX: u8 = 0x01;
 
@@ -104,11 +104,16 @@ pub fn leaf_hash(data: &[u8]) -> Hash {
 
 /// The hash of an inner node: `SHA-256(0x01 ‖ left ‖ right)`.
 pub fn node_hash(left: &Hash, right: &Hash) -> Hash {
+    sha256(&node_message(&left.0, &right.0))
+}
+
+/// What the hash of an inner node is taken of.
+pub(crate) fn node_message(left: &[u8; 32], right: &[u8; 32]) -> [u8; 65] {
     let mut message = [0; 65];
     message[0] = NODE_PREFIX;
-    message[1..33].copy_from_slice(&left.0);
-    message[33..65].copy_from_slice(&right.0);
-    sha256(&message)
+    message[1..33].copy_from_slice(left);
+    message[33..].copy_from_slice(right);
+    message
 }
 
 /// The root of the tree without leaves: `SHA-256()`.

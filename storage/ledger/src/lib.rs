@@ -17,12 +17,16 @@
 mod builder;
 mod hash;
 mod ledger;
+mod many;
 mod proof;
 mod tile;
 
 pub use builder::{Builder, LEAVES_MAX, root_of};
-pub use hash::{Hash, LeafHasher, ParseHashError, empty_root, leaf_hash, node_hash, sha256};
+pub use hash::{
+    Hash, LEAF_PREFIX, LeafHasher, ParseHashError, empty_root, leaf_hash, node_hash, sha256,
+};
 pub use ledger::{Appended, Ledger};
+pub use many::sha256_each;
 pub use proof::{
     ProofError, TreeReader, root_from_inclusion, verify_consistency, verify_inclusion,
 };
