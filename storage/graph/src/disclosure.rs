@@ -3,9 +3,10 @@
 //! The header of a commit has the root over its [effects](crate::effect), and the leaf of an effect has a salted hash for
 //! each property. Properties are numbers there; which name a number has, the commit said that used it first.
 
-use retrograph_ledger::{Hash, Ledger, MemoryTiles, TreeReader, leaf_hash};
+use retrograph_ledger::{Hash, Ledger, MemoryTiles, TreeReader};
 
-use crate::effect::{Effect, EffectHasher, encode_effect};
+use crate::effect::root::{LEAVES_TOGETHER, Leaves};
+use crate::effect::{Effect, encode_effect};
 use crate::encoding::canonical::canonical;
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, Version};
@@ -68,7 +69,7 @@ impl crate::graph::Graph {
             }
             _ => false,
         })?;
-        let Some((write, hasher)) = written else {
+        let Some((write, leaves)) = written else {
             return Ok(None);
         };
         let catalog = replica.catalog.load_full();
@@ -79,7 +80,7 @@ impl crate::graph::Graph {
                 matches!(effect, Effect::Token { kind: TokenKind::Key, id, .. } if *id == key.0)
             })?,
         };
-        Ok(hasher.salt(element, key).map(|salt| ProvenProperty {
+        Ok(leaves.salt(element, key).map(|salt| ProvenProperty {
             write,
             name: name.map(|(name, _)| name),
             key,
@@ -95,22 +96,27 @@ impl Replica {
         &self,
         version: Version,
         mut is_wanted: impl FnMut(&Effect) -> bool,
-    ) -> Result<Option<(ProvenEffect, EffectHasher)>, GraphError> {
+    ) -> Result<Option<(ProvenEffect, Leaves)>, GraphError> {
         let (Some((leaf, header)), Some(identity)) = (self.commit_leaf(version)?, self.identity())
         else {
             return Ok(None);
         };
-        let mut hasher = EffectHasher::new(&identity.salt_key);
+        let mut leaves = Leaves::new(&identity.salt_key);
         let (mut tree, mut tiles, mut wanted) = (Ledger::new(), MemoryTiles::new(), None);
         let mut bytes = Vec::new();
-        for effect in self.effects(version)? {
-            bytes.clear();
-            encode_effect(&effect, &mut bytes)?;
-            hasher.push_bytes(&bytes)?;
-            if is_wanted(&effect) {
-                wanted = Some((tree.size(), hasher.last_leaf().to_vec()));
+        for effects in self.effects(version)?.chunks(LEAVES_TOGETHER) {
+            leaves.clear();
+            for effect in effects {
+                bytes.clear();
+                encode_effect(effect, &mut bytes)?;
+                leaves.push(&bytes)?;
             }
-            tiles.put(&tree.append(leaf_hash(hasher.last_leaf())));
+            for (at, hash) in leaves.hashes().into_iter().enumerate() {
+                if is_wanted(&effects[at]) {
+                    wanted = Some((tree.size(), leaves.data(at).to_vec()));
+                }
+                tiles.put(&tree.append(Hash(hash)));
+            }
         }
         let Some((index, effect)) = wanted else {
             return Ok(None);
@@ -123,6 +129,6 @@ impl Replica {
             effect,
             path: path.map_err(|error| GraphError::corrupt("tree of effects", error))?,
         };
-        Ok(Some((proven, hasher)))
+        Ok(Some((proven, leaves)))
     }
 }

@@ -15,37 +15,21 @@
 //!                        12 drop index     id (an index or a rule)
 //!                        13 create rule    id and what [`crate::rule`] writes
 //! ```
-//!
-//! **Root.** The `effects_root` of a commit is the RFC 9162 root over one leaf per effect. The leaf
-//! of a catalog effect, and of a deletion that says where it comes from, is its bytes; that of another element effect is
-//!
-//! ```text
-//! tag(1) id previous  [count label…]  [type start end]  count (key hash(32))…
-//! hash := SHA-256(salt ‖ canonical value)     salt := SHA-256(commit salt ‖ element ‖ key(4))
-//! commit salt := HMAC-SHA-256(salt key of the graph, first element of the commit ‖ previous)
-//! ```
-//!
-//! so that a property can be shown, withheld or destroyed by itself, and a withheld one cannot be
-//! guessed. An element version is replaced only once, which makes the commit salt unique without
-//! being stored. Only a commit that first restores a deleted element has the salt of the one that first created it,
-//! which tells whoever is shown both hashes that a restored value is the same. Integers are varints; `previous` is 0 for
-//! a creation.
+
+pub mod root;
 
 use std::sync::Arc;
 
-use hmac::{Hmac, KeyInit, Mac};
-use retrograph_ledger::{Builder, Hash, sha256};
-use sha2::Sha256;
-
-use crate::encoding::canonical::canonical;
 use crate::encoding::record::{ElementState, RecordRef, encode_record};
 use crate::encoding::varint::{Reader, put_u64};
 use crate::encoding::{DecodeError, EncodeError};
 use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, Version};
 use crate::provenance::Provenance;
 use crate::rows::meta::TokenKind;
-use crate::rows::{element_key, put_bytes, read_bytes, read_text};
+use crate::rows::{put_bytes, read_bytes, read_text};
 use crate::rule::RuleDefinition;
+
+pub use root::EffectHasher;
 
 const NODE_PUT: u8 = 0x01;
 const NODE_DELETE: u8 = 0x02;
@@ -432,130 +416,10 @@ pub fn record_at(version: Version, record: &[u8], out: &mut Vec<u8>) -> Result<(
     Ok(())
 }
 
-/// Computes the root over the effects of one commit, given in order.
-pub struct EffectHasher {
-    salt_key: [u8; 32],
-    commit_salt: Option<[u8; 32]>,
-    leaves: Builder,
-    leaf: Vec<u8>,
-    value: Vec<u8>,
-}
-
-impl EffectHasher {
-    /// A hasher for a commit of the graph with this key.
-    #[must_use]
-    pub fn new(salt_key: &[u8; 32]) -> Self {
-        Self {
-            salt_key: *salt_key,
-            commit_salt: None,
-            leaves: Builder::new(),
-            leaf: Vec::with_capacity(256),
-            value: Vec::with_capacity(128),
-        }
-    }
-
-    /// Adds effects of a commit, given their bytes.
-    pub fn push_bytes(&mut self, bytes: &[u8]) -> Result<(), DecodeError> {
-        let mut reader = Reader::new(bytes);
-        while reader.remaining() > 0 {
-            let start = reader.offset();
-            match decode_effect(&mut reader)? {
-                EffectRef::Element {
-                    element,
-                    previous,
-                    record,
-                } => self.push_element(element, previous, record)?,
-                _ => {
-                    self.leaf.clear();
-                    self.leaf.extend_from_slice(&bytes[start..reader.offset()]);
-                    self.leaves.push(&self.leaf);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Adds the effect on an element.
-    pub fn push_element(
-        &mut self,
-        element: ElementId,
-        previous: Option<Version>,
-        record: Option<&[u8]>,
-    ) -> Result<(), DecodeError> {
-        let salt_key = &self.salt_key;
-        let commit_salt = *self
-            .commit_salt
-            .get_or_insert_with(|| commit_salt(salt_key, element, previous));
-        self.leaf.clear();
-        put_element_head(element, previous, record.is_some(), &mut self.leaf);
-        if let Some(record) = record {
-            let record = RecordRef::parse(record)?;
-            if let Some((type_id, start, end)) = record.ends() {
-                put_u64(u64::from(type_id.0), &mut self.leaf);
-                put_u64(start.0, &mut self.leaf);
-                put_u64(end.0, &mut self.leaf);
-            } else {
-                put_u64(record.labels().count() as u64, &mut self.leaf);
-                for label in record.labels() {
-                    put_u64(u64::from(label.0), &mut self.leaf);
-                }
-            }
-            put_u64(record.property_count() as u64, &mut self.leaf);
-            for property in record.properties() {
-                let (key, value) = property?;
-                self.value.clear();
-                self.value
-                    .extend_from_slice(&property_salt(&commit_salt, element, key));
-                canonical(&value, &mut self.value);
-                put_u64(u64::from(key.0), &mut self.leaf);
-                self.leaf.extend_from_slice(sha256(&self.value).as_bytes());
-            }
-        }
-        self.leaves.push(&self.leaf);
-        Ok(())
-    }
-
-    /// The data of the leaf of the effect that was added last.
-    pub(crate) fn last_leaf(&self) -> &[u8] {
-        &self.leaf
-    }
-
-    /// The salt of a property in this commit; `None` before its first effect on an element.
-    pub(crate) fn salt(&self, element: ElementId, key: KeyId) -> Option<[u8; 32]> {
-        Some(property_salt(self.commit_salt.as_ref()?, element, key))
-    }
-
-    /// The number of effects so far.
-    #[must_use]
-    pub fn count(&self) -> u64 {
-        self.leaves.size()
-    }
-
-    /// The root over the effects so far.
-    #[must_use]
-    pub fn root(&self) -> Hash {
-        self.leaves.root()
-    }
-}
-
-fn commit_salt(key: &[u8; 32], first: ElementId, previous: Option<Version>) -> [u8; 32] {
-    let mut message = element_key(first).to_vec();
-    put_u64(previous.map_or(0, |version| version.0), &mut message);
-    let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
-    mac.update(&message);
-    mac.finalize().into_bytes().into()
-}
-
-fn property_salt(commit_salt: &[u8; 32], element: ElementId, key: KeyId) -> [u8; 32] {
-    let mut message = [0; 32 + 9 + 4];
-    message[..32].copy_from_slice(commit_salt);
-    message[32..41].copy_from_slice(&element_key(element));
-    message[41..].copy_from_slice(&key.0.to_be_bytes());
-    sha256(&message).0
-}
-
 #[cfg(test)]
 mod tests {
+    use retrograph_ledger::Hash;
+
     use super::*;
     use crate::rule::{Fulltext, IndexSort, RuleKind, Target};
     use crate::value::Value;
@@ -711,6 +575,39 @@ mod tests {
         assert_ne!(one, root(&[node(6, 1)], [1; 32]));
         assert_ne!(one, root(&[node(5, 1)], [2; 32]));
         assert_ne!(one, root(&[node(5, 1), node(6, 1)], [1; 32]));
+    }
+
+    #[test]
+    fn effects_have_the_same_leaves_together_as_one_by_one() {
+        let mut effects = Vec::new();
+        for id in 0..1_000 {
+            let long = if id % 300 == 7 {
+                100_000
+            } else {
+                id as usize % 400
+            };
+            let properties =
+                (0..id as u32 % 9).map(|key| (KeyId(key), Value::string("x".repeat(long >> key))));
+            let state = ElementState::Node {
+                labels: Vec::new(),
+                properties: properties.collect(),
+            };
+            effects.push(Effect::on(NodeId(id).into(), None, Some(state), None));
+            effects.extend((id % 50 == 0).then_some(Effect::DropIndex { id: IndexId(3) }));
+        }
+        let (mut leaves, mut tree) = (
+            root::Leaves::new(&[1; 32]),
+            retrograph_ledger::Builder::new(),
+        );
+        for effect in &effects {
+            let mut bytes = Vec::new();
+            encode_effect(effect, &mut bytes).unwrap();
+            leaves.push(&bytes).unwrap();
+            leaves.hashes();
+            tree.push(leaves.data(0));
+            leaves.clear();
+        }
+        assert_eq!(root(&effects, [1; 32]), tree.root());
     }
 
     #[test]

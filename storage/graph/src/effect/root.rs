@@ -1,0 +1,260 @@
+//! The root over the effects of a commit.
+//!
+//! The `effects_root` of a commit is the RFC 9162 root over one leaf per effect. The leaf
+//! of a catalog effect, and of a deletion that says where it comes from, is its bytes; that of another element effect is
+//!
+//! ```text
+//! tag(1) id previous  [count label…]  [type start end]  count (key hash(32))…
+//! hash := SHA-256(salt ‖ canonical value)     salt := SHA-256(commit salt ‖ element ‖ key(4))
+//! commit salt := HMAC-SHA-256(salt key of the graph, first element of the commit ‖ previous)
+//! ```
+//!
+//! so that a property can be shown, withheld or destroyed by itself, and a withheld one cannot be
+//! guessed. An element version is replaced only once, which makes the commit salt unique without
+//! being stored. Only a commit that first restores a deleted element has the salt of the one that first created it,
+//! which tells whoever is shown both hashes that a restored value is the same. Integers are varints; `previous` is 0 for
+//! a creation.
+
+use hmac::{Hmac, KeyInit, Mac};
+use retrograph_ledger::{Builder, Hash, LEAF_PREFIX, sha256, sha256_each};
+use sha2::Sha256;
+
+use super::{EffectRef, decode_effect, put_element_head};
+use crate::encoding::DecodeError;
+use crate::encoding::canonical::canonical;
+use crate::encoding::record::RecordRef;
+use crate::encoding::varint::{Reader, put_u64};
+use crate::ids::{ElementId, KeyId, Version};
+use crate::rows::element_key;
+
+/// Leaves are hashed when there are so many, or their values have so many bytes: they are then still in the processor's cache.
+pub(crate) const LEAVES_TOGETHER: usize = 128;
+const VALUE_BYTES_TOGETHER: usize = 64 << 10;
+
+/// Computes the root over the effects of one commit, given in order. After an error the root means nothing.
+pub struct EffectHasher {
+    tree: Builder,
+    /// Those that are not in the tree yet.
+    leaves: Leaves,
+}
+
+impl EffectHasher {
+    /// A hasher for a commit of the graph with this key.
+    #[must_use]
+    pub fn new(salt_key: &[u8; 32]) -> Self {
+        Self {
+            tree: Builder::new(),
+            leaves: Leaves::new(salt_key),
+        }
+    }
+
+    /// Adds effects of a commit, given their bytes.
+    pub fn push_bytes(&mut self, mut bytes: &[u8]) -> Result<(), DecodeError> {
+        while !bytes.is_empty() {
+            self.make_room();
+            bytes = self.leaves.push(bytes)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the effect on an element.
+    pub fn push_element(
+        &mut self,
+        element: ElementId,
+        previous: Option<Version>,
+        record: Option<&[u8]>,
+    ) -> Result<(), DecodeError> {
+        self.make_room();
+        self.leaves.push_element(element, previous, record)
+    }
+
+    fn make_room(&mut self) {
+        let Leaves { leaves, values, .. } = &self.leaves;
+        if leaves.starts.len() >= LEAVES_TOGETHER || values.bytes.len() >= VALUE_BYTES_TOGETHER {
+            self.hash_leaves();
+        }
+    }
+
+    fn hash_leaves(&mut self) {
+        self.tree.push_hashes(self.leaves.hashes());
+        self.leaves.clear();
+    }
+
+    /// The number of effects so far.
+    #[must_use]
+    pub fn count(&self) -> u64 {
+        self.tree.size() + self.leaves.leaves.starts.len() as u64
+    }
+
+    /// The root over the effects so far.
+    pub fn root(&mut self) -> Hash {
+        self.hash_leaves();
+        self.tree.root()
+    }
+}
+
+/// The leaves of some effects that follow each other. They are laid out with gaps for what is to be hashed, so that all salts
+/// are hashed together, then all values, then all leaves.
+pub(crate) struct Leaves {
+    salt_key: [u8; 32],
+    commit_salt: Option<[u8; 32]>,
+    /// For each property: what its salt is the hash of.
+    salts: Vec<SaltMessage>,
+    /// For each property: a gap for its salt, and its value.
+    values: Messages,
+    /// For each effect: its leaf behind the prefix, with a gap for the hash of each property.
+    leaves: Messages,
+}
+
+impl Leaves {
+    /// For a commit of the graph with this key.
+    pub fn new(salt_key: &[u8; 32]) -> Self {
+        Self {
+            salt_key: *salt_key,
+            commit_salt: None,
+            salts: Vec::new(),
+            values: Messages::default(),
+            leaves: Messages::default(),
+        }
+    }
+
+    /// Adds the effect that some bytes begin with, and gives the rest of them.
+    pub fn push<'b>(&mut self, bytes: &'b [u8]) -> Result<&'b [u8], DecodeError> {
+        let mut reader = Reader::new(bytes);
+        let effect = decode_effect(&mut reader)?;
+        let (own, rest) = bytes.split_at(reader.offset());
+        match effect {
+            EffectRef::Element {
+                element,
+                previous,
+                record,
+            } => self.push_element(element, previous, record)?,
+            _ => self.begin_leaf().extend_from_slice(own),
+        }
+        Ok(rest)
+    }
+
+    fn begin_leaf(&mut self) -> &mut Vec<u8> {
+        self.leaves.begin();
+        self.leaves.bytes.push(LEAF_PREFIX);
+        &mut self.leaves.bytes
+    }
+
+    fn push_element(
+        &mut self,
+        element: ElementId,
+        previous: Option<Version>,
+        record: Option<&[u8]>,
+    ) -> Result<(), DecodeError> {
+        let first = || commit_salt(&self.salt_key, element, previous);
+        let commit_salt = *self.commit_salt.get_or_insert_with(first);
+        let leaf = self.begin_leaf();
+        put_element_head(element, previous, record.is_some(), leaf);
+        let Some(record) = record else {
+            return Ok(());
+        };
+        let record = RecordRef::parse(record)?;
+        if let Some((type_id, start, end)) = record.ends() {
+            put_u64(u64::from(type_id.0), leaf);
+            put_u64(start.0, leaf);
+            put_u64(end.0, leaf);
+        } else {
+            put_u64(record.labels().count() as u64, leaf);
+            for label in record.labels() {
+                put_u64(u64::from(label.0), leaf);
+            }
+        }
+        put_u64(record.property_count() as u64, leaf);
+        for property in record.properties() {
+            let (key, value) = property?;
+            self.salts.push(salt_message(&commit_salt, element, key));
+            self.values.begin();
+            self.values.leave_gap();
+            canonical(&value, &mut self.values.bytes);
+            put_u64(u64::from(key.0), &mut self.leaves.bytes);
+            self.leaves.leave_gap();
+        }
+        Ok(())
+    }
+
+    /// Fills the gaps, and gives the hash of each leaf.
+    pub fn hashes(&mut self) -> Vec<[u8; 32]> {
+        let salts = sha256_each(self.salts.iter().map(|message| &message[..]));
+        self.leaves.hash_with(&self.values.hash_with(&salts))
+    }
+
+    /// The data of a leaf, once the [hashes](Self::hashes) are taken.
+    pub fn data(&self, at: usize) -> &[u8] {
+        &self.leaves.get(at)[1..]
+    }
+
+    /// Makes room for further effects of the commit.
+    pub fn clear(&mut self) {
+        self.salts.clear();
+        self.values.clear();
+        self.leaves.clear();
+    }
+
+    /// The salt of a property in this commit; `None` before its first effect on an element.
+    pub fn salt(&self, element: ElementId, key: KeyId) -> Option<[u8; 32]> {
+        Some(sha256(&salt_message(self.commit_salt.as_ref()?, element, key)).0)
+    }
+}
+
+/// Messages in one buffer, with gaps for hashes that are not known yet.
+#[derive(Default)]
+struct Messages {
+    bytes: Vec<u8>,
+    starts: Vec<usize>,
+    gaps: Vec<usize>,
+}
+
+impl Messages {
+    fn begin(&mut self) {
+        self.bytes.reserve(256);
+        self.starts.push(self.bytes.len());
+    }
+
+    fn leave_gap(&mut self) {
+        self.gaps.push(self.bytes.len());
+        self.bytes.extend_from_slice(&[0; Hash::BYTES]);
+    }
+
+    fn get(&self, at: usize) -> &[u8] {
+        let end = self.starts.get(at + 1).copied();
+        &self.bytes[self.starts[at]..end.unwrap_or(self.bytes.len())]
+    }
+
+    /// The hash of each, with these in the gaps.
+    fn hash_with(&mut self, hashes: &[[u8; 32]]) -> Vec<[u8; 32]> {
+        for (gap, hash) in self.gaps.iter().zip(hashes) {
+            self.bytes[*gap..][..Hash::BYTES].copy_from_slice(hash);
+        }
+        sha256_each((0..self.starts.len()).map(|at| self.get(at)))
+    }
+
+    fn clear(&mut self) {
+        self.bytes.clear();
+        self.starts.clear();
+        self.gaps.clear();
+    }
+}
+
+fn commit_salt(key: &[u8; 32], first: ElementId, previous: Option<Version>) -> [u8; 32] {
+    let mut message = element_key(first).to_vec();
+    put_u64(previous.map_or(0, |version| version.0), &mut message);
+    let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
+    mac.update(&message);
+    mac.finalize().into_bytes().into()
+}
+
+/// Commit salt, element and key.
+type SaltMessage = [u8; 32 + 9 + 4];
+
+fn salt_message(commit_salt: &[u8; 32], element: ElementId, key: KeyId) -> SaltMessage {
+    let mut message = [0; _];
+    message[..32].copy_from_slice(commit_salt);
+    message[32..41].copy_from_slice(&element_key(element));
+    message[41..].copy_from_slice(&key.0.to_be_bytes());
+    message
+}
