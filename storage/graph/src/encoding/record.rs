@@ -24,6 +24,8 @@
 
 use std::sync::Arc;
 
+use smallvec::SmallVec;
+
 use super::value::{decode_value, encode_value};
 use super::varint::{Reader, put_u64};
 use super::{DecodeError, EncodeError};
@@ -106,11 +108,13 @@ impl ElementState {
 /// Sorts properties by key, lets the last of several values of a key win, and drops nulls: the
 /// form in which states keep them.
 pub fn normalize_properties(properties: &mut Properties) {
-    // The sort is stable, so later values stay behind earlier ones of their key.
-    properties.sort_by_key(|(key, _)| *key);
-    properties.reverse();
-    properties.dedup_by_key(|(key, _)| *key);
-    properties.reverse();
+    if !properties.is_sorted_by(|a, b| a.0 < b.0) {
+        // The sort is stable, so later values stay behind earlier ones of their key.
+        properties.sort_by_key(|(key, _)| *key);
+        properties.reverse();
+        properties.dedup_by_key(|(key, _)| *key);
+        properties.reverse();
+    }
     properties.retain(|(_, value)| !matches!(value, Value::Null));
 }
 
@@ -138,14 +142,13 @@ pub fn encode_record(
     out: &mut Vec<u8>,
 ) -> Result<(), EncodeError> {
     let start = out.len();
-    let section = Section::encode(state.properties())?;
     let kind = if matches!(state, ElementState::Relationship { .. }) {
         RELATIONSHIP
     } else {
         0
     };
     out.push(FORMAT);
-    out.push(kind | section.widths);
+    out.push(kind);
     put_u64(from.0, out);
     match state {
         ElementState::Node { labels, .. } => {
@@ -171,7 +174,8 @@ pub fn encode_record(
             put_u64(end.0, out);
         }
     }
-    section.append(state.properties(), out);
+    let widths = put_properties(state.properties(), out).inspect_err(|_| out.truncate(start))?;
+    out[start + 1] |= widths;
     let bytes = out.len() - start;
     if bytes > RECORD_BYTES_MAX {
         out.truncate(start);
@@ -180,52 +184,38 @@ pub fn encode_record(
     Ok(())
 }
 
-/// Properties being encoded: the widths must be known before the first byte is written.
-struct Section {
-    widths: u8,
-    values: Vec<u8>,
-    offsets: Vec<u32>,
-}
-
-impl Section {
-    fn encode(properties: &[(KeyId, Value)]) -> Result<Self, EncodeError> {
-        debug_assert!(
-            properties.is_sorted_by(|a, b| a.0 < b.0),
-            "properties are sorted by distinct keys"
-        );
-        let mut values = Vec::with_capacity(properties.len() * 8);
-        let mut offsets = Vec::with_capacity(properties.len().saturating_sub(1));
-        for (i, (_, value)) in properties.iter().enumerate() {
-            if i > 0 {
-                let offset = u32::try_from(values.len()).map_err(|_| EncodeError::TooLarge {
-                    bytes: values.len(),
-                })?;
-                offsets.push(offset);
-            }
-            encode_value(value, &mut values)?;
-        }
-        let key_max = properties.last().map_or(0, |(key, _)| key.0);
-        let offset_max = offsets.last().copied().unwrap_or(0);
-        let widths =
-            width_code(key_max) << KEY_WIDTH_SHIFT | width_code(offset_max) << OFFSET_WIDTH_SHIFT;
-        Ok(Self {
-            widths,
-            values,
-            offsets,
-        })
+/// Appends the number of properties, their keys, offsets and values. Returns the flags that say how wide keys and offsets are.
+fn put_properties(properties: &[(KeyId, Value)], out: &mut Vec<u8>) -> Result<u8, EncodeError> {
+    debug_assert!(
+        properties.is_sorted_by(|a, b| a.0 < b.0),
+        "properties are sorted by distinct keys"
+    );
+    let put = |number: u32, width: usize, out: &mut Vec<u8>| {
+        out.extend_from_slice(&number.to_le_bytes());
+        out.truncate(out.len() - 4 + width);
+    };
+    put_u64(properties.len() as u64, out);
+    let mut flags = width_code(properties.last().map_or(0, |(key, _)| key.0)) << KEY_WIDTH_SHIFT;
+    for (key, _) in properties {
+        put(key.0, widths(flags).0, out);
     }
-
-    fn append(&self, properties: &[(KeyId, Value)], out: &mut Vec<u8>) {
-        let (key_width, offset_width) = widths(self.widths);
-        put_u64(properties.len() as u64, out);
-        for (key, _) in properties {
-            out.extend_from_slice(&key.0.to_le_bytes()[..key_width]);
+    let start = out.len();
+    let mut offsets = SmallVec::<[u32; 16]>::new();
+    for (at, (_, value)) in properties.iter().enumerate() {
+        if at > 0 {
+            let bytes = out.len() - start;
+            offsets.push(u32::try_from(bytes).map_err(|_| EncodeError::TooLarge { bytes })?);
         }
-        for offset in &self.offsets {
-            out.extend_from_slice(&offset.to_le_bytes()[..offset_width]);
-        }
-        out.extend_from_slice(&self.values);
+        encode_value(value, out)?;
     }
+    flags |= width_code(offsets.last().copied().unwrap_or(0)) << OFFSET_WIDTH_SHIFT;
+    // The offsets go before the values, but their width is known only now.
+    let value_bytes = out.len() - start;
+    for offset in &offsets {
+        put(*offset, widths(flags).1, out);
+    }
+    out[start..].rotate_left(value_bytes);
+    Ok(flags)
 }
 
 const fn width_code(max: u32) -> u8 {

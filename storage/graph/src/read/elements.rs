@@ -36,10 +36,12 @@ impl Source {
     fn properties(&self) -> Result<Vec<(KeyId, Value)>> {
         Ok(match self {
             Self::Record(record) => {
-                let all = record
-                    .properties()
-                    .collect::<std::result::Result<Vec<_>, _>>()?;
-                shown(&all).to_vec()
+                let mut all = Vec::new();
+                for property in record.properties() {
+                    all.push(property?);
+                }
+                all.truncate(shown(&all).len());
+                all
             }
             Self::Own(state) => shown(state.properties()).to_vec(),
         })
@@ -139,7 +141,7 @@ impl RelationshipData {
 }
 
 /// The least and the greatest of some ids. Those that fit 32 bits, as most do, the processor compares several at a time.
-pub(super) fn bounds(ids: impl Iterator<Item = u64> + Clone) -> (u64, u64) {
+pub(crate) fn bounds(ids: impl Iterator<Item = u64> + Clone) -> (u64, u64) {
     let start = (0, u32::MAX, 0);
     let (bits, first, last) = ids.clone().fold(start, |(bits, first, last), id| {
         (bits | id, first.min(id as u32), last.max(id as u32))
