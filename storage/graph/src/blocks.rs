@@ -216,6 +216,11 @@ impl Allocator {
         owner: &[u32],
     ) -> Result<u64, GraphError> {
         let allocation = &mut self.spaces[space as usize];
+        if let Some(Ids::Known { next, end }) = allocation.open.get_mut(owner)
+            && next < end
+        {
+            return Ok(std::mem::replace(next, *next + 1));
+        }
         // An entry has to have room for all grants.
         let is_full = self.ungranted_bytes >= UNGRANTED_BYTES_MAX;
         let shares = (is_full || space == Space::Nodes)

@@ -25,47 +25,39 @@
 //! files are removed once all of that is durable.
 
 mod conflicts;
+mod files;
 mod ingest;
 
 use std::collections::{BTreeMap, HashMap};
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use retrograph_ledger::Hash;
 use roaring::RoaringTreemap;
 use smallvec::SmallVec;
 
 use crate::blocks::Space;
 use crate::catalog::Catalog;
 use crate::commit::{CommitInfo, Committed};
-use crate::effect::{Effect, EffectHasher, encode_effect, record_at};
+use crate::effect::{Effect, encode_effect};
 use crate::encoding::record::{ElementState, encode_record, normalize_properties};
-use crate::encoding::varint::put_u64;
-use crate::entry::ENTRY_BYTES_MAX;
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
-use crate::kv::{Family, SortedFile};
 use crate::leader::Leader;
 use crate::overlay::both_ways;
 use crate::own_tokens::OwnTokens;
-use crate::rows::entry::Touched;
+use crate::read::elements::bounds;
 use crate::rows::meta::{Statistic, TokenKind};
-use crate::rows::{AdjacencyKey, Key, element_key, from_value, label_key, put_bytes};
+use crate::rows::{AdjacencyKey, Key, label_key};
 use crate::rule::RuleDefinition;
 use crate::rule::fulltext::text_fact;
 use crate::rule::rows::Rows;
 use crate::sequencer::{Body, Proposal};
 use crate::transaction::rules::{check_alone, check_length, not_unique};
 use crate::value::Value;
-use ingest::{checksum, contents, ingest_directory, remove_files};
+use ingest::{contents, remove_files};
 
 /// The most bytes of records in one batch.
 pub const BATCH_BYTES_MAX: usize = 512 << 20;
-
-/// How often files were written by this process: those of two batches may be for the same version.
-static WRITTEN: AtomicU64 = AtomicU64::new(0);
 
 /// A record of a batch: which element, and where in the batch's bytes.
 type Entry = (ElementId, u32, u32);
@@ -321,15 +313,16 @@ impl BulkLoader {
             store.set_loading(true).map_err(GraphError::from)?;
         }
         self.records.sort_unstable_by_key(|(element, ..)| *element);
-        self.adjacency.sort_unstable();
+        let adjacency = Arc::new(sorted(&self.adjacency));
         self.index.sort_unstable();
         let tokens = self.token_effects()?;
-        let keys = Arc::new(self.write_keys());
+        let keys = Arc::new(self.write_keys(Arc::clone(&adjacency)));
         let mut files = Vec::new();
         let committed = self.leader.commit_as_next(&self.graph, |version| {
-            let (effect_count, effects_root);
-            (files, (effect_count, effects_root)) = self.write_and_hash(version, &tokens)?;
-            let plan = self.plan(&tokens, &files)?;
+            let (written, (effect_count, effects_root)) =
+                self.write_and_hash(version, &tokens, &adjacency)?;
+            let plan = self.plan(&tokens, &written)?;
+            files.extend(written.into_iter().map(|(file, _)| file));
             let contents = match self.leader.log.is_shared() {
                 true => contents(&files)?,
                 false => Vec::new(),
@@ -339,7 +332,7 @@ impl BulkLoader {
                 view: self.view,
                 ahead: Vec::new(),
                 info,
-                footprint: Arc::new(self.footprint()),
+                footprint: Arc::new(self.footprint(&adjacency)),
                 keys,
                 body: Body::Ingest { plan, contents },
                 effect_count,
@@ -376,146 +369,58 @@ impl BulkLoader {
         self.counts.clear();
         self.tokens = OwnTokens::default();
     }
-
-    fn records(&self) -> impl Iterator<Item = (ElementId, &[u8])> {
-        let records = self.records.iter();
-        records.map(|&(element, start, length)| {
-            (element, &self.bytes[start as usize..][..length as usize])
-        })
-    }
-
-    /// Writes the rows, which must be sorted, for a version. Gives the files, and the number and the root of the effects.
-    fn write_and_hash(
-        &self,
-        version: Version,
-        tokens: &[u8],
-    ) -> Result<(Vec<SortedFile>, (u64, Hash)), GraphError> {
-        let directory = ingest_directory(&self.leader.replica)?;
-        let (leadership, number) = (self.leader.number, WRITTEN.fetch_add(1, Ordering::Relaxed));
-        let path = |family: Family| {
-            let name = format!("{}-{leadership}-{number}-{}.rows", version.0, family.name());
-            (family, directory.join(name))
-        };
-        std::thread::scope(|scope| {
-            let hashed = scope.spawn(|| self.hash(tokens));
-            let elements = scope.spawn(|| self.write_elements(path(Family::Element), version));
-            let adjacency = self.adjacency.iter().map(AdjacencyKey::bytes);
-            let adjacency = self.write_set(path(Family::Adjacency), adjacency, version);
-            let index = self.write_set(path(Family::Index), self.index.iter(), version);
-            let (elements, hashed) = (elements.join(), hashed.join());
-            let panicked = |_| GraphError::corrupt("bulk batch", "a thread of it panicked");
-            let files = [Some(elements.map_err(panicked)??), adjacency?, index?];
-            Ok((
-                files.into_iter().flatten().collect(),
-                hashed.map_err(panicked)??,
-            ))
-        })
-    }
-
-    fn hash(&self, tokens: &[u8]) -> Result<(u64, Hash), GraphError> {
-        let mut hasher = EffectHasher::new(&self.leader.identity.salt_key);
-        hasher.push_bytes(tokens)?;
-        for (element, record) in self.records() {
-            hasher.push_element(element, None, Some(record))?;
-        }
-        Ok((hasher.count(), hasher.root()))
-    }
-
-    fn write_elements(
-        &self,
-        (family, path): (Family, PathBuf),
-        version: Version,
-    ) -> Result<SortedFile, GraphError> {
-        let mut writer = self.leader.replica.store.write_sorted(family, &path)?;
-        let mut dated = Vec::new();
-        for (element, record) in self.records() {
-            dated.clear();
-            record_at(version, record, &mut dated)?;
-            writer.put(&element_key(element), &dated)?;
-        }
-        Ok(writer.finish()?)
-    }
-
-    /// Writes rows that say nothing but since when they are there; no file if there are none.
-    fn write_set(
-        &self,
-        (family, path): (Family, PathBuf),
-        rows: impl ExactSizeIterator<Item = impl AsRef<[u8]>>,
-        version: Version,
-    ) -> Result<Option<SortedFile>, GraphError> {
-        if rows.len() == 0 {
-            return Ok(None);
-        }
-        let mut writer = self.leader.replica.store.write_sorted(family, &path)?;
-        let from = from_value(version);
-        for row in rows {
-            writer.put(row.as_ref(), &from)?;
-        }
-        Ok(Some(writer.finish()?))
-    }
-
-    fn plan(&self, tokens: &[u8], files: &[SortedFile]) -> Result<Vec<u8>, GraphError> {
-        let mut plan = Vec::with_capacity(self.records.len() * 2 + 256);
-        put_bytes(tokens, &mut plan);
-        put_u64(self.counts.len() as u64, &mut plan);
-        for (statistic, change) in &self.counts {
-            // The version in the key is of no interest here.
-            let key = statistic.key(Version(0));
-            plan.extend_from_slice(&key[..key.len() - 6]);
-            put_u64(change.cast_unsigned(), &mut plan);
-        }
-        put_u64(files.len() as u64, &mut plan);
-        for file in files {
-            plan.push(file.family as u8);
-            let name = file.path.file_name().unwrap_or_default();
-            put_bytes(name.as_encoded_bytes(), &mut plan);
-            let checksum = checksum(&self.leader.replica, &file.path)?;
-            plan.extend_from_slice(checksum.as_bytes());
-        }
-        let mut touched = Touched {
-            tokens: self.tokens.all().map(|(kind, id, _)| (kind, id)).collect(),
-            ..Touched::default()
-        };
-        for (element, ..) in &self.records {
-            match element {
-                ElementId::Node(id) => touched.nodes.push(*id),
-                ElementId::Relationship(id) => touched.relationships.push(*id),
-            }
-        }
-        touched.encode(&mut plan);
-        if plan.len() > ENTRY_BYTES_MAX - (64 << 10) {
-            return Err(GraphError::TransactionTooLarge {
-                limit: ENTRY_BYTES_MAX,
-            });
-        }
-        Ok(plan)
-    }
 }
 
-/// The rows that a loader would write are those that applying its effects would: see the tests of
-/// the crate, which compare a graph loaded in bulk with one loaded by transactions.
+/// Adjacency rows in their order. They are first spread by their nodes, which leaves few to be compared with each other.
+fn sorted(rows: &[AdjacencyKey]) -> Vec<AdjacencyKey> {
+    let Some(first) = rows.first() else {
+        return Vec::new();
+    };
+    let (least, most) = bounds(rows.iter().map(|row| row.node.0));
+    let shift = u64::BITS - ((most - least) / (rows.len() as u64 + 1)).leading_zeros();
+    let bucket = |node: u64| ((node - least) >> shift) as usize;
+    // How many rows each bucket has; then where its next one goes; at last where it ends.
+    let mut places = vec![0_u32; bucket(most) + 1];
+    rows.iter().for_each(|row| places[bucket(row.node.0)] += 1);
+    places
+        .iter_mut()
+        .fold(0, |start, place| start + std::mem::replace(place, start));
+    let mut sorted = vec![*first; rows.len()];
+    for row in rows {
+        let place = &mut places[bucket(row.node.0)];
+        sorted[*place as usize] = *row;
+        *place += 1;
+    }
+    let mut start = 0;
+    for end in places {
+        sorted[start..end as usize].sort_unstable();
+        start = end as usize;
+    }
+    sorted
+}
+
 #[cfg(test)]
 mod tests {
-    use super::ingest::Plan;
     use super::*;
 
     #[test]
-    fn plans_survive_their_bytes() {
-        let graph = Graph::in_memory().unwrap();
-        let mut loader = graph.bulk().unwrap();
-        let person = loader.label_id("Person");
-        let name = loader.key_id("name");
-        loader
-            .create_node(&[person], vec![(name, Value::String("a".into()))])
-            .unwrap();
-        let (files, _) = loader.write_and_hash(Version(1), &[]).unwrap();
-        let bytes = loader.plan(&[], &files).unwrap();
-        let plan = Plan::decode(&bytes).unwrap();
-        assert_eq!(plan.files.len(), 2);
-        assert_eq!(plan.counts[&Statistic::Label(person)], 1);
-        assert_eq!(plan.touched.nodes.len(), 1);
-        for length in 0..bytes.len() {
-            assert!(Plan::decode(&bytes[..length]).is_err());
+    fn rows_are_sorted_however_their_nodes_are_spread() {
+        for count in [0, 1, 2, 7, 1_000_u64] {
+            for span in [1, 3, 1_000, 1 << 40, u64::MAX] {
+                let node = |at: u64| NodeId(at.wrapping_mul(0x9e37_79b9_7f4a_7c15) % span);
+                let ways = |at| {
+                    both_ways(
+                        RelationshipId(at),
+                        TypeId(at as u32 % 3),
+                        node(at),
+                        node(at % 5 + 1),
+                    )
+                };
+                let mut rows: Vec<_> = (0..count).flat_map(ways).collect();
+                let found = sorted(&rows);
+                rows.sort_unstable();
+                assert_eq!(found, rows);
+            }
         }
     }
 }

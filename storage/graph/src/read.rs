@@ -14,7 +14,7 @@ mod churn;
 mod columns;
 mod counts;
 mod degrees;
-mod elements;
+pub(crate) mod elements;
 mod exceptions;
 mod expands;
 mod fulltext;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{ErrorKind, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
 use retrograph_ledger::Hash;
@@ -51,8 +51,18 @@ pub(super) fn checksum(replica: &Replica, path: &Path) -> Result<Hash, GraphErro
     if replica.store.directory().is_none() {
         return Ok(Hash::default());
     }
-    let bytes = fs::read(path).map_err(|error| io_error(path, &error))?;
-    Ok(Hash(Sha256::digest(&bytes).into()))
+    hash_file(path).map_err(|error| io_error(path, &error))
+}
+
+fn hash_file(path: &Path) -> std::io::Result<Hash> {
+    const PIECE_BYTES: usize = 256 << 10;
+    let (file, mut hasher) = (File::open(path)?, Sha256::new());
+    let mut piece = Vec::with_capacity(PIECE_BYTES);
+    while (&file).take(PIECE_BYTES as u64).read_to_end(&mut piece)? > 0 {
+        hasher.update(&piece);
+        piece.clear();
+    }
+    Ok(Hash(hasher.finalize().into()))
 }
 
 /// What the files hold, for other members.

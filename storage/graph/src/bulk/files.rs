@@ -1,0 +1,174 @@
+//! What is made of a bulk batch when it is committed: its files, the root of its effects, and the plan for the log.
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use retrograph_ledger::Hash;
+
+use super::BulkLoader;
+use super::ingest::{checksum, ingest_directory};
+use crate::effect::{EffectHasher, record_at};
+use crate::encoding::varint::put_u64;
+use crate::entry::ENTRY_BYTES_MAX;
+use crate::error::GraphError;
+use crate::ids::{ElementId, Version};
+use crate::kv::{Family, SortedFile};
+use crate::rows::entry::Touched;
+use crate::rows::{AdjacencyKey, element_key, from_value, put_bytes};
+
+/// How often files were written by this process: those of two batches may be for the same version.
+static WRITTEN: AtomicU64 = AtomicU64::new(0);
+
+/// A file with its checksum.
+type Written = (SortedFile, Hash);
+
+impl BulkLoader {
+    fn records(&self) -> impl Iterator<Item = (ElementId, &[u8])> {
+        let records = self.records.iter();
+        records.map(|&(element, start, length)| {
+            (element, &self.bytes[start as usize..][..length as usize])
+        })
+    }
+
+    /// Writes the rows, which must be sorted, for a version. Gives the files, and the number and the root of the effects.
+    pub(super) fn write_and_hash(
+        &self,
+        version: Version,
+        tokens: &[u8],
+        adjacency: &[AdjacencyKey],
+    ) -> Result<(Vec<Written>, (u64, Hash)), GraphError> {
+        let directory = ingest_directory(&self.leader.replica)?;
+        let (leadership, number) = (self.leader.number, WRITTEN.fetch_add(1, Ordering::Relaxed));
+        let path = |family: Family| {
+            let name = format!("{}-{leadership}-{number}-{}.rows", version.0, family.name());
+            (family, directory.join(name))
+        };
+        std::thread::scope(|scope| {
+            let hashed = scope.spawn(|| self.hash(tokens));
+            let elements = scope.spawn(|| self.write_elements(path(Family::Element), version));
+            let adjacency = adjacency.iter().map(AdjacencyKey::bytes);
+            let adjacency = self.write_set(path(Family::Adjacency), adjacency, version);
+            let index = self.write_set(path(Family::Index), self.index.iter(), version);
+            let (elements, hashed) = (elements.join(), hashed.join());
+            let panicked = |_| GraphError::corrupt("bulk batch", "a thread of it panicked");
+            let files = [Some(elements.map_err(panicked)??), adjacency?, index?];
+            Ok((
+                files.into_iter().flatten().collect(),
+                hashed.map_err(panicked)??,
+            ))
+        })
+    }
+
+    fn hash(&self, tokens: &[u8]) -> Result<(u64, Hash), GraphError> {
+        let mut hasher = EffectHasher::new(&self.leader.identity.salt_key);
+        hasher.push_bytes(tokens)?;
+        for (element, record) in self.records() {
+            hasher.push_element(element, None, Some(record))?;
+        }
+        Ok((hasher.count(), hasher.root()))
+    }
+
+    fn write_elements(
+        &self,
+        (family, path): (Family, PathBuf),
+        version: Version,
+    ) -> Result<Written, GraphError> {
+        let mut writer = self.leader.replica.store.write_sorted(family, &path)?;
+        let mut dated = Vec::new();
+        for (element, record) in self.records() {
+            dated.clear();
+            record_at(version, record, &mut dated)?;
+            writer.put(&element_key(element), &dated)?;
+        }
+        self.with_checksum(writer.finish()?)
+    }
+
+    /// Writes rows that say nothing but since when they are there; no file if there are none.
+    fn write_set(
+        &self,
+        (family, path): (Family, PathBuf),
+        rows: impl ExactSizeIterator<Item = impl AsRef<[u8]>>,
+        version: Version,
+    ) -> Result<Option<Written>, GraphError> {
+        if rows.len() == 0 {
+            return Ok(None);
+        }
+        let mut writer = self.leader.replica.store.write_sorted(family, &path)?;
+        let from = from_value(version);
+        for row in rows {
+            writer.put(row.as_ref(), &from)?;
+        }
+        self.with_checksum(writer.finish()?).map(Some)
+    }
+
+    fn with_checksum(&self, file: SortedFile) -> Result<Written, GraphError> {
+        checksum(&self.leader.replica, &file.path).map(|checksum| (file, checksum))
+    }
+
+    pub(super) fn plan(&self, tokens: &[u8], files: &[Written]) -> Result<Vec<u8>, GraphError> {
+        let mut plan = Vec::with_capacity(self.records.len() * 2 + 256);
+        put_bytes(tokens, &mut plan);
+        put_u64(self.counts.len() as u64, &mut plan);
+        for (statistic, change) in &self.counts {
+            // The version in the key is of no interest here.
+            let key = statistic.key(Version(0));
+            plan.extend_from_slice(&key[..key.len() - 6]);
+            put_u64(change.cast_unsigned(), &mut plan);
+        }
+        put_u64(files.len() as u64, &mut plan);
+        for (file, checksum) in files {
+            plan.push(file.family as u8);
+            let name = file.path.file_name().unwrap_or_default();
+            put_bytes(name.as_encoded_bytes(), &mut plan);
+            plan.extend_from_slice(checksum.as_bytes());
+        }
+        let mut touched = Touched {
+            tokens: self.tokens.all().map(|(kind, id, _)| (kind, id)).collect(),
+            ..Touched::default()
+        };
+        for (element, ..) in &self.records {
+            match element {
+                ElementId::Node(id) => touched.nodes.push(*id),
+                ElementId::Relationship(id) => touched.relationships.push(*id),
+            }
+        }
+        touched.encode(&mut plan);
+        if plan.len() > ENTRY_BYTES_MAX - (64 << 10) {
+            return Err(GraphError::TransactionTooLarge {
+                limit: ENTRY_BYTES_MAX,
+            });
+        }
+        Ok(plan)
+    }
+}
+
+/// The rows that a loader would write are those that applying its effects would: see the tests of
+/// the crate, which compare a graph loaded in bulk with one loaded by transactions.
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::bulk::ingest::Plan;
+    use crate::graph::Graph;
+    use crate::rows::meta::Statistic;
+    use crate::value::Value;
+
+    #[test]
+    fn plans_survive_their_bytes() {
+        let graph = Graph::in_memory().unwrap();
+        let mut loader = graph.bulk().unwrap();
+        let person = loader.label_id("Person");
+        let name = loader.key_id("name");
+        loader
+            .create_node(&[person], vec![(name, Value::String("a".into()))])
+            .unwrap();
+        let (files, _) = loader.write_and_hash(Version(1), &[], &[]).unwrap();
+        let bytes = loader.plan(&[], &files).unwrap();
+        let plan = Plan::decode(&bytes).unwrap();
+        assert_eq!(plan.files.len(), 2);
+        assert_eq!(plan.counts[&Statistic::Label(person)], 1);
+        assert_eq!(plan.touched.nodes.len(), 1);
+        for length in 0..bytes.len() {
+            assert!(Plan::decode(&bytes[..length]).is_err());
+        }
+    }
+}
