@@ -466,6 +466,7 @@ impl RocksStore {
             rows.seek(start);
         }
         let stored = Box::new(RocksCursor {
+            is_valid: rows.valid(),
             rows,
             reverse,
             path: &self.path,
@@ -486,13 +487,15 @@ impl RocksStore {
 
 struct RocksCursor<'a> {
     rows: DBRawIterator<'a>,
+    /// Kept here, since it is asked several times for each row.
+    is_valid: bool,
     reverse: bool,
     path: &'a Path,
 }
 
 impl RowCursor for RocksCursor<'_> {
     fn valid(&self) -> bool {
-        self.rows.valid()
+        self.is_valid
     }
 
     fn key(&self) -> &[u8] {
@@ -504,7 +507,7 @@ impl RowCursor for RocksCursor<'_> {
     }
 
     fn next(&mut self) {
-        if !self.rows.valid() {
+        if !self.is_valid {
             return;
         }
         count_row();
@@ -513,6 +516,7 @@ impl RowCursor for RocksCursor<'_> {
         } else {
             self.rows.next();
         }
+        self.is_valid = self.rows.valid();
     }
 
     fn seek(&mut self, key: &[u8]) {
@@ -522,6 +526,7 @@ impl RowCursor for RocksCursor<'_> {
         } else {
             self.rows.seek(key);
         }
+        self.is_valid = self.rows.valid();
     }
 
     fn status(&self) -> Result<(), StoreError> {
