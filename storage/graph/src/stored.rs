@@ -58,14 +58,22 @@ impl<'s> Ascending<'s> {
 
     /// The record that a node had when this was made.
     pub fn record(&mut self, node: NodeId) -> Result<Option<RecordRef<'_>>> {
-        let (rows, key) = (self.0.as_mut(), element_key(node.into()));
-        rows.skip_to(&key);
-        if rows.valid() && rows.key() == key {
-            return Ok(Some(RecordRef::parse(rows.value())?));
-        }
-        rows.status()?;
-        Ok(None)
+        record_under(self.0.as_mut(), &element_key(node.into()), node.into())
     }
+}
+
+/// The record of an element under a key that a cursor has not passed yet.
+fn record_under<'c>(
+    rows: &'c mut dyn RowCursor,
+    key: &[u8],
+    element: ElementId,
+) -> Result<Option<RecordRef<'c>>> {
+    rows.skip_to(key);
+    if rows.valid() && rows.key() == key {
+        return parse(element, rows.value()).map(Some);
+    }
+    rows.status()?;
+    Ok(None)
 }
 
 /// Where the segment that answers a version starts, and whether it answers alone.
@@ -211,6 +219,52 @@ impl<'a> Stored<'a> {
             found = Some(parse(element, bytes).and_then(|record| read(&record)));
         })?;
         found.transpose()
+    }
+
+    /// Visits some elements, which ascend, each with the `from` of its version that ended with the commit of this view, and with
+    /// what `read` makes of its record. Many that lie close together are passed, not looked up.
+    pub fn each_written<T>(
+        &self,
+        elements: &[ElementId],
+        mut read: impl FnMut(&RecordRef<'_>) -> Result<T>,
+        mut visit: impl FnMut(ElementId, Option<Version>, Option<T>) -> Result<()>,
+    ) -> Result<()> {
+        const GAP_MAX: u64 = 4;
+        const RUN_MIN: usize = 16;
+        let is_close = |one: &ElementId, next: &ElementId| {
+            let (one, next) = (place(*one), place(*next));
+            one.0 == next.0 && next.1.wrapping_sub(one.1) <= GAP_MAX
+        };
+        for run in elements.chunk_by(is_close) {
+            if run.len() < RUN_MIN {
+                for &element in run {
+                    let ended = self.ended_at(element, self.version, |record| Ok(record.from()))?;
+                    visit(element, ended, self.element(element, &mut read)?)?;
+                }
+                continue;
+            }
+            let (first, last) = (run[0], run[run.len() - 1]);
+            let (lower, upper) = (element_key(first), prefix_end(&element_key(last)));
+            let mut current = self.store.scan(Family::Element, &lower, &upper, false)?;
+            let (lower, upper) = (
+                closed_element_key(first, self.version),
+                behind_versions_of(last),
+            );
+            let mut closed = self.store.scan(Family::Closed, &lower, &upper, false)?;
+            for &element in run {
+                let ended = record_under(
+                    closed.as_mut(),
+                    &closed_element_key(element, self.version),
+                    element,
+                )?;
+                let now = match record_under(current.as_mut(), &element_key(element), element)? {
+                    Some(record) if record.from() <= self.version => Some(read(&record)?),
+                    _ => self.element(element, &mut read)?,
+                };
+                visit(element, ended.map(|record| record.from()), now)?;
+            }
+        }
+        Ok(())
     }
 
     /// Visits the elements of the kind of `first` from it on, ascending by id.

@@ -12,6 +12,7 @@ use retrograph_ledger::{Hash, Ledger, TILE_WIDTH, TileId, TileStore, leaf_hash};
 use crate::apply::Tiles;
 use crate::commit::CommitHeader;
 use crate::effect::{Effect, EffectHasher, encode_effect};
+use crate::encoding::record::RecordRef;
 use crate::encoding::varint::Reader;
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
@@ -62,10 +63,10 @@ impl Replica {
             .relationships
             .into_iter()
             .map(ElementId::Relationship);
+        let elements: Vec<_> = nodes.chain(relationships).collect();
         let stored = self.stored(version);
-        for element in nodes.chain(relationships) {
-            let previous = stored.ended_at(element, version, |record| Ok(record.from()))?;
-            let now = stored.element(element, |record| Ok((record.from(), record.state()?)))?;
+        let read = |record: &RecordRef<'_>| Ok((record.from(), record.state()?));
+        stored.each_written(&elements, read, |element, previous, now| {
             let state = match now {
                 Some((from, state)) if from == version => Some(state),
                 Some(_) => return Err(lost(version, format!("{element:?}"))),
@@ -79,7 +80,8 @@ impl Replica {
                 Some(_) => None,
             };
             effects.push(Effect::on(element, previous, state, provenance));
-        }
+            Ok(())
+        })?;
         Ok(effects)
     }
 
@@ -95,8 +97,9 @@ impl Replica {
             .identity()
             .ok_or_else(|| GraphError::corrupt("identity", "it is missing"))?;
         let mut hasher = EffectHasher::new(&identity.salt_key);
+        let mut bytes = Vec::new();
         for effect in self.effects(version)? {
-            let mut bytes = Vec::new();
+            bytes.clear();
             encode_effect(&effect, &mut bytes)?;
             hasher.push_bytes(&bytes)?;
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use retrograph_graph::entry::Stated;
 use retrograph_graph::ids::{Direction, NodeId, SystemTime, Version};
 use retrograph_graph::kv::{Family, MemoryStore, WriteBatch};
+use retrograph_graph::rows::closed::closed_element_key;
 use retrograph_graph::rows::entry::statement_key;
 use retrograph_graph::rows::meta::{FORMAT_KEY, format_value};
 use retrograph_graph::rows::{AdjacencyKey, element_key, from_value, label_key, property_prefix};
@@ -313,4 +314,47 @@ fn what_is_written_meanwhile_is_no_fault() {
     };
     let checked = graph.verify_all_but_commits(&write).unwrap();
     assert!(checked.rows < graph.check_rows().unwrap().rows);
+}
+
+/// 60 nodes are made in version 1. Versions 2 and 3 change them, and delete every seventh.
+fn crowd() -> (Arc<Graph>, Vec<NodeId>) {
+    let (graph, sequence) = (Graph::in_memory().unwrap(), Sequence::default());
+    let transaction = graph.begin(Isolation::Serializable);
+    let nodes = (0..60).map(|_| transaction.create_node(sequence, &[], vec![]).unwrap());
+    let mut nodes: Vec<_> = nodes.collect();
+    transaction.commit(CommitInfo::default()).unwrap();
+    for round in 0..2 {
+        let transaction = graph.begin(Isolation::Serializable);
+        let key = transaction.key_id("round").unwrap();
+        for node in nodes.extract_if(.., |node| node.0 % 7 == round) {
+            transaction.delete_node(sequence, node).unwrap();
+        }
+        for node in &nodes {
+            let value = Value::Int(round.cast_signed());
+            transaction
+                .set_property(sequence, (*node).into(), key, value)
+                .unwrap();
+        }
+        transaction.commit(CommitInfo::default()).unwrap();
+    }
+    (graph, nodes)
+}
+
+#[test]
+fn each_record_that_is_missing_among_many_of_a_commit_is_found() {
+    let (graph, nodes) = crowd();
+    graph.verify().unwrap();
+    for node in nodes {
+        let current = (Family::Element, element_key(node.into()).to_vec());
+        let closed = |to| {
+            (
+                Family::Closed,
+                closed_element_key(node.into(), Version(to)).to_vec(),
+            )
+        };
+        for (family, key) in [current, closed(2), closed(3)] {
+            let found = refusal(&crowd().0, |batch| batch.delete(family, &key));
+            assert!(found.contains("commit"), "{found}");
+        }
+    }
 }

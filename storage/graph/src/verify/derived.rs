@@ -7,6 +7,7 @@
 //!
 //! All rows are read by cursors that were opened between two entries, so the graph may be written meanwhile.
 
+use std::cmp::Ordering;
 use std::sync::Arc;
 
 use roaring::RoaringTreemap;
@@ -196,10 +197,11 @@ impl Derived<'_> {
 /// Whether there is a row; the cursor stands on it then.
 fn has(rows: &mut Cursor<'_>, key: &[u8]) -> Result<bool, GraphError> {
     for _ in 0..STEPS_PER_SEEK {
-        if !rows.valid() || rows.key() >= key {
-            break;
+        match rows.valid().then(|| rows.key().cmp(key)) {
+            Some(Ordering::Less) => rows.next(),
+            Some(Ordering::Equal) => return Ok(true),
+            Some(Ordering::Greater) | None => break,
         }
-        rows.next();
     }
     if !rows.valid() || rows.key() != key {
         rows.status()?;
