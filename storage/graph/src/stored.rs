@@ -50,8 +50,9 @@ pub(crate) struct Stored<'a> {
 pub(crate) struct Ascending<'s>(Box<dyn RowCursor + 's>);
 
 impl<'s> Ascending<'s> {
-    pub fn new(store: &'s dyn OrderedStore) -> Result<Self> {
-        let first = element_key(NodeId(0).into());
+    /// For the nodes from one on.
+    pub fn new(store: &'s dyn OrderedStore, first: NodeId) -> Result<Self> {
+        let first = element_key(first.into());
         let end = prefix_end(&first[..1]);
         Ok(Self(store.scan(Family::Element, &first, &end, false)?))
     }

@@ -1,6 +1,6 @@
 //! Applying a step of building an index (see [`crate::build`]).
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::{Machine, Stop};
@@ -18,6 +18,7 @@ use crate::rows::{
     read_element_key, read_trailing_node,
 };
 use crate::rule::{RuleDefinition, Target};
+use crate::stored::Ascending;
 
 /// The rule that a step goes on with, if it is still to be built from there.
 fn find(catalog: &Catalog, step: &BuildStep) -> Option<Arc<RuleDefinition>> {
@@ -120,7 +121,7 @@ impl Replica {
         batch: &mut WriteBatch,
     ) {
         let has_failed = matches!(build, Build::Failed { .. });
-        let mut changes = HashMap::new();
+        let mut changes = foldhash::HashMap::default();
         if has_failed {
             let prefix = rule.prefix();
             batch.delete_range(Family::Index, &prefix, &prefix_end(&prefix));
@@ -215,19 +216,17 @@ impl Finding<'_> {
         let first = label_key(label, NodeId(from));
         let end = prefix_end(&label_prefix(label));
         let mut cursor = self.store.scan(Family::Index, &first, &end, false)?;
-        let mut bytes = Vec::new();
+        let mut records = Ascending::new(self.store, NodeId(from))?;
         while cursor.valid() {
             let node = read_trailing_node(cursor.key())?;
             if self.is_full() {
                 return Ok(Some(Pause::Full(node.0)));
             }
-            bytes.clear();
-            let key = element_key(node.into());
-            self.store.get_with(Family::Element, &key, &mut |record| {
-                bytes.extend_from_slice(record);
-            })?;
-            self.bytes += bytes.len();
-            if let Some(pause) = self.look_at(node.into(), node.0, &RecordRef::parse(&bytes)?)? {
+            let lacking =
+                || GraphError::corrupt("row of a label", format!("{node:?} is not there"));
+            let record = records.record(node)?.ok_or_else(lacking)?;
+            self.bytes += record.bytes().len();
+            if let Some(pause) = self.look_at(node.into(), node.0, &record)? {
                 return Ok(Some(pause));
             }
             cursor.next();

@@ -10,7 +10,7 @@ use super::new_rows::NewRows;
 use crate::catalog::Catalog;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::ids::{ElementId, LabelId, RelationshipId, TypeId};
+use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::kv::{Family, OrderedStore};
 use crate::rows::meta::{Statistic, rule_row_key};
 use crate::rows::{
@@ -193,7 +193,7 @@ fn rows_of_nodes(
 ) -> Result<(), Stop> {
     let prefix = label_prefix(label);
     let mut cursor = store.scan(Family::Index, &prefix, &prefix_end(&prefix), false)?;
-    let mut records = Ascending::new(store)?;
+    let mut records = Ascending::new(store, NodeId(0))?;
     while cursor.valid() {
         let node = read_trailing_node(cursor.key())?;
         if let Some(record) = records.record(node)? {

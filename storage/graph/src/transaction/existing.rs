@@ -5,10 +5,10 @@
 //! them, in another pass. Whoever creates the constraint is asked all along whether to go on, and told
 //! of the memory that is taken.
 
-use std::collections::HashSet;
 use std::hash::BuildHasher;
 use std::ops::ControlFlow;
 
+use foldhash::HashSet;
 use foldhash::quality::RandomState;
 
 use super::rules::{check_alone, check_length, not_unique};
@@ -16,7 +16,7 @@ use super::{Result, Transaction};
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{ElementId, KeyId, RelationshipId};
+use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
 use crate::kv::Family;
 use crate::rows::closed::SetRange;
 use crate::rows::{Key, label_prefix, read_trailing_node};
@@ -143,7 +143,7 @@ impl Transaction {
                 }
             };
             let set = SetRange::new(Family::Index, label_prefix(label));
-            let mut current = Ascending::new(stored.store)?;
+            let mut current = Ascending::new(stored.store, NodeId(0))?;
             stored.scan_set(&set, &[], None, &mut |rest| {
                 ask(go_on, 0)?;
                 let node = read_trailing_node(rest)?;
