@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use compact_str::CompactString;
 use retrograph_graph::value::Value;
 
 /// The name of a node within a source: an id in an id space. Spaces keep the ids of people and of
@@ -12,7 +13,7 @@ pub struct ExternalId {
     /// The id space; empty for the default one.
     pub space: Arc<str>,
     /// The id.
-    pub id: Arc<str>,
+    pub id: CompactString,
 }
 
 impl fmt::Display for ExternalId {

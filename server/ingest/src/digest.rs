@@ -14,28 +14,24 @@ use crate::source::{Event, Stated};
 /// What a watermark keeps of a checksum.
 pub type Checksum = [u8; 16];
 
+/// Events are hashed in pieces of so many bytes.
+const BUFFER_BYTES: usize = 4 << 10;
+
 /// The checksum so far.
 #[derive(Clone, Default)]
 pub(crate) struct Digest {
     hasher: Sha256,
+    /// Events as they are spelled out, which the hasher has not had yet.
     bytes: Vec<u8>,
 }
 
 impl Digest {
     /// Takes in an event.
     pub(crate) fn add(&mut self, event: &Event) {
-        self.prepare(event);
-        self.confirm();
-    }
-
-    /// Takes in what was prepared last.
-    pub(crate) fn confirm(&mut self) {
-        self.hasher.update(&self.bytes);
-    }
-
-    /// Spells out an event, which loading it will take apart, for [`confirm`](Self::confirm).
-    pub(crate) fn prepare(&mut self, event: &Event) {
-        self.bytes.clear();
+        if self.bytes.len() >= BUFFER_BYTES {
+            self.hasher.update(&self.bytes);
+            self.bytes.clear();
+        }
         let bytes = &mut self.bytes;
         match event {
             Event::Reject(reject) => {
@@ -65,7 +61,7 @@ impl Digest {
 
     /// The checksum of what was taken in.
     pub(crate) fn checksum(&self) -> Checksum {
-        let whole = self.hasher.clone().finalize();
+        let whole = self.hasher.clone().chain_update(&self.bytes).finalize();
         let mut checksum = Checksum::default();
         checksum.copy_from_slice(&whole[..16]);
         checksum

@@ -69,8 +69,8 @@ pub(crate) fn preload(
         nodes.clear();
         read.scan_label(label, &mut cursor, SCAN_BATCH, &mut nodes)?;
         for &node in &nodes {
-            let id: Arc<str> = match read.property(ElementId::Node(node), key)? {
-                Value::String(id) => id,
+            let id = match read.property(ElementId::Node(node), key)? {
+                Value::String(id) => (*id).into(),
                 Value::Int(id) => id.to_string().into(),
                 _ => continue,
             };

@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::Arc;
 
+use compact_str::CompactString;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
@@ -43,8 +44,8 @@ pub struct GitSource {
     pending: VecDeque<Event>,
     /// The commits from the head back, from first parent to first parent.
     mainline: HashSet<Box<str>>,
-    authors: HashSet<Arc<str>>,
-    files: HashSet<Arc<str>>,
+    authors: HashSet<CompactString>,
+    files: HashSet<CompactString>,
 }
 
 impl GitSource {
@@ -240,7 +241,7 @@ impl GitSource {
                 time: SystemTime(committed.saturating_mul(1_000_000)),
             };
             if is_new {
-                let path = Value::String(file.id.clone());
+                let path = Value::string(file.id.as_str());
                 emit.node("File", &file, vec![("path".into(), path)]);
             }
             let operation = Value::String(operation.to_string().into());

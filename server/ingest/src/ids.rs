@@ -1,8 +1,10 @@
 //! The nodes of external ids.
 
 use std::collections::hash_map::Entry;
+use std::ops::Range;
 use std::sync::Arc;
 
+use compact_str::CompactString;
 use foldhash::HashMap;
 use retrograph_graph::ids::NodeId;
 
@@ -17,12 +19,15 @@ pub(crate) struct IdMap {
 #[derive(Default)]
 struct Space {
     numbers: Numbers,
-    texts: HashMap<Arc<str>, NodeId>,
+    texts: HashMap<CompactString, NodeId>,
 }
 
 /// Nodes by numbers. Most files count theirs from 0 or 1, and an array of them is quicker and smaller than a hash table.
 #[derive(Default)]
 struct Numbers {
+    /// The first numbers, as far as they follow each other and their nodes do, too. They need no array.
+    run: Range<u64>,
+    node_of_run: u64,
     /// By number; [`NO_NODE`] where there is none, or it is among the others.
     dense: Vec<NodeId>,
     others: HashMap<u64, NodeId>,
@@ -33,6 +38,9 @@ const NO_NODE: NodeId = NodeId(u64::MAX);
 
 impl Numbers {
     fn get(&self, number: u64) -> Option<NodeId> {
+        if self.run.contains(&number) {
+            return Some(self.in_run(number));
+        }
         let dense = usize::try_from(number)
             .ok()
             .and_then(|at| self.dense.get(at));
@@ -40,11 +48,28 @@ impl Numbers {
         dense.or_else(|| self.others.get(&number)).copied()
     }
 
+    const fn in_run(&self, number: u64) -> NodeId {
+        NodeId(self.node_of_run + (number - self.run.start))
+    }
+
     fn insert(&mut self, number: u64, node: NodeId) -> bool {
         if self.get(number).is_some() {
             return false;
         }
+        if self.count == 0 {
+            (self.run, self.node_of_run) = (number..number, node.0);
+        }
         self.count += 1;
+        match number.checked_add(1) {
+            Some(next) if number == self.run.end && node == self.in_run(number) => {
+                self.run.end = next
+            }
+            _ => self.put(number, node),
+        }
+        true
+    }
+
+    fn put(&mut self, number: u64, node: NodeId) {
         // At least every third place of the array was taken.
         match usize::try_from(number) {
             Ok(at) if number / 3 <= self.count => {
@@ -53,10 +78,15 @@ impl Numbers {
             }
             _ => drop(self.others.insert(number, node)),
         }
-        true
     }
 
     fn remove(&mut self, number: u64) {
+        if self.run.contains(&number) {
+            for behind in number + 1..self.run.end {
+                self.put(behind, self.in_run(behind));
+            }
+            self.run.end = number;
+        }
         if let Some(node) = usize::try_from(number)
             .ok()
             .and_then(|at| self.dense.get_mut(at))
@@ -69,9 +99,13 @@ impl Numbers {
 
 /// The number that a text is the only spelling of.
 fn as_number(id: &str) -> Option<u64> {
-    let is_canonical =
-        id.bytes().all(|b| b.is_ascii_digit()) && (id == "0" || !id.starts_with('0'));
-    if is_canonical { id.parse().ok() } else { None }
+    if matches!(id.as_bytes(), [] | [b'0', _, ..]) {
+        return None;
+    }
+    id.bytes().try_fold(0_u64, |number, byte| {
+        let digit = char::from(byte).to_digit(10)?;
+        number.checked_mul(10)?.checked_add(digit.into())
+    })
 }
 
 impl IdMap {
@@ -119,6 +153,24 @@ impl IdMap {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_run_of_numbers_may_be_broken_anywhere() {
+        for (first, gap, gone) in [0, 5, 1 << 40, u64::MAX - 7]
+            .into_iter()
+            .flat_map(|first| (0..64).map(move |n| (first, n / 8, n % 8)))
+        {
+            let node = |at: u64| NodeId(100 + at + u64::from(at > gap));
+            let mut numbers = Numbers::default();
+            assert!((0..8).all(|at| numbers.insert(first + at, node(at))));
+            numbers.remove(first + gone);
+            for at in 0..8 {
+                assert_eq!(numbers.get(first + at), (at != gone).then(|| node(at)));
+                assert_eq!(numbers.insert(first + at, NodeId(1)), at == gone);
+            }
+            assert_eq!(numbers.get(first + gone), Some(NodeId(1)));
+        }
+    }
 
     #[test]
     fn spellings_and_spaces_are_told_apart() {

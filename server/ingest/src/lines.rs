@@ -5,6 +5,7 @@
 //!
 //! A line ends with LF, with CR LF, or with CR alone, as old spreadsheets write it.
 
+use std::borrow::Cow;
 use std::io::{self, BufRead, ErrorKind};
 
 /// The most bytes of one record or line: as many as one transaction can write.
@@ -36,9 +37,7 @@ pub(crate) fn read_line(
             Err(error) if error.kind() == ErrorKind::Interrupted => continue,
             Err(error) => return Err(error),
         };
-        let end = available
-            .iter()
-            .position(|&byte| byte == b'\n' || byte == b'\r');
+        let end = memchr::memchr2(b'\n', b'\r', available);
         let is_return = end.is_some_and(|end| available[end] == b'\r');
         let part = match end {
             Some(end) => &available[..=end],
@@ -79,6 +78,11 @@ fn next_byte(input: &mut impl BufRead) -> io::Result<Option<u8>> {
 pub(crate) fn without_end(line: &[u8]) -> &[u8] {
     let line = line.strip_suffix(b"\n").unwrap_or(line);
     line.strip_suffix(b"\r").unwrap_or(line)
+}
+
+/// Bytes as text, with a mark for those that are no UTF-8. Most are, and checking that alone is quicker.
+pub(crate) fn text_of(bytes: &[u8]) -> Cow<'_, str> {
+    std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed)
 }
 
 /// What is wrong with a record that is too long.

@@ -7,6 +7,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use compact_str::CompactString;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::{Period, Provenance, Sequence};
@@ -90,7 +91,7 @@ pub struct Item {
     /// Where it stands.
     pub place: Place,
     /// The text it was read from, for the file of rejects; none if it was read from no text.
-    pub text: Option<Arc<str>>,
+    pub text: Option<CompactString>,
 }
 
 impl Item {
@@ -120,6 +121,7 @@ pub struct Reject {
 
 /// What a source yields.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "nearly all are items")]
 pub enum Event {
     /// A change.
     Item(Item),

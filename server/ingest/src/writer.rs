@@ -165,7 +165,7 @@ impl<'a> Batch<'a> {
     pub(crate) fn create_node(
         &mut self,
         labels: &[Arc<str>],
-        properties: Properties,
+        properties: &Properties,
     ) -> Result<NodeId, BatchError> {
         let node = match &mut self.writer {
             Writer::Replay(replay) => replay.next(true).map(NodeId),
@@ -199,7 +199,7 @@ impl<'a> Batch<'a> {
         &mut self,
         node: NodeId,
         labels: &[Arc<str>],
-        properties: Properties,
+        properties: &Properties,
     ) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
@@ -220,7 +220,7 @@ impl<'a> Batch<'a> {
         &mut self,
         node: NodeId,
         labels: &[Arc<str>],
-        properties: Properties,
+        properties: &Properties,
     ) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
@@ -259,7 +259,7 @@ impl<'a> Batch<'a> {
         &mut self,
         type_name: &Arc<str>,
         [start, end]: [NodeId; 2],
-        properties: Properties,
+        properties: &Properties,
         is_named: bool,
     ) -> Result<Option<RelationshipId>, BatchError> {
         let made = match &mut self.writer {
@@ -317,7 +317,7 @@ impl<'a> Batch<'a> {
     pub(crate) fn update_relationship(
         &mut self,
         id: RelationshipId,
-        properties: Properties,
+        properties: &Properties,
     ) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
@@ -335,7 +335,7 @@ impl<'a> Batch<'a> {
     pub(crate) fn replace_relationship(
         &mut self,
         id: RelationshipId,
-        properties: Properties,
+        properties: &Properties,
     ) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
@@ -383,13 +383,13 @@ fn label_ids(
 
 fn key_ids(
     known: &mut HashMap<Arc<str>, KeyId>,
-    properties: Properties,
+    properties: &Properties,
     mut id_of: impl FnMut(&str) -> Result<KeyId, GraphError>,
 ) -> Result<Vec<(KeyId, Value)>, GraphError> {
     let mut ids = Vec::with_capacity(properties.len());
     for (name, value) in properties {
         if !matches!(value, Value::Null) {
-            ids.push((token(known, &name, &mut id_of)?, value));
+            ids.push((token(known, name, &mut id_of)?, value.clone()));
         }
     }
     ids.sort_by_key(|&(id, _)| id);
@@ -415,11 +415,11 @@ fn set_properties(
     writing: &Writing,
     known: &mut HashMap<Arc<str>, KeyId>,
     element: ElementId,
-    properties: Properties,
+    properties: &Properties,
 ) -> Result<(), BatchError> {
     for (name, value) in properties {
-        let id = token(known, &name, &mut |name| transaction.key_id(name))?;
-        transaction.set_property(writing.clone(), element, id, value)?;
+        let id = token(known, name, &mut |name| transaction.key_id(name))?;
+        transaction.set_property(writing.clone(), element, id, value.clone())?;
     }
     Ok(())
 }

@@ -16,14 +16,21 @@ use crate::lines::{self, RECORD_BYTES_MAX, without_end};
 #[derive(Debug, Default)]
 pub(crate) struct Record {
     text: String,
-    fields: Vec<Range<usize>>,
-    quoted: Vec<bool>,
-    /// Where each field begins: its line, and its offset and that of its line in `raw`.
-    starts: Vec<(u64, usize, usize)>,
+    fields: Vec<Field>,
+    /// Whether `text` is the line as it was read, with its delimiters.
+    is_verbatim: bool,
     /// The lines of the record as read.
     raw: Vec<u8>,
     /// The line on which the record begins.
     pub(crate) line: u64,
+}
+
+#[derive(Debug)]
+struct Field {
+    text: Range<usize>,
+    is_quoted: bool,
+    /// Where it begins: its line, the offset of that in `raw`, and its own.
+    start: (u64, usize, usize),
 }
 
 impl Record {
@@ -32,44 +39,49 @@ impl Record {
     }
 
     pub(crate) fn field(&self, index: usize) -> &str {
-        &self.text[self.fields[index].clone()]
+        &self.text[self.fields[index].text.clone()]
     }
 
     pub(crate) fn fields(&self) -> impl Iterator<Item = &str> {
-        self.fields.iter().map(|range| &self.text[range.clone()])
+        (0..self.len()).map(|index| self.field(index))
     }
 
     /// Whether the field was quoted: `""` is an empty string, nothing between two delimiters is no
     /// value.
     pub(crate) fn is_quoted(&self, index: usize) -> bool {
-        self.quoted[index]
+        self.fields[index].is_quoted
     }
 
     /// Whether no field holds anything but blanks, as in the lines that spreadsheets leave behind a
     /// table. One field of `""` is a text.
     pub(crate) fn is_blank(&self) -> bool {
-        self.text.trim().is_empty() && (self.len() > 1 || !self.quoted.contains(&true))
+        self.fields()
+            .all(|field| field.chars().all(char::is_whitespace))
+            && !matches!(&self.fields[..], [only] if only.is_quoted)
     }
 
     /// Whether every field is quoted, so that quotes say nothing about an empty one.
     pub(crate) fn is_all_quoted(&self) -> bool {
-        self.quoted.iter().all(|quoted| *quoted)
+        self.fields.iter().all(|field| field.is_quoted)
     }
 
     /// Whether blanks stand behind the delimiters and are no part of the texts.
     pub(crate) fn is_spaced(&self) -> bool {
-        let mut plain = (1..self.len()).filter(|&at| !self.quoted[at]).peekable();
+        let mut plain = (1..self.len()).filter(|&at| !self.is_quoted(at)).peekable();
         plain.peek().is_some() && plain.all(|at| self.field(at).starts_with(' '))
     }
 
     /// The record as it was read.
     pub(crate) fn source(&self) -> Cow<'_, str> {
-        String::from_utf8_lossy(without_end(&self.raw))
+        match self.is_verbatim {
+            true => Cow::Borrowed(&self.text),
+            false => lines::text_of(without_end(&self.raw)),
+        }
     }
 
     /// The line and column at which a field begins.
     pub(crate) fn place(&self, index: usize) -> (u64, u64) {
-        let (line, line_start, at) = self.starts[index];
+        let (line, line_start, at) = self.fields[index].start;
         (line, self.column(line_start, at))
     }
 
@@ -201,6 +213,7 @@ impl<R: BufRead> Reader<R> {
     pub(crate) fn read(&mut self, record: &mut Record) -> io::Result<Outcome> {
         loop {
             record.raw.clear();
+            record.is_verbatim = false;
             match self.read_line(&mut record.raw)? {
                 LineRead::End => return Ok(Outcome::End),
                 LineRead::Cut => {
@@ -218,15 +231,17 @@ impl<R: BufRead> Reader<R> {
         }
         record.line = self.line;
         record.text.clear();
+        record.is_verbatim = self.split_verbatim(record);
+        if record.is_verbatim {
+            return Ok(Outcome::Record);
+        }
         record.fields.clear();
-        record.quoted.clear();
-        record.starts.clear();
 
         let mut line_start = 0;
         let mut at = 0;
         loop {
             let field_start = record.text.len();
-            record.starts.push((self.line, line_start, at));
+            let start = (self.line, line_start, at);
             let quote = at + self.blanks(&record.raw[at..]);
             let is_quoted = self.quote.is_some() && record.raw.get(quote) == self.quote.as_ref();
             if is_quoted {
@@ -240,8 +255,11 @@ impl<R: BufRead> Reader<R> {
             if let Err(malformed) = field {
                 return Ok(Outcome::Malformed(malformed));
             }
-            record.quoted.push(is_quoted);
-            record.fields.push(field_start..record.text.len());
+            record.fields.push(Field {
+                text: field_start..record.text.len(),
+                is_quoted,
+                start,
+            });
 
             if is_quoted {
                 at += self.blanks(&record.raw[at..]);
@@ -260,6 +278,31 @@ impl<R: BufRead> Reader<R> {
                 }
             }
         }
+    }
+
+    /// Splits a line that is sound and has no quotes, as most are: its fields are parts of it. False for any other.
+    fn split_verbatim(&self, record: &mut Record) -> bool {
+        let line = without_end(&record.raw);
+        record.fields.clear();
+        let mut start = 0;
+        let mut end_field = |end: usize| {
+            record.fields.push(Field {
+                text: start..end,
+                is_quoted: false,
+                start: (self.line, 0, start),
+            });
+            start = end + 1;
+        };
+        for at in memchr::memchr2_iter(self.delimiter, self.quote.unwrap_or(self.delimiter), line) {
+            if Some(line[at]) == self.quote || !line[at].is_ascii() {
+                return false;
+            }
+            end_field(at);
+        }
+        end_field(line.len());
+        std::str::from_utf8(line)
+            .map(|line| record.text.push_str(line))
+            .is_ok()
     }
 
     /// How many blanks a text begins with, unless they stand between fields.
@@ -281,7 +324,7 @@ impl<R: BufRead> Reader<R> {
         let quote = record.raw[*at];
         *at += 1;
         loop {
-            match record.raw[*at..].iter().position(|&b| b == quote) {
+            match memchr::memchr(quote, &record.raw[*at..]) {
                 Some(length) => {
                     let text = *at..*at + length;
                     if let Err(malformed) = record.push_text(text, self.line, *line_start) {
@@ -428,6 +471,25 @@ mod tests {
         assert_eq!(second, (4, 3, reason));
         assert_eq!(reader.read(&mut record).unwrap(), Outcome::Record);
         assert_eq!((record.field(0), record.line), ("l", 7));
+    }
+
+    #[test]
+    fn a_line_without_quotes_has_the_fields_that_it_has_before_a_quoted_one() {
+        let pieces: [&[u8]; 5] = [b",", b" ", b"a", "é".as_bytes(), b"\xC3"];
+        let fields = |line: &[u8], last: &[u8]| {
+            let (text, mut record) = ([line, last].concat(), Record::default());
+            let mut reader = Reader::new(&text[..], b',', Some(b'"'));
+            if let Outcome::Malformed(bad) = reader.read(&mut record).unwrap() {
+                return Err((bad.column, bad.reason));
+            }
+            assert_eq!(record.source().as_bytes(), without_end(&text));
+            let all = (0..record.len()).map(|at| (record.field(at).to_owned(), record.place(at)));
+            Ok((all.collect::<Vec<_>>(), record.is_blank()))
+        };
+        for number in 0..625 {
+            let line = [1, 5, 25, 125].map(|by| pieces[number / by % 5]).concat();
+            assert_eq!(fields(&line, b",\r\n"), fields(&line, b",\"\"\r\n"));
+        }
     }
 
     #[test]

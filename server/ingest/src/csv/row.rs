@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use smallvec::{SmallVec, smallvec};
 
 use super::header::{Column, ColumnType, Field, FileKind, Header};
 use super::reader::Record;
@@ -25,8 +24,34 @@ pub(super) struct Row<'a> {
     pub(super) file: &'a Arc<str>,
 }
 
-/// The ids of an element, one for each space.
-type Ids = SmallVec<[ExternalId; 1]>;
+/// The ids of an element, one for each space. The end of a relationship has one.
+#[derive(Default)]
+struct Ids {
+    first: Option<ExternalId>,
+    more: Vec<ExternalId>,
+}
+
+impl Ids {
+    /// Several columns of one space make one id together.
+    #[inline]
+    fn add(&mut self, space: &Arc<str>, id: &str) {
+        let new = || ExternalId {
+            space: space.clone(),
+            id: id.into(),
+        };
+        let Some(first) = &mut self.first else {
+            self.first = Some(new());
+            return;
+        };
+        match std::iter::once(first)
+            .chain(&mut self.more)
+            .find(|known| known.space == *space)
+        {
+            Some(known) => known.id.push_str(id),
+            None => self.more.push(new()),
+        }
+    }
+}
 
 /// Which field is wrong, and why.
 type Wrong = (usize, String);
@@ -55,42 +80,47 @@ impl Row<'_> {
 
     fn item(&self, kind: FileKind, row_number: &mut u64) -> Result<Item, Wrong> {
         self.check_count()?;
-        let mut keys = Ids::new();
-        let (mut start, mut end) = (Ids::new(), Ids::new());
-        let mut names: SmallVec<[_; 2]> = self.names.into();
+        let mut keys = Ids::default();
+        let (mut start, mut end) = (Ids::default(), Ids::default());
+        let (mut labels, mut type_name) = (Vec::new(), None);
         let mut properties = Properties::new();
         let mut time = None;
         let mut stated = Stated::default();
         for (index, field) in self.header.fields.iter().enumerate() {
             let text = self.text(index);
+            let is_null = self.is_null(index, text);
             let wrong = |reason: String| (index, reason);
+            let required = |what: &str| match text.is_empty() || is_null {
+                true => Err(wrong(format!("no {what}"))),
+                false => Ok(text),
+            };
             match field {
                 Field::Ignore => {}
                 Field::Nameless => self.check_nameless(index, row_number).map_err(wrong)?,
                 Field::Id { space, property } => {
-                    let id = self.required(index, "id")?;
-                    add_id(&mut keys, space, id);
+                    let id = required("id")?;
+                    keys.add(space, id);
                     if let Some((name, column)) = property {
                         let value = value::parse(column, id, self.options.decimal);
                         properties.push((name.clone(), value.map_err(wrong)?));
                     }
                 }
                 Field::Start { space } => {
-                    add_id(&mut start, space, self.required(index, "start id")?);
+                    start.add(space, required("start id")?);
                 }
-                Field::End { space } => add_id(&mut end, space, self.required(index, "end id")?),
-                Field::Labels if self.is_null(index) => {}
-                Field::Labels => names.extend(self.labels(text)),
+                Field::End { space } => end.add(space, required("end id")?),
+                Field::Labels | Field::Property { .. } if is_null => {}
+                Field::Labels => labels = self.labels(text),
                 Field::RelationshipType => {
-                    let name = self.required(index, "relationship type")?;
-                    names = smallvec![name.into()];
+                    let name = required("relationship type")?;
+                    type_name = Some(name.into());
                 }
-                Field::Time(_) if text.is_empty() || self.is_null(index) => {}
+                Field::Time(_) if text.is_empty() || is_null => {}
                 Field::Time(unit) => {
                     time = Some(value::parse_time(*unit, text).map_err(wrong)?);
                 }
                 Field::ValidFrom(_) | Field::ValidTo(_) | Field::Source
-                    if text.is_empty() || self.is_null(index) => {}
+                    if text.is_empty() || is_null => {}
                 Field::ValidFrom(unit) => {
                     let from = value::parse_time(*unit, text).map_err(wrong)?;
                     stated.valid_from = Some(SystemTime(from));
@@ -101,31 +131,35 @@ impl Row<'_> {
                 }
                 Field::Source => stated.source = Some(text.into()),
                 Field::Property { name, column } => {
-                    if let Some(value) = self.value(index, column).map_err(wrong)? {
+                    if let Some(value) = self.value(index, text, column).map_err(wrong)? {
+                        // Room for as many as may follow: a batch holds many rows.
+                        if properties.len() == properties.capacity() {
+                            properties.reserve_exact(
+                                (self.header.fields.len() - index).min(properties.len() + 8),
+                            );
+                        }
                         properties.push((name.clone(), value));
                     }
                 }
             }
         }
         let change = match kind {
-            FileKind::Nodes => {
-                let mut keys = keys.into_iter();
-                Change::Node {
-                    key: keys.next(),
-                    more_keys: keys.collect(),
-                    labels: names.into_vec(),
-                    properties,
-                    mode: Mode::Create,
-                }
-            }
+            FileKind::Nodes => Change::Node {
+                key: keys.first,
+                more_keys: keys.more,
+                labels: self.names.iter().cloned().chain(labels).collect(),
+                properties,
+                mode: Mode::Create,
+            },
             FileKind::Relationships => {
-                let type_name = names.pop().ok_or_else(|| {
+                let type_name = type_name.or_else(|| self.names.last().cloned());
+                let type_name = type_name.ok_or_else(|| {
                     (
                         0,
                         "no relationship type: add a `:TYPE` column or TYPE=file".to_owned(),
                     )
                 })?;
-                let (Some(start), Some(end)) = (start.pop(), end.pop()) else {
+                let (Some(start), Some(end)) = (start.first, end.first) else {
                     return Err((0, "no start or end id".to_owned()));
                 };
                 Change::relationship(type_name, start, end, properties)
@@ -176,18 +210,9 @@ impl Row<'_> {
     }
 
     /// Whether a field holds one of the texts that stand for no value.
-    fn is_null(&self, index: usize) -> bool {
-        let text = self.text(index);
+    fn is_null(&self, index: usize, text: &str) -> bool {
         (text == NULL && !self.record.is_quoted(index))
             || self.options.nulls.iter().any(|null| **null == *text.trim())
-    }
-
-    fn required(&self, index: usize, what: &str) -> Result<&str, Wrong> {
-        let text = self.text(index);
-        match text.is_empty() || self.is_null(index) {
-            true => Err((index, format!("no {what}"))),
-            false => Ok(text),
-        }
     }
 
     /// Labels between delimiters, or each behind a colon, as APOC writes them.
@@ -205,15 +230,14 @@ impl Row<'_> {
 
     /// The value of a field, if it holds one. `""` is an empty text, and an empty list unless the file
     /// quotes every field; for other types it is no value.
-    fn value(&self, index: usize, column: &Column) -> Result<Option<Value>, String> {
-        let text = self.text(index);
+    fn value(&self, index: usize, text: &str, column: &Column) -> Result<Option<Value>, String> {
         let is_text = column.column_type == ColumnType::String;
         let is_absent = match text.is_empty() {
             true if column.is_list => !self.record.is_quoted(index) || self.record.is_all_quoted(),
             true => !self.record.is_quoted(index) || !is_text,
-            false => text.trim().is_empty() && !is_text,
+            false => !is_text && text.chars().all(char::is_whitespace),
         };
-        if is_absent || self.is_null(index) {
+        if is_absent {
             return Ok(None);
         }
         let (delimiter, decimal) = (self.options.array_delimiter, self.options.decimal);
@@ -243,16 +267,5 @@ impl Row<'_> {
             "`{text}` stands in a column without a name; name it in the first line of the file, which is the \
              header, or write :IGNORE there"
         ))
-    }
-}
-
-/// Adds an id to those of an element. Several columns of one space make one id together.
-fn add_id(ids: &mut Ids, space: &Arc<str>, id: &str) {
-    match ids.iter_mut().find(|known| known.space == *space) {
-        Some(known) => known.id = format!("{}{id}", known.id).into(),
-        None => ids.push(ExternalId {
-            space: space.clone(),
-            id: id.into(),
-        }),
     }
 }

@@ -32,12 +32,11 @@ impl<'o> Batches<'o> {
         source: &mut dyn Source,
         batch: &mut Vec<Event>,
     ) -> Result<(), SourceError> {
-        batch.clear();
-        let mut bytes = 0;
+        let (mut count, mut bytes) = (0, 0);
         let mut time = None;
         while let Some(event) = &self.ahead {
             let is_alone = schema::statement(event).is_some();
-            if is_alone && !batch.is_empty() {
+            if is_alone && count > 0 {
                 break;
             }
             if let (true, Event::Item(item)) = (self.options.history, event) {
@@ -47,16 +46,22 @@ impl<'o> Batches<'o> {
                 }
                 time = Some(item_time);
             }
-            if batch.len() == self.options.batch_events || bytes >= BATCH_BYTES_MAX {
+            if count == self.options.batch_events || bytes >= BATCH_BYTES_MAX {
                 break;
             }
             bytes += size_of(event);
-            batch.extend(self.ahead.take());
+            // An old event gives its memory back just before a new one needs the same.
+            match (batch.get_mut(count), self.ahead.take()) {
+                (Some(old), Some(new)) => *old = new,
+                (_, new) => batch.extend(new),
+            }
+            count += 1;
             self.ahead = source.next()?;
             if is_alone {
                 break;
             }
         }
+        batch.truncate(count);
         Ok(())
     }
 

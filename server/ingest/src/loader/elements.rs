@@ -15,7 +15,7 @@ struct Link<'c> {
     key: Option<&'c ExternalId>,
     type_name: &'c Arc<str>,
     ends: [&'c ExternalId; 2],
-    properties: Properties,
+    properties: &'c Properties,
     mode: Mode,
 }
 
@@ -24,18 +24,17 @@ impl Loader<'_> {
     pub(super) fn change_as(
         &mut self,
         batch: &mut Batch<'_>,
-        item: &mut Item,
+        item: &Item,
     ) -> Result<(), BatchError> {
         batch.writing = item.stated.writing().map_err(BatchError::Rejected)?;
-        let is_timed = batch.writing.valid.is_some();
         let mark = match &batch.writer {
-            Writer::Transaction(transaction) if is_timed => Some(transaction.mark()),
-            _ => None,
+            Writer::Transaction(transaction) if batch.writing.valid.is_some() => transaction.mark(),
+            _ => return self.change(batch, &item.change),
         };
         let before = self.report;
-        self.change(batch, &mut item.change)?;
+        self.change(batch, &item.change)?;
         // Whether times fit each other is found out behind the write, and else only for the batch as a whole.
-        if let (Some(mark), Writer::Transaction(transaction)) = (mark, &batch.writer)
+        if let Writer::Transaction(transaction) = &batch.writer
             && let Err(error) = transaction.check_so_far()
         {
             transaction.rollback_to(mark);
@@ -45,7 +44,7 @@ impl Loader<'_> {
         Ok(())
     }
 
-    fn change(&mut self, batch: &mut Batch<'_>, change: &mut Change) -> Result<(), BatchError> {
+    fn change(&mut self, batch: &mut Batch<'_>, change: &Change) -> Result<(), BatchError> {
         match change {
             Change::Node {
                 key,
@@ -54,7 +53,6 @@ impl Loader<'_> {
                 properties,
                 mode,
             } => {
-                let properties = std::mem::take(properties);
                 let keys: Vec<&ExternalId> = key.iter().chain(more_keys.iter()).collect();
                 self.change_node(batch, &keys, labels, properties, *mode)
             }
@@ -70,7 +68,7 @@ impl Loader<'_> {
                     key: key.as_ref(),
                     type_name,
                     ends: [start, end],
-                    properties: std::mem::take(properties),
+                    properties,
                     mode: *mode,
                 };
                 self.change_relationship(batch, link)
@@ -85,7 +83,7 @@ impl Loader<'_> {
         batch: &mut Batch<'_>,
         keys: &[&ExternalId],
         labels: &[Arc<str>],
-        properties: Properties,
+        properties: &Properties,
         mode: Mode,
     ) -> Result<(), BatchError> {
         let known = keys.iter().find_map(|key| Some((*key, self.ids.get(key)?)));
@@ -173,7 +171,7 @@ impl Loader<'_> {
         &mut self,
         batch: &mut Batch<'_>,
         found: Vec<RelationshipId>,
-        properties: Properties,
+        properties: &Properties,
         mode: Mode,
     ) -> Result<(), BatchError> {
         let count = found.len() as u64;
@@ -184,8 +182,8 @@ impl Loader<'_> {
         }
         found.into_iter().try_for_each(|found| match mode {
             Mode::Delete => batch.delete_relationship(found),
-            Mode::Replace => batch.replace_relationship(found, properties.clone()),
-            _ => batch.update_relationship(found, properties.clone()),
+            Mode::Replace => batch.replace_relationship(found, properties),
+            _ => batch.update_relationship(found, properties),
         })
     }
 
@@ -208,8 +206,8 @@ impl Loader<'_> {
             Some(_) => "Node".into(),
             None => return Err(BatchError::Rejected(self.dangling(key))),
         };
-        let id = Value::String(key.id.clone());
-        let node = batch.create_node(&[label], vec![("id".into(), id)])?;
+        let id = Value::string(key.id.as_str());
+        let node = batch.create_node(&[label], &vec![("id".into(), id)])?;
         self.report.nodes_created += 1;
         self.ids.insert(key, node);
         Ok(node)

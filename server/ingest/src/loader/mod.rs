@@ -329,7 +329,7 @@ impl Loader<'_> {
             let (is_last, progress) = (batches.is_over(), source.progress());
             let is_large = batch.len() >= BULK_EVENTS_MIN;
             let load = || {
-                self.load_batch(&mut batch, Part { late: 0, is_last }, observer)?;
+                self.load_batch(&batch, Part { late: 0, is_last }, observer)?;
                 observer.progress(&self.report, progress);
                 Ok::<_, LoadError>(())
             };
@@ -340,8 +340,10 @@ impl Loader<'_> {
                 self.ahead.settle()?;
                 return Ok(is_last && (!is_cancelled || self.late.is_empty()));
             }
-            read.unwrap_or_else(|| batches.read(source, &mut next))?;
-            std::mem::swap(&mut batch, &mut next);
+            match read.transpose()? {
+                Some(()) => std::mem::swap(&mut batch, &mut next),
+                None => batches.read(source, &mut batch)?,
+            }
         }
     }
 
@@ -368,7 +370,7 @@ impl Loader<'_> {
                 late: second.passed(),
                 is_last: second.is_done(),
             };
-            self.load_batch(&mut batch, part, observer)?;
+            self.load_batch(&batch, part, observer)?;
             observer.progress(&self.report, source.progress());
             if part.is_last || is_cancelled(cancelled) {
                 return Ok(part.is_last);
@@ -378,15 +380,16 @@ impl Loader<'_> {
 
     fn load_batch(
         &mut self,
-        events: &mut [Event],
+        events: &[Event],
         part: Part,
         observer: &mut dyn Observer,
     ) -> Result<(), LoadError> {
-        let time = events.iter().find_map(|event| match event {
-            Event::Item(item) if self.options.history => item.time.or(self.options.default_time),
-            _ => None,
+        let mut timed = events.iter().take_while(|_| self.options.history);
+        let time = timed.find_map(|event| match event {
+            Event::Item(item) => item.time.or(self.options.default_time),
+            Event::Reject(_) => None,
         });
-        if let [event] = &events[..]
+        if let [event] = events
             && let Some(statement) = schema::statement(event)
         {
             return self.load_schema(event, &statement, time, part, observer);
@@ -424,7 +427,6 @@ impl Loader<'_> {
         batch.checks_each = only_creates && !rules.is_empty();
         let first_event = self.events;
         for event in events {
-            self.digest.prepare(event);
             if part.late == 0 {
                 self.events += 1;
             }
@@ -432,7 +434,7 @@ impl Loader<'_> {
                 Event::Reject(reject) => reject.clone(),
                 Event::Item(item) => match self.change_as(&mut batch, item) {
                     Ok(()) => {
-                        self.digest.confirm();
+                        self.digest.add(event);
                         continue;
                     }
                     // It may still be mended, so the checksum leaves it out.
@@ -444,7 +446,7 @@ impl Loader<'_> {
                     Err(BatchError::Graph(error)) => return Err(error.into()),
                 },
             };
-            self.digest.confirm();
+            self.digest.add(event);
             self.reject(reject, observer)?;
         }
         let waiting = match part.late {

@@ -97,12 +97,12 @@ impl Loader<'_> {
                 Some((_, last)) => last.clone_from(place),
                 None => places = Some((place.clone(), place.clone())),
             }
-            let Event::Item(mut item) = event else {
+            let Event::Item(item) = event else {
                 self.report.rejects += 1;
                 continue;
             };
             only_creates &= item.change.mode() == Mode::Create;
-            match self.change_as(&mut batch, &mut item) {
+            match self.change_as(&mut batch, &item) {
                 Ok(()) => {}
                 // What was rejected then is rejected again, and was reported then.
                 Err(BatchError::Rejected(_) | BatchError::Late) => self.report.rejects += 1,
@@ -135,7 +135,7 @@ impl Loader<'_> {
                 break;
             };
             self.digest.add(&event);
-            let Event::Item(mut item) = event else {
+            let Event::Item(item) = event else {
                 continue;
             };
             let place = item.place.clone();
@@ -143,7 +143,7 @@ impl Loader<'_> {
                 .take()
                 .map_or_else(|| place.clone(), |(first, _)| first);
             places = Some((first, place));
-            if let Err(BatchError::Graph(error)) = self.change_as(&mut batch, &mut item) {
+            if let Err(BatchError::Graph(error)) = self.change_as(&mut batch, &item) {
                 return Err(error.into());
             }
         }

@@ -126,7 +126,7 @@ impl<'r> ImportedSource<'r> {
                 time,
                 stated,
                 place,
-                text: sent.text.map(Arc::from),
+                text: sent.text.map(Into::into),
             }),
             Err(reason) => Event::Reject(Reject {
                 place,
