@@ -18,6 +18,7 @@ use retrograph_engine::functions::point_of;
 use retrograph_engine::output::element_id;
 use retrograph_graph::value::temporal::Duration;
 use retrograph_graph::value::{Value, Vector};
+use serde::Deserialize;
 use serde_json::{Map, Number, Value as Json, json};
 
 use crate::reading::time::{self, Custom};
@@ -49,6 +50,11 @@ pub enum ParseError {
 /// # Errors
 /// See [`ParseError`].
 pub fn parse(text: &[u8]) -> Result<Json, ParseError> {
+    parse_as(text)
+}
+
+/// The same into any type that takes all JSON.
+pub(crate) fn parse_as<'t, T: Deserialize<'t>>(text: &'t [u8]) -> Result<T, ParseError> {
     let json = serde_json::from_slice(text).map_err(|error| ParseError::NotJson {
         message: error.to_string(),
         column: error.column(),
@@ -89,6 +95,9 @@ pub(crate) fn with_spelled_floats(text: &[u8]) -> Option<Vec<u8>> {
 /// The first integer of a text of JSON that does not fit into 64 bits, and where it stands.
 fn oversized_integer(text: &[u8]) -> Option<(usize, &[u8])> {
     const DIGITS_SAFE: usize = 18;
+    // A longer number fills one of these pieces, wherever it begins.
+    let mut pieces = text.chunks_exact(DIGITS_SAFE / 2 + 1);
+    pieces.find(|piece| piece.iter().all(u8::is_ascii_digit))?;
     let mut at = 0;
     while let Some(&byte) = text.get(at) {
         let start = at;
@@ -135,7 +144,7 @@ pub fn write(value: &Value) -> Json {
         Value::Float(float) => {
             Number::from_f64(*float).map_or_else(|| typed("$float"), Json::Number)
         }
-        Value::String(text) => Json::String(text.to_string()),
+        Value::String(text) => Json::from(&**text),
         Value::Bytes(bytes) => {
             let hexadecimal: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
             json!({ "$bytes": hexadecimal })
@@ -364,6 +373,16 @@ fn digits(text: &str) -> Option<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_integer_that_is_too_large_is_found_wherever_it_stands() {
+        for width in 19..45 {
+            for number in ["9223372036854775808", "-9223372036854775809"] {
+                let found = parse(format!("{number:>width$}").as_bytes());
+                assert!(matches!(found, Err(ParseError::TooLarge { .. })));
+            }
+        }
+    }
 
     /// What is printed can be given as a parameter again.
     #[test]

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use retrograph_graph::ids::SystemTime;
-use serde_json::{Map, Value as Json};
+use serde_json::Value as Json;
 
+use super::tree::Tree;
 use crate::change::{Change, ExternalId, Mode, Properties};
 use crate::json;
 use crate::reading::time::{Custom, date_time, microseconds};
@@ -29,11 +30,13 @@ const KEYS: &[&str] = &[
 
 /// Reads an object; `kind` is its type if it names none itself.
 pub(super) fn change(
-    json: &Json,
+    object: &Tree<'_>,
     kind: Option<&str>,
 ) -> Result<(Change, Option<SystemTime>, Stated), String> {
-    let object = json.as_object().ok_or("a line must be a JSON object")?;
-    if let Some(unknown) = object.keys().find(|key| !KEYS.contains(&key.as_str())) {
+    let Tree::Object(members) = object else {
+        return Err("a line must be a JSON object".to_owned());
+    };
+    if let Some((unknown, _)) = members.iter().find(|(key, _)| !KEYS.contains(&&**key)) {
         return Err(format!(
             "unknown key `{unknown}`; known are {}",
             KEYS.join(", ")
@@ -48,8 +51,8 @@ pub(super) fn change(
         valid_from: instant("valid_from")?,
         valid_to: instant("valid_to")?,
         source: match object.get("source") {
-            None | Some(Json::Null) => None,
-            Some(Json::String(source)) => Some(source.as_str().into()),
+            None | Some(Tree::Other(Json::Null)) => None,
+            Some(Tree::Text(source)) => Some(source.as_ref().into()),
             Some(_) => return Err("`source` must be a string".to_owned()),
         },
     };
@@ -58,9 +61,9 @@ pub(super) fn change(
         .map(|json| time("time", json))
         .transpose()?;
     let properties = properties(object.get("properties"))?;
-    let change = match object.get("type").and_then(Json::as_str).or(kind) {
+    let change = match object.get("type").and_then(Tree::as_str).or(kind) {
         Some("node") => {
-            let key = object.get("id").map(|_| external_id(json)).transpose()?;
+            let key = object.get("id").map(|_| external_id(object)).transpose()?;
             if key.is_none() && mode != Mode::Create {
                 return Err("a node to change or delete needs an `id`".to_owned());
             }
@@ -82,10 +85,10 @@ pub(super) fn change(
             let is_named = time.is_some() || stated.valid_from.is_some();
             let key = object.get("id").filter(|_| is_named);
             Change::Relationship {
-                key: key.map(|_| external_id(json)).transpose()?,
+                key: key.map(|_| external_id(object)).transpose()?,
                 type_name: object
                     .get("label")
-                    .and_then(Json::as_str)
+                    .and_then(Tree::as_str)
                     .ok_or("a relationship needs its type as the string `label`")?
                     .into(),
                 start: end("start")?,
@@ -102,7 +105,7 @@ pub(super) fn change(
     Ok((change, time, stated))
 }
 
-fn mode(op: Option<&Json>) -> Result<Mode, String> {
+fn mode(op: Option<&Tree<'_>>) -> Result<Mode, String> {
     let Some(op) = op else {
         return Ok(Mode::Create);
     };
@@ -120,31 +123,32 @@ fn mode(op: Option<&Json>) -> Result<Mode, String> {
     })
 }
 
-fn statement(object: &Map<String, Json>) -> Result<Arc<str>, String> {
-    let statement = object.get("statement").and_then(Json::as_str);
+fn statement(object: &Tree<'_>) -> Result<Arc<str>, String> {
+    let statement = object.get("statement").and_then(Tree::as_str);
     let statement = statement.ok_or("a constraint or an index needs its `statement`")?;
     Ok(statement.into())
 }
 
-fn external_id(json: &Json) -> Result<ExternalId, String> {
+fn external_id(json: &Tree<'_>) -> Result<ExternalId, String> {
     let id = match json.get("id") {
-        Some(Json::String(id)) => id.as_str().into(),
-        Some(Json::Number(id)) => id.to_string().into(),
+        Some(Tree::Text(id)) => id.as_ref().into(),
+        Some(Tree::Other(Json::Number(id))) => id.to_string().into(),
         _ => return Err("`id` must be a string or a number".to_owned()),
     };
     let space = match json.get("space") {
         None => "".into(),
-        Some(Json::String(space)) => space.as_str().into(),
+        Some(Tree::Text(space)) => space.as_ref().into(),
         Some(_) => return Err("`space` must be a string".to_owned()),
     };
     Ok(ExternalId { space, id })
 }
 
-fn names(json: Option<&Json>) -> Result<Vec<Arc<str>>, String> {
+fn names(json: Option<&Tree<'_>>) -> Result<Vec<Arc<str>>, String> {
     let Some(json) = json.filter(|json| !json.is_null()) else {
         return Ok(Vec::new());
     };
-    json.as_array()
+    json.json()
+        .as_array()
         .and_then(|items| {
             items
                 .iter()
@@ -154,23 +158,23 @@ fn names(json: Option<&Json>) -> Result<Vec<Arc<str>>, String> {
         .ok_or_else(|| "`labels` must be a list of strings".to_owned())
 }
 
-fn properties(json: Option<&Json>) -> Result<Properties, String> {
+fn properties(json: Option<&Tree<'_>>) -> Result<Properties, String> {
     match json {
-        None | Some(Json::Null) => Ok(Properties::new()),
-        Some(Json::Object(object)) => object
+        None | Some(Tree::Other(Json::Null)) => Ok(Properties::new()),
+        Some(Tree::Object(object)) => object
             .iter()
             .map(|(key, json)| {
-                let value = json::read_property(json);
+                let value = json::read_property(&json.json());
                 let value = value.map_err(|reason| format!("property `{key}`: {reason}"))?;
-                Ok((key.as_str().into(), value))
+                Ok((key.as_ref().into(), value))
             })
             .collect(),
         Some(_) => Err("`properties` must be an object".to_owned()),
     }
 }
 
-fn time(name: &str, json: &Json) -> Result<SystemTime, String> {
-    if let Some(milliseconds) = json.as_i64() {
+fn time(name: &str, json: &Tree<'_>) -> Result<SystemTime, String> {
+    if let Some(milliseconds) = json.json().as_i64() {
         return milliseconds
             .checked_mul(1_000)
             .map(SystemTime)

@@ -16,6 +16,7 @@
 
 mod change;
 mod pieces;
+mod tree;
 
 use std::io::BufRead;
 use std::path::{Path, PathBuf};
@@ -26,7 +27,7 @@ use crate::json::{self, ParseError};
 use crate::lines::{self, RECORD_BYTES_MAX};
 use crate::source::{Event, Item, Place, Progress, Reject, Source, SourceError};
 use pieces::Pieces;
-use serde_json::Value as Json;
+use tree::Tree;
 
 /// A file of JSON as a source.
 pub struct JsonLinesSource {
@@ -134,16 +135,21 @@ fn open(path: &Path) -> std::io::Result<Form> {
     })
 }
 
-/// Reads an object, or says in which column what is wrong.
-fn parse(text: &[u8]) -> Result<Json, (u64, String)> {
-    let error = match json::parse(text) {
-        Ok(json) => return Ok(json),
+/// What `read` makes of an object, or in which column what is wrong.
+fn parse<T>(
+    text: &[u8],
+    read: impl Fn(&Tree<'_>) -> Result<T, String>,
+) -> Result<T, (u64, String)> {
+    let read =
+        |text: &[u8]| json::parse_as(text).map(|tree| read(&tree).map_err(|reason| (0, reason)));
+    let error = match read(text) {
+        Ok(read) => return read,
         Err(error) => error,
     };
     if let Some(spelled) = json::with_spelled_floats(text)
-        && let Ok(json) = json::parse(&spelled)
+        && let Ok(read) = read(&spelled)
     {
-        return Ok(json);
+        return read;
     }
     if let Err(error) = std::str::from_utf8(text) {
         let at = error.valid_up_to();
@@ -175,11 +181,10 @@ impl Source for JsonLinesSource {
         let Some(read) = self.read()? else {
             return Ok(None);
         };
-        let read = read.map_err(|reason| (0, reason)).and_then(|kind| {
-            let json = parse(&self.buffer)?;
-            change::change(&json, kind).map_err(|reason| (0, reason))
-        });
-        let text = String::from_utf8_lossy(self.buffer.trim_ascii());
+        let read = read
+            .map_err(|reason| (0, reason))
+            .and_then(|kind| parse(&self.buffer, |tree| change::change(tree, kind)));
+        let text = lines::text_of(self.buffer.trim_ascii());
         Ok(Some(match read {
             Ok((change, time, stated)) => Event::Item(Item {
                 change,
