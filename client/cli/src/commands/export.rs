@@ -9,8 +9,7 @@ use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_ingest::export::{
-    ExportError, ExportReport, export_csv, export_history, export_jsonl, export_times, node_line,
-    relationship_line, schema_line,
+    ExportError, ExportReport, Line, export_csv, export_history, export_jsonl, export_times,
 };
 use retrograph_ingest::schema;
 use retrograph_server::JobKind;
@@ -158,19 +157,17 @@ fn fetch(
         let mut rows = connection.wait(graph.query(text).read_only().at(moment).stream())?;
         loop {
             let lines = connection.wait(async {
-                let mut lines = String::new();
+                let mut lines = Vec::new();
                 while lines.len() < FETCHED_BYTES
                     && let Some(row) = rows.next().await?
                 {
                     for value in row.into_values() {
-                        lines.extend(
-                            line(remote::shown(value)?, &mut report).map(|line| line + "\n"),
-                        );
+                        lines.extend(line(remote::shown(value)?, &mut report).unwrap_or_default());
                     }
                 }
                 Ok(lines)
             })?;
-            if let Err(error) = out.write_all(lines.as_bytes()) {
+            if let Err(error) = out.write_all(&lines) {
                 return say(Err(error.into()));
             }
             if lines.len() < FETCHED_BYTES {
@@ -183,24 +180,23 @@ fn fetch(
 }
 
 /// The line of what one of the queries returns.
-fn line(output: Output, report: &mut ExportReport) -> Option<String> {
+fn line(output: Output, report: &mut ExportReport) -> Option<Vec<u8>> {
     let line = match output {
         Output::Node(node) => {
             report.nodes += 1;
-            node_line(&node.id.0.to_string(), &node.labels, node.properties.iter())
+            Line::node(node.id, &node.labels, node.properties.iter())
         }
         Output::Relationship(of) => {
             report.relationships += 1;
-            let ends = [of.start.0.to_string(), of.end.0.to_string()];
-            relationship_line(&of.type_name, [&ends[0], &ends[1]], of.properties.iter())
+            Line::relationship(&of.type_name, [of.start, of.end], of.properties.iter())
         }
         Output::Value(Value::String(statement)) => {
             report.schema += 1;
-            schema_line(&statement)
+            Line::schema(&statement)
         }
         _ => return None,
     };
-    Some(line.to_string())
+    Some(line.into_bytes())
 }
 
 fn out(arguments: &ExportArguments) -> Result<Box<dyn Write>, Failure> {

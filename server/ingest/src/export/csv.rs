@@ -71,8 +71,10 @@ impl Columns {
     }
 
     fn fields(&self, properties: &[(KeyId, Value)]) -> impl Iterator<Item = Option<String>> {
-        self.0.keys().map(|key| {
-            let (_, value) = properties.iter().find(|(other, _)| other == key)?;
+        // Both ascend by key, and each property has a column.
+        let mut properties = properties.iter().peekable();
+        self.0.keys().map(move |key| {
+            let (_, value) = properties.next_if(|(other, _)| other == key)?;
             Some(text_of(value))
         })
     }
@@ -223,7 +225,7 @@ pub fn export_csv(read: &GraphRead, directory: &Path) -> Result<ExportReport, Ex
             return Ok(());
         };
         report.relationships += 1;
-        let type_name = names.relationship_type(type_id).to_string();
+        let type_name = String::from(&*names.relationship_type(type_id));
         let fixed = [start.0.to_string(), end.0.to_string(), type_name].map(Some);
         let properties = data.properties()?;
         let properties = relationship_columns.fields(&properties);
@@ -251,7 +253,7 @@ impl CsvFile {
     }
 
     fn write(&mut self, fields: impl Iterator<Item = Option<String>>) -> Result<(), ExportError> {
-        let mut line = String::new();
+        let mut line = String::with_capacity(256);
         for (number, field) in fields.enumerate() {
             if number > 0 {
                 line.push(',');

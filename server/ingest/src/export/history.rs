@@ -12,9 +12,8 @@ use retrograph_graph::GraphRead;
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
-use serde_json::{Value as Json, json};
 
-use super::{ExportError, ExportReport, Names, node_line, relationship_line, schema_line};
+use super::{ExportError, ExportReport, Line, Names};
 
 /// Writes the history of a graph up to a view as JSON Lines, and behind it the constraints and indexes of
 /// the view.
@@ -41,11 +40,9 @@ pub fn export_history(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRep
     }
     for statement in schema_statements(read) {
         report.schema += 1;
-        let mut line = schema_line(&statement);
-        if let Some(time) = &last_time {
-            line["time"] = json!(time);
-        }
-        writeln!(out, "{line}")?;
+        Line::schema(&statement)
+            .with("time", last_time.as_ref())
+            .write(out)?;
     }
     out.flush()?;
     report.nodes = read.count_nodes(None)?;
@@ -76,21 +73,21 @@ impl Step {
             })
         };
         for id in relationships() {
-            if let (Some((type_id, start, end)), None) =
-                (self.before.ends(id)?, self.after.ends(id)?)
+            if let Some((type_id, start, end)) = self.before.ends(id)?
+                && self.after.ends(id)?.is_none()
             {
-                let line = relationship_line(
+                let line = Line::relationship(
                     &names.relationship_type(type_id),
-                    [&*start.0.to_string(), &*end.0.to_string()],
+                    [start, end],
                     std::iter::empty(),
                 );
-                self.put(line, id.0, Some("delete"), out)?;
+                self.put(line.with_id(id.0), Some("delete"), out)?;
             }
         }
         for node in nodes() {
             if self.before.node_exists(node)? && !self.after.node_exists(node)? {
-                let line = json!({"type": "node", "id": node.0.to_string()});
-                self.put(line, node.0, Some("delete"), out)?;
+                let line = Line::of_type("node").with_id(node.0);
+                self.put(line, Some("delete"), out)?;
             }
         }
         for node in nodes() {
@@ -112,13 +109,9 @@ impl Step {
             return Ok(());
         };
         let properties = names.properties(data.properties()?);
-        let line = node_line(
-            &node.0.to_string(),
-            &names.labels(node)?,
-            pairs(&properties),
-        );
+        let line = Line::node(node, &names.labels(node)?, pairs(&properties));
         let op = self.before.node_exists(node)?.then_some("replace");
-        self.put(line, node.0, op, out)
+        self.put(line, op, out)
     }
 
     fn relationship(
@@ -127,34 +120,24 @@ impl Step {
         id: RelationshipId,
         out: &mut dyn Write,
     ) -> Result<(), ExportError> {
-        let (Some(data), Some((type_id, start, end))) =
-            (self.after.relationship(id)?, self.after.ends(id)?)
-        else {
+        let Some(data) = self.after.relationship(id)? else {
             return Ok(());
         };
         let properties = names.properties(data.properties()?);
-        let line = relationship_line(
-            &names.relationship_type(type_id),
-            [&*start.0.to_string(), &*end.0.to_string()],
+        let line = Line::relationship(
+            &names.relationship_type(data.type_id()),
+            [data.start(), data.end()],
             pairs(&properties),
         );
         let op = self.before.ends(id)?.map(|_| "replace");
-        self.put(line, id.0, op, out)
+        self.put(line.with_id(id.0), op, out)
     }
 
-    fn put(
-        &self,
-        mut line: Json,
-        id: u64,
-        op: Option<&str>,
-        out: &mut dyn Write,
-    ) -> Result<(), ExportError> {
-        line["id"] = json!(id.to_string());
-        if let Some(op) = op {
-            line["op"] = json!(op);
-        }
-        line["time"] = json!(self.time);
-        Ok(writeln!(out, "{line}")?)
+    fn put(&self, line: Line, op: Option<&str>, out: &mut dyn Write) -> Result<(), ExportError> {
+        Ok(line
+            .with("op", op)
+            .with("time", Some(&self.time))
+            .write(out)?)
     }
 }
 

@@ -6,6 +6,7 @@
 
 mod csv;
 mod history;
+mod line;
 mod times;
 
 use std::collections::BTreeMap;
@@ -17,12 +18,10 @@ use retrograph_engine::schema_statements;
 use retrograph_graph::ids::{KeyId, NodeId, TypeId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphError, GraphRead, RelationshipRow, ScanCursor};
-use serde_json::{Map as JsonMap, Value as Json, json};
-
-use crate::json;
 
 pub use csv::export_csv;
 pub use history::export_history;
+pub use line::Line;
 pub use times::export_times;
 
 const SCAN_BATCH: usize = 4_096;
@@ -143,49 +142,6 @@ impl<'a> Names<'a> {
     }
 }
 
-/// The line of JSON Lines that stands for a node; `id` is what relationships of the same export call it.
-#[must_use]
-pub fn node_line<'p>(
-    id: &str,
-    labels: &[Arc<str>],
-    properties: impl Iterator<Item = (&'p Arc<str>, &'p Value)>,
-) -> Json {
-    let labels: Vec<&str> = labels.iter().map(|label| &**label).collect();
-    json!({
-        "type": "node",
-        "id": id,
-        "labels": labels,
-        "properties": properties_of(properties),
-    })
-}
-
-/// The line of JSON Lines that stands for a relationship between the nodes of two ids.
-#[must_use]
-pub fn relationship_line<'p>(
-    type_name: &str,
-    [start, end]: [&str; 2],
-    properties: impl Iterator<Item = (&'p Arc<str>, &'p Value)>,
-) -> Json {
-    json!({
-        "type": "relationship",
-        "label": type_name,
-        "start": {"id": start},
-        "end": {"id": end},
-        "properties": properties_of(properties),
-    })
-}
-
-/// The line of JSON Lines that stands for a constraint or an index.
-#[must_use]
-pub fn schema_line(statement: &str) -> Json {
-    json!({"type": "schema", "statement": statement})
-}
-
-fn properties_of<'p>(properties: impl Iterator<Item = (&'p Arc<str>, &'p Value)>) -> Json {
-    let entries = properties.map(|(key, value)| (key.to_string(), json::write_property(value)));
-    Json::Object(entries.collect::<JsonMap<_, _>>())
-}
-
 /// Writes the graph as JSON Lines: nodes, relationships, constraints and indexes.
 ///
 /// # Errors
@@ -199,9 +155,9 @@ pub fn export_jsonl(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRepor
         };
         let properties = names.properties(data.properties()?);
         let properties = properties.iter().map(|(key, value)| (key, value));
-        let line = node_line(&node.0.to_string(), &names.labels(node)?, properties);
+        let line = Line::node(node, &names.labels(node)?, properties);
         report.nodes += 1;
-        Ok(writeln!(out, "{line}")?)
+        Ok(line.write(out)?)
     })?;
     each_relationship(read, |(id, type_id, start, end)| {
         let Some(data) = read.relationship(id)? else {
@@ -210,14 +166,13 @@ pub fn export_jsonl(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRepor
         let properties = names.properties(data.properties()?);
         let properties = properties.iter().map(|(key, value)| (key, value));
         let type_name = names.relationship_type(type_id);
-        let ends = [start.0.to_string(), end.0.to_string()];
-        let line = relationship_line(&type_name, [&*ends[0], &*ends[1]], properties);
+        let line = Line::relationship(&type_name, [start, end], properties);
         report.relationships += 1;
-        Ok(writeln!(out, "{line}")?)
+        Ok(line.write(out)?)
     })?;
     for statement in schema_statements(read) {
         report.schema += 1;
-        writeln!(out, "{}", schema_line(&statement))?;
+        Line::schema(&statement).write(out)?;
     }
     out.flush()?;
     Ok(report)

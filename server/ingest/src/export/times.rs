@@ -9,10 +9,9 @@ use std::io::Write;
 use retrograph_engine::schema_statements;
 use retrograph_graph::ids::{ElementId, SystemTime, Version};
 use retrograph_graph::{GraphRead, Holding, Period};
-use serde_json::{Value as Json, json};
 
 use super::history::{pairs, text_of};
-use super::{ExportError, ExportReport, Names, node_line, relationship_line, schema_line};
+use super::{ExportError, ExportReport, Line, Names};
 
 /// The first instant of the year 1: what holds since ever is said to hold since then.
 const FIRST_INSTANT: SystemTime = SystemTime(-62_135_596_800_000_000);
@@ -25,12 +24,11 @@ pub fn export_times(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRepor
     let names = Names::of(read);
     let mut report = ExportReport::default();
     for node in read.nodes_since(Version(0), None)? {
-        let id = node.0.to_string();
         let is_written = write(read, node.into(), out, |held| {
             let labels = held.labels.iter();
             let labels = labels.filter_map(|label| read.catalog().label_name(*label));
             let properties = names.properties(held.properties.clone());
-            node_line(&id, &labels.collect::<Vec<_>>(), pairs(&properties))
+            Line::node(node, &labels.collect::<Vec<_>>(), pairs(&properties))
         })?;
         report.nodes += u64::from(is_written);
     }
@@ -39,19 +37,15 @@ pub fn export_times(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRepor
             continue;
         };
         let type_name = names.relationship_type(type_id);
-        let ends = [start.0.to_string(), end.0.to_string()];
         let is_written = write(read, relationship.into(), out, |held| {
             let properties = names.properties(held.properties.clone());
-            let ends = [&*ends[0], &*ends[1]];
-            let mut line = relationship_line(&type_name, ends, pairs(&properties));
-            line["id"] = json!(relationship.0.to_string());
-            line
+            Line::relationship(&type_name, [start, end], pairs(&properties)).with_id(relationship.0)
         })?;
         report.relationships += u64::from(is_written);
     }
     for statement in schema_statements(read) {
         report.schema += 1;
-        writeln!(out, "{}", schema_line(&statement))?;
+        Line::schema(&statement).write(out)?;
     }
     out.flush()?;
     Ok(report)
@@ -62,21 +56,17 @@ fn write(
     read: &GraphRead,
     element: ElementId,
     out: &mut dyn Write,
-    line: impl Fn(&Holding) -> Json,
+    line: impl Fn(&Holding) -> Line,
 ) -> Result<bool, ExportError> {
     let holdings = read.holdings(element, Period::ALWAYS)?;
     let [first, others @ ..] = &holdings[..] else {
         return Ok(false);
     };
-    let mut put = |mut line: Json, op: Option<&str>, period: Period| {
-        if let Some(op) = op {
-            line["op"] = json!(op);
-        }
-        line["valid_from"] = json!(text_of(period.from.max(FIRST_INSTANT)));
-        if let Some(to) = period.to {
-            line["valid_to"] = json!(text_of(to));
-        }
-        writeln!(out, "{line}")
+    let mut put = |line: Line, op: Option<&str>, period: Period| {
+        line.with("op", op)
+            .with("valid_from", Some(text_of(period.from.max(FIRST_INSTANT))))
+            .with("valid_to", period.to.map(text_of))
+            .write(out)
     };
     let whole = Period {
         from: first.period.from,
