@@ -466,6 +466,7 @@ fn message(graph: &str, options: ImportOptions) -> v1::ImportOptions {
 fn batch<S: ImportSource>(source: &mut S, pass: u32) -> Result<v1::ImportBatch, S::Error> {
     let mut batch = v1::ImportBatch {
         pass,
+        changes: Vec::with_capacity(CHANGES_MAX),
         ..v1::ImportBatch::default()
     };
     let (mut bytes, mut file) = (0, String::new());

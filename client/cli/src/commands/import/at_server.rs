@@ -69,7 +69,7 @@ impl<S: Source, O: Fn() -> Result<S, SourceError>> ImportSource for Read<'_, S, 
 }
 
 fn sent(event: Event) -> Result<ImportedChange, Failure> {
-    let place = |place: Place| (place.file.to_string(), place.line, place.column);
+    let place = |place: Place| (String::from(&*place.file), place.line, place.column);
     Ok(match event {
         Event::Reject(reject) => ImportedChange {
             change: Imported::Reject(reject.reason),
@@ -89,7 +89,7 @@ fn sent(event: Event) -> Result<ImportedChange, Failure> {
             },
             time: item.time.map(|time| Timestamp::from_micros(time.0)),
             place: place(item.place),
-            text: item.text.map(|text| text.to_string()),
+            text: item.text.map(String::from),
         },
     })
 }
@@ -105,7 +105,7 @@ fn change(change: Change) -> Result<Imported, Failure> {
         } => Imported::Node {
             mode: mode(how),
             ids: key.into_iter().chain(more_keys).map(id).collect(),
-            labels: labels.iter().map(ToString::to_string).collect(),
+            labels: labels.iter().map(|label| String::from(&**label)).collect(),
             properties: properties(of)?,
         },
         Change::Relationship {
@@ -118,7 +118,7 @@ fn change(change: Change) -> Result<Imported, Failure> {
         } => Imported::Relationship {
             mode: mode(how),
             id: key.map(id),
-            type_name: type_name.to_string(),
+            type_name: String::from(&*type_name),
             start: id(start),
             end: id(end),
             properties: properties(of)?,
@@ -129,15 +129,15 @@ fn change(change: Change) -> Result<Imported, Failure> {
 
 fn id(id: ExternalId) -> ImportId {
     ImportId {
-        space: id.space.to_string(),
-        id: id.id.to_string(),
+        space: String::from(&*id.space),
+        id: id.id.into(),
     }
 }
 
 fn properties(properties: Properties) -> Result<Vec<(String, retrograph_client::Value)>, Failure> {
     let properties = properties.into_iter();
     properties
-        .map(|(name, value)| Ok((name.to_string(), remote::sent(&value)?)))
+        .map(|(name, value)| Ok((String::from(&*name), remote::sent(&value)?)))
         .collect()
 }
 
