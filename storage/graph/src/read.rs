@@ -25,6 +25,7 @@ mod moments;
 mod nearest;
 mod noted;
 mod ordered;
+mod passes;
 mod row_scan;
 mod rules;
 mod sample;

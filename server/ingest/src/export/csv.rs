@@ -15,7 +15,7 @@ use retrograph_graph::ids::KeyId;
 use retrograph_graph::value::text::to_text;
 use retrograph_graph::value::{Value, Vector};
 
-use super::{ExportError, ExportReport, Names, each_node, each_relationship};
+use super::{ExportError, ExportReport, Names};
 use crate::csv::names_property;
 
 /// Between the items of lists, and between labels.
@@ -32,7 +32,7 @@ type Kind = (Option<&'static str>, bool);
 struct Columns(BTreeMap<KeyId, Kind>);
 
 impl Columns {
-    fn add(&mut self, names: &Names<'_>, properties: &[(KeyId, Value)]) -> Result<(), ExportError> {
+    fn add(&mut self, names: &Names, properties: &[(KeyId, Value)]) -> Result<(), ExportError> {
         for (key, value) in properties {
             let not_csv = |problem: String| ExportError::NotCsv {
                 what: "property",
@@ -53,7 +53,7 @@ impl Columns {
     }
 
     /// The columns of the header; an error if one would be read as something else.
-    fn header(&self, names: &Names<'_>) -> Result<Vec<String>, ExportError> {
+    fn header(&self, names: &Names) -> Result<Vec<String>, ExportError> {
         let columns = self.0.iter().map(|(key, (name, is_list))| {
             let key = names.key(*key);
             let list = if *is_list { "[]" } else { "" };
@@ -171,25 +171,19 @@ fn check_label(label: &Arc<str>) -> Result<(), ExportError> {
 pub fn export_csv(read: &GraphRead, directory: &Path) -> Result<ExportReport, ExportError> {
     let names = Names::of(read);
     let (mut node_columns, mut relationship_columns) = (Columns::default(), Columns::default());
-    each_node(read, |node| match read.node(node)? {
-        Some(data) => {
-            names.labels(node)?.iter().try_for_each(check_label)?;
-            node_columns.add(&names, &data.properties()?)
-        }
-        None => Ok(()),
+    read.pass_nodes(|_, data| {
+        names.labels(&data).iter().try_for_each(check_label)?;
+        node_columns.add(&names, &data.properties()?)
     })?;
-    each_relationship(read, |(id, type_id, ..)| match read.relationship(id)? {
-        Some(data) => {
-            if names.relationship_type(type_id).is_empty() {
-                return Err(ExportError::NotCsv {
-                    what: "relationship type",
-                    name: "".into(),
-                    problem: "is empty".to_owned(),
-                });
-            }
-            relationship_columns.add(&names, &data.properties()?)
+    read.pass_relationships(|data| {
+        if names.relationship_type(data.type_id()).is_empty() {
+            return Err(ExportError::NotCsv {
+                what: "relationship type",
+                name: "".into(),
+                problem: "is empty".to_owned(),
+            });
         }
-        None => Ok(()),
+        relationship_columns.add(&names, &data.properties()?)
     })?;
     let node_header = node_columns.header(&names)?;
     let relationship_header = relationship_columns.header(&names)?;
@@ -205,12 +199,9 @@ pub fn export_csv(read: &GraphRead, directory: &Path) -> Result<ExportReport, Ex
     let mut nodes = CsvFile::create(directory.join("nodes.csv"))?;
     let header = [":ID", ":LABEL"].map(str::to_owned).into_iter();
     nodes.write(header.chain(node_header).map(Some))?;
-    each_node(read, |node| {
-        let Some(data) = read.node(node)? else {
-            return Ok(());
-        };
+    read.pass_nodes(|node, data| {
         report.nodes += 1;
-        let labels = names.labels(node)?.join(ARRAY_DELIMITER);
+        let labels = names.labels(&data).join(ARRAY_DELIMITER);
         let fixed = [node.0.to_string(), labels].map(Some);
         let properties = data.properties()?;
         let properties = node_columns.fields(&properties);
@@ -220,10 +211,8 @@ pub fn export_csv(read: &GraphRead, directory: &Path) -> Result<ExportReport, Ex
     let mut relationships = CsvFile::create(directory.join("relationships.csv"))?;
     let header = [":START_ID", ":END_ID", ":TYPE"].map(str::to_owned);
     relationships.write(header.into_iter().chain(relationship_header).map(Some))?;
-    each_relationship(read, |(id, type_id, start, end)| {
-        let Some(data) = read.relationship(id)? else {
-            return Ok(());
-        };
+    read.pass_relationships(|data| {
+        let (type_id, start, end) = (data.type_id(), data.start(), data.end());
         report.relationships += 1;
         let type_name = String::from(&*names.relationship_type(type_id));
         let fixed = [start.0.to_string(), end.0.to_string(), type_name].map(Some);

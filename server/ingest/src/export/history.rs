@@ -99,24 +99,19 @@ impl Step {
         Ok(())
     }
 
-    fn node(
-        &self,
-        names: &Names<'_>,
-        node: NodeId,
-        out: &mut dyn Write,
-    ) -> Result<(), ExportError> {
+    fn node(&self, names: &Names, node: NodeId, out: &mut dyn Write) -> Result<(), ExportError> {
         let Some(data) = self.after.node(node)? else {
             return Ok(());
         };
         let properties = names.properties(data.properties()?);
-        let line = Line::node(node, &names.labels(node)?, pairs(&properties));
+        let line = Line::node(node, &names.labels(&data), pairs(&properties));
         let op = self.before.node_exists(node)?.then_some("replace");
         self.put(line, op, out)
     }
 
     fn relationship(
         &self,
-        names: &Names<'_>,
+        names: &Names,
         id: RelationshipId,
         out: &mut dyn Write,
     ) -> Result<(), ExportError> {

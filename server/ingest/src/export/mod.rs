@@ -15,16 +15,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use retrograph_engine::schema_statements;
-use retrograph_graph::ids::{KeyId, NodeId, TypeId};
+use retrograph_graph::ids::{KeyId, TypeId};
 use retrograph_graph::value::Value;
-use retrograph_graph::{GraphError, GraphRead, RelationshipRow, ScanCursor};
+use retrograph_graph::{GraphError, GraphRead, NodeData, ReadCatalog};
 
 pub use csv::export_csv;
 pub use history::export_history;
 pub use line::Line;
 pub use times::export_times;
-
-const SCAN_BATCH: usize = 4_096;
 
 /// What was exported.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,61 +68,29 @@ pub enum ExportError {
     },
 }
 
-/// Calls `visit` for every node.
-fn each_node(
-    read: &GraphRead,
-    mut visit: impl FnMut(NodeId) -> Result<(), ExportError>,
-) -> Result<(), ExportError> {
-    let mut cursor = ScanCursor::default();
-    let mut nodes = Vec::new();
-    while !cursor.is_done() {
-        nodes.clear();
-        read.scan_nodes(&mut cursor, SCAN_BATCH, &mut nodes)?;
-        nodes.iter().try_for_each(|&node| visit(node))?;
-    }
-    Ok(())
-}
-
-/// Calls `visit` for every relationship.
-fn each_relationship(
-    read: &GraphRead,
-    mut visit: impl FnMut(RelationshipRow) -> Result<(), ExportError>,
-) -> Result<(), ExportError> {
-    let mut cursor = ScanCursor::default();
-    let mut relationships = Vec::new();
-    while !cursor.is_done() {
-        relationships.clear();
-        read.scan_relationships(&[], &mut cursor, SCAN_BATCH, &mut relationships)?;
-        relationships.iter().try_for_each(|&row| visit(row))?;
-    }
-    Ok(())
-}
-
 /// The names of what a view holds.
-struct Names<'a> {
-    read: &'a GraphRead,
+struct Names {
+    catalog: ReadCatalog,
     keys: BTreeMap<KeyId, Arc<str>>,
 }
 
-impl<'a> Names<'a> {
-    fn of(read: &'a GraphRead) -> Self {
+impl Names {
+    fn of(read: &GraphRead) -> Self {
         Self {
-            read,
+            catalog: read.catalog(),
             keys: read.catalog().keys().into_iter().collect(),
         }
     }
 
-    fn labels(&self, node: NodeId) -> Result<Vec<Arc<str>>, ExportError> {
-        let catalog = self.read.catalog();
-        let labels = self.read.labels_of(node)?.unwrap_or_default();
-        Ok(labels
-            .into_iter()
-            .filter_map(|label| catalog.label_name(label))
-            .collect())
+    fn labels(&self, node: &NodeData) -> Vec<Arc<str>> {
+        let labels = node.labels().into_iter();
+        labels
+            .filter_map(|label| self.catalog.label_name(label))
+            .collect()
     }
 
     fn relationship_type(&self, id: TypeId) -> Arc<str> {
-        self.read.catalog().type_name(id).unwrap_or_default()
+        self.catalog.type_name(id).unwrap_or_default()
     }
 
     fn properties(&self, properties: Vec<(KeyId, Value)>) -> Vec<(Arc<str>, Value)> {
@@ -149,20 +115,15 @@ impl<'a> Names<'a> {
 pub fn export_jsonl(read: &GraphRead, out: &mut dyn Write) -> Result<ExportReport, ExportError> {
     let names = Names::of(read);
     let mut report = ExportReport::default();
-    each_node(read, |node| {
-        let Some(data) = read.node(node)? else {
-            return Ok(());
-        };
+    read.pass_nodes::<ExportError>(|node, data| {
         let properties = names.properties(data.properties()?);
         let properties = properties.iter().map(|(key, value)| (key, value));
-        let line = Line::node(node, &names.labels(node)?, properties);
+        let line = Line::node(node, &names.labels(&data), properties);
         report.nodes += 1;
         Ok(line.write(out)?)
     })?;
-    each_relationship(read, |(id, type_id, start, end)| {
-        let Some(data) = read.relationship(id)? else {
-            return Ok(());
-        };
+    read.pass_relationships::<ExportError>(|data| {
+        let (type_id, start, end) = (data.type_id(), data.start(), data.end());
         let properties = names.properties(data.properties()?);
         let properties = properties.iter().map(|(key, value)| (key, value));
         let type_name = names.relationship_type(type_id);

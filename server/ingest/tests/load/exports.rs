@@ -252,3 +252,30 @@ fn a_history_comes_back_version_by_version() {
         );
     }
 }
+
+#[test]
+fn an_export_is_the_same_from_rows_as_from_any_other_view() {
+    let lines = |read: &retrograph_graph::GraphRead| {
+        let mut lines = Vec::new();
+        export::export_jsonl(read, &mut lines).unwrap();
+        String::from_utf8(lines).unwrap()
+    };
+    let graph = Graph::in_memory().unwrap();
+    let mut exports = vec![String::new()];
+    for statement in [
+        "UNWIND range(1, 4200) AS i CREATE (:P {i: i})-[:K {i: i}]->(:Q)",
+        "MATCH (p:P)-[k]->() WHERE p.i % 3 = 0 SET p:R, k.i = null",
+        "MATCH (p:P) WHERE p.i % 5 = 0 DETACH DELETE p",
+        "CREATE (:Former) VALID FROM date('2001-01-01') TO date('2002-01-01')",
+    ] {
+        run(&graph, statement);
+        exports.push(lines(
+            &graph.begin(retrograph_graph::Isolation::Snapshot).read(),
+        ));
+        for (version, then) in (0..).zip(&exports) {
+            let read = graph.read_latest().at(Version(version)).unwrap();
+            assert!(lines(&read) == *then, "{version} behind {statement}");
+        }
+    }
+    assert_eq!(exports[4].lines().count(), 4200 * 3 - 840 * 2);
+}

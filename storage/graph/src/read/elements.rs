@@ -62,6 +62,12 @@ pub struct NodeData {
 }
 
 impl NodeData {
+    pub(super) fn of(record: &RecordRef<'_>) -> Self {
+        Self {
+            source: Source::Record(record.to_owned()),
+        }
+    }
+
     /// Its labels, ascending.
     #[must_use]
     pub fn labels(&self) -> Vec<LabelId> {
@@ -105,6 +111,13 @@ pub struct RelationshipData {
 }
 
 impl RelationshipData {
+    pub(super) fn of(id: RelationshipId, record: &RecordRef<'_>) -> Result<Self> {
+        Ok(Self {
+            source: Source::Record(record.to_owned()),
+            ends: record.ends().ok_or_else(|| not_a_relationship(id))?,
+        })
+    }
+
     /// Its type.
     #[must_use]
     pub const fn type_id(&self) -> TypeId {
