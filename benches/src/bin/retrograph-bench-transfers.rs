@@ -20,7 +20,7 @@ struct Settings {
 }
 
 /// A name, a text, and what stands for `@` in the question and in the plainer one.
-const QUESTIONS: [(&str, &str, [&str; 2]); 23] = [
+const QUESTIONS: [(&str, &str, [&str; 2]); 24] = [
     (
         "all versions of a 1-hop / now",
         "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
@@ -57,6 +57,11 @@ const QUESTIONS: [(&str, &str, [&str; 2]); 23] = [
         ["r.at > datetime('2022-01-01')", "r.n > 500"],
     ),
     (
+        "first / last of a collect",
+        "MATCH (a)-[r]->() WITH a, @(collect({r: r, at: r.at})) AS one RETURN max(one.at)",
+        ["head", "last"],
+    ),
+    (
         "group by month / remainder",
         "MATCH ()-[r]->() RETURN @, count(*)",
         ["r.day.month", "r.n % 12"],
@@ -73,7 +78,7 @@ const QUESTIONS: [(&str, &str, [&str; 2]); 23] = [
     ),
     (
         "sorted / as found",
-        "MATCH ()-[r]->() WITH r.amount AS x @ RETURN collect(x)[5]",
+        "MATCH ()-[r]->() WITH r.amount AS x @ RETURN collect(x)[-5]",
         ["ORDER BY x", ""],
     ),
     (

@@ -242,6 +242,7 @@ impl Binder<'_> {
                     aggregator,
                     distinct,
                     arguments,
+                    items_read: None,
                 },
                 Type::Integer,
             ));
@@ -274,6 +275,7 @@ impl Binder<'_> {
                 aggregator,
                 distinct,
                 arguments,
+                items_read: None,
             },
             ty,
         ))

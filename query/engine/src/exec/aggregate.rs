@@ -13,7 +13,7 @@ use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
-use super::expression::eval;
+use super::expression::{cannot_fail, eval, eval_on};
 use super::groups::Groups;
 use super::id_set::IdSet;
 use super::key_table::KeyTable;
@@ -242,6 +242,14 @@ impl AggregateState {
             if counts_rows(aggregate) {
                 continue;
             }
+            if let (Some(wanted), Aggregate::Plain { groups, .. }, [item]) =
+                (call.items_read, &mut *aggregate, &call.arguments[..])
+            {
+                let grown = collect_first(wanted, item, groups, &numbers, batch, context)?;
+                context.charge("Aggregate", grown)?;
+                self.charged += grown;
+                continue;
+            }
             let arguments = call
                 .arguments
                 .iter()
@@ -460,6 +468,46 @@ fn take(
             Ok(bytes)
         }
     }
+}
+
+/// Gives items to the groups of a `collect` that have fewer than are wanted; returns the bytes of these.
+fn collect_first(
+    wanted: usize,
+    item: &Expression,
+    groups: &mut [Accumulator],
+    numbers: &Numbers,
+    batch: &Batch,
+    context: &mut Context<'_>,
+) -> Result<usize, QueryError> {
+    let mut rows: Vec<u32> = (0..batch.rows as u32).collect();
+    if cannot_fail(item, batch, context) {
+        // Lists and maps are never null, so it is known beforehand which rows fill a group.
+        let is_known = matches!(item, Expression::List(_) | Expression::Map(_));
+        let mut coming = foldhash::HashMap::<usize, usize>::default();
+        rows.retain(|row| {
+            let group = group_of(numbers, *row as usize);
+            let lacking = wanted.saturating_sub(groups[group].collected());
+            if lacking == 0 || !is_known {
+                return lacking > 0;
+            }
+            let count = coming.entry(group).or_default();
+            *count += 1;
+            *count <= lacking
+        });
+    }
+    if rows.is_empty() {
+        return Ok(0);
+    }
+    let (items, mut bytes) = (eval_on(item, batch, &rows, context)?, 0);
+    for (at, row) in rows.into_iter().enumerate() {
+        let group = &mut groups[group_of(numbers, row as usize)];
+        if group.collected() < wanted && !items.is_null(at) {
+            let item = items.value(at);
+            bytes += value_bytes(&item);
+            group.push(&item, None)?;
+        }
+    }
+    Ok(bytes)
 }
 
 /// The values that are not null; aggregates ignore null.

@@ -357,6 +357,28 @@ pub(crate) fn eval_on(
     Ok(eval(expression, &part, context)?.into_owned())
 }
 
+/// Whether an expression only gathers variables, and properties of elements of which none can have been deleted. It need not be
+/// evaluated for rows that are not wanted.
+pub(super) fn cannot_fail(expression: &Expression, batch: &Batch, context: &Context<'_>) -> bool {
+    let is_safe = |part| cannot_fail(part, batch, context);
+    match expression {
+        Expression::Slot(_) | Expression::Literal(_) => true,
+        Expression::List(items) => items.iter().all(is_safe),
+        Expression::Map(entries) => entries.iter().all(|(_, value)| is_safe(value)),
+        Expression::Property(of, _) => {
+            let Expression::Slot(slot) = **of else {
+                return false;
+            };
+            let are_elements = matches!(
+                batch.column(slot),
+                Vector::Nodes { .. } | Vector::NodeRange { .. } | Vector::Relationships { .. }
+            );
+            are_elements && context.writer.is_none()
+        }
+        _ => false,
+    }
+}
+
 /// The slots that an expression reads.
 pub(crate) fn used(expression: &Expression) -> Vec<Slot> {
     let mut slots = BTreeSet::new();

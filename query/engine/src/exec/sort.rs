@@ -11,7 +11,7 @@ use smallvec::{SmallVec, smallvec};
 
 use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
-use super::expression::{eval, eval_on};
+use super::expression::{cannot_fail, eval, eval_on};
 use super::held::bytes_behind;
 use super::kernels::{self, Selected};
 use super::live::Live;
@@ -233,19 +233,4 @@ impl SortState {
         context.release(charged);
         Ok(Flow::More)
     }
-}
-
-/// Whether an expression reads a property of elements, of which none can have been deleted.
-fn cannot_fail(expression: &Expression, batch: &Batch, context: &Context<'_>) -> bool {
-    let Expression::Property(of, _) = expression else {
-        return false;
-    };
-    let Expression::Slot(slot) = **of else {
-        return false;
-    };
-    let are_elements = matches!(
-        batch.column(slot),
-        Vector::Nodes { .. } | Vector::NodeRange { .. } | Vector::Relationships { .. }
-    );
-    are_elements && context.writer.is_none()
 }

@@ -187,6 +187,14 @@ impl Accumulator {
         }
     }
 
+    /// How many items a `collect` has.
+    pub(crate) const fn collected(&self) -> usize {
+        match &self.state {
+            State::Collect(items) => items.len(),
+            _ => 0,
+        }
+    }
+
     /// Takes integers; the same as pushing each. For aggregates of one argument.
     pub fn push_ints(&mut self, numbers: &[i64]) -> Result<(), QueryError> {
         match &mut self.state {

@@ -247,6 +247,8 @@ pub struct AggregateCall {
     pub distinct: bool,
     /// The arguments; none for `count(*)`. A percentile has two.
     pub arguments: Vec<Expression>,
+    /// Of `collect`: no more than so many of its first items are read.
+    pub items_read: Option<usize>,
 }
 
 /// A node that CREATE or MERGE makes.

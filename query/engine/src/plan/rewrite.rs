@@ -10,7 +10,7 @@ use super::expression::{Expression, Slot};
 use super::liveness;
 use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
 use super::slots::{SlotSet, Uses, expression_reads};
-use super::{Plan, distinct_ends, fold, late, lengths, nesting, single_rows, visit};
+use super::{Plan, distinct_ends, first_items, fold, late, lengths, nesting, single_rows, visit};
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
 
@@ -97,6 +97,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
     }
     if rewrites.drop_unused && edition >= Edition::Seeks {
         unused_paths(&mut plan.pipeline, &columns);
+    }
+    if rewrites.drop_unused {
+        first_items::mark(&mut plan.pipeline, &columns);
     }
     liveness::mark(&mut plan.pipeline, &mut columns, rewrites.drop_unused);
     if rewrites.ends_only {

@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod blocks;
+mod first_items;
 mod index_pages;
 mod joins;
 mod long;
