@@ -21,7 +21,7 @@ use crate::provenance::Provenance;
 use crate::read::{ends_of, place};
 use crate::rows::{AdjacencyKey, Key};
 use crate::transaction::{Sequence, Writing};
-use crate::value::{Value, Vector};
+use crate::value::Value;
 
 /// About what an entry of a set of candidates takes beside its key.
 const CANDIDATE_MEMORY: usize = 24;
@@ -481,34 +481,8 @@ fn memory_of_state(state: &ElementState) -> usize {
     let properties = state.properties().iter();
     size_of_val(state.labels())
         + properties
-            .map(|(key, value)| size_of_val(key) + memory_of(value))
+            .map(|(key, value)| size_of_val(key) + size_of_val(value) + value.heap_bytes())
             .sum::<usize>()
-}
-
-/// About the memory of a value.
-fn memory_of(value: &Value) -> usize {
-    const ALLOCATED: usize = 16;
-    size_of_val(value)
-        + match value {
-            Value::String(text) => ALLOCATED + text.len(),
-            Value::Bytes(bytes) => ALLOCATED + bytes.len(),
-            Value::List(items) => ALLOCATED + items.iter().map(memory_of).sum::<usize>(),
-            Value::Sealed(sealed) => {
-                2 * ALLOCATED + size_of_val(&**sealed) + sealed.ciphertext.len()
-            }
-            Value::Vector(vector) => {
-                2 * ALLOCATED
-                    + size_of_val(&**vector)
-                    + match &**vector {
-                        Vector::F32(items) => size_of_val(&items[..]),
-                        Vector::F64(items) => size_of_val(&items[..]),
-                    }
-            }
-            Value::DateTime(instant) => ALLOCATED + size_of_val(&**instant),
-            Value::Duration(duration) => ALLOCATED + size_of_val(&**duration),
-            Value::Point(point) => ALLOCATED + size_of_val(&**point),
-            _ => 0,
-        }
 }
 
 /// About the bytes of a value in an effect.

@@ -587,19 +587,7 @@ pub(crate) fn are_shared(left: &Value, right: &Value) -> bool {
 
 /// The bytes that a value occupies, with its share of the heap.
 pub(crate) fn value_bytes(value: &Value) -> usize {
-    size_of::<Value>()
-        + match value {
-            Value::String(text) => 16 + text.len(),
-            Value::Bytes(bytes) => 16 + bytes.len(),
-            Value::List(items) => 16 + items.iter().map(value_bytes).sum::<usize>(),
-            Value::Map(map) => map
-                .iter()
-                .map(|(key, value)| 48 + key.len() + value_bytes(value))
-                .sum(),
-            Value::Path(path) => 64 + path.nodes.len() * 8 + path.relationships.len() * 16,
-            Value::DateTime(_) | Value::Duration(_) | Value::Point(_) => 48,
-            _ => 0,
-        }
+    size_of::<Value>() + value.heap_bytes()
 }
 
 #[cfg(test)]

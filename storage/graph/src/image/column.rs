@@ -10,7 +10,7 @@ use super::ids::Life;
 use super::mask::{Mask, each_set, is_set};
 use super::stages::{StageAt, Stages, changes};
 use super::strings::SharedStrings;
-use super::values::{Entries, Values, heap_bytes};
+use super::values::{Entries, Values};
 use crate::blocks::BLOCK_IDS;
 use crate::column::{Bitmap, Column, IntegerSum, NULL_CODE};
 use crate::condition::Condition;
@@ -36,7 +36,7 @@ impl Page for ColumnPage {
     }
 
     fn heap_of(change: &Value) -> usize {
-        heap_bytes(change)
+        change.heap_bytes()
     }
 
     fn rows(&self) -> usize {

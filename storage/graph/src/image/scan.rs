@@ -25,7 +25,6 @@ use super::ids::Life;
 use super::index::{IndexChange, IndexPage, IndexRows};
 use super::label::LabelPage;
 use super::record::{RecordPage, Records};
-use super::values::heap_bytes;
 use super::vector::{VectorChange, VectorPage};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::DecodeError;
@@ -424,7 +423,7 @@ impl Scanner<'_> {
         let from = self.records_for_page(space, block, |local, record| {
             let mut bytes = 0;
             let mut put = |number: usize, value: Value| {
-                bytes += heap_bytes(&value);
+                bytes += value.heap_bytes();
                 let column: &mut Vec<Value> = &mut columns[number];
                 column.resize(local, Value::Null);
                 column.push(value);
@@ -597,7 +596,7 @@ fn ended(key: &[u8], length: usize) -> Result<Option<u64>> {
 
 /// What a value of a column takes beside its own size.
 fn heap_of_value((_, value): &(u16, Value)) -> usize {
-    heap_bytes(value)
+    value.heap_bytes()
 }
 
 pub(super) fn too_short() -> GraphError {

@@ -8,8 +8,8 @@ use std::sync::{Arc, OnceLock};
 use super::mask::{bits, bits_but, is_set};
 use super::sketch::Sketch;
 use crate::condition::Condition;
+use crate::value::Value;
 use crate::value::temporal::Scale;
-use crate::value::{Value, Vector};
 
 /// Values, of which some may be null.
 #[derive(Default)]
@@ -79,7 +79,7 @@ impl Entries {
                 is_shared,
             } => {
                 let own = values.iter().filter(|_| !is_shared);
-                let heap: usize = own.map(heap_bytes).sum();
+                let heap: usize = own.map(Value::heap_bytes).sum();
                 codes.len() * 2 + size_of_val::<[Value]>(values) + heap
             }
         };
@@ -102,28 +102,6 @@ impl Entries {
             .values
             .numbers_meeting(condition, nulls, sketch.then_some(&self.sketch));
         numbers.unwrap_or_else(|| self.values.meeting(condition, nulls))
-    }
-}
-
-/// Bytes that a value has elsewhere.
-pub(super) fn heap_bytes(value: &Value) -> usize {
-    match value {
-        Value::String(text) => text.len() + 16,
-        Value::Bytes(bytes) => bytes.len() + 16,
-        Value::List(items) => {
-            16 + items
-                .iter()
-                .map(|item| size_of::<Value>() + heap_bytes(item))
-                .sum::<usize>()
-        }
-        Value::Vector(vector) => {
-            64 + match &**vector {
-                Vector::F32(items) => size_of_val(&items[..]),
-                Vector::F64(items) => size_of_val(&items[..]),
-            }
-        }
-        Value::Null | Value::Bool(_) | Value::Int(_) | Value::Float(_) => 0,
-        _ => 64,
     }
 }
 

@@ -166,6 +166,47 @@ impl Value {
         ))
     }
 
+    /// About the bytes that it has on the heap, whether or not others share them.
+    #[must_use]
+    #[inline]
+    pub fn heap_bytes(&self) -> usize {
+        match self {
+            Self::Int(_) | Self::Float(_) => 0,
+            other => other.allocated_bytes(),
+        }
+    }
+
+    fn allocated_bytes(&self) -> usize {
+        match self {
+            Self::String(text) => 16 + text.len(),
+            Self::Bytes(bytes) => 16 + bytes.len(),
+            Self::List(items) => {
+                16 + size_of_val(&items[..]) + items.iter().map(Self::heap_bytes).sum::<usize>()
+            }
+            Self::Map(map) => map
+                .iter()
+                .map(|(key, value)| 72 + key.len() + value.heap_bytes())
+                .sum(),
+            Self::Path(path) => 64 + path.nodes.len() * 8 + path.relationships.len() * 16,
+            Self::DateTime(_) | Self::Duration(_) | Self::Point(_) => 48,
+            Self::Sealed(sealed) => 64 + sealed.ciphertext.len(),
+            Self::Vector(vector) => match &**vector {
+                Vector::F32(items) => 64 + size_of_val(&items[..]),
+                Vector::F64(items) => 64 + size_of_val(&items[..]),
+            },
+            Self::Null
+            | Self::Bool(_)
+            | Self::Int(_)
+            | Self::Float(_)
+            | Self::Date(_)
+            | Self::LocalTime(_)
+            | Self::Time(_)
+            | Self::LocalDateTime(_)
+            | Self::Node(_)
+            | Self::Relationship(_) => 0,
+        }
+    }
+
     /// Whether the value is null.
     #[must_use]
     pub const fn is_null(&self) -> bool {
