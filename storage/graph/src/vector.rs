@@ -104,14 +104,17 @@ fn small(reader: &mut Reader<'_>, what: &'static str) -> Result<u16, DecodeError
 pub fn components(value: &Value) -> Option<Vec<f32>> {
     #[allow(clippy::cast_possible_truncation, clippy::cast_precision_loss)]
     match value {
-        Value::List(items) => items
-            .iter()
-            .map(|item| match item {
-                Value::Float(number) => Some(*number as f32),
-                Value::Int(number) => Some(*number as f32),
-                _ => None,
-            })
-            .collect(),
+        Value::List(items) => {
+            let mut components = vec![0.0; items.len()];
+            for (component, item) in components.iter_mut().zip(items.iter()) {
+                *component = match item {
+                    Value::Float(number) => *number as f32,
+                    Value::Int(number) => *number as f32,
+                    _ => return None,
+                };
+            }
+            Some(components)
+        }
         Value::Vector(vector) => Some(match &**vector {
             Vector::F32(items) => items.clone(),
             Vector::F64(items) => items.iter().map(|item| *item as f32).collect(),

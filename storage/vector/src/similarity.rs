@@ -70,7 +70,10 @@ impl Similarity {
     /// Whether a vector can be compared: its components are finite, and for an angle not all zero.
     #[must_use]
     pub fn admits(self, vector: &[f32]) -> bool {
-        let is_finite = vector.iter().all(|component| component.is_finite());
+        // Looking at all is quicker than stopping early.
+        let is_finite = vector
+            .iter()
+            .fold(true, |all, component| all & component.is_finite());
         is_finite
             && match self {
                 Self::Cosine => vector.iter().any(|component| *component != 0.0),

@@ -211,6 +211,11 @@ pub(crate) fn decode_numbers(bytes: &[u8], count: usize) -> Result<Option<Vec<f3
     if !is_ours || reader.count(1, "list")? != count {
         return Ok(None);
     }
+    if found == tag::LIST
+        && let Some(floats) = floats(&mut reader, count)
+    {
+        return Ok(Some(floats.map(|float| float as f32).collect()));
+    }
     let mut numbers = Vec::with_capacity(count);
     #[allow(clippy::cast_possible_truncation, clippy::cast_precision_loss)]
     for _ in 0..count {
@@ -230,6 +235,19 @@ pub(crate) fn decode_numbers(bytes: &[u8], count: usize) -> Result<Option<Vec<f3
         });
     }
     Ok(Some(numbers))
+}
+
+/// Takes the items of a list at once, if all are floats.
+fn floats<'a>(
+    reader: &mut Reader<'a>,
+    count: usize,
+) -> Option<impl Iterator<Item = f64> + use<'a>> {
+    let items = reader.rest().as_chunks::<9>().0.get(..count)?;
+    if items.iter().any(|item| item[0] != tag::FLOAT) {
+        return None;
+    }
+    reader.take(size_of_val(items), "list").ok()?;
+    Some(items.iter().map(|[_, bits @ ..]| f64::from_le_bytes(*bits)))
 }
 
 /// Reads one value and leaves the reader behind it.
@@ -268,6 +286,9 @@ pub fn decode_value(reader: &mut Reader<'_>) -> Result<Value, DecodeError> {
         tag::BYTES => Value::Bytes(byte_string(reader)?.into()),
         tag::LIST => {
             let count = reader.count(1, "list")?;
+            if let Some(floats) = floats(reader, count) {
+                return Ok(Value::List(floats.map(Value::Float).collect()));
+            }
             let mut items = Vec::with_capacity(count);
             for _ in 0..count {
                 if reader.rest().first() == Some(&tag::LIST) {

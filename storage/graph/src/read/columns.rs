@@ -5,6 +5,7 @@
 //! pass over its rows. [Exceptions](super::exceptions) are read one by one.
 
 use std::cell::LazyCell;
+use std::iter::Peekable;
 use std::ops::{ControlFlow, Range};
 
 use super::elements::bounds;
@@ -62,6 +63,19 @@ fn length_of_run<T: Copy + Into<ElementId>>(ids: &[T]) -> usize {
             .iter()
             .take_while(|id| is_of_block(id))
             .count()
+}
+
+/// Appends the value of an element, and again for as long as the same element follows: these rows share its memory.
+fn push_repeated(
+    element: ElementId,
+    value: Value,
+    rest: &mut Peekable<impl Iterator<Item = ElementId>>,
+    out: &mut Column,
+) {
+    while rest.next_if_eq(&element).is_some() {
+        out.push(value.clone());
+    }
+    out.push(value);
 }
 
 impl GraphRead {
@@ -297,7 +311,8 @@ impl GraphRead {
                     while let Some(element) = rest.next_if(|element| *element <= found) {
                         self.note_record(element);
                         let value = (element == found).then(|| column_value(record, key));
-                        out.push(value.transpose()?.flatten().unwrap_or_default());
+                        let value = value.transpose()?.flatten().unwrap_or_default();
+                        push_repeated(element, value, &mut rest, out);
                     }
                     Ok(match rest.peek() {
                         Some(_) => ControlFlow::Continue(()),
@@ -309,10 +324,11 @@ impl GraphRead {
                 out.push(Value::Null);
             }
         }
-        rest.try_for_each(|element| {
-            out.push(self.stored_property(element, key)?);
-            Ok(())
-        })
+        while let Some(element) = rest.next() {
+            let value = self.stored_property(element, key)?;
+            push_repeated(element, value, &mut rest, out);
+        }
+        Ok(())
     }
 
     /// Whether many elements of a block are best read by a pass over the rows. If so, their page counts as missed.
