@@ -274,7 +274,10 @@ fn apply_update(
             let map = properties_of(&value, context)?;
             let properties = stored_properties(entries(&map), false, transaction)?;
             let kept = |key: &KeyId| properties.iter().any(|(other, _)| other == key);
-            let removed = own_keys(element, context)?
+            let removed = context
+                .read()
+                .keys_of(element)?
+                .unwrap_or_default()
                 .iter()
                 .filter(|key| !kept(key))
                 .count();
@@ -354,15 +357,6 @@ fn target_node(value: &Value, context: &Context<'_>) -> Result<Option<NodeId>, Q
         )
         .into()),
     }
-}
-
-fn own_keys(element: ElementId, context: &Context<'_>) -> Result<Vec<KeyId>, QueryError> {
-    let properties = match element {
-        ElementId::Node(id) => context.read().node(id)?.map(|node| node.properties()),
-        ElementId::Relationship(id) => context.read().relationship(id)?.map(|of| of.properties()),
-    };
-    let properties = properties.transpose()?.unwrap_or_default();
-    Ok(properties.into_iter().map(|(key, _)| key).collect())
 }
 
 /// DELETE and DETACH DELETE.

@@ -277,14 +277,19 @@ fn properties(context: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
 }
 
 fn keys(context: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
-    match &arguments[0] {
-        Value::Map(map) => Ok(list(map.keys().cloned().map(Value::String))),
-        Value::Node(_) | Value::Relationship(_) => {
-            let properties = property::properties_of(context, &arguments[0])?;
-            Ok(list(properties.into_keys().map(Value::String)))
-        }
-        other => Err(wrong_type("keys", "a node, a relationship or a map", other)),
-    }
+    let (element, view) = match &arguments[0] {
+        Value::Map(map) => return Ok(list(map.keys().cloned().map(Value::String))),
+        Value::Node(node) => (node.id.into(), node.view),
+        Value::Relationship(relationship) => (relationship.id.into(), relationship.view),
+        other => return Err(wrong_type("keys", "a node, a relationship or a map", other)),
+    };
+    let (read, catalog) = (context.view(view), context.view(view).catalog());
+    let keys = read
+        .keys_of(element)?
+        .ok_or_else(|| property::deleted(element))?;
+    let mut names = Vec::from_iter(keys.into_iter().filter_map(|key| catalog.key_name(key)));
+    names.sort_unstable();
+    Ok(list(names.into_iter().map(Value::String)))
 }
 
 fn valid_period(

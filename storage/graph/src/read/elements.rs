@@ -15,7 +15,7 @@ use crate::replica::Replica;
 use crate::rows::closed::SetRange;
 use crate::rows::label_prefix;
 use crate::timeline::columns::column_value;
-use crate::timeline::shown;
+use crate::timeline::{TIMELINE_KEY, shown};
 use crate::value::Value;
 
 /// Where the content of an element comes from.
@@ -253,6 +253,21 @@ impl GraphRead {
         };
         let ends = ends.ok_or_else(|| not_a_relationship(id))?;
         Ok(Some(RelationshipData { source, ends }))
+    }
+
+    /// The keys of the properties of an element, ascending; `None` if it does not exist. No value is decoded.
+    pub fn keys_of(&self, element: ElementId) -> Result<Option<Vec<KeyId>>> {
+        Ok(self.source(element)?.map(|source| match source {
+            Source::Record(record) => record
+                .as_ref()
+                .keys()
+                .filter(|key| ![PROVENANCE_KEY, TIMELINE_KEY].contains(key))
+                .collect(),
+            Source::Own(state) => shown(state.properties())
+                .iter()
+                .map(|(key, _)| *key)
+                .collect(),
+        }))
     }
 
     /// Whether a node exists.
