@@ -53,22 +53,9 @@ struct OwnState {
     state: Option<Arc<ElementState>>,
     /// Where a deletion comes from; a state says so itself.
     provenance: Option<Arc<Provenance>>,
-}
-
-impl OwnState {
-    /// About what it takes in an effect.
-    fn bytes(&self) -> usize {
-        12 + self.state.as_deref().map_or(0, size_of_state) + self.provenance_bytes()
-    }
-
-    /// About what it takes in memory.
-    fn memory(&self) -> usize {
-        STATE_MEMORY + self.state.as_deref().map_or(0, memory_of_state) + self.provenance_bytes()
-    }
-
-    fn provenance_bytes(&self) -> usize {
-        self.provenance.as_deref().map_or(0, Provenance::bytes)
-    }
+    /// About what it takes in an effect, and in memory.
+    bytes: usize,
+    memory: usize,
 }
 
 impl Written {
@@ -309,14 +296,18 @@ impl Overlay {
         self.note_change(element, sequence);
         let (space, id) = place(element);
         *self.ids[space as usize].entry(id / 64).or_default() |= 1 << (id % 64);
+        let provenance = writing.provenance.clone().filter(|_| state.is_none());
+        let provenance_bytes = provenance.as_deref().map_or(0, Provenance::bytes);
         let mut own = OwnState {
             sequence,
             noted: self.journal.len(),
-            provenance: writing.provenance.clone().filter(|_| state.is_none()),
+            provenance,
+            bytes: 12 + state.as_ref().map_or(0, size_of_state) + provenance_bytes,
+            memory: STATE_MEMORY + state.as_ref().map_or(0, memory_of_state) + provenance_bytes,
             state: state.map(Arc::new),
         };
-        self.bytes += own.bytes();
-        self.memory += own.memory();
+        self.bytes += own.bytes;
+        self.memory += own.memory;
         let Some(written) = self.elements.get_mut(&element) else {
             return;
         };
@@ -326,8 +317,8 @@ impl Overlay {
         // A state nobody can see any more need not be kept; the new one is noted in its place.
         match written.states.as_mut_slice() {
             [.., last] if last.sequence == sequence && last.noted >= self.marked => {
-                self.bytes = self.bytes.saturating_sub(last.bytes());
-                self.memory = self.memory.saturating_sub(last.memory());
+                self.bytes = self.bytes.saturating_sub(last.bytes);
+                self.memory = self.memory.saturating_sub(last.memory);
                 own.noted = last.noted;
                 *last = own;
             }
@@ -336,8 +327,8 @@ impl Overlay {
                     && last.sequence < self.settled.1
                     && before.noted >= self.marked =>
             {
-                self.bytes = self.bytes.saturating_sub(before.bytes());
-                self.memory = self.memory.saturating_sub(before.memory());
+                self.bytes = self.bytes.saturating_sub(before.bytes);
+                self.memory = self.memory.saturating_sub(before.memory);
                 own.noted = last.noted;
                 last.noted = before.noted;
                 *before = std::mem::replace(last, own);
@@ -425,8 +416,8 @@ impl Overlay {
                 continue;
             };
             if let Some(own) = written.states.pop() {
-                self.bytes = self.bytes.saturating_sub(own.bytes());
-                self.memory = self.memory.saturating_sub(own.memory());
+                self.bytes = self.bytes.saturating_sub(own.bytes);
+                self.memory = self.memory.saturating_sub(own.memory);
             }
             if written.states.is_empty()
                 && let Some(written) = self.elements.remove(&element)
@@ -487,12 +478,16 @@ fn memory_of_state(state: &ElementState) -> usize {
 
 /// About the bytes of a value in an effect.
 fn size_in_effect(value: &Value) -> usize {
-    match value {
+    let of_item = |item: &Value| match item {
         Value::String(text) => 1 + text.len(),
         Value::Bytes(bytes) => 1 + bytes.len(),
-        Value::List(items) => 1 + items.iter().map(size_in_effect).sum::<usize>(),
         Value::Sealed(sealed) => 1 + sealed.ciphertext.len(),
         _ => 1,
+    };
+    match value {
+        // A stored list has no lists.
+        Value::List(items) => 1 + items.iter().map(of_item).sum::<usize>(),
+        item => of_item(item),
     }
 }
 

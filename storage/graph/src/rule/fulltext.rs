@@ -23,7 +23,6 @@ use smallvec::SmallVec;
 
 use super::RuleDefinition;
 use crate::encoding::DecodeError;
-use crate::encoding::record::ElementState;
 use crate::encoding::varint::Reader;
 use crate::ids::{ElementId, IndexId, KeyId};
 use crate::rows::meta::Statistic;
@@ -176,22 +175,6 @@ impl RuleDefinition {
             all.extend(fields.flat_map(|field| statistics(self.id, field as u8)));
         }
         all
-    }
-}
-
-impl RuleDefinition {
-    /// Whether a change of an element may change its rows.
-    pub(crate) fn texts_differ(
-        &self,
-        before: Option<&ElementState>,
-        after: Option<&ElementState>,
-    ) -> bool {
-        let is_about = |state: Option<&ElementState>| state.is_some_and(|s| self.is_about(s));
-        is_about(before) != is_about(after)
-            || self.keys.iter().any(|key| {
-                let old = before.and_then(|state| state.property(*key));
-                old != after.and_then(|state| state.property(*key))
-            })
     }
 }
 

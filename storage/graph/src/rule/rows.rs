@@ -153,6 +153,20 @@ impl RuleDefinition {
         Ok(true)
     }
 
+    /// Whether a change of an element may change its rows, other than by stated times.
+    pub(crate) fn values_differ(
+        &self,
+        before: Option<&ElementState>,
+        after: Option<&ElementState>,
+    ) -> bool {
+        let is_about = |state: Option<&ElementState>| state.is_some_and(|s| self.is_about(s));
+        is_about(before) != is_about(after)
+            || self.keys.iter().any(|key| {
+                let old = before.and_then(|state| state.property(*key));
+                old != after.and_then(|state| state.property(*key))
+            })
+    }
+
     /// Whether its elements are nodes or relationships.
     pub(crate) fn space(&self) -> Space {
         match self.is_about_relationships() {

@@ -298,7 +298,10 @@ pub(crate) fn write_keys(
         let rows_of = |state: Option<&ElementState>| -> Vec<Key> {
             let rules = state.into_iter().flat_map(|state| {
                 let rules = catalog.rules_of(state).into_iter();
-                let rules = rules.filter(|rule| !rule.kind.is_fulltext());
+                let rules = rules.filter(|rule| {
+                    !rule.kind.is_fulltext()
+                        && (is_at_other_times || rule.values_differ(before, after))
+                });
                 rules.flat_map(|rule| rule.rows_of_state(element, state))
             });
             let mut rows: Vec<Key> = rules.collect();
@@ -316,7 +319,7 @@ pub(crate) fn write_keys(
         }
         let states = || before.into_iter().chain(after);
         for rule in states().flat_map(|state| catalog.rules_of(state)) {
-            if rule.kind.is_fulltext() && rule.texts_differ(before, after) {
+            if rule.kind.is_fulltext() && rule.values_differ(before, after) {
                 keys.push(&fact::index(&text_fact(rule.id, element)));
             }
         }

@@ -504,8 +504,19 @@ impl Transaction {
         }
         if let Some(state) = &state {
             let catalog = self.state.replica.catalog.load();
-            let rules = catalog.rules_of(state).into_iter();
-            for rule in rules.filter(|rule| !rule.kind.is_fulltext()) {
+            // A search of vectors takes the stored rows too, so one that stays as it is needs no note.
+            let stays = |rule: &RuleDefinition, overlay: &Overlay| {
+                let before = overlay
+                    .written(element)
+                    .and_then(|written| written.latest());
+                !rule.values_differ(before.map(Arc::as_ref), Some(state))
+            };
+            for rule in catalog.rules_of(state) {
+                if rule.kind.is_fulltext()
+                    || rule.vector_settings().is_some() && stays(rule, overlay)
+                {
+                    continue;
+                }
                 for row in rule.rows_of_state(element, state) {
                     overlay.note_value(row);
                 }

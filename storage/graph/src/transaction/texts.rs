@@ -65,7 +65,7 @@ fn each_text(
         for state in [before, after].into_iter().flatten() {
             for rule in catalog.rules_of(state) {
                 if let RuleKind::Index(IndexSort::Fulltext(settings)) = rule.kind
-                    && rule.texts_differ(before, after)
+                    && rule.values_differ(before, after)
                 {
                     each_value(rule, state, &mut |value| visit(settings, value))?;
                 }
