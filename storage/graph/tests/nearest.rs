@@ -690,3 +690,74 @@ fn a_dropped_index_still_answers_for_the_versions_that_had_it() {
     let found = search(&read, &index, &floats(&scattered(9)), 1, false);
     assert_eq!(found.elements[0].0, nodes[9].into());
 }
+
+#[test]
+fn an_index_for_any_length_has_a_page_for_the_first_that_is_asked() {
+    let graph = graph(200);
+    let at = |place: u32, length| Value::list(vec![Value::Int(place.into()); length]);
+    let kind = |dimensions| {
+        RuleKind::Index(IndexSort::Vector(VectorSettings {
+            dimensions,
+            ..settings(Similarity::Euclidean)
+        }))
+    };
+    let loading = graph.begin(Isolation::Snapshot);
+    let (label, key) = (loading.label_id("L").unwrap(), loading.key_id("v").unwrap());
+    let create = |transaction: &Transaction, value| {
+        ElementId::Node(
+            transaction
+                .create_node(SEQ, &[label], vec![(key, value)])
+                .unwrap(),
+        )
+    };
+    let nodes = [2, 3]
+        .map(|length| Vec::from_iter((0..400).map(|place| create(&loading, at(place, length)))));
+    loading.commit(CommitInfo::default()).unwrap();
+    let indexing = graph.begin(Isolation::Snapshot);
+    indexing
+        .create_rule("any", vec![Target::Label(label)], vec![key], kind(0))
+        .unwrap();
+    indexing.commit(CommitInfo::default()).unwrap();
+    let nearest = |read: &GraphRead, vector: &[f32]| {
+        let asked = RuleDefinition {
+            kind: kind(vector.len() as u16),
+            ..(*index(&graph, "any")).clone()
+        };
+        let found = search(read, &asked, vector, 1, false);
+        graph.build_images().unwrap();
+        (found.elements[0].0, found.is_exact)
+    };
+    assert_eq!(
+        nearest(&graph.read_latest(), &[7.0; 3]),
+        (nodes[1][7], true)
+    );
+    for (place, is_new) in [(1_000, true), (2_000, false)] {
+        let (reader, writer) = (
+            graph.begin(Isolation::Serializable),
+            graph.begin(Isolation::Snapshot),
+        );
+        assert_eq!(
+            nearest(&graph.read_latest(), &[7.0; 2]),
+            (nodes[0][7], true)
+        );
+        assert_eq!(nearest(&reader.read(), &[7.0; 3]), (nodes[1][7], false));
+        let changed = if is_new {
+            create(&writer, Value::Null)
+        } else {
+            nodes[0][9]
+        };
+        writer
+            .set_property(SEQ, changed, key, at(place, 3))
+            .unwrap();
+        writer.commit(CommitInfo::default()).unwrap();
+        assert_eq!(
+            nearest(&graph.read_latest(), &[place as f32; 3]),
+            (changed, false)
+        );
+        reader.create_node(SEQ, &[], vec![]).unwrap();
+        assert!(matches!(
+            reader.commit(CommitInfo::default()),
+            Err(CommitError::Conflict { .. })
+        ));
+    }
+}

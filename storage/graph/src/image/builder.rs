@@ -502,8 +502,8 @@ impl Shared {
         }
         let (directory, at) = (&self.vectors, of.index.0.into());
         let from = self.options.neighbours_from;
-        // Before the page begins, so that no commit looks for it in vain.
-        self.vector_definitions.lock().insert(of.index, of);
+        // Before the page begins, so that no commit looks for it in vain. Of several lengths the first keeps the page.
+        let of = *self.vector_definitions.lock().entry(of.index).or_insert(of);
         let absorb = |page: &VectorPage, version, delta| page.absorb(Version(version), from, delta);
         if self.succeed(directory, at, absorb) {
             return Ok(Some(What::Neighbours(of.index)));

@@ -200,6 +200,8 @@ pub(crate) struct VectorsOf {
     pub target: Target,
     pub key: KeyId,
     pub settings: VectorSettings,
+    /// Whether the index takes any length, and so has no rows: the settings then have the length that is asked for.
+    pub is_unsized: bool,
 }
 
 impl VectorsOf {
@@ -513,6 +515,7 @@ impl Images {
         self.find(&self.shared.vectors, of.index.0.into(), version, || {
             What::Vectors(of)
         })
+        .filter(|found| found.page.has(&of.settings))
     }
 
     #[inline]

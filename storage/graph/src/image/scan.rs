@@ -37,9 +37,10 @@ use crate::rows::closed::{
     SetRange, closed_adjacency_prefix, closed_element_key, trailing_version,
 };
 use crate::rows::{
-    AdjacencyKey, Key, VERSION_BYTES, element_key, prefix_end, read_element_key, read_from,
-    read_trailing_node, rule_prefix,
+    AdjacencyKey, Key, VERSION_BYTES, element_key, label_prefix, prefix_end, read_element_key,
+    read_from, read_trailing_node, rule_prefix,
 };
+use crate::rule::Target;
 use crate::timeline::columns::column_value;
 use crate::value::Value;
 
@@ -524,7 +525,10 @@ impl Scanner<'_> {
         neighbours_from: usize,
         delta: Arc<Delta<VectorChange>>,
     ) -> Result<Option<(Version, VectorPage)>> {
-        let prefix = rule_prefix(of.index);
+        let prefix = match of.target {
+            Target::Label(label) if of.is_unsized => label_prefix(label),
+            _ => rule_prefix(of.index),
+        };
         let mut ids = Vec::new();
         let mut from = self.current(
             Family::Index,

@@ -164,6 +164,13 @@ impl VectorPage {
         }
     }
 
+    /// Whether it has the vectors of these settings.
+    pub fn has(&self, settings: &VectorSettings) -> bool {
+        self.base
+            .as_ref()
+            .is_some_and(|base| base.settings == *settings)
+    }
+
     /// The number of vectors in the base.
     pub fn len(&self) -> usize {
         let base = self.base.as_ref();

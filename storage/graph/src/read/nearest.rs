@@ -11,7 +11,7 @@ use std::ops::ControlFlow;
 use retrograph_vector::{Nearest, Query};
 
 use super::scans::ScanCursor;
-use super::{GraphRead, Result, place};
+use super::{GraphRead, Result, place, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::{ElementState, RecordRef};
 use crate::footprint::fact;
@@ -55,9 +55,10 @@ impl GraphRead {
         sought: &Sought<'_>,
         check: &mut dyn FnMut(usize) -> std::result::Result<(), E>,
     ) -> std::result::Result<Option<Found>, E> {
-        let Some(of) = VectorsOf::new(index) else {
+        let Some(mut of) = VectorsOf::new(index) else {
             return Ok(None);
         };
+        of.is_unsized = self.is_unsized(index);
         let mut nearest = Nearest::new(sought.count);
         let covers = self.covers(index);
         if covers {
@@ -73,13 +74,20 @@ impl GraphRead {
             true => Space::Relationships,
             false => Space::Nodes,
         };
-        let page = match covers && self.is_plain(space) {
+        let has_page = covers || of.is_unsized && space == Space::Nodes;
+        let page = match has_page && self.is_plain(space) {
             true => self.replica.images.vectors(of, self.rows),
             false => None,
         };
         let mut searched = Searched::All;
         match page {
             Some(found) => {
+                if of.is_unsized && self.own.is_some() {
+                    // No rows of the index stand for what is read.
+                    let mut ids = Vec::new();
+                    self.targeted(&of, &mut ids, check)?;
+                    self.note_ids(record_in(space), ids);
+                }
                 let is_exact = sought.is_exact || self.is_dated;
                 searched = found.page.search(
                     sought.query,
@@ -99,11 +107,20 @@ impl GraphRead {
         }))
     }
 
+    /// Whether an index stands, and takes vectors of any length.
+    fn is_unsized(&self, index: &RuleDefinition) -> bool {
+        let catalog = self.replica.catalog.load();
+        let standing = catalog.rule(index.id).filter(|rule| rule.dropped.is_none());
+        standing
+            .and_then(|rule| rule.vector_settings())
+            .is_some_and(|settings| settings.dimensions == 0)
+    }
+
     /// Whether the rows of a rule tell which elements it is about.
     fn covers(&self, index: &RuleDefinition) -> bool {
         let catalog = self.replica.catalog.load();
         let current = catalog.rule(index.id);
-        // Who asks an index for vectors of any length says which he means; its rows and its page do not.
+        // A search of an index for any length names its own, of which there are no rows.
         current.is_some_and(|rule| {
             rule.dropped.is_none() && rule.covers_from <= self.rows && rule.kind == index.kind
         })
@@ -237,6 +254,7 @@ impl VectorsOf {
             target: *target,
             key: *key,
             settings: index.vector_settings()?,
+            is_unsized: false,
         })
     }
 
