@@ -112,9 +112,12 @@ impl Analyzer {
         let mut position = first;
         let mut term = String::new();
         self.splitter.split(text, &mut |word| {
-            term.clear();
-            self.fold(word, &mut term);
-            let mut kept: &str = &term;
+            let mut kept = word;
+            if !word.bytes().all(|byte| byte.is_ascii_lowercase()) {
+                term.clear();
+                self.fold(word, &mut term);
+                kept = &term;
+            }
             if self.possessive {
                 kept = kept
                     .strip_suffix("'s")
@@ -196,7 +199,7 @@ impl Document {
     /// Analyses the items of a list, or the one text.
     #[must_use]
     pub fn of<'t>(analyzer: &Analyzer, texts: impl IntoIterator<Item = &'t str>) -> Self {
-        let mut counts: HashMap<Box<str>, u32> = HashMap::new();
+        let mut counts = HashMap::<Box<str>, u32, foldhash::fast::RandomState>::default();
         let mut length = 0_u32;
         analyzer.analyze_all(texts, &mut |term, _| {
             length = length.saturating_add(1);

@@ -37,8 +37,15 @@ impl<'p> Phrase<'p> {
         tick: &mut impl FnMut() -> Result<(), E>,
     ) -> Result<f64, E> {
         let mut positions: Vec<Vec<u32>> = vec![Vec::new(); self.terms.len()];
+        // Most words of the text are told from those of the phrase by their length and first byte.
+        let bit = |term: &str| {
+            1_u64 << ((term.len() * 7 + usize::from(term.bytes().next().unwrap_or(0))) % 64)
+        };
+        let bits = self.terms.iter().fold(0, |bits, term| bits | bit(term));
         analyzer.analyze_all(texts, &mut |term, position| {
-            if let Ok(at) = self.terms.binary_search(&term) {
+            if bits & bit(term) != 0
+                && let Ok(at) = self.terms.binary_search(&term)
+            {
                 positions[at].push(position);
             }
         });
