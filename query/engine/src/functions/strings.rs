@@ -4,6 +4,7 @@ use super::registry::{function, parameter};
 use super::{CallContext, Function, Parameter, list, out_of_range, text, wrong_type};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::types::Type;
+use memchr::memmem::Finder;
 use retrograph_graph::value::Value;
 use unicode_normalization::UnicodeNormalization;
 
@@ -291,18 +292,27 @@ fn split(context: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
         ));
     }
     let mut parts = Vec::new();
-    let mut rest = original;
+    // Where each comes next. It is looked for again only once that place is passed.
+    let finders = wanted.into_iter().map(Finder::new);
+    let mut next = Vec::from_iter(
+        finders.filter_map(|finder| Some((finder.find(original.as_bytes())?, finder))),
+    );
+    let mut start = 0;
     // The earliest delimiter ends a part; of two at one place, the first in the list.
-    while let Some((offset, length)) = wanted
-        .iter()
-        .filter_map(|delimiter| rest.find(delimiter).map(|offset| (offset, delimiter.len())))
-        .min_by_key(|(offset, _)| *offset)
-    {
-        parts.push(text(&rest[..offset]));
-        rest = &rest[offset + length..];
+    while let Some((end, finder)) = next.iter().min_by_key(|(place, _)| *place) {
+        parts.push(text(&original[start..*end]));
+        start = end + finder.needle().len();
+        let rest = &original.as_bytes()[start..];
+        next.retain_mut(|(place, finder)| {
+            *place >= start
+                || finder
+                    .find(rest)
+                    .map(|found| *place = start + found)
+                    .is_some()
+        });
     }
-    parts.push(text(rest));
-    Ok(list(parts))
+    parts.push(text(&original[start..]));
+    Ok(Value::list(parts))
 }
 
 #[cfg(test)]

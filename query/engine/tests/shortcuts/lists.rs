@@ -33,3 +33,11 @@ fn large_values_of_each_type_count_towards_the_memory_of_a_query() {
         );
     }
 }
+
+#[test]
+fn a_text_is_split_where_a_regular_expression_of_the_delimiters_matches() {
+    let differing = "WITH ['a', 'aa', 'aé', 'éa', 'é', 'aéa', 'x'] AS all UNWIND all AS one UNWIND all AS other UNWIND range(0, 63) AS bits
+        WITH one, other, reduce(text = '', bit IN [1, 2, 4, 8, 16, 32] | text + ['a', 'é'][bits / bit % 2]) AS text
+        WHERE apoc.text.join(split(text, [one, other]), '-') <> apoc.text.replace(text, one + '|' + other, '-') RETURN text, one, other";
+    assert_eq!(Runner::new(&[]).rows(differing), Rows::new());
+}
