@@ -13,11 +13,15 @@ use crate::base::error::{QueryError, RuntimeError};
 use crate::base::types::Type;
 use crate::functions::{CallContext, Function, property};
 
-/// The map at a place; an empty one for null.
+/// The map that is the first argument; an empty one for null.
+fn shared(arguments: &[Value]) -> Result<&Map, QueryError> {
+    static EMPTY: Map = Map::new();
+    Ok(map_at(arguments, 0)?.map_or(&EMPTY, |map| map))
+}
+
+/// A copy of it.
 fn own(arguments: &[Value]) -> Result<Map, QueryError> {
-    Ok(map_at(arguments, 0)?
-        .map(|map| (**map).clone())
-        .unwrap_or_default())
+    shared(arguments).cloned()
 }
 
 /// A pair of a key and a value.
@@ -73,12 +77,12 @@ fn value_or(map: &Map, key: &str, default: Option<&Value>, fails: bool) -> Outco
 }
 
 fn several(arguments: &[Value]) -> Result<Vec<(Arc<str>, Value)>, QueryError> {
-    let map = own(arguments)?;
+    let map = shared(arguments)?;
     let defaults = items(arguments, 2)?.unwrap_or_default();
     let fails = bool_at(arguments, 3, true)?;
     let keys = names_at(arguments, 1)?.into_iter().enumerate();
     keys.map(|(place, key)| {
-        let value = value_or(&map, &key, defaults.get(place), fails)?;
+        let value = value_or(map, &key, defaults.get(place), fails)?;
         Ok((key, value))
     })
     .collect()
@@ -263,7 +267,7 @@ pub(super) fn functions() -> Vec<Function> {
                 let Some(key) = str_at(a, 1)? else {
                     return Ok(Value::Null);
                 };
-                value_or(&own(a)?, key, a.get(2), bool_at(a, 3, true)?)
+                value_or(shared(a)?, key, a.get(2), bool_at(a, 3, true)?)
             },
         ),
         entry(
@@ -335,7 +339,7 @@ pub(super) fn functions() -> Vec<Function> {
             Type::Map,
             |_, a| {
                 let keys: Vec<Arc<str>> = str_at(a, 1)?.cloned().into_iter().collect();
-                Ok(map_from(without(&own(a)?, &keys, is_recursive(a)?)))
+                Ok(map_from(without(shared(a)?, &keys, is_recursive(a)?)))
             },
         ),
         entry(
@@ -346,7 +350,7 @@ pub(super) fn functions() -> Vec<Function> {
             Type::Map,
             |_, a| {
                 Ok(map_from(without(
-                    &own(a)?,
+                    shared(a)?,
                     &names_at(a, 1)?,
                     is_recursive(a)?,
                 )))
