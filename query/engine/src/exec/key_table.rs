@@ -23,6 +23,8 @@ pub(crate) struct KeyTable {
     table: HashTable<(u32, u32)>,
     hasher: foldhash::quality::RandomState,
     bytes: usize,
+    /// The last key that was a single list or map, and its number: rows often share one.
+    last: (Value, u32),
 }
 
 impl KeyTable {
@@ -36,10 +38,19 @@ impl KeyTable {
 
     /// The number of a key, and whether it is new.
     pub(crate) fn number(&mut self, key: &[Value]) -> (u32, bool) {
+        if let [only] = key
+            && are_shared(only, &self.last.0)
+        {
+            return (self.last.1, false);
+        }
         let hash = key
             .iter()
             .fold(0, |before, value| joined(before, self.hash(value)));
-        self.find_or_add(hash, |place| Cow::Borrowed(&key[place]))
+        let found = self.find_or_add(hash, |place| Cow::Borrowed(&key[place]));
+        if let [only @ (Value::List(_) | Value::Map(_))] = key {
+            self.last = (only.clone(), found.0);
+        }
+        found
     }
 
     /// The same for each row of some columns, which are hashed one after the other.
@@ -147,6 +158,7 @@ impl KeyTable {
         self.keys.clear();
         self.table.clear();
         self.bytes = 0;
+        self.last = Default::default();
     }
 }
 
@@ -194,6 +206,19 @@ mod tests {
                 assert_eq!(together.number(&key), (found.0, false));
             }
         }
+    }
+
+    #[test]
+    fn a_shared_list_keeps_its_number_until_the_table_is_emptied() {
+        let mut table = KeyTable::new(1);
+        let [one, two, equal] = [1, 2, 1].map(|item| [Value::list([Value::Int(item)])]);
+        let found = [&one, &two, &two, &equal, &equal].map(|key| table.number(key));
+        assert_eq!(
+            found,
+            [(0, true), (1, true), (1, false), (0, false), (0, false)]
+        );
+        table.clear();
+        assert_eq!(table.number(&equal), (0, true));
     }
 
     #[test]
