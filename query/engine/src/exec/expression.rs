@@ -20,10 +20,10 @@ use super::context::Context;
 use super::liveness::expression_slots;
 use super::scan::known;
 use super::vector::Vector;
-use super::{elements, kernels, lists, membership, names, subquery};
+use super::{calls, elements, kernels, lists, membership, reduce, subquery};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::types::is_of_type;
-use crate::functions::{Function, operators, property};
+use crate::functions::{operators, property};
 use crate::plan::expression::{Arithmetic, Projection};
 use crate::plan::{Expression, Slot};
 
@@ -158,7 +158,7 @@ pub(crate) fn eval<'b>(
         )?),
         Expression::Coalesce(parts) => Cow::Owned(coalesce(parts, batch, context)?),
         Expression::Call(function, arguments) => {
-            Cow::Owned(call(function, arguments, batch, context)?)
+            Cow::Owned(calls::call(function, arguments, batch, context)?)
         }
         Expression::ListComprehension {
             item,
@@ -199,7 +199,7 @@ pub(crate) fn eval<'b>(
             body,
             predicate,
         } => {
-            let reduction = lists::Reduction {
+            let reduction = reduce::Reduction {
                 accumulator: *accumulator,
                 initial,
                 item: *item,
@@ -207,7 +207,7 @@ pub(crate) fn eval<'b>(
                 body,
                 predicate: predicate.as_deref(),
             };
-            Cow::Owned(lists::reduce(&reduction, batch, context)?)
+            Cow::Owned(reduce::reduce(&reduction, batch, context)?)
         }
         Expression::Subquery(pipeline, result) => {
             Cow::Owned(subquery::eval(pipeline, result, batch, context)?)
@@ -576,57 +576,6 @@ fn map_projection(
         Ok::<(), QueryError>(())
     })?;
     Ok(Vector::Any(projected))
-}
-
-fn call(
-    function: &'static Function,
-    arguments: &[Expression],
-    batch: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Vector, QueryError> {
-    let arguments = arguments
-        .iter()
-        .map(|argument| eval(argument, batch, context))
-        .collect::<Result<SmallVec<[_; 4]>, _>>()?;
-    let rows = if function.is_deterministic
-        && arguments
-            .iter()
-            .all(|argument| matches!(**argument, Vector::Constant(_)))
-    {
-        1
-    } else {
-        batch.rows
-    };
-    let deleted = context.deleted.is_some();
-    context.call(|call| {
-        let mut value = |values: &[Value]| {
-            if function.null_propagates && values.iter().any(Value::is_null) {
-                return Ok(Value::Null);
-            }
-            if deleted && let Some(known) = elements::of_deleted(function.name, values, context)? {
-                return Ok(known);
-            }
-            (function.body)(call, values)
-        };
-        if let [only] = &arguments[..]
-            && function.is_deterministic
-            && !deleted
-        {
-            return match names::of(function.name, only, rows, context)? {
-                Some(names) => Ok(names),
-                None => map_rows(only, rows, |only| value(std::slice::from_ref(only))),
-            };
-        }
-        let mut values = SmallVec::<[Value; 4]>::from_elem(Value::Null, arguments.len());
-        per_row(rows, |row| {
-            for (value, argument) in values.iter_mut().zip(&arguments) {
-                if row == 0 || !matches!(**argument, Vector::Constant(_)) {
-                    *value = argument.get(row);
-                }
-            }
-            value(&values)
-        })
-    })
 }
 
 /// The error for a value that should be a boolean.

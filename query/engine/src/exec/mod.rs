@@ -14,7 +14,7 @@
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
-//! | `expression`, `kernels`, `elements`, `names`, `lists`, `depth`, `membership`, `subquery` | expressions over batches |
+//! | `expression`, `kernels`, `elements`, `calls`, `names`, `lists`, `reduce`, `depth`, `membership`, `subquery` | expressions over batches |
 //! | `liveness`, `live` | which slots a step still needs |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
@@ -27,6 +27,7 @@ pub(crate) mod batch;
 mod bidirectional;
 mod bound;
 mod by_length;
+mod calls;
 mod conditional;
 pub(crate) mod context;
 mod create;
@@ -64,6 +65,7 @@ pub(crate) mod pipeline;
 mod profiler;
 mod pruning;
 mod pushdown;
+mod reduce;
 mod row_expander;
 mod scan;
 mod scan_relationships;
