@@ -1,17 +1,19 @@
-//! Calls of functions over a batch.
+//! Calls of functions, and slices, over a batch.
 
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
-use super::expression::{eval, map_rows, per_row};
+use super::expression::{eval_part, map_rows, per_row};
+use super::made::Made;
 use super::vector::Vector;
 use super::{elements, names};
 use crate::base::error::QueryError;
-use crate::functions::Function;
+use crate::functions::{Function, operators};
 use crate::plan::Expression;
 
+/// `function(arguments)`.
 pub(super) fn call(
     function: &'static Function,
     arguments: &[Expression],
@@ -20,7 +22,7 @@ pub(super) fn call(
 ) -> Result<Vector, QueryError> {
     let arguments = arguments
         .iter()
-        .map(|argument| eval(argument, batch, context))
+        .map(|argument| eval_part(argument, batch, context))
         .collect::<Result<SmallVec<[_; 4]>, _>>()?;
     let rows = if function.is_deterministic
         && arguments
@@ -31,7 +33,7 @@ pub(super) fn call(
     } else {
         batch.rows
     };
-    let deleted = context.deleted.is_some();
+    let (deleted, mut made) = (context.deleted.is_some(), Made::of(rows));
     context.call(|call| {
         let mut value = |values: &[Value]| {
             if function.null_propagates && values.iter().any(Value::is_null) {
@@ -40,7 +42,11 @@ pub(super) fn call(
             if deleted && let Some(known) = elements::of_deleted(function.name, values, context)? {
                 return Ok(known);
             }
-            (function.body)(call, values)
+            let value = (function.body)(call, values);
+            if let Ok(value) = &value {
+                made.add(value, context)?;
+            }
+            value
         };
         if let [only] = &arguments[..]
             && function.is_deterministic
@@ -60,5 +66,27 @@ pub(super) fn call(
             }
             value(&values)
         })
+    })
+}
+
+/// `of[from..to]`.
+pub(super) fn slice(
+    of: &Expression,
+    bounds: [Option<&Expression>; 2],
+    batch: &Batch,
+    context: &mut Context<'_>,
+) -> Result<Vector, QueryError> {
+    let ends = [0, i64::MAX].map(|end| Expression::Literal(Value::Int(end)));
+    let arguments = [
+        eval_part(of, batch, context)?,
+        eval_part(bounds[0].unwrap_or(&ends[0]), batch, context)?,
+        eval_part(bounds[1].unwrap_or(&ends[1]), batch, context)?,
+    ];
+    let rows = batch.rows;
+    let mut made = Made::of(rows);
+    per_row(rows, |row| {
+        let [of, from, to] = [0, 1, 2].map(|place| arguments[place].value(row));
+        let slice = operators::slice(&of, Some(&from), Some(&to))?;
+        made.add(&slice, context).map(|()| slice)
     })
 }

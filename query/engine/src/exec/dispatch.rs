@@ -26,7 +26,8 @@ fn in_parts(
     batch: &Batch,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    if !matches!(error, QueryError::Runtime(_)) {
+    let may_fit = batch.rows > 1 && super::made::are_too_large(&error);
+    if !may_fit && !matches!(error, QueryError::Runtime(_)) {
         return Err(error);
     }
     if batch.rows < 2 {

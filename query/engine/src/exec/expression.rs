@@ -20,7 +20,7 @@ use super::context::Context;
 use super::liveness::expression_slots;
 use super::scan::known;
 use super::vector::Vector;
-use super::{calls, elements, kernels, lists, membership, reduce, subquery};
+use super::{calls, elements, kernels, lists, made, membership, reduce, subquery};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::types::is_of_type;
 use crate::functions::{operators, property};
@@ -35,7 +35,21 @@ fn constant<'b>(value: Value) -> Cow<'b, Vector> {
 }
 
 /// The values of `expression` over the rows of `batch`.
+#[inline]
 pub(crate) fn eval<'b>(
+    expression: &Expression,
+    batch: &'b Batch,
+    context: &mut Context<'_>,
+) -> Evaluated<'b> {
+    let mut values = eval_part(expression, batch, context);
+    if values.as_ref().is_err_and(made::is_given_up) {
+        values = made::by_fewer_rows(expression, batch, context).map(Cow::Owned);
+    }
+    values
+}
+
+/// The same for a part of an expression, which may [give up](made).
+pub(super) fn eval_part<'b>(
     expression: &Expression,
     batch: &'b Batch,
     context: &mut Context<'_>,
@@ -51,76 +65,76 @@ pub(crate) fn eval<'b>(
             Cow::Borrowed(column)
         }
         Expression::Property(of, key) => {
-            let of = eval(of, batch, context)?;
+            let of = eval_part(of, batch, context)?;
             Cow::Owned(elements::property(&of, key, batch.rows, context)?)
         }
         Expression::HasLabels(of, labels) => {
-            let of = eval(of, batch, context)?;
+            let of = eval_part(of, batch, context)?;
             Cow::Owned(elements::has_labels(&of, labels, batch.rows, context)?)
         }
         Expression::Not(inner) => {
-            let inner = eval(inner, batch, context)?;
+            let inner = eval_part(inner, batch, context)?;
             Cow::Owned(kernels::not(&inner, batch.rows)?)
         }
         Expression::And(parts) => Cow::Owned(junction(parts, false, batch, context)?),
         Expression::Or(parts) => Cow::Owned(junction(parts, true, batch, context)?),
         Expression::Xor(left, right) => {
-            let left = eval(left, batch, context)?;
-            let right = eval(right, batch, context)?;
+            let left = eval_part(left, batch, context)?;
+            let right = eval_part(right, batch, context)?;
             Cow::Owned(kernels::xor(&left, &right, batch.rows)?)
         }
         Expression::Compare(comparison, left, right) => {
-            let left = eval(left, batch, context)?;
-            let right = eval(right, batch, context)?;
+            let left = eval_part(left, batch, context)?;
+            let right = eval_part(right, batch, context)?;
             Cow::Owned(kernels::compare(*comparison, &left, &right, batch.rows))
         }
         Expression::Arithmetic(operator, left, right) => {
-            let left = eval(left, batch, context)?;
-            let right = eval(right, batch, context)?;
+            let left = eval_part(left, batch, context)?;
+            let right = eval_part(right, batch, context)?;
             if *operator == Arithmetic::Add {
                 check_joined(&left, &right, batch.rows, context)?;
             }
             Cow::Owned(kernels::arithmetic(*operator, &left, &right, batch.rows)?)
         }
         Expression::Negate(inner) => {
-            let inner = eval(inner, batch, context)?;
+            let inner = eval_part(inner, batch, context)?;
             Cow::Owned(map_rows(&inner, batch.rows, operators::negate)?)
         }
         Expression::Plus(inner) => {
-            let inner = eval(inner, batch, context)?;
+            let inner = eval_part(inner, batch, context)?;
             Cow::Owned(map_rows(&inner, batch.rows, operators::plus)?)
         }
         Expression::In(item, list) => {
-            let item = eval(item, batch, context)?;
-            let list = eval(list, batch, context)?;
+            let item = eval_part(item, batch, context)?;
+            let list = eval_part(list, batch, context)?;
             Cow::Owned(membership::test(
                 expression, &item, &list, batch.rows, context,
             )?)
         }
         Expression::StringTest(test, left, right) => {
-            let left = eval(left, batch, context)?;
-            let right = eval(right, batch, context)?;
+            let left = eval_part(left, batch, context)?;
+            let right = eval_part(right, batch, context)?;
             Cow::Owned(map_pairs(&left, &right, batch.rows, |left, right| {
                 operators::string_test(*test, left, right)
             })?)
         }
         Expression::IsTyped(inner, ty) => {
-            let inner = eval(inner, batch, context)?;
+            let inner = eval_part(inner, batch, context)?;
             Cow::Owned(map_rows(&inner, batch.rows, |value| {
                 Ok(Value::Bool(is_of_type(value, ty)))
             })?)
         }
         Expression::IsNull(inner) => {
-            let inner = eval(inner, batch, context)?;
+            let inner = eval_part(inner, batch, context)?;
             Cow::Owned(kernels::is_null(&inner, batch.rows, true))
         }
         Expression::IsNotNull(inner) => {
-            let inner = eval(inner, batch, context)?;
+            let inner = eval_part(inner, batch, context)?;
             Cow::Owned(kernels::is_null(&inner, batch.rows, false))
         }
         Expression::Index(of, index) => {
-            let of = eval(of, batch, context)?;
-            let index = eval(index, batch, context)?;
+            let of = eval_part(of, batch, context)?;
+            let index = eval_part(index, batch, context)?;
             elements::check_vector(&of, batch.rows, context)?;
             Cow::Owned(context.call(|call| {
                 map_pairs(&of, &index, batch.rows, |of, index| {
@@ -128,18 +142,12 @@ pub(crate) fn eval<'b>(
                 })
             })?)
         }
-        Expression::Slice(of, from, to) => {
-            let of = eval(of, batch, context)?;
-            let from = from
-                .as_ref()
-                .map(|from| eval(from, batch, context))
-                .transpose()?;
-            let to = to.as_ref().map(|to| eval(to, batch, context)).transpose()?;
-            Cow::Owned(per_row(batch.rows, |row| {
-                let bound = |v: &Option<Cow<'_, Vector>>| v.as_ref().map(|v| v.get(row));
-                operators::slice(&of.get(row), bound(&from).as_ref(), bound(&to).as_ref())
-            })?)
-        }
+        Expression::Slice(of, from, to) => Cow::Owned(calls::slice(
+            of,
+            [from.as_deref(), to.as_deref()],
+            batch,
+            context,
+        )?),
         Expression::List(items) => Cow::Owned(list(items, batch, context)?),
         Expression::Map(entries) => Cow::Owned(map(entries, batch, context)?),
         Expression::MapProjection(of, selectors) => {
@@ -167,13 +175,18 @@ pub(crate) fn eval<'b>(
             map,
         } => {
             let (of, filter, map) = (
-                eval(list, batch, context)?,
+                eval_part(list, batch, context)?,
                 filter.as_deref(),
                 map.as_deref(),
             );
-            Cow::Owned(lists::in_parts(&of, batch, &mut |of, part| {
-                lists::comprehension(*item, of, filter, map, part, context)
-            })?)
+            Cow::Owned(lists::in_parts(
+                &of,
+                batch,
+                context,
+                &mut |of, part, context| {
+                    lists::comprehension(*item, of, filter, map, part, context)
+                },
+            )?)
         }
         Expression::Quantified {
             quantifier,
@@ -181,11 +194,11 @@ pub(crate) fn eval<'b>(
             list,
             predicate,
         } => {
-            let of = eval(list, batch, context)?;
+            let of = eval_part(list, batch, context)?;
             Cow::Owned(
                 match membership::quantified(*quantifier, *item, &of, predicate, batch, context)? {
                     Some(found) => found,
-                    None => lists::in_parts(&of, batch, &mut |of, part| {
+                    None => lists::in_parts(&of, batch, context, &mut |of, part, context| {
                         lists::quantified(*quantifier, *item, of, predicate, part, context)
                     })?,
                 },
@@ -334,11 +347,8 @@ pub(crate) fn map_pairs(
             map_codes(codes, values, |left| value(left, right))
         }
         (left, Vector::Constant(right)) => per_row(rows, |row| value(&left.get(row), right)),
-        (Vector::Constant(left), right) => per_row(rows, |row| value(left, &right.get(row))),
-        (Vector::Any(left), Vector::Any(right)) => {
-            per_row(rows, |row| value(&left[row], &right[row]))
-        }
-        (left, right) => per_row(rows, |row| value(&left.get(row), &right.get(row))),
+        (Vector::Constant(left), right) => per_row(rows, |row| value(left, &right.value(row))),
+        (left, right) => per_row(rows, |row| value(&left.value(row), &right.value(row))),
     }
 }
 
@@ -396,7 +406,7 @@ fn junction(
     if batch.rows == 1 {
         let mut result = Some(!decisive);
         for part in parts {
-            let value = eval(part, batch, context)?;
+            let value = eval_part(part, batch, context)?;
             match kernels::ternary(&value, 0)? {
                 Some(truth) if truth == decisive => {
                     return Ok(Vector::Constant(Value::Bool(decisive)));
@@ -412,10 +422,10 @@ fn junction(
         let open = decided.iter().filter(|is_decided| !**is_decided).count();
         let whole = match open {
             0 => break,
-            _ if open == batch.rows => Some(eval(part, batch, context)?),
+            _ if open == batch.rows => Some(eval_part(part, batch, context)?),
             // Picking out the open rows would take longer. An error may be of one that is not.
             _ if open > batch.rows / 2 && is_cheap(part) && context.writer.is_none() => {
-                let whole = known(eval(part, batch, context))?;
+                let whole = known(eval_part(part, batch, context))?;
                 whole.filter(|whole| matches!(**whole, Vector::Bool { .. }))
             }
             _ => None,
@@ -475,7 +485,7 @@ fn list(
 ) -> Result<Vector, QueryError> {
     let items = items
         .iter()
-        .map(|item| eval(item, batch, context))
+        .map(|item| eval_part(item, batch, context))
         .collect::<Result<SmallVec<[_; 4]>, _>>()?;
     let rows = if items
         .iter()
@@ -499,7 +509,7 @@ fn map(
 ) -> Result<Vector, QueryError> {
     let values = entries
         .iter()
-        .map(|(_, value)| eval(value, batch, context))
+        .map(|(_, value)| eval_part(value, batch, context))
         .collect::<Result<SmallVec<[_; 4]>, _>>()?;
     let rows = if values
         .iter()
@@ -534,7 +544,7 @@ fn map_projection(
         Property(Arc<str>, Vector),
         Entry(Arc<str>, Vector),
     }
-    let of = eval(of, batch, context)?;
+    let of = eval_part(of, batch, context)?;
     elements::check_vector(&of, batch.rows, context)?;
     // Of null, there is nothing to evaluate.
     let present: Vec<u32> = all_rows(batch.rows)

@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use retrograph_graph::value::Value;
 
-use super::batch::{Batch, all_rows};
+use super::batch::Batch;
 use super::context::Context;
 use super::expression::{eval, per_row, used};
 use super::kernels::{self, Selected};
+use super::made::Made;
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::expression::Quantifier;
@@ -31,26 +32,48 @@ pub(super) fn not_a_list(value: &Value) -> QueryError {
 /// The lists of several rows are unfolded together if they have no more items than this.
 const ITEMS_MAX: usize = 1 << 14;
 
-/// Has `work` compute a value for each row from its list, for so few rows at a time that their items take little memory.
-pub(super) fn in_parts(
-    lists: &Vector,
-    batch: &Batch,
-    work: &mut dyn FnMut(&Vector, &Batch) -> Result<Vector, QueryError>,
-) -> Result<Vector, QueryError> {
-    let length = |row| match lists {
+/// A list of so many items is unfolded alone: what its row has is then a constant, and not repeated for each item.
+const ALONE_ITEMS_MIN: usize = 128;
+
+/// Computes a value for each row from its list.
+type Work<'w> = dyn FnMut(&Vector, &Batch, &mut Context<'_>) -> Result<Vector, QueryError> + 'w;
+
+/// How many items the list of a row has.
+pub(super) fn length(lists: &Vector, row: usize) -> usize {
+    match lists {
         Vector::Trails { trails, .. } => trails.get(row).len(),
         _ => match &*lists.value(row) {
             Value::List(items) => items.len(),
             _ => 0,
         },
-    };
-    if batch.rows == 1 || (0..batch.rows).map(length).sum::<usize>() <= ITEMS_MAX {
-        return work(lists, batch);
     }
-    let mut values = Vector::Absent;
-    for half in all_rows(batch.rows).chunks(batch.rows.div_ceil(2)) {
-        let more = in_parts(&lists.gather(half), &batch.gather_all(half), work)?;
-        values.append(half[0] as usize, &more, half.len());
+}
+
+/// Has work done for so few rows at a time that their items take little memory.
+pub(super) fn in_parts(
+    lists: &Vector,
+    batch: &Batch,
+    context: &mut Context<'_>,
+    work: &mut Work<'_>,
+) -> Result<Vector, QueryError> {
+    let (mut values, mut made, mut start) = (Vector::Absent, Made::of(batch.rows), 0);
+    while start < batch.rows {
+        let mut items = 0;
+        let fitting = (start..batch.rows)
+            .map(|row| length(lists, row))
+            .take_while(|length| {
+                items += length;
+                *length < ALONE_ITEMS_MIN && items <= ITEMS_MAX
+            });
+        let count = fitting.count().max(1);
+        if count == batch.rows {
+            return work(lists, batch, context);
+        }
+        let rows = Vec::from_iter((start..start + count).map(|row| row as u32));
+        let more = work(&lists.gather(&rows), &batch.gather_all(&rows), context)?;
+        made.add_all(&more, count, context)?;
+        values.append(start, &more, count);
+        start += count;
     }
     Ok(values)
 }

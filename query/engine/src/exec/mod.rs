@@ -14,7 +14,7 @@
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
-//! | `expression`, `kernels`, `elements`, `calls`, `names`, `lists`, `reduce`, `depth`, `membership`, `subquery` | expressions over batches |
+//! | `expression`, `kernels`, `elements`, `calls`, `names`, `lists`, `reduce`, `made`, `depth`, `membership`, `subquery` | expressions over batches |
 //! | `liveness`, `live` | which slots a step still needs |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
@@ -52,6 +52,7 @@ mod key_table;
 mod lists;
 pub(crate) mod live;
 mod liveness;
+mod made;
 mod membership;
 mod memo;
 mod merge;

@@ -5,7 +5,7 @@ use retrograph_graph::value::Value;
 use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::depth;
-use super::expression::{check_joined_bytes, eval, per_row, used};
+use super::expression::{check_joined_bytes, eval, eval_part, per_row, used};
 use super::lists::not_a_list;
 use super::row_expander::relationship_vector;
 use super::scan::known;
@@ -160,7 +160,7 @@ pub(crate) fn reduce(
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
     let initial = eval(of.initial, batch, context)?.into_owned();
-    let lists = eval(of.list, batch, context)?.into_owned();
+    let lists = eval_part(of.list, batch, context)?.into_owned();
     if let Some(Some(numbers)) = known(of.of_all_rows(&initial, &lists, batch, context))? {
         return Ok(numbers);
     }

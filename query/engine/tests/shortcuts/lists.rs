@@ -41,3 +41,47 @@ fn a_text_is_split_where_a_regular_expression_of_the_delimiters_matches() {
         WHERE apoc.text.join(split(text, [one, other]), '-') <> apoc.text.replace(text, one + '|' + other, '-') RETURN text, one, other";
     assert_eq!(Runner::new(&[]).rows(differing), Rows::new());
 }
+
+/// Values of `i` items or characters, for a list `l` and a text `t`.
+const PREFIXES: [&str; 4] = [
+    "l[..i]",
+    "range(1, i)",
+    "[x IN l WHERE x <= i]",
+    "split(left(t, i), '')",
+];
+const LONG: &str = "WITH range(1, 1200) AS l, apoc.text.repeat('a', 1200) AS t";
+
+#[test]
+fn large_values_that_are_not_kept_are_made_for_few_rows_at_a_time() {
+    let expected = in_little_memory("RETURN 1200 * 1201 / 2").unwrap();
+    for prefix in PREFIXES {
+        for rest in [
+            format!("UNWIND l AS i RETURN sum(size({prefix}))"),
+            format!("UNWIND l AS i WITH {prefix} AS p SKIP 0 RETURN sum(size(p))"),
+            format!("RETURN reduce(s = 0, n IN [i IN l | size({prefix})] | s + n)"),
+        ] {
+            assert_eq!(
+                in_little_memory(&format!("{LONG} {rest}")).expect(&rest),
+                expected,
+                "{rest}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_list_of_large_values_is_held_to_the_memory_of_the_query() {
+    for prefix in PREFIXES {
+        let found = in_little_memory(&format!("{LONG} RETURN size([i IN l | {{p: {prefix}}}])"));
+        assert!(
+            matches!(
+                found,
+                Err(QueryError::OutOfMemory {
+                    limit_bytes: 0x80_0000,
+                    ..
+                })
+            ),
+            "{prefix}: {found:?}"
+        );
+    }
+}
