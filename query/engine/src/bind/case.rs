@@ -6,7 +6,7 @@ use retrograph_graph::value::Value;
 use super::typing::join;
 use super::{Binder, Bound, Typed};
 use crate::base::types::Type;
-use crate::plan::expression::Comparison;
+use crate::plan::expression::{Comparison, LoopId};
 use crate::plan::{Expression, Slot};
 
 impl Binder<'_> {
@@ -36,6 +36,7 @@ impl Binder<'_> {
         let of = Typed::new(Expression::Slot(item), subject.ty);
         let typed = self.case_arms(case, Some(&of))?;
         let made = Expression::ListComprehension {
+            id: LoopId::unique(),
             item,
             list: Box::new(Expression::List(vec![subject.expression])),
             filter: None,

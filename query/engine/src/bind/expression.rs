@@ -15,7 +15,7 @@ use super::{Binder, Bound, Typed};
 use crate::base::types::Type;
 use crate::functions::internal;
 use crate::plan::Expression;
-use crate::plan::expression::{Arithmetic, Comparison, Projection, Quantifier, StringTest};
+use crate::plan::expression::{Arithmetic, Comparison, LoopId, Projection, Quantifier, StringTest};
 
 impl Binder<'_> {
     /// Binds a WHERE.
@@ -452,6 +452,7 @@ impl Binder<'_> {
         let map = map.map(|(map, _)| map);
         Ok(Typed::new(
             Expression::ListComprehension {
+                id: LoopId::unique(),
                 item,
                 list,
                 filter,
@@ -481,6 +482,7 @@ impl Binder<'_> {
             })?;
         Ok(Typed::new(
             Expression::Quantified {
+                id: LoopId::unique(),
                 quantifier,
                 item,
                 list,
@@ -517,6 +519,7 @@ impl Binder<'_> {
         };
         Ok(Typed::new(
             Expression::Reduce {
+                id: LoopId::unique(),
                 accumulator,
                 initial,
                 item,

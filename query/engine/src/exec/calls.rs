@@ -1,5 +1,7 @@
 //! Calls of functions, and slices, over a batch.
 
+use std::borrow::Cow;
+
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
@@ -7,6 +9,8 @@ use super::batch::Batch;
 use super::context::Context;
 use super::expression::{eval_part, map_rows, per_row};
 use super::made::Made;
+use super::memo::address;
+use super::repeated::{Subject, of_call};
 use super::vector::Vector;
 use super::{elements, names};
 use crate::base::error::QueryError;
@@ -20,10 +24,30 @@ pub(super) fn call(
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
+    let subject = Subject::Call {
+        function: address(function),
+        address: address(arguments),
+    };
     let arguments = arguments
         .iter()
         .map(|argument| eval_part(argument, batch, context))
         .collect::<Result<SmallVec<[_; 4]>, _>>()?;
+    let compute = |arguments: &[Cow<'_, Vector>], rows, context: &Context<'_>| {
+        apply(function, arguments, rows, context)
+    };
+    // These take less time than keeping their values.
+    if !function.is_deterministic || matches!(function.name, "size" | "head" | "last") {
+        return compute(&arguments, batch.rows, context);
+    }
+    of_call(subject, &arguments, batch.rows, context, compute)
+}
+
+fn apply(
+    function: &Function,
+    arguments: &[Cow<'_, Vector>],
+    rows: usize,
+    context: &Context<'_>,
+) -> Result<Vector, QueryError> {
     let rows = if function.is_deterministic
         && arguments
             .iter()
@@ -31,7 +55,7 @@ pub(super) fn call(
     {
         1
     } else {
-        batch.rows
+        rows
     };
     let (deleted, mut made) = (context.deleted.is_some(), Made::of(rows));
     context.call(|call| {
@@ -48,7 +72,7 @@ pub(super) fn call(
             }
             value
         };
-        if let [only] = &arguments[..]
+        if let [only] = arguments
             && function.is_deterministic
             && !deleted
         {
@@ -59,7 +83,7 @@ pub(super) fn call(
         }
         let mut values = SmallVec::<[Value; 4]>::from_elem(Value::Null, arguments.len());
         per_row(rows, |row| {
-            for (value, argument) in values.iter_mut().zip(&arguments) {
+            for (value, argument) in values.iter_mut().zip(arguments) {
                 if row == 0 || !matches!(**argument, Vector::Constant(_)) {
                     *value = argument.get(row);
                 }
@@ -82,7 +106,17 @@ pub(super) fn slice(
         eval_part(bounds[0].unwrap_or(&ends[0]), batch, context)?,
         eval_part(bounds[1].unwrap_or(&ends[1]), batch, context)?,
     ];
-    let rows = batch.rows;
+    let subject = Subject::Slice {
+        address: address(of),
+    };
+    of_call(subject, &arguments, batch.rows, context, sliced)
+}
+
+fn sliced(
+    arguments: &[Cow<'_, Vector>],
+    rows: usize,
+    context: &Context<'_>,
+) -> Result<Vector, QueryError> {
     let mut made = Made::of(rows);
     per_row(rows, |row| {
         let [of, from, to] = [0, 1, 2].map(|place| arguments[place].value(row));

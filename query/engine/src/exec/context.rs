@@ -563,6 +563,11 @@ impl<'a> Context<'a> {
         Ok(())
     }
 
+    /// Where that view is.
+    pub(crate) const fn probed(&self) -> Option<Moment> {
+        self.probed
+    }
+
     /// Adds a view; gives its number.
     pub(crate) fn add_view(&mut self, view: GraphRead) -> Result<ViewNumber, QueryError> {
         if self.is_helper {

@@ -18,6 +18,7 @@ use super::batch::{Batch, all_rows};
 use super::conditional::{case, coalesce};
 use super::context::Context;
 use super::liveness::expression_slots;
+use super::repeated::of_loop;
 use super::scan::known;
 use super::vector::Vector;
 use super::{calls, elements, kernels, lists, made, membership, reduce, subquery};
@@ -169,59 +170,73 @@ pub(super) fn eval_part<'b>(
             Cow::Owned(calls::call(function, arguments, batch, context)?)
         }
         Expression::ListComprehension {
+            id,
             item,
             list,
             filter,
             map,
-        } => {
-            let (of, filter, map) = (
-                eval_part(list, batch, context)?,
-                filter.as_deref(),
-                map.as_deref(),
-            );
-            Cow::Owned(lists::in_parts(
-                &of,
-                batch,
-                context,
-                &mut |of, part, context| {
-                    lists::comprehension(*item, of, filter, map, part, context)
-                },
-            )?)
-        }
+        } => Cow::Owned(of_loop(
+            (id, expression),
+            batch,
+            context,
+            &mut |batch, context| {
+                let of = eval_part(list, batch, context)?;
+                lists::in_parts(&of, batch, context, &mut |of, part, context| {
+                    lists::comprehension(
+                        *item,
+                        of,
+                        filter.as_deref(),
+                        map.as_deref(),
+                        part,
+                        context,
+                    )
+                })
+            },
+        )?),
         Expression::Quantified {
+            id,
             quantifier,
             item,
             list,
             predicate,
-        } => {
-            let of = eval_part(list, batch, context)?;
-            Cow::Owned(
+        } => Cow::Owned(of_loop(
+            (id, expression),
+            batch,
+            context,
+            &mut |batch, context| {
+                let of = eval_part(list, batch, context)?;
                 match membership::quantified(*quantifier, *item, &of, predicate, batch, context)? {
-                    Some(found) => found,
+                    Some(found) => Ok(found),
                     None => lists::in_parts(&of, batch, context, &mut |of, part, context| {
                         lists::quantified(*quantifier, *item, of, predicate, part, context)
-                    })?,
-                },
-            )
-        }
+                    }),
+                }
+            },
+        )?),
         Expression::Reduce {
+            id,
             accumulator,
             initial,
             item,
             list,
             body,
             predicate,
-        } => {
-            let reduction = reduce::Reduction {
-                accumulator: *accumulator,
-                initial,
-                item: *item,
-                list,
-                body,
-                predicate: predicate.as_deref(),
-            };
-            Cow::Owned(reduce::reduce(&reduction, batch, context)?)
-        }
+        } => Cow::Owned(of_loop(
+            (id, expression),
+            batch,
+            context,
+            &mut |batch, context| {
+                let reduction = reduce::Reduction {
+                    accumulator: *accumulator,
+                    initial,
+                    item: *item,
+                    list,
+                    body,
+                    predicate: predicate.as_deref(),
+                };
+                reduce::reduce(&reduction, batch, context)
+            },
+        )?),
         Expression::Subquery(pipeline, result) => {
             Cow::Owned(subquery::eval(pipeline, result, batch, context)?)
         }

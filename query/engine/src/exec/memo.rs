@@ -10,6 +10,7 @@ use super::distances::Distances;
 use super::join::nodes::NodeJoin;
 use super::join::patterns::PatternJoin;
 use super::membership::Membership;
+use super::repeated::{Last, Subject};
 use super::subquery::memoize::Memoized;
 use crate::plan::Slot;
 
@@ -26,6 +27,7 @@ pub(super) struct Memo {
     pub(super) distances: ByAddress<Distances>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) subqueries: ByAddress<Memoized>,
+    pub(super) last: ByAddress<Last, Subject>,
     /// The long list or map of a variable that was held back last, and its bytes.
     pub(super) sizes: ByAddress<(Value, usize), Slot>,
     /// The parameters of the last inner query.

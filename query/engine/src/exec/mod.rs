@@ -7,7 +7,7 @@
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
 //! | `scan`, `scan_relationships`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `held` | operators that hold rows back |
-//! | `memo` | what is kept to spare later rows work |
+//! | `memo`, `repeated` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
 //! | `nested`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
@@ -67,6 +67,7 @@ mod profiler;
 mod pruning;
 mod pushdown;
 mod reduce;
+mod repeated;
 mod row_expander;
 mod scan;
 mod scan_relationships;

@@ -171,6 +171,7 @@ impl Names {
             item,
             list,
             predicate,
+            ..
         } = test
         else {
             return None;

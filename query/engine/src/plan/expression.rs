@@ -1,6 +1,7 @@
 //! Bound expressions: names resolved to slots, tokens and functions.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use retrograph_graph::value::Value;
 
@@ -8,6 +9,37 @@ use super::operator::Pipeline;
 pub use crate::base::token::{KeyToken, LabelToken, Token, TypeToken};
 use crate::functions::Function;
 pub use crate::functions::operators::{Arithmetic, Comparison, StringTest};
+
+/// What tells a loop over a list from every other. A copy has an id of its own, as it may be rewritten.
+pub struct LoopId(u64);
+
+impl LoopId {
+    /// One that nothing else has.
+    #[must_use]
+    pub fn unique() -> Self {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        Self(NEXT.fetch_add(1, Ordering::Relaxed))
+    }
+
+    /// Its number.
+    #[must_use]
+    pub const fn number(&self) -> u64 {
+        self.0
+    }
+}
+
+impl Clone for LoopId {
+    fn clone(&self) -> Self {
+        Self::unique()
+    }
+}
+
+/// Without the number, so that equal plans are shown alike.
+impl std::fmt::Debug for LoopId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("LoopId")
+    }
+}
 
 /// The place of a variable in a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -125,6 +157,8 @@ pub enum Expression {
     Call(&'static Function, Vec<Expression>),
     /// `[item IN list WHERE filter | map]`.
     ListComprehension {
+        /// Which loop it is.
+        id: LoopId,
         /// The item.
         item: Slot,
         /// The list.
@@ -136,6 +170,8 @@ pub enum Expression {
     },
     /// `all(item IN list WHERE predicate)` and its kin.
     Quantified {
+        /// Which loop it is.
+        id: LoopId,
         /// Which quantifier.
         quantifier: Quantifier,
         /// The item.
@@ -147,6 +183,8 @@ pub enum Expression {
     },
     /// `reduce(accumulator = initial, item IN list | body)`.
     Reduce {
+        /// Which loop it is.
+        id: LoopId,
         /// The accumulator.
         accumulator: Slot,
         /// Its first value.

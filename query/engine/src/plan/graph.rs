@@ -178,6 +178,7 @@ impl QueryGraph {
             item,
             list,
             predicate,
+            ..
         } = predicate
         else {
             return None;

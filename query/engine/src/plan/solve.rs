@@ -11,7 +11,7 @@ use retrograph_graph::ids::Direction;
 
 use super::access::{self, Access, Candidates};
 use super::cost;
-use super::expression::{Expression, LabelToken, Slot};
+use super::expression::{Expression, LabelToken, LoopId, Slot};
 use super::graph::{Length, PatternRelationship, QueryGraph};
 use super::operator::{Found, FoundRelationship, Ids, Operator, SeekRows, Step, Walk};
 use super::rows::{self, RowAccess, RowsOf};
@@ -777,6 +777,7 @@ impl<'a> Solver<'a> {
     fn check_each(&mut self, part: &PatternRelationship) {
         for each in &part.each {
             self.push(Operator::Filter(Expression::Quantified {
+                id: LoopId::unique(),
                 quantifier: super::expression::Quantifier::All,
                 item: each.item,
                 list: Box::new(Expression::Slot(part.slot)),

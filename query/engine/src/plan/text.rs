@@ -116,6 +116,7 @@ impl<'p> Texts<'p> {
                 list,
                 filter,
                 map,
+                ..
             } => {
                 let mut text = format!("[{} IN {}", self.slot(*item), self.expression(list));
                 if let Some(filter) = filter {
@@ -131,6 +132,7 @@ impl<'p> Texts<'p> {
                 item,
                 list,
                 predicate,
+                ..
             } => format!(
                 "{}({} IN {} WHERE {})",
                 quantifier_name(*quantifier),
@@ -145,6 +147,7 @@ impl<'p> Texts<'p> {
                 list,
                 body,
                 predicate,
+                ..
             } => {
                 let reduction = format!(
                     "{} = {}, {} IN {} | {}",

@@ -72,6 +72,7 @@ fn passed(
             item,
             list,
             predicate,
+            ..
         } => {
             let test = match (quantifier, is_negated) {
                 (Quantifier::Any | Quantifier::Single, false) | (Quantifier::None, true) => {

@@ -1,8 +1,9 @@
 //! Long lists, texts and vectors: what is computed of them, how often, and in how much memory.
 
 use retrograph_engine::{QueryError, RunOptions};
+use retrograph_graph::ImageOptions;
 
-use crate::{Rows, Runner};
+use crate::{Rows, Runner, most_reads};
 
 /// The rows of a query that has 8 MiB.
 fn in_little_memory(text: &str) -> Result<Rows, QueryError> {
@@ -83,5 +84,100 @@ fn a_list_of_large_values_is_held_to_the_memory_of_the_query() {
             ),
             "{prefix}: {found:?}"
         );
+    }
+}
+
+/// The rows of a query, or its error.
+fn outcome(runner: &Runner, text: &str) -> String {
+    let found = runner.run(text, &RunOptions::default());
+    assert!(
+        matches!(found, Ok(_) | Err(QueryError::Runtime(_))),
+        "{text}: {found:?}"
+    );
+    format!("{:?}", found.map(|(rows, _)| rows))
+}
+
+/// The outcome for a list `§` that rows share, and for a copy in each place that nothing can know to be the same.
+fn shared_and_copied(graph: &[&str], text: &str) -> [String; 2] {
+    ["l", "[c IN l WHERE rand() < 2]"]
+        .map(|list| outcome(&Runner::new(graph), &text.replace('§', list)))
+}
+
+#[test]
+fn rows_with_the_same_arguments_have_the_values_that_each_has_alone() {
+    let lists = "UNWIND [range(1, 150), range(2, 41), [], [3], null, range(2, 41)] AS l UNWIND [1, 1.0, 0.0, -0.0] AS k";
+    for value in [
+        "reduce(s = k, y IN § | s * 1)",
+        "[y IN § WHERE y < 5 | y * k]",
+        "any(y IN § WHERE y * k > 100)",
+        "apoc.coll.max(§) + apoc.coll.min(§)",
+        "apoc.coll.set(§, 0, k)[..2]",
+        "[§[x / 50..][0], §[..x / 50]]",
+        "[y IN § | 1 / (y - 3 - x / 100)][0]",
+    ] {
+        for rest in [
+            format!("UNWIND l AS x RETURN {value}"),
+            format!("RETURN [x IN l | {value}]"),
+            format!("RETURN reduce(all = [], x IN l | all + [{value}])"),
+        ] {
+            let [shared, copied] = shared_and_copied(&[], &format!("{lists} {rest}"));
+            assert!(shared == copied, "{rest}");
+        }
+    }
+}
+
+#[test]
+fn a_value_is_not_kept_across_writes_or_versions() {
+    let change = "MATCH (n:N) SET n.v = n.v + 1";
+    let graph = [
+        "UNWIND range(1, 40) AS i CREATE (:N {i: i, v: 1})",
+        change,
+        change,
+        change,
+        change,
+    ];
+    let all = "MATCH (n:N) WITH collect(n) AS l";
+    let sum = "reduce(s = 0, m IN § | s + m.v) % 97";
+    for text in [
+        format!("{all} UNWIND l AS n SET n.v = {sum} RETURN n.v"),
+        format!("{all} FOREACH (n IN l | SET n.v = size(keys(apoc.map.groupBy(§, 'v'))) + 9) RETURN [n IN l | n.v]"),
+        format!("{all} UNWIND l AS n CALL (n, l) {{ SET n.v = {sum} }} IN TRANSACTIONS OF 5 ROWS RETURN {sum}"),
+        "WITH range(1, 40) AS l CALL (l) { FOR SYSTEM_TIME ALL MATCH (n:N {i: 1}) WHERE reduce(s = 0, y IN § | s + n.v) < 180 RETURN n.v AS v } RETURN v".to_owned(),
+    ] {
+        let [shared, copied] = shared_and_copied(&graph, &text);
+        assert!(shared.starts_with("Ok([["), "{text}: {shared}");
+        assert_eq!(shared, copied, "{text}");
+    }
+}
+
+#[test]
+fn what_is_drawn_is_drawn_for_each_row() {
+    let runner = Runner::new(&[]);
+    for value in [
+        "[x IN l | rand()]",
+        "apoc.coll.shuffle(l)",
+        "reduce(s = 0, x IN l | s + rand())",
+    ] {
+        let text = format!("WITH range(1, 100) AS l UNWIND l AS i RETURN DISTINCT {value}");
+        assert_eq!(runner.rows(&text).len(), 100, "{value}");
+    }
+}
+
+#[test]
+fn a_loop_that_reads_nothing_of_the_row_is_not_run_for_each() {
+    let runner = Runner::with_images(ImageOptions {
+        misses: u32::MAX / 16,
+        background: false,
+        ..ImageOptions::default()
+    });
+    runner.rows("UNWIND range(1, 200) AS i CREATE (:N {v: i})");
+    for rest in [
+        "UNWIND l AS n RETURN n.v IN [m IN l | m.v]",
+        "RETURN [n IN l | n.v / reduce(s = 0, m IN l | s + m.v)]",
+        "RETURN reduce(s = 1, n IN l | s * size(keys(apoc.map.groupBy(l, 'v'))) % 7)",
+    ] {
+        let text = format!("PROFILE MATCH (n:N) WITH collect(n) AS l {rest}");
+        let reads = most_reads(&runner.run(&text, &RunOptions::default()).unwrap().1);
+        assert!((200..1_000).contains(&reads), "{rest}: {reads}");
     }
 }

@@ -5,6 +5,7 @@ use retrograph_admission::Reservation;
 use super::Context;
 use crate::base::error::QueryError;
 use crate::exec::memo::Memo;
+use crate::exec::repeated::Subject;
 
 /// The memo takes this part at most of the memory that the query has left.
 const MEMO_PART: usize = 4;
@@ -15,7 +16,14 @@ impl Context<'_> {
         self.memo.get_or_insert_default()
     }
 
-    /// What that is charged.
+    /// Whether the last arguments of a loop or call are among that.
+    pub(in crate::exec) fn has_last(&self, subject: Subject) -> bool {
+        self.memo
+            .as_ref()
+            .is_some_and(|memo| memo.last.contains_key(&subject))
+    }
+
+    /// What the memo is charged.
     pub(super) fn memo_bytes(&self) -> usize {
         self.memo.as_ref().map_or(0, |memo| memo.bytes)
     }
