@@ -18,11 +18,11 @@ use crate::plan::expression::Quantifier;
 use crate::plan::{Expression, Slot};
 
 /// The items of the lists of a batch.
-struct Items {
+pub(super) struct Items {
     /// The batch with one row for each item.
-    batch: Batch,
+    pub(super) batch: Batch,
     /// For each row of the outer batch the number of its items; `None` for a null list.
-    counts: Vec<Option<usize>>,
+    pub(super) counts: Vec<Option<usize>>,
 }
 
 pub(super) fn not_a_list(value: &Value) -> QueryError {
@@ -78,7 +78,7 @@ pub(super) fn in_parts(
     Ok(values)
 }
 
-fn unfold(
+pub(super) fn unfold(
     lists: &Vector,
     item: Slot,
     bodies: &[&Expression],

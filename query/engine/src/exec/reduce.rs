@@ -6,11 +6,12 @@ use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::depth;
 use super::expression::{check_joined_bytes, eval, eval_part, per_row, used};
-use super::lists::not_a_list;
+use super::lists::{in_parts, length, not_a_list, unfold};
 use super::row_expander::relationship_vector;
 use super::scan::known;
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
+use crate::functions::operators;
 use crate::plan::expression::Arithmetic;
 use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Slot, nesting};
@@ -26,10 +27,71 @@ pub(crate) struct Reduction<'p> {
     pub(crate) predicate: Option<&'p Expression>,
 }
 
-/// So many trails are reduced side by side.
+/// So many trails, or addends of items, are computed side by side.
 const SIDE_BY_SIDE_MIN: usize = 16;
 
+/// The addends of more items than this would take too much memory.
+const SUMMED_ITEMS_MAX: usize = 1 << 18;
+
+const fn are_numbers(values: &Vector) -> bool {
+    matches!(
+        values,
+        Vector::Int { .. }
+            | Vector::Float { .. }
+            | Vector::Constant(Value::Int(_) | Value::Float(_))
+    )
+}
+
 impl Reduction<'_> {
+    /// The results for a batch that has the accumulator. The addends are computed for all items together, and then added in the
+    /// order of the body; none unless they are numbers.
+    fn sums(
+        &self,
+        addends: &[&Expression],
+        lists: &Vector,
+        batch: &Batch,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vector>, QueryError> {
+        let count = (0..batch.rows).map(|row| length(lists, row)).sum();
+        if !(SIDE_BY_SIDE_MIN..=SUMMED_ITEMS_MAX).contains(&count) {
+            return Ok(None);
+        }
+        let items = unfold(lists, self.item, addends, batch, context)?;
+        let columns = addends
+            .iter()
+            .rev()
+            .map(|addend| eval(addend, &items.batch, context));
+        let columns = columns.collect::<Result<Vec<_>, _>>()?;
+        if !columns.iter().all(|column| are_numbers(column)) {
+            return Ok(None);
+        }
+        let mut places = 0..count;
+        let sums = per_row(batch.rows, |row| {
+            let Some(count) = items.counts[row] else {
+                return Ok(Value::Null);
+            };
+            let mut sum = batch.get(self.accumulator, row);
+            for place in places.by_ref().take(count) {
+                for column in &columns {
+                    match (&mut sum, &**column) {
+                        (
+                            Value::Float(sum),
+                            Vector::Float {
+                                values,
+                                nulls: None,
+                            },
+                        ) => *sum += values[place],
+                        _ => {
+                            sum = operators::arithmetic(Arithmetic::Add, &sum, &column.get(place))?
+                        }
+                    }
+                }
+            }
+            Ok(sum)
+        });
+        sums.map(Some)
+    }
+
     /// The results of many trails, by one relationship of each at a time; none unless all values on the way are numbers.
     fn of_all_rows(
         &self,
@@ -50,12 +112,7 @@ impl Reduction<'_> {
         let (mut values, mut results) = (initial.gather(&open), vec![Value::Null; batch.rows]);
         let slots = used(self.body);
         for place in 0.. {
-            if !matches!(
-                values,
-                Vector::Int { .. }
-                    | Vector::Float { .. }
-                    | Vector::Constant(Value::Int(_) | Value::Float(_))
-            ) {
+            if !are_numbers(&values) {
                 return Ok(None);
             }
             while let Some(row) = open.pop_if(|row| trails.get(*row as usize).len() == place) {
@@ -164,6 +221,33 @@ pub(crate) fn reduce(
     if let Some(Some(numbers)) = known(of.of_all_rows(&initial, &lists, batch, context))? {
         return Ok(numbers);
     }
+    let addends = of.addends();
+    let is_short = batch.rows == 1 && length(&lists, 0) < SIDE_BY_SIDE_MIN;
+    if is_short || addends.is_empty() || !are_numbers(&initial) || !is_steady(of.body) {
+        return one_by_one(of, &initial, &lists, batch, context);
+    }
+    let mut batch = batch.gather(&all_rows(batch.rows), &used(of.body));
+    batch.set(of.accumulator, initial);
+    in_parts(
+        &lists,
+        &batch,
+        context,
+        &mut |lists, part, context| match known(of.sums(&addends, lists, part, context))?.flatten()
+        {
+            Some(sums) => Ok(sums),
+            None => one_by_one(of, part.column(of.accumulator), lists, part, context),
+        },
+    )
+}
+
+/// The same item after item.
+fn one_by_one(
+    of: &Reduction<'_>,
+    initial: &Vector,
+    lists: &Vector,
+    batch: &Batch,
+    context: &mut Context<'_>,
+) -> Result<Vector, QueryError> {
     let addends = of.addends();
     let between_looks = nesting::UNCHECKED_MAX.div_ceil(nesting::of_expression(of.body).max(1));
     let mut slots = used(of.body);

@@ -181,3 +181,37 @@ fn a_loop_that_reads_nothing_of_the_row_is_not_run_for_each() {
         assert!((200..1_000).contains(&reads), "{rest}: {reads}");
     }
 }
+
+#[test]
+fn sums_are_those_of_one_item_after_the_other() {
+    let runner = Runner::new(&[]);
+    for initial in [
+        "0",
+        "0.1",
+        "n",
+        "9223372036854775000",
+        "CASE WHEN n > 3 THEN n END",
+    ] {
+        for addends in [
+            "x",
+            "0.1 * x + 1e15 + -1e15",
+            "l[x] * n",
+            "1 / (150 - x)",
+            "x * 1e306",
+            "[1, 0.5][x % 2]",
+            "[1, 'a'][x / 19]",
+        ] {
+            let text = |sum| {
+                format!(
+                    "UNWIND [0, 3, null, 20, 200, 17, 1] AS n WITH n, range(1, n) AS l RETURN reduce(s = {initial}, x IN l | {sum} + {addends})"
+                )
+            };
+            assert_eq!(
+                outcome(&runner, &text("s")),
+                outcome(&runner, &text("[s][0]")),
+                "{}",
+                text("s")
+            );
+        }
+    }
+}
