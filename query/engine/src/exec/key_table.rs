@@ -23,7 +23,7 @@ pub(crate) struct KeyTable {
     table: HashTable<(u32, u32)>,
     hasher: foldhash::quality::RandomState,
     bytes: usize,
-    /// The last key that was a single list or map, and its number: rows often share one.
+    /// The last key that was a single list, map or path, and its number: rows often share one.
     last: (Value, u32),
 }
 
@@ -47,7 +47,7 @@ impl KeyTable {
             .iter()
             .fold(0, |before, value| joined(before, self.hash(value)));
         let found = self.find_or_add(hash, |place| Cow::Borrowed(&key[place]));
-        if let [only @ (Value::List(_) | Value::Map(_))] = key {
+        if let [only @ (Value::List(_) | Value::Map(_) | Value::Path(_))] = key {
             self.last = (only.clone(), found.0);
         }
         found

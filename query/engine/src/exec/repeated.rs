@@ -14,15 +14,14 @@ use super::context::Context;
 use super::expression::used;
 use super::memo::{View, view_of};
 use super::moment::Moment;
-use super::vector::{Vector, are_shared};
+use super::vector::{LONG_TEXT_BYTES, Vector, are_shared};
 use crate::base::error::QueryError;
 use crate::plan::Expression;
 use crate::plan::expression::LoopId;
 use crate::plan::purity::is_steady;
 
-/// With fewer items or bytes, computing a value again takes no longer than keeping it.
+/// With fewer items, computing a value again takes no longer than keeping it.
 const ITEMS_MIN: usize = 32;
-const TEXT_BYTES_MIN: usize = 256;
 
 /// What is computed. The address of a call only keeps calls of one function from taking each other's place: copies of
 /// expressions come and go, so another may get it.
@@ -71,11 +70,7 @@ impl Argument {
 
 /// Whether nothing tells two values apart, as far as that is seen at once.
 fn are_identical(left: &Value, right: &Value) -> bool {
-    match (left, right) {
-        (Value::List(_) | Value::Map(_), _) => are_shared(left, right),
-        (Value::String(left), Value::String(right)) => Arc::ptr_eq(left, right) || left == right,
-        _ => left.same(right),
-    }
+    are_shared(left, right) || !matches!(left, Value::List(_) | Value::Map(_)) && left.same(right)
 }
 
 /// Whether the first or the last row has a large value.
@@ -84,7 +79,8 @@ fn is_large(column: &Vector, rows: usize) -> bool {
     let is_large = |row| match &*column.value(row) {
         Value::List(items) => items.len() >= ITEMS_MIN,
         Value::Map(map) => map.len() >= ITEMS_MIN,
-        Value::String(text) => text.len() >= TEXT_BYTES_MIN,
+        Value::String(text) => text.len() >= LONG_TEXT_BYTES,
+        Value::Path(path) => path.nodes.len() >= ITEMS_MIN,
         _ => false,
     };
     rows > 0

@@ -575,12 +575,20 @@ impl Vector {
     }
 }
 
-/// Whether two values are one list or map in memory, as in the rows that were made of one.
+/// A string of so many bytes is long: it is worth asking whether rows share it.
+pub(crate) const LONG_TEXT_BYTES: usize = 256;
+
+/// Whether two values are one list, map, path, vector or long string in memory, as in the rows that were made of one.
 #[inline]
 pub(crate) fn are_shared(left: &Value, right: &Value) -> bool {
     match (left, right) {
         (Value::List(left), Value::List(right)) => Arc::ptr_eq(left, right),
         (Value::Map(left), Value::Map(right)) => Arc::ptr_eq(left, right),
+        (Value::Path(left), Value::Path(right)) => Arc::ptr_eq(left, right),
+        (Value::Vector(left), Value::Vector(right)) => Arc::ptr_eq(left, right),
+        (Value::String(left), Value::String(right)) => {
+            left.len() >= LONG_TEXT_BYTES && Arc::ptr_eq(left, right)
+        }
         _ => false,
     }
 }

@@ -215,3 +215,25 @@ fn sums_are_those_of_one_item_after_the_other() {
         }
     }
 }
+
+#[test]
+fn a_large_value_that_rows_share_is_not_charged_to_each() {
+    for value in [
+        "apoc.text.repeat('a' + k, 10000)",
+        "vector(range(k, k + 3999), 4000, FLOAT64)",
+    ] {
+        for step in [
+            "v, i ORDER BY -i SKIP 0",
+            "DISTINCT v, i",
+            "v, i, count(*) AS n",
+        ] {
+            let text = format!(
+                "UNWIND [1, 2] AS k WITH {value} AS v UNWIND range(1, 1000) AS i WITH {step} RETURN count(v)"
+            );
+            assert_eq!(
+                in_little_memory(&text).expect(&text),
+                in_little_memory("RETURN 2000").unwrap()
+            );
+        }
+    }
+}
