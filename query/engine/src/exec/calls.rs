@@ -1,4 +1,4 @@
-//! Calls of functions, and slices, over a batch.
+//! Functions over a batch, and the operators whose work grows with their lists and texts.
 
 use std::borrow::Cow;
 
@@ -7,15 +7,16 @@ use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
-use super::expression::{eval_part, map_rows, per_row};
-use super::made::Made;
+use super::expression::{eval_part, map_pairs, map_rows, per_row};
+use super::made::{self, Made};
 use super::memo::address;
 use super::repeated::{Subject, of_call};
 use super::vector::Vector;
-use super::{elements, names};
+use super::{elements, kernels, names};
 use crate::base::error::QueryError;
 use crate::functions::{Function, operators};
 use crate::plan::Expression;
+use crate::plan::expression::{Arithmetic, StringTest};
 
 /// `function(arguments)`.
 pub(super) fn call(
@@ -123,4 +124,73 @@ fn sliced(
         let slice = operators::slice(&of, Some(&from), Some(&to))?;
         made.add(&slice, context).map(|()| slice)
     })
+}
+
+/// `STARTS WITH` and its kin.
+pub(super) fn string_test(
+    expression: &Expression,
+    test: StringTest,
+    sides: [Cow<'_, Vector>; 2],
+    rows: usize,
+    context: &mut Context<'_>,
+) -> Result<Vector, QueryError> {
+    let subject = Subject::Test {
+        test: test as u8,
+        address: address(expression),
+    };
+    of_call(subject, &sides, rows, context, |sides, rows, _| {
+        map_pairs(&sides[0], &sides[1], rows, |left, right| {
+            operators::string_test(test, left, right)
+        })
+    })
+}
+
+/// `+`.
+#[inline]
+pub(super) fn add(
+    expression: &Expression,
+    sides: [Cow<'_, Vector>; 2],
+    rows: usize,
+    context: &mut Context<'_>,
+) -> Result<Vector, QueryError> {
+    let subject = Subject::Join {
+        address: address(expression),
+    };
+    of_call(subject, &sides, rows, context, |sides, rows, context| {
+        let bytes = joinable_bytes(&sides[0], rows).saturating_add(joinable_bytes(&sides[1], rows));
+        made::check_ahead(rows, bytes)?;
+        check_joined_bytes(bytes, context)?;
+        kernels::arithmetic(Arithmetic::Add, &sides[0], &sides[1], rows)
+    })
+}
+
+/// Joined strings and lists that are no longer than this together need no look at the limits.
+const JOINED_BYTES_FREE: usize = 64 << 10;
+
+/// Fails if there is no room for what strings and lists are to be joined to: doubled time and again, the
+/// shortest one outgrows every machine.
+pub(super) fn check_joined_bytes(bytes: usize, context: &Context<'_>) -> Result<(), QueryError> {
+    if bytes <= JOINED_BYTES_FREE {
+        return Ok(());
+    }
+    context.charge_at_least("Joining strings or lists", bytes)
+}
+
+/// What the strings and lists of a vector add to what they are joined to.
+fn joinable_bytes(vector: &Vector, rows: usize) -> usize {
+    let of = |value: &Value| match value {
+        Value::String(text) => text.len(),
+        Value::List(items) => size_of_val(&items[..]),
+        _ => 0,
+    };
+    match vector {
+        Vector::Constant(value) => rows.saturating_mul(of(value)),
+        Vector::Any(values) => values.iter().map(of).sum(),
+        Vector::Trails { trails, .. } => size_of::<Value>() * trails.relationships(),
+        Vector::Dictionary { codes, values } => {
+            let longest = values.iter().map(of).max().unwrap_or(0);
+            codes.len().saturating_mul(longest)
+        }
+        _ => 0,
+    }
 }

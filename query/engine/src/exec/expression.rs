@@ -92,10 +92,10 @@ pub(super) fn eval_part<'b>(
         Expression::Arithmetic(operator, left, right) => {
             let left = eval_part(left, batch, context)?;
             let right = eval_part(right, batch, context)?;
-            if *operator == Arithmetic::Add {
-                check_joined(&left, &right, batch.rows, context)?;
-            }
-            Cow::Owned(kernels::arithmetic(*operator, &left, &right, batch.rows)?)
+            Cow::Owned(match operator {
+                Arithmetic::Add => calls::add(expression, [left, right], batch.rows, context)?,
+                _ => kernels::arithmetic(*operator, &left, &right, batch.rows)?,
+            })
         }
         Expression::Negate(inner) => {
             let inner = eval_part(inner, batch, context)?;
@@ -115,9 +115,13 @@ pub(super) fn eval_part<'b>(
         Expression::StringTest(test, left, right) => {
             let left = eval_part(left, batch, context)?;
             let right = eval_part(right, batch, context)?;
-            Cow::Owned(map_pairs(&left, &right, batch.rows, |left, right| {
-                operators::string_test(*test, left, right)
-            })?)
+            Cow::Owned(calls::string_test(
+                expression,
+                *test,
+                [left, right],
+                batch.rows,
+                context,
+            )?)
         }
         Expression::IsTyped(inner, ty) => {
             let inner = eval_part(inner, batch, context)?;
@@ -265,48 +269,6 @@ pub(crate) fn per_row(
         values.push(value(row)?);
     }
     Ok(Vector::from_values(values))
-}
-
-/// Joined strings and lists that are no longer than this together need no look at the limits.
-const JOINED_BYTES_FREE: usize = 64 << 10;
-
-/// Fails if there is no room for what strings and lists are to be joined to: doubled time and again, the
-/// shortest one outgrows every machine.
-fn check_joined(
-    left: &Vector,
-    right: &Vector,
-    rows: usize,
-    context: &Context<'_>,
-) -> Result<(), QueryError> {
-    let bytes = joinable_bytes(left, rows).saturating_add(joinable_bytes(right, rows));
-    check_joined_bytes(bytes, context)
-}
-
-/// The same for so many bytes.
-pub(super) fn check_joined_bytes(bytes: usize, context: &Context<'_>) -> Result<(), QueryError> {
-    if bytes <= JOINED_BYTES_FREE {
-        return Ok(());
-    }
-    context.charge_at_least("Joining strings or lists", bytes)
-}
-
-/// What the strings and lists of a vector add to what they are joined to.
-fn joinable_bytes(vector: &Vector, rows: usize) -> usize {
-    let of = |value: &Value| match value {
-        Value::String(text) => text.len(),
-        Value::List(items) => size_of_val(&items[..]),
-        _ => 0,
-    };
-    match vector {
-        Vector::Constant(value) => rows.saturating_mul(of(value)),
-        Vector::Any(values) => values.iter().map(of).sum(),
-        Vector::Trails { trails, .. } => size_of::<Value>() * trails.relationships(),
-        Vector::Dictionary { codes, values } => {
-            let longest = values.iter().map(of).max().unwrap_or(0);
-            codes.len().saturating_mul(longest)
-        }
-        _ => 0,
-    }
 }
 
 /// A vector from a function of the values of a dictionary, which is asked once for each value that

@@ -40,6 +40,18 @@ pub(super) fn are_too_large(error: &QueryError) -> bool {
     )
 }
 
+/// Has a part give up if it is yet to make too many bytes, unless it has a single row.
+#[inline]
+pub(super) const fn check_ahead(rows: usize, bytes: usize) -> Result<(), QueryError> {
+    match rows > 1 && bytes > BYTES_MAX {
+        true => Err(QueryError::OutOfMemory {
+            operator: PART,
+            limit_bytes: BYTES_MAX,
+        }),
+        false => Ok(()),
+    }
+}
+
 /// What a part has made so far.
 #[derive(Default)]
 pub(super) struct Made {
@@ -88,12 +100,9 @@ impl Made {
         self.bytes += bytes;
         if self.bytes / BYTES_PER_LOOK == looks {
             Ok(())
-        } else if self.done < self.rows && self.bytes / self.done > BYTES_MAX / self.rows {
-            Err(QueryError::OutOfMemory {
-                operator: PART,
-                limit_bytes: BYTES_MAX,
-            })
         } else {
+            let open = self.rows.saturating_sub(self.done);
+            check_ahead(self.rows, open.saturating_mul(self.bytes / self.done))?;
             context.check_limits()
         }
     }

@@ -3,9 +3,10 @@
 use retrograph_graph::value::Value;
 
 use super::batch::{Batch, all_rows};
+use super::calls::check_joined_bytes;
 use super::context::Context;
 use super::depth;
-use super::expression::{check_joined_bytes, eval, eval_part, per_row, used};
+use super::expression::{eval, eval_part, per_row, used};
 use super::lists::{in_parts, length, not_a_list, unfold};
 use super::row_expander::relationship_vector;
 use super::scan::known;

@@ -30,6 +30,8 @@ pub(super) enum Subject {
     Loop(u64),
     Call { function: usize, address: usize },
     Slice { address: usize },
+    Join { address: usize },
+    Test { test: u8, address: usize },
 }
 
 /// The last arguments of a subject, and its value once they have come twice.
@@ -75,7 +77,7 @@ fn are_identical(left: &Value, right: &Value) -> bool {
 
 /// Whether the first or the last row has a large value.
 #[inline]
-fn is_large(column: &Vector, rows: usize) -> bool {
+pub(super) fn is_large(column: &Vector, rows: usize) -> bool {
     let is_large = |row| match &*column.value(row) {
         Value::List(items) => items.len() >= ITEMS_MIN,
         Value::Map(map) => map.len() >= ITEMS_MIN,
@@ -91,7 +93,7 @@ fn is_large(column: &Vector, rows: usize) -> bool {
         && (is_large(0) || is_large(rows - 1))
 }
 
-/// The values of a deterministic function or a slice, which `compute` gives for the arguments of so many rows.
+/// The values of a deterministic function or operator, which `compute` gives for the arguments of so many rows.
 #[inline]
 pub(super) fn of_call(
     subject: Subject,

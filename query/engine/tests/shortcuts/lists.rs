@@ -237,3 +237,18 @@ fn a_large_value_that_rows_share_is_not_charged_to_each() {
         }
     }
 }
+
+#[test]
+fn joined_lists_and_texts_take_the_memory_of_few_rows() {
+    for test in [
+        "i IN l + l",
+        "size(l + i) = 1201",
+        "t + t + t + t + t + t + t + t CONTAINS 'a'",
+    ] {
+        let text = format!("{LONG} UNWIND l AS i WITH * WHERE {test} RETURN count(*)");
+        assert_eq!(
+            in_little_memory(&text).expect(test),
+            in_little_memory("RETURN 1200").unwrap()
+        );
+    }
+}
