@@ -33,7 +33,7 @@ pub(super) fn call(
         .iter()
         .map(|argument| eval_part(argument, batch, context))
         .collect::<Result<SmallVec<[_; 4]>, _>>()?;
-    let compute = |arguments: &[Cow<'_, Vector>], rows, context: &Context<'_>| {
+    let compute = |arguments: &[Cow<'_, Vector>], rows, context: &mut Context<'_>| {
         apply(function, arguments, rows, context)
     };
     // These take less time than keeping their values.
@@ -110,7 +110,13 @@ pub(super) fn slice(
     let subject = Subject::Slice {
         address: address(of),
     };
-    of_call(subject, &arguments, batch.rows, context, sliced)
+    of_call(
+        subject,
+        &arguments,
+        batch.rows,
+        context,
+        |arguments, rows, context| sliced(arguments, rows, context),
+    )
 }
 
 fn sliced(

@@ -209,7 +209,14 @@ pub(super) fn eval_part<'b>(
             context,
             &mut |batch, context| {
                 let of = eval_part(list, batch, context)?;
-                match membership::quantified(*quantifier, *item, &of, predicate, batch, context)? {
+                match membership::quantified(
+                    (id, *quantifier),
+                    *item,
+                    &of,
+                    predicate,
+                    batch,
+                    context,
+                )? {
                     Some(found) => Ok(found),
                     None => lists::in_parts(&of, batch, context, &mut |of, part, context| {
                         lists::quantified(*quantifier, *item, of, predicate, part, context)

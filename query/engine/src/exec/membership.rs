@@ -1,5 +1,6 @@
 //! IN over a long list that many rows share: its items are hashed once, and not compared with each row.
 
+use std::borrow::Cow;
 use std::hash::{BuildHasher, Hasher};
 use std::sync::Arc;
 
@@ -10,12 +11,14 @@ use super::batch::Batch;
 use super::context::Context;
 use super::expression::{eval, map_pairs, used};
 use super::kernels;
+use super::lists::{comprehension, in_parts};
 use super::memo::address;
+use super::repeated::{Subject, is_large, of_call};
 use super::scan::known;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::functions::operators;
-use crate::plan::expression::{Comparison, Quantifier};
+use crate::plan::expression::{Comparison, LoopId, Quantifier};
 use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Slot};
 
@@ -66,30 +69,54 @@ pub(super) fn test(
     values
 }
 
-/// The values of `any(item IN list WHERE item = …)` or of `none(…)`, by IN. None for other predicates, and if a value cannot be computed.
+/// The values of `any(item IN list WHERE item.key = …)`, of `none(…)` or of `all(… <> …)`, by IN. None for other predicates, and if a
+/// value cannot be computed.
 pub(super) fn quantified(
-    quantifier: Quantifier,
+    (id, quantifier): (&LoopId, Quantifier),
     item: Slot,
     list: &Vector,
     predicate: &Expression,
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Option<Vector>, QueryError> {
-    let (Quantifier::Any | Quantifier::None, Expression::Compare(Comparison::Equal, left, right)) =
+    let ((Quantifier::Any | Quantifier::None, Expression::Compare(Comparison::Equal, left, right))
+    | (Quantifier::All, Expression::Compare(Comparison::NotEqual, left, right))) =
         (quantifier, predicate)
     else {
         return Ok(None);
     };
+    let is_item = |key: &Expression| matches!(key, Expression::Slot(slot) if *slot == item);
     let mut ways = [(&**left, right), (&**right, left)].into_iter();
-    let Some((_, sought)) = ways.find(|(own, other)| {
-        matches!(own, Expression::Slot(slot) if *slot == item)
-            && is_steady(other)
+    let Some((key, sought)) = ways.find(|(key, other)| {
+        (is_item(key) || is_large(list, batch.rows) && used(key) == [item])
+            && is_steady(predicate)
             && !used(other).contains(&item)
     }) else {
         return Ok(None);
     };
-    let found = eval(sought, batch, context)
-        .and_then(|sought| test(predicate, &sought, list, batch.rows, context));
+    let found = eval(sought, batch, context).and_then(|sought| {
+        if is_item(key) {
+            return test(predicate, &sought, list, batch.rows, context);
+        }
+        let (subject, lists) = (Subject::Keys(id.number()), [Cow::Borrowed(list)]);
+        let keys = of_call(
+            subject,
+            &lists,
+            batch.rows,
+            context,
+            |lists, rows, context| {
+                in_parts(
+                    &lists[0],
+                    &Batch::of_rows(rows),
+                    context,
+                    &mut |lists, part, context| {
+                        comprehension(item, lists, None, Some(key), part, context)
+                    },
+                )
+            },
+        )?;
+        test(predicate, &sought, &keys, batch.rows, context)
+    });
     known(match quantifier {
         Quantifier::Any => found,
         _ => found.and_then(|found| kernels::not(&found, batch.rows)),

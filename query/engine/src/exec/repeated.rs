@@ -28,10 +28,22 @@ const ITEMS_MIN: usize = 32;
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Subject {
     Loop(u64),
-    Call { function: usize, address: usize },
-    Slice { address: usize },
-    Join { address: usize },
-    Test { test: u8, address: usize },
+    /// What a loop compares of each item.
+    Keys(u64),
+    Call {
+        function: usize,
+        address: usize,
+    },
+    Slice {
+        address: usize,
+    },
+    Join {
+        address: usize,
+    },
+    Test {
+        test: u8,
+        address: usize,
+    },
 }
 
 /// The last arguments of a subject, and its value once they have come twice.
@@ -100,7 +112,7 @@ pub(super) fn of_call(
     arguments: &[Cow<'_, Vector>],
     rows: usize,
     context: &mut Context<'_>,
-    compute: impl Fn(&[Cow<'_, Vector>], usize, &Context<'_>) -> Result<Vector, QueryError>,
+    compute: impl Fn(&[Cow<'_, Vector>], usize, &mut Context<'_>) -> Result<Vector, QueryError>,
 ) -> Result<Vector, QueryError> {
     if !arguments.iter().any(|column| is_large(column, rows)) {
         return compute(arguments, rows, context);

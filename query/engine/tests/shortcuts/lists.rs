@@ -252,3 +252,30 @@ fn joined_lists_and_texts_take_the_memory_of_few_rows() {
         );
     }
 }
+
+#[test]
+fn keys_that_are_hashed_answer_as_those_that_are_compared() {
+    let runner = Runner::new(&[]);
+    for last in ["[]", "[null]", "{k: 0.0 / 0}", "{k: [1, null]}", "'no map'"] {
+        for test in [
+            "any(x IN l WHERE x.k = v",
+            "none(x IN l WHERE v = x.k",
+            "all(x IN l WHERE x.k <> v",
+            "all(x IN l WHERE x <> {k: v}",
+        ] {
+            for others in ["[]", "[500, null, 1.0, 0.0 / 0, [1, 2]]"] {
+                let text = |more| {
+                    format!(
+                        "UNWIND [[i IN range(1, 200) | {{k: i}}] + {last}, [], null] AS l UNWIND range(1, 99) + {others} AS v RETURN {test}{more})"
+                    )
+                };
+                assert_eq!(
+                    outcome(&runner, &text("")),
+                    outcome(&runner, &text(" AND rand() < 2")),
+                    "{}",
+                    text("")
+                );
+            }
+        }
+    }
+}
