@@ -205,10 +205,12 @@ fn characters(name: &str, what: &str, argument: &Value) -> Result<usize, QueryEr
 
 /// The byte offset of the character at this place, or of the end.
 fn offset_of(value: &str, place: usize) -> usize {
-    value
-        .char_indices()
-        .nth(place)
-        .map_or(value.len(), |(offset, _)| offset)
+    // Characters are skipped many at a time, which their indices are not.
+    let mut rest = value.chars();
+    if let Some(before) = place.checked_sub(1) {
+        rest.nth(before);
+    }
+    value.len() - rest.as_str().len()
 }
 
 fn left(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
