@@ -150,6 +150,11 @@ peers-snb: bench-programs ## The queries of LDBC SNB Interactive beside Neo4j, w
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py \
 		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
 
+.PHONY: peers-documents
+peers-documents: bench-programs ## Texts, embeddings and long lists beside Neo4j, which it installs (takes a JDK and Maven)
+	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/documents.py \
+		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
+
 .PHONY: peers-jobs
 peers-jobs: bench-programs ## Imports, exports, builds of indexes and the check of a store beside DuckDB, which it installs
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/jobs.py \

@@ -15,12 +15,21 @@ from typing import Any
 
 import snb_data
 import snb_ldbc
+from bolt_servers import neo4j, retrograph
 from past import figure
 from present import quantile, row
 from present_asking import client
 from snb_asking import Found, Plan, ask
+from snb_files import arguments
 from snb_parameters import Parameters
-from snb_servers import neo4j, retrograph
+
+# What queries begin with.
+UNIQUE = ("Person", "Message", "Forum", "Tag", "Place", "Organisation")
+NAMED = (("Person", "firstName"), ("Country", "name"), ("Tag", "name"), ("TagClass", "name"))
+SCHEMA = [
+    *(f"CREATE CONSTRAINT FOR (n:{label}) REQUIRE n.id IS UNIQUE" for label in UNIQUE),
+    *(f"CREATE INDEX FOR (n:{label}) ON (n.{key})" for label, key in NAMED),
+]
 
 Results = dict[str, dict[str, Found]]
 
@@ -112,7 +121,7 @@ def main() -> None:
         plan = Plan(reads, inserts, options.compared, options.seconds)
         for database, server in servers.items():
             print(f"{database} …", file=sys.stderr, flush=True)
-            with server(files, Path(name) / database) as asked:
+            with server(arguments(files), SCHEMA, Path(name) / database) as asked:
                 results[database] = ask(asked, plan, database == "Retrograph")
     report(results, float(subprocess.check_output([client(options.binary), ".", "memory"])))
 

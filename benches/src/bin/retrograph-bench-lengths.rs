@@ -25,7 +25,7 @@ const GRAPH: [&str; 3] = [
 ];
 
 /// Names and texts. `§` is the length, and the answer. What stands between two `~` comes so often, with its number as `#` and the next as `@`.
-const STATEMENTS: [(&str, &str); 11] = [
+const STATEMENTS: [(&str, &str); 15] = [
     (
         "MATCH and CREATE, again and again",
         "~MATCH (a:P {id: #}), (b:P {id: @}) CREATE (a)-[:T]->(b) WITH b.id AS n ~RETURN n",
@@ -53,6 +53,22 @@ const STATEMENTS: [(&str, &str); 11] = [
     (
         "FOREACH over a collected list",
         "MATCH (a:P) WITH collect(a) AS all FOREACH (i IN range(1, §) | CREATE (b:B) SET b.id = all[i].id) WITH 1 AS one MATCH (b:B) RETURN count(b.id)",
+    ),
+    (
+        "shares of a total",
+        "WITH range(1, §) AS all RETURN size([x IN all | x / reduce(sum = 0.0, y IN all | sum + y)])",
+    ),
+    (
+        "any() over a collected list",
+        "MATCH (a:P) WITH collect(a) AS all MATCH (b:P) WHERE any(a IN all WHERE a.id = b.id + 1) RETURN count(*)",
+    ),
+    (
+        "groups by a list",
+        "WITH range(1, §) AS all UNWIND all AS x WITH all, count(*) AS count RETURN count",
+    ),
+    (
+        "keys of a map, one by one",
+        "WITH {~k#: 1, ~k: 0} AS map UNWIND keys(map) AS key RETURN sum(apoc.map.get(map, key))",
     ),
     (
         "a subquery from a hub",
