@@ -141,6 +141,9 @@ pub(super) fn eval_part<'b>(
             let of = eval_part(of, batch, context)?;
             let index = eval_part(index, batch, context)?;
             elements::check_vector(&of, batch.rows, context)?;
+            if let Some(floats) = lists::floats_at(&of, &index) {
+                return Ok(Cow::Owned(floats));
+            }
             Cow::Owned(context.call(|call| {
                 map_pairs(&of, &index, batch.rows, |of, index| {
                     property::index(call, of, index)

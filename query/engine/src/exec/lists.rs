@@ -118,6 +118,31 @@ pub(super) fn unfold(
     })
 }
 
+/// `list[place]` for one list and many places, if each is counted from the start and has a float.
+pub(super) fn floats_at(list: &Vector, places: &Vector) -> Option<Vector> {
+    let (
+        Vector::Constant(Value::List(items)),
+        Vector::Int {
+            values: places,
+            nulls: None,
+        },
+    ) = (list, places)
+    else {
+        return None;
+    };
+    let mut values = Vec::with_capacity(places.len());
+    for place in places {
+        match items.get(usize::try_from(*place).ok()?)? {
+            Value::Float(float) => values.push(*float),
+            _ => return None,
+        }
+    }
+    Some(Vector::Float {
+        values,
+        nulls: None,
+    })
+}
+
 /// `[item IN list WHERE filter | map]`.
 pub(crate) fn comprehension(
     item: Slot,
@@ -154,7 +179,17 @@ pub(crate) fn comprehension(
         let Some(count) = items.counts[row] else {
             return Ok(Value::Null);
         };
-        let list: Arc<[Value]> = (at..at + count).map(|at| values.get(at)).collect();
+        let list: Arc<[Value]> = match &values {
+            Vector::Float {
+                values,
+                nulls: None,
+            } => values[at..at + count]
+                .iter()
+                .copied()
+                .map(Value::Float)
+                .collect(),
+            values => (at..at + count).map(|at| values.get(at)).collect(),
+        };
         at += count;
         Ok(Value::List(list))
     })
