@@ -225,13 +225,31 @@ impl Last {
         context.resize_memo(&mut self.charged, 0);
         *self = Self::default();
         let value = compute(&[0], context)?.get(0);
-        let kept = (is_same || rows > 1).then(|| value.clone());
+        let room = context.memo_room();
+        let left = (is_same || rows > 1)
+            .then(|| room_behind(room, &value))
+            .flatten();
+        let kept = left.map(|_| value.clone());
         let (arguments, bytes): (Vec<_>, SmallVec<[usize; 4]>) =
             given.map(|given| Argument::of(&given)).unzip();
-        let bytes = bytes.iter().sum::<usize>() + kept.as_ref().map_or(0, Value::heap_bytes);
+        let bytes = bytes.iter().sum::<usize>() + room - left.unwrap_or(room);
         if context.resize_memo(&mut self.charged, bytes) {
             (self.views, self.arguments, self.value) = (views, arguments, kept);
         }
         Ok(value)
+    }
+}
+
+/// The bytes that a value leaves of so many; none if it does not fit. It may have one long list in many places, so the count ends there.
+fn room_behind(room: usize, value: &Value) -> Option<usize> {
+    match value {
+        Value::List(items) => items
+            .iter()
+            .try_fold(room.checked_sub(size_of_val(&items[..]))?, room_behind),
+        Value::Map(map) => map.values().try_fold(
+            room.checked_sub(3 * size_of::<Value>() * map.len())?,
+            room_behind,
+        ),
+        other => room.checked_sub(other.heap_bytes()),
     }
 }

@@ -280,3 +280,12 @@ fn keys_that_are_hashed_answer_as_those_that_are_compared() {
         }
     }
 }
+
+#[test]
+fn a_value_for_which_there_is_no_room_is_computed_again() {
+    let text = "WITH range(1, 50000) AS l UNWIND range(1, 100) AS i RETURN sum(size([x IN l | l]))";
+    assert_eq!(
+        in_little_memory(text).unwrap(),
+        in_little_memory("RETURN 5000000").unwrap()
+    );
+}
