@@ -126,9 +126,12 @@ fn sliced(
 ) -> Result<Vector, QueryError> {
     let mut made = Made::of(rows);
     per_row(rows, |row| {
-        let [of, from, to] = [0, 1, 2].map(|place| arguments[place].value(row));
-        let slice = operators::slice(&of, Some(&from), Some(&to))?;
-        made.add(&slice, context).map(|()| slice)
+        let (from, to) = (arguments[1].value(row), arguments[2].value(row));
+        let slice = operators::slice(&arguments[0].value(row), Some(&from), Some(&to));
+        if let Ok(slice) = &slice {
+            made.add(slice, context)?;
+        }
+        slice
     })
 }
 

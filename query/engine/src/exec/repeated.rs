@@ -179,6 +179,11 @@ fn by_runs(
         columns.iter().any(|column| match column {
             Vector::Absent | Vector::Constant(_) => false,
             Vector::Trails { .. } | Vector::NodeRange { .. } => true,
+            Vector::Nodes { ids, .. } => ids[row - 1] != ids[row],
+            Vector::Int {
+                values,
+                nulls: None,
+            } => values[row - 1] != values[row],
             _ => !are_identical(&column.value(row - 1), &column.value(row)),
         })
     };
