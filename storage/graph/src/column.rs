@@ -242,6 +242,31 @@ impl Column {
         }
     }
 
+    /// The same for some rows, one after the other. A dictionary stays one, with more values if need be.
+    pub(crate) fn set_all(&mut self, changes: impl Iterator<Item = (usize, Value)>) {
+        let Self::Dictionary { codes, values } = self else {
+            return changes.for_each(|(row, value)| self.set(row, value));
+        };
+        // Readers know the values of a dictionary that stays the same, which is worth a comparison for each row.
+        let (mut searches, mut added) = (0..codes.len() / values.len().max(1), Vec::new());
+        for (row, value) in changes {
+            let known = match &value {
+                Value::Null => Some(NULL_CODE as usize),
+                Value::String(text) if searches.next().is_some() => values
+                    .iter()
+                    .position(|known| matches!(known, Value::String(known) if known == text)),
+                _ => None,
+            };
+            codes[row] = known.unwrap_or_else(|| {
+                added.push(value);
+                values.len() + added.len() - 1
+            }) as u32;
+        }
+        if !added.is_empty() {
+            *values = values.iter().cloned().chain(added).collect();
+        }
+    }
+
     /// The values of a column that holds any, which it becomes if it is not one yet.
     pub(crate) fn any(&mut self) -> &mut Vec<Value> {
         if !matches!(self, Self::Any(_)) {

@@ -286,13 +286,27 @@ impl ColumnPage {
         if self.delta.is_empty() {
             return;
         }
-        let mut row = first;
-        locals.for_each(|local| {
-            if let Some(value) = self.changed(local, version) {
-                out.set(row, value.clone());
+        let mut changes = Vec::new();
+        match locals.range() {
+            Some(range) if range.len() > 4 * self.delta.len() as usize => {
+                let all = self
+                    .delta
+                    .all(version)
+                    .map(|(local, value)| (local as usize, value));
+                let within = all.filter(|(local, _)| range.contains(local));
+                changes.extend(within.map(|(local, value)| (first + local - range.start, value)));
             }
-            row += 1;
-        });
+            _ => {
+                let mut row = first;
+                locals.for_each(|local| {
+                    if let Some(value) = self.changed(local, version) {
+                        changes.push((row, value));
+                    }
+                    row += 1;
+                });
+            }
+        }
+        out.set_all(changes.into_iter().map(|(row, value)| (row, value.clone())));
     }
 
     /// The array that has most values at a version; none if no element has anything yet.

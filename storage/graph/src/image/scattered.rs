@@ -27,7 +27,7 @@ pub(crate) fn gather(
         (0..rows).for_each(|row| column.push(value(row)));
         return column;
     };
-    open.into_iter().for_each(|row| column.set(row, value(row)));
+    column.set_all(open.into_iter().map(|row| (row, value(row))));
     column
 }
 

@@ -136,9 +136,10 @@ impl GraphRead {
             stored[at] = stored[at.saturating_sub(1).max(usual)];
         }
         self.stored_properties(space, &stored, key, out)?;
-        for at in others {
-            out.set(at, self.property(ids[at].into(), key)?);
-        }
+        let seen = others
+            .into_iter()
+            .map(|at| Ok((at, self.property(ids[at].into(), key)?)));
+        out.set_all(seen.collect::<Result<Vec<_>>>()?.into_iter());
         Ok(())
     }
 
