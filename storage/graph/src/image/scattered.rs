@@ -65,6 +65,13 @@ fn of_arrays(
             });
             Column::Float { values, nulls }
         }
+        Values::Bool(_) => {
+            let values = read(&bases, places, &mut open, |values, at| match values {
+                Values::Bool(values) => Some(values[at]),
+                _ => None,
+            });
+            Column::Bool { values, nulls }
+        }
         Values::Temporal(_, scale) => Column::Temporal {
             values: read(&bases, places, &mut open, |values, at| match values {
                 Values::Temporal(values, own) if own == scale => Some(values[at]),
@@ -87,7 +94,7 @@ fn of_arrays(
                 _ => None,
             }),
         },
-        Values::None | Values::Bool(_) | Values::Dictionary { .. } => return None,
+        Values::None | Values::Dictionary { .. } => return None,
     };
     Some((column, open))
 }
