@@ -82,6 +82,24 @@ fn pick<T: Copy>(values: &[T], rows: &[u32]) -> Vec<T> {
     rows.iter().map(|&row| values[row as usize]).collect()
 }
 
+/// What `plain` makes of some values, if it takes all that are not null.
+fn flat<T: Default>(
+    values: &[Value],
+    plain: impl Fn(&Value) -> Option<T>,
+) -> Option<(Vec<T>, Nulls)> {
+    let (mut all, mut nulls) = (Vec::with_capacity(values.len()), None);
+    for (row, value) in values.iter().enumerate() {
+        all.push(match value {
+            Value::Null => {
+                nulls.get_or_insert_with(|| vec![false; values.len()])[row] = true;
+                T::default()
+            }
+            value => plain(value)?,
+        });
+    }
+    Some((all, nulls))
+}
+
 /// Appends the null mask of `other` (with `added` rows) to that of a vector of `own` rows.
 fn append_nulls(nulls: &mut Nulls, own: usize, other: &Nulls, added: usize) {
     if nulls.is_none() && other.is_none() {
@@ -130,51 +148,31 @@ impl Vector {
 
     /// The vector of these values, flat if they allow it.
     pub(crate) fn from_values(values: Vec<Value>) -> Self {
-        let mut kinds = [false; 4];
-        for value in &values {
-            match value {
-                Value::Int(_) => kinds[0] = true,
-                Value::Float(_) => kinds[1] = true,
-                Value::Bool(_) => kinds[2] = true,
-                Value::Null => {}
-                _ => return Self::flatten_elements(values),
-            }
-            if kinds.iter().filter(|seen| **seen).count() > 1 {
-                return Self::Any(values);
-            }
-        }
-        let nulls: Nulls = values
-            .iter()
-            .any(Value::is_null)
-            .then(|| values.iter().map(Value::is_null).collect());
-        match kinds {
-            [true, ..] => Self::Int {
-                values: values
-                    .iter()
-                    .map(|v| if let Value::Int(i) = v { *i } else { 0 })
-                    .collect(),
-                nulls,
-            },
-            [_, true, ..] => Self::Float {
-                values: values
-                    .iter()
-                    .map(|v| if let Value::Float(f) = v { *f } else { 0.0 })
-                    .collect(),
-                nulls,
-            },
-            [_, _, true, _] => Self::Bool {
-                values: values
-                    .iter()
-                    .map(|v| matches!(v, Value::Bool(true)))
-                    .collect(),
-                nulls,
-            },
-            _ => Self::Any(values),
-        }
-    }
-
-    fn flatten_elements(values: Vec<Value>) -> Self {
         match values.iter().find(|value| !value.is_null()) {
+            Some(Value::Int(_)) => flat(&values, |value| match value {
+                Value::Int(number) => Some(*number),
+                _ => None,
+            })
+            .map_or(Self::Any(values), |(values, nulls)| Self::Int {
+                values,
+                nulls,
+            }),
+            Some(Value::Float(_)) => flat(&values, |value| match value {
+                Value::Float(number) => Some(*number),
+                _ => None,
+            })
+            .map_or(Self::Any(values), |(values, nulls)| Self::Float {
+                values,
+                nulls,
+            }),
+            Some(Value::Bool(_)) => flat(&values, |value| match value {
+                Value::Bool(truth) => Some(*truth),
+                _ => None,
+            })
+            .map_or(Self::Any(values), |(values, nulls)| Self::Bool {
+                values,
+                nulls,
+            }),
             Some(&Value::Node(NodeRef { view, .. })) => {
                 let ids: Option<Vec<NodeId>> = values
                     .iter()
@@ -286,6 +284,7 @@ impl Vector {
     }
 
     /// Whether the value of a row is null.
+    #[inline]
     pub(crate) fn is_null(&self, row: usize) -> bool {
         match self {
             Self::Absent => true,
