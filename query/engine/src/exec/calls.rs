@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
-use super::expression::{eval_part, map_pairs, map_rows, per_row};
+use super::expression::{eval_part, map_pairs, map_rows, per_row, per_unlike_row};
 use super::made::{self, Made};
 use super::memo::address;
 use super::repeated::{Subject, of_call};
@@ -83,14 +83,18 @@ fn apply(
             };
         }
         let mut values = SmallVec::<[Value; 4]>::from_elem(Value::Null, arguments.len());
-        per_row(rows, |row| {
+        let of_row = |row| {
             for (value, argument) in values.iter_mut().zip(arguments) {
                 if row == 0 || !matches!(**argument, Vector::Constant(_)) {
                     *value = argument.get(row);
                 }
             }
             value(&values)
-        })
+        };
+        match function.is_deterministic {
+            true => per_unlike_row(arguments.iter().map(|column| &**column), rows, of_row),
+            false => per_row(rows, of_row),
+        }
     })
 }
 

@@ -96,15 +96,8 @@ fn merged(mut parts: Vec<Part>, rows: usize) -> Vector {
         None => {}
     }
     let all_are = |test: fn(&Vector) -> bool| parts.iter().all(|(_, values)| test(values));
-    if all_are(|values| matches!(values, Vector::Constant(Value::String(_)))) {
-        let mut codes = vec![NULL_CODE; rows];
-        for (code, (taken, _)) in (0..).zip(&parts) {
-            taken.iter().for_each(|row| codes[*row as usize] = code);
-        }
-        return Vector::Dictionary {
-            codes,
-            values: parts.iter().map(|(_, values)| values.get(0)).collect(),
-        };
+    if let Some(dictionary) = coded(&parts, rows) {
+        return dictionary;
     }
     if all_are(|values| {
         matches!(
@@ -125,6 +118,32 @@ fn merged(mut parts: Vec<Part>, rows: usize) -> Vector {
         }
     }
     Vector::from_values(all)
+}
+
+/// The same if each part is a string, or a dictionary with fewer values than there are rows.
+fn coded(parts: &[Part], rows: usize) -> Option<Vector> {
+    let (mut all, mut distinct) = (vec![NULL_CODE; rows], Vec::new());
+    for (taken, values) in parts {
+        let first = distinct.len() as u32;
+        match values {
+            Vector::Constant(text @ Value::String(_)) => {
+                taken.iter().for_each(|row| all[*row as usize] = first);
+                distinct.push(text.clone());
+            }
+            Vector::Dictionary { codes, values } if values.len() < rows => {
+                for (row, code) in taken.iter().zip(codes) {
+                    // That of null is the greatest.
+                    all[*row as usize] = code.saturating_add(first);
+                }
+                distinct.extend_from_slice(values);
+            }
+            _ => return None,
+        }
+    }
+    Some(Vector::Dictionary {
+        codes: all,
+        values: distinct.into(),
+    })
 }
 
 /// The same if `numbers` has those of each part.

@@ -10,10 +10,10 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use retrograph_graph::NULL_CODE;
 use retrograph_graph::value::{Map, Value};
 use smallvec::SmallVec;
 
+use super::alike::Alike;
 use super::batch::{Batch, all_rows};
 use super::conditional::{case, coalesce};
 use super::context::Context;
@@ -281,25 +281,17 @@ pub(crate) fn per_row(
     Ok(Vector::from_values(values))
 }
 
-/// A vector from a function of the values of a dictionary, which is asked once for each value that
-/// some row has.
-fn map_codes(
-    codes: &[u32],
-    values: &[Value],
-    mut value: impl FnMut(&Value) -> Result<Value, QueryError>,
+/// The same for a function of some columns, which is not asked again for rows that are [alike](super::alike).
+pub(super) fn per_unlike_row<'v>(
+    columns: impl IntoIterator<Item = &'v Vector>,
+    rows: usize,
+    mut value: impl FnMut(usize) -> Result<Value, QueryError>,
 ) -> Result<Vector, QueryError> {
-    let mut known: Vec<Option<Value>> = vec![None; values.len()];
-    let mut of_null = None;
-    per_row(codes.len(), |row| {
-        let (of, known) = match codes[row] {
-            NULL_CODE => (&Value::Null, &mut of_null),
-            code => (&values[code as usize], &mut known[code as usize]),
-        };
-        match known {
-            Some(known) => Ok(known.clone()),
-            None => Ok(known.insert(value(of)?).clone()),
-        }
-    })
+    let Some(alike) = Alike::of(columns, rows, 1) else {
+        return per_row(rows, value);
+    };
+    let values = per_row(alike.firsts.len(), |at| value(alike.firsts[at] as usize))?;
+    Ok(alike.values(values))
 }
 
 /// A vector from a function of one value.
@@ -311,8 +303,7 @@ pub(crate) fn map_rows(
     match of {
         Vector::Constant(of) => Ok(Vector::Constant(value(of)?)),
         Vector::Any(values) => per_row(rows, |row| value(&values[row])),
-        Vector::Dictionary { codes, values } => map_codes(codes, values, value),
-        of => per_row(rows, |row| value(&of.get(row))),
+        of => per_unlike_row([of], rows, |row| value(&of.value(row))),
     }
 }
 
@@ -330,12 +321,9 @@ pub(crate) fn map_pairs(
         (Vector::Any(left), Vector::Constant(right)) => {
             per_row(rows, |row| value(&left[row], right))
         }
-        (Vector::Dictionary { codes, values }, Vector::Constant(right)) => {
-            map_codes(codes, values, |left| value(left, right))
-        }
-        (left, Vector::Constant(right)) => per_row(rows, |row| value(&left.get(row), right)),
-        (Vector::Constant(left), right) => per_row(rows, |row| value(left, &right.value(row))),
-        (left, right) => per_row(rows, |row| value(&left.value(row), &right.value(row))),
+        _ => per_unlike_row([left, right], rows, |row| {
+            value(&left.value(row), &right.value(row))
+        }),
     }
 }
 

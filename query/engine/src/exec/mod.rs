@@ -23,6 +23,7 @@
 
 pub(crate) mod account;
 mod aggregate;
+mod alike;
 pub(crate) mod batch;
 mod bidirectional;
 mod bound;
