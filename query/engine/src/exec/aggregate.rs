@@ -45,7 +45,7 @@ enum Aggregate {
         aggregator: Aggregator,
         groups: Vec<Accumulator>,
     },
-    /// With DISTINCT: the pairs of group and arguments seen so far.
+    /// With DISTINCT: the arguments seen so far, followed by their group if there are keys.
     Distinct {
         aggregator: Aggregator,
         groups: Vec<Accumulator>,
@@ -59,19 +59,15 @@ impl Aggregate {
         match aggregator {
             Aggregator::CountRows => Self::Rows(Vec::new()),
             Aggregator::Count if call.distinct && !has_keys => Self::Nodes(IdSet::default()),
-            _ if call.distinct => Self::distinct(aggregator, call.arguments.len()),
+            _ if call.distinct => Self::Distinct {
+                aggregator,
+                groups: Vec::new(),
+                seen: KeyTable::new(call.arguments.len() + usize::from(has_keys)),
+            },
             _ => Self::Plain {
                 aggregator,
                 groups: Vec::new(),
             },
-        }
-    }
-
-    fn distinct(aggregator: Aggregator, arguments: usize) -> Self {
-        Self::Distinct {
-            aggregator,
-            groups: Vec::new(),
-            seen: KeyTable::new(1 + arguments),
         }
     }
 
@@ -116,14 +112,14 @@ impl Aggregate {
         let Self::Nodes(nodes) = self else {
             return Ok(());
         };
-        let (mut count, mut seen) = (Accumulator::new(Aggregator::Count), KeyTable::new(2));
+        let (mut count, mut seen) = (Accumulator::new(Aggregator::Count), KeyTable::new(1));
         for id in nodes.ids() {
             let node = Value::Node(NodeRef {
                 id: NodeId(id),
                 view: 0,
             });
             count.push(&node, None)?;
-            seen.number(&[Value::Int(0), node]);
+            seen.number(&[node]);
         }
         *self = Self::Distinct {
             aggregator: Aggregator::Count,
@@ -134,30 +130,50 @@ impl Aggregate {
     }
 
     /// Takes what another has seen, whose groups have these numbers here.
-    fn merge(&mut self, mut other: Self, numbers: &[u32]) -> Result<(), QueryError> {
+    fn merge(
+        &mut self,
+        mut other: Self,
+        numbers: &[u32],
+        has_keys: bool,
+    ) -> Result<(), QueryError> {
         if let (Self::Nodes(nodes), Self::Nodes(more)) = (&mut *self, &other) {
             more.ids().for_each(|id| _ = nodes.insert(id));
             return Ok(());
         }
         self.make_keys()?;
         other.make_keys()?;
+        // A count knows no order, so the fewer values are looked up among the others.
+        if let (
+            Self::Distinct {
+                aggregator: Aggregator::Count,
+                seen,
+                ..
+            },
+            Self::Distinct { seen: more, .. },
+        ) = (&*self, &other)
+            && !has_keys
+            && seen.len() < more.len()
+        {
+            std::mem::swap(self, &mut other);
+        }
         match (self, other) {
             (Self::Plain { groups, .. }, Self::Plain { groups: more, .. }) => {
                 for (group, more) in numbers.iter().zip(more) {
                     groups[*group as usize].merge(more);
                 }
             }
-            (Self::Distinct { groups, seen, .. }, Self::Distinct { seen: more, .. }) => {
-                for key in more.keys() {
-                    let mut key: SmallVec<[Value; 3]> = key.into();
-                    let Value::Int(group) = &mut key[0] else {
-                        continue;
+            (own, Self::Distinct { seen, .. }) => {
+                for (mut columns, rows) in seen.batches() {
+                    let groups = match columns.pop_if(|_| has_keys) {
+                        Some(Vector::Int { values, .. }) => Some(
+                            values
+                                .iter()
+                                .map(|group| numbers[*group as usize])
+                                .collect(),
+                        ),
+                        _ => None,
                     };
-                    *group = numbers[*group as usize].into();
-                    let group = *group as usize;
-                    if seen.number(&key).1 {
-                        groups[group].push(&key[1], key.get(2))?;
-                    }
+                    take(own, &columns[0], columns.get(1), &groups, rows)?;
                 }
             }
             (own, Self::Rows(more)) => own.count(numbers.iter().copied().zip(more)),
@@ -296,7 +312,7 @@ impl AggregateState {
         let numbers = self.groups.of_groups(&other.groups);
         for (aggregate, other) in self.aggregates.iter_mut().zip(other.aggregates) {
             aggregate.grow(self.groups.count());
-            aggregate.merge(other, &numbers)?;
+            aggregate.merge(other, &numbers, self.groups.has_keys())?;
         }
         context.charge_at_least("Aggregate", self.bytes())
     }
@@ -452,12 +468,16 @@ fn take(
             seen,
         } => {
             let mut bytes = 0;
-            let of_rows =
-                Vector::ints((0..rows).map(|row| group_of(numbers, row) as i64).collect());
-            let columns: SmallVec<[&Vector; 3]> =
-                [&of_rows, argument].into_iter().chain(second).collect();
-            let found = seen.numbers(&columns, rows).enumerate();
-            for (row, _) in found.filter(|(_, (_, is_new))| *is_new) {
+            let of_rows = numbers
+                .as_ref()
+                .map(|groups| Vector::ints(groups.iter().map(|group| (*group).into()).collect()));
+            let columns: SmallVec<[&Vector; 3]> = [argument]
+                .into_iter()
+                .chain(second)
+                .chain(&of_rows)
+                .collect();
+            for row in seen.numbers(&columns, rows).new {
+                let row = row as usize;
                 let value = argument.value(row);
                 if keeps_values(*aggregator) {
                     bytes += value_bytes(&value);

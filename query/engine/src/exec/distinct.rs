@@ -37,53 +37,24 @@ impl DistinctState {
         if self.keys.len() == 0 {
             self.keys = KeyTable::new(slots.len());
         }
+        let columns: SmallVec<[&Vector; 8]> =
+            slots.iter().map(|slot| batch.column(*slot)).collect();
+        let rows = 0..batch.rows as u32;
         let mut kept = Vec::with_capacity(batch.rows);
-        let rows = (0..batch.rows).zip(0u32..);
-        match slots {
-            [slot] => match batch.column(*slot) {
-                Vector::Nodes { ids, .. } => {
-                    for (row, number) in rows {
-                        let id = ids[row].0;
-                        let is_new = if id == NULL_ID {
-                            self.keys.number(&[Value::Null]).1
-                        } else {
-                            self.nodes.insert(id)
-                        };
-                        if is_new {
-                            kept.push(number);
-                        }
-                    }
-                }
-                Vector::Dictionary { codes, values } => {
-                    // Null has the last place.
-                    let mut is_first = vec![true; values.len() + 1];
-                    for (row, number) in rows {
-                        let code = values.len().min(codes[row] as usize);
-                        if std::mem::take(&mut is_first[code])
-                            && self.keys.number(&[batch.get(*slot, row)]).1
-                        {
-                            kept.push(number);
-                        }
-                    }
-                }
-                column => {
-                    for (row, number) in rows {
-                        let is_new = match column.get(row) {
-                            Value::Node(node) => self.nodes.insert(node.id.0),
-                            value => self.keys.number(&[value]).1,
-                        };
-                        if is_new {
-                            kept.push(number);
-                        }
-                    }
-                }
-            },
-            slots => {
-                let columns: SmallVec<[&Vector; 8]> =
-                    slots.iter().map(|slot| batch.column(*slot)).collect();
-                let numbers = (0..).zip(self.keys.numbers(&columns, batch.rows));
-                kept.extend(numbers.filter_map(|(row, (_, is_new))| is_new.then_some(row)));
+        match columns[..] {
+            [Vector::Nodes { ids, .. }] => {
+                kept.extend(rows.filter(|row| match ids[*row as usize].0 {
+                    NULL_ID => self.keys.number(&[Value::Null]).1,
+                    id => self.nodes.insert(id),
+                }))
             }
+            [column] if !is_plain(column) => {
+                kept.extend(rows.filter(|row| match column.get(*row as usize) {
+                    Value::Node(node) => self.nodes.insert(node.id.0),
+                    value => self.keys.number(&[value]).1,
+                }))
+            }
+            _ => kept = self.keys.numbers(&columns, batch.rows).new,
         }
         let bytes = self.nodes.bytes() + self.keys.bytes();
         if bytes > self.charged {
@@ -97,5 +68,16 @@ impl DistinctState {
     pub(crate) fn finish(&mut self, context: &mut Context<'_>) {
         context.release(self.charged);
         self.begin();
+    }
+}
+
+/// Whether a column surely has no nodes, nor lists that its rows share from batch to batch.
+fn is_plain(column: &Vector) -> bool {
+    match column {
+        Vector::Any(values) => values
+            .iter()
+            .all(|value| matches!(value, Value::String(_) | Value::Null)),
+        Vector::Constant(_) | Vector::Nodes { .. } | Vector::NodeRange { .. } => false,
+        _ => true,
     }
 }

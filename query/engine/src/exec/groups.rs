@@ -5,13 +5,13 @@ use std::slice;
 use std::sync::Arc;
 
 use hashbrown::HashMap;
-use retrograph_graph::NULL_CODE;
 use retrograph_graph::ids::NodeId;
 use retrograph_graph::value::order::exact_int;
 use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
 
-use super::key_table::KeyTable;
+use super::alike::Alike;
+use super::key_table::{KeyTable, ROWS_PER_KEY_MIN};
 use super::vector::{NULL_ID, Vector};
 
 /// How many strings of a batch are found by address; more than these are hardly shared.
@@ -36,7 +36,7 @@ pub(super) struct Groups {
     string_bytes: usize,
     /// The groups of the strings of the batch at hand by address and length.
     by_text: HashMap<(usize, usize), u32, foldhash::fast::RandomState>,
-    /// The groups of the values of the dictionary seen last, [`NO_GROUP`] where not known yet.
+    /// The groups of the values of the dictionary seen last and then of null, [`NO_GROUP`] where not known yet.
     by_code: Vec<u32>,
     /// That dictionary.
     dictionary: Arc<[Value]>,
@@ -77,6 +77,11 @@ impl Groups {
         }
     }
 
+    /// Whether there can be several.
+    pub(super) const fn has_keys(&self) -> bool {
+        self.width > 0
+    }
+
     /// The bytes that they occupy.
     pub(super) fn bytes(&self) -> usize {
         self.keys.bytes() + self.string_bytes + self.by_id.len() * 4 + self.order.len() * 48
@@ -84,7 +89,7 @@ impl Groups {
 
     /// Forgets them.
     pub(super) fn clear(&mut self) {
-        if self.width > 0 {
+        if self.has_keys() {
             *self = Self::new(self.width);
         }
     }
@@ -99,41 +104,60 @@ impl Groups {
 
     /// The group of each row, by the values of its key.
     pub(super) fn of_rows(&mut self, vectors: &[Cow<'_, Vector>], rows: usize) -> Vec<u32> {
-        let rows = 0..rows;
-        match vectors {
-            [vector] => match &**vector {
-                Vector::Nodes { ids, view } => rows
-                    .map(|row| match ids[row].0 {
-                        NULL_ID => self.of_other(&Value::Null),
-                        _ => self.of_node(NodeRef {
-                            id: ids[row],
-                            view: *view,
-                        }),
+        let columns: SmallVec<[&Vector; 4]> = vectors.iter().map(|vector| &**vector).collect();
+        match columns[..] {
+            [column] => self.of_column(column, rows),
+            _ => self.keys.numbers(&columns, rows).numbers,
+        }
+    }
+
+    /// The same for a single key.
+    fn of_column(&mut self, column: &Vector, rows: usize) -> Vec<u32> {
+        if let Vector::Dictionary { codes, values } = column {
+            return self.of_codes(codes, values);
+        }
+        if let Some(alike) = Alike::of([column], rows, ROWS_PER_KEY_MIN) {
+            let firsts = alike
+                .firsts
+                .iter()
+                .map(|row| self.of_single(&column.value(*row as usize)));
+            let groups = Vec::from_iter(firsts);
+            return alike.numbers(&groups);
+        }
+        match column {
+            Vector::Nodes { ids, view } => ids
+                .iter()
+                .map(|&id| match id.0 {
+                    NULL_ID => self.of_other(&Value::Null),
+                    _ => self.of_node(NodeRef { id, view: *view }),
+                })
+                .collect(),
+            Vector::NodeRange { first, view } => (first.0..first.0 + rows as u64)
+                .map(|id| {
+                    self.of_node(NodeRef {
+                        id: NodeId(id),
+                        view: *view,
                     })
-                    .collect(),
-                Vector::Int {
-                    values,
-                    nulls: None,
-                } => rows
-                    .map(|row| self.of_int(values[row], || Value::Int(values[row])))
-                    .collect(),
-                Vector::NodeRange { first, view } => rows
-                    .map(|row| {
-                        let id = NodeId(first.0 + row as u64);
-                        self.of_node(NodeRef { id, view: *view })
-                    })
-                    .collect(),
-                Vector::Dictionary { codes, values } => self.of_codes(codes, values),
-                Vector::Any(values) => {
-                    self.by_text.clear();
-                    values.iter().map(|value| self.of_item(value)).collect()
-                }
-                vector => rows.map(|row| self.of_single(&vector.get(row))).collect(),
-            },
-            vectors => self
-                .keys
-                .numbers(vectors, rows.len())
-                .map(|(number, _)| number)
+                })
+                .collect(),
+            Vector::Int {
+                values,
+                nulls: None,
+            } => values
+                .iter()
+                .map(|int| self.of_int(*int, || Value::Int(*int)))
+                .collect(),
+            Vector::Float {
+                values,
+                nulls: None,
+            } => values.iter().map(|float| self.of_float(*float)).collect(),
+            Vector::Temporal { .. } => self.of_others(column, rows),
+            Vector::Any(values) => {
+                self.by_text.clear();
+                values.iter().map(|value| self.of_item(value)).collect()
+            }
+            _ => (0..rows)
+                .map(|row| self.of_single(&column.value(row)))
                 .collect(),
         }
     }
@@ -190,12 +214,21 @@ impl Groups {
     }
 
     /// `value` is the key as the query gave it, `int` the integer that it equals.
+    #[inline]
     fn of_int(&mut self, int: i64, value: impl FnOnce() -> Value) -> u32 {
         let order = &mut self.order;
         *self.by_int.entry(int).or_insert_with(|| {
             order.push(value());
             (order.len() - 1) as u32
         })
+    }
+
+    #[inline]
+    fn of_float(&mut self, float: f64) -> u32 {
+        match exact_int(float) {
+            Some(int) => self.of_int(int, || Value::Float(float)),
+            None => self.of_other(&Value::Float(float)),
+        }
     }
 
     fn of_string(&mut self, text: &Arc<str>) -> u32 {
@@ -214,10 +247,7 @@ impl Groups {
             Value::String(text) => self.of_string(text),
             Value::Node(node) => self.of_node(*node),
             Value::Int(int) => self.of_int(*int, || value.clone()),
-            Value::Float(float) => match exact_int(*float) {
-                Some(int) => self.of_int(int, || value.clone()),
-                None => self.of_other(value),
-            },
+            Value::Float(float) => self.of_float(*float),
             _ => self.of_other(value),
         }
     }
@@ -241,10 +271,10 @@ impl Groups {
 
     /// Has codes stand for the values of a dictionary. Each is looked up once, also over many batches with the same one.
     fn take_dictionary(&mut self, values: &Arc<[Value]>) {
-        if !Arc::ptr_eq(values, &self.dictionary) {
+        if self.by_code.is_empty() || !Arc::ptr_eq(values, &self.dictionary) {
             self.dictionary = Arc::clone(values);
             self.by_code.clear();
-            self.by_code.resize(values.len(), NO_GROUP);
+            self.by_code.resize(values.len() + 1, NO_GROUP);
         }
     }
 
@@ -255,8 +285,11 @@ impl Groups {
         // Most are known, and are looked up without a branch; the others afterwards, in their order.
         for codes in codes.chunks(64) {
             let (first, by_code) = (groups.len(), &self.by_code[..]);
-            let known = codes.iter().map(|code| by_code.get(*code as usize));
-            groups.extend(known.map(|group| group.copied().unwrap_or(NO_GROUP)));
+            groups.extend(
+                codes
+                    .iter()
+                    .map(|code| by_code[values.len().min(*code as usize)]),
+            );
             if groups[first..].contains(&NO_GROUP) {
                 for (group, code) in groups[first..].iter_mut().zip(codes) {
                     *group = self.of_code(*code, values);
@@ -303,12 +336,9 @@ impl Groups {
     }
 
     fn of_code(&mut self, code: u32, values: &[Value]) -> u32 {
-        if code == NULL_CODE {
-            return self.of_other(&Value::Null);
-        }
-        let code = code as usize;
+        let code = values.len().min(code as usize);
         if self.by_code[code] == NO_GROUP {
-            self.by_code[code] = self.of_single(&values[code]);
+            self.by_code[code] = self.of_single(values.get(code).unwrap_or(&Value::Null));
         }
         self.by_code[code]
     }
@@ -320,5 +350,20 @@ impl Groups {
             self.order.push(key.clone());
         }
         self.by_key[number as usize]
+    }
+
+    /// The same for each row of a column.
+    fn of_others(&mut self, column: &Vector, rows: usize) -> Vec<u32> {
+        let found = self.keys.numbers(&[column], rows);
+        for row in found.new {
+            self.by_key.push(self.order.len() as u32);
+            self.order
+                .push(self.keys.value(found.numbers[row as usize], 0).clone());
+        }
+        found
+            .numbers
+            .into_iter()
+            .map(|number| self.by_key[number as usize])
+            .collect()
     }
 }

@@ -1,15 +1,29 @@
-//! Hashing of rows of values by equivalence.
+//! A hash table of rows of values, by equivalence.
 
 use std::borrow::Cow;
-use std::hash::{BuildHasher, Hasher};
-use std::iter::repeat_n;
-use std::ops::Deref;
 use std::sync::Arc;
 
 use hashbrown::HashTable;
 use retrograph_graph::value::Value;
 
-use super::vector::{Vector, are_shared, value_bytes};
+use super::alike::Alike;
+use super::batch::BATCH_ROWS_MAX;
+use super::key_hasher::KeyHasher;
+use super::vector::{Nulls, Vector, are_shared, is_null_at, value_bytes};
+
+/// With so many rows for each key, finding those that are alike takes less than looking all up.
+pub(super) const ROWS_PER_KEY_MIN: usize = 4;
+
+/// Stands where the number of a row is not known yet.
+const NO_KEY: u32 = u32::MAX;
+
+/// The keys of some rows.
+pub(crate) struct Numbered {
+    /// The number of each row.
+    pub(crate) numbers: Vec<u32>,
+    /// The rows with which a key has appeared.
+    pub(crate) new: Vec<u32>,
+}
 
 /// Numbers distinct keys 0, 1, 2 … in the order in which they first appear. A key is a fixed number
 /// of values; two keys are the same if their values are equivalent.
@@ -21,7 +35,7 @@ pub(crate) struct KeyTable {
     keys: Vec<Value>,
     /// The hash and the number of each key: the table grows without a look at the values.
     table: HashTable<(u32, u32)>,
-    hasher: foldhash::quality::RandomState,
+    hasher: KeyHasher,
     bytes: usize,
     /// The last key that was a single list, map or path, and its number: rows often share one.
     last: (Value, u32),
@@ -43,9 +57,7 @@ impl KeyTable {
         {
             return (self.last.1, false);
         }
-        let hash = key
-            .iter()
-            .fold(0, |before, value| joined(before, self.hash(value)));
+        let hash = self.hasher.of_key(key);
         let found = self.find_or_add(hash, |place| Cow::Borrowed(&key[place]));
         if let [only @ (Value::List(_) | Value::Map(_) | Value::Path(_))] = key {
             self.last = (only.clone(), found.0);
@@ -53,55 +65,105 @@ impl KeyTable {
         found
     }
 
-    /// The same for each row of some columns, which are hashed one after the other.
-    pub(crate) fn numbers<'v>(
-        &'v mut self,
-        columns: &'v [impl Deref<Target = Vector>],
-        rows: usize,
-    ) -> impl Iterator<Item = (u32, bool)> {
-        let mut hashes = vec![0; rows];
-        for column in columns {
-            match &**column {
-                Vector::Dictionary { codes, values } if values.len() < rows => {
-                    let known = Vec::from_iter(
-                        values
-                            .iter()
-                            .chain([&Value::Null])
-                            .map(|value| self.hash(value)),
-                    );
-                    for (hash, code) in hashes.iter_mut().zip(codes) {
-                        *hash = joined(*hash, known[values.len().min(*code as usize)]);
-                    }
-                }
-                Vector::Constant(value) => {
-                    let next = self.hash(value);
-                    hashes
-                        .iter_mut()
-                        .for_each(|hash| *hash = joined(*hash, next));
-                }
-                Vector::Any(values) => {
-                    let runs = values
-                        .chunk_by(are_shared)
-                        .flat_map(|run| repeat_n(self.hash(&run[0]), run.len()));
-                    for (hash, next) in hashes.iter_mut().zip(runs) {
-                        *hash = joined(*hash, next);
-                    }
-                }
-                column => {
-                    for (row, hash) in hashes.iter_mut().enumerate() {
-                        *hash = joined(*hash, self.hash(&column.value(row)));
-                    }
+    /// The same for each row of some columns.
+    pub(crate) fn numbers(&mut self, columns: &[&Vector], rows: usize) -> Numbered {
+        let Some(alike) = Alike::of(columns.iter().copied(), rows, ROWS_PER_KEY_MIN) else {
+            return self.look_up(columns, rows);
+        };
+        let firsts = Vec::from_iter(columns.iter().map(|column| column.gather(&alike.firsts)));
+        let found = self.look_up(&Vec::from_iter(&firsts), alike.firsts.len());
+        Numbered {
+            new: found
+                .new
+                .iter()
+                .map(|at| alike.firsts[*at as usize])
+                .collect(),
+            numbers: alike.numbers(&found.numbers),
+        }
+    }
+
+    /// Each row gets the first key with its hash, which is checked column by column. The loops are short, so that the processor waits
+    /// for the memory of many rows at once. What is left is new, but for a few.
+    fn look_up(&mut self, columns: &[&Vector], rows: usize) -> Numbered {
+        let hashes = self.hasher.of_rows(columns, rows);
+        let first_with = |hash: &u32| {
+            let found = self.table.find(widened(*hash), |(own, _)| own == hash);
+            found.map_or(NO_KEY, |(_, number)| *number)
+        };
+        let (mut numbers, mut new) = (Vec::from_iter(hashes.iter().map(first_with)), Vec::new());
+        for (place, column) in columns.iter().enumerate() {
+            self.check(place, column, &mut numbers);
+        }
+        for (row, number) in numbers.iter_mut().enumerate() {
+            if *number == NO_KEY {
+                let (found, is_new) =
+                    self.find_or_add(hashes[row], |place| columns[place].value(row));
+                *number = found;
+                new.extend(is_new.then_some(row as u32));
+            }
+        }
+        Numbered { numbers, new }
+    }
+
+    /// Takes their numbers from the rows of a column whose keys may have another value at its place.
+    fn check(&self, place: usize, column: &Vector, numbers: &mut [u32]) {
+        match column {
+            Vector::Int { values, nulls } => self.check_by(
+                place,
+                numbers,
+                nulls,
+                |row, key| matches!(key, Value::Int(own) if *own == values[row]),
+            ),
+            Vector::Float { values, nulls } => self.check_by(
+                place,
+                numbers,
+                nulls,
+                |row, key| matches!(key, Value::Float(own) if *own == values[row]),
+            ),
+            Vector::Bool { values, nulls } => self.check_by(
+                place,
+                numbers,
+                nulls,
+                |row, key| matches!(key, Value::Bool(own) if *own == values[row]),
+            ),
+            Vector::Temporal {
+                values,
+                nulls,
+                scale,
+            } => self.check_by(place, numbers, nulls, |row, key| {
+                scale.number(key) == Some(values[row])
+            }),
+            Vector::Nodes { ids, .. } => self.check_by(
+                place,
+                numbers,
+                &None,
+                |row, key| matches!(key, Value::Node(own) if own.id == ids[row]),
+            ),
+            _ => self.check_by(place, numbers, &None, |row, key| {
+                are_equivalent(key, &column.value(row))
+            }),
+        }
+    }
+
+    fn check_by(
+        &self,
+        place: usize,
+        numbers: &mut [u32],
+        nulls: &Nulls,
+        has: impl Fn(usize, &Value) -> bool,
+    ) {
+        for (row, number) in numbers.iter_mut().enumerate() {
+            if *number != NO_KEY {
+                let key = self.value(*number, place);
+                let is_same = match is_null_at(nulls, row) {
+                    true => key.is_null(),
+                    false => has(row, key),
+                };
+                if !is_same {
+                    *number = NO_KEY;
                 }
             }
         }
-        let hashes = hashes.into_iter().enumerate();
-        hashes.map(move |(row, hash)| self.find_or_add(hash, |place| columns[place].value(row)))
-    }
-
-    fn hash(&self, value: &Value) -> u32 {
-        let mut state = self.hasher.build_hasher();
-        value.hash_equivalent(&mut state);
-        state.finish() as u32
     }
 
     #[inline]
@@ -137,9 +199,20 @@ impl KeyTable {
         &self.keys[number as usize * self.width + place]
     }
 
-    /// All keys, by their numbers.
-    pub(crate) fn keys(&self) -> impl Iterator<Item = &[Value]> {
-        self.keys.chunks(self.width.max(1))
+    /// All keys by their numbers, as the columns and the number of rows of batches.
+    pub(crate) fn batches(&self) -> impl Iterator<Item = (Vec<Vector>, usize)> {
+        self.keys
+            .chunks(self.width.max(1) * BATCH_ROWS_MAX)
+            .map(|keys| {
+                let column = |place| keys[place..].iter().step_by(self.width).cloned().collect();
+                (
+                    (0..self.width)
+                        .map(column)
+                        .map(Vector::from_values)
+                        .collect(),
+                    keys.len() / self.width,
+                )
+            })
     }
 
     /// The number of keys.
@@ -162,11 +235,6 @@ impl KeyTable {
     }
 }
 
-/// The hash of some values and one more.
-const fn joined(before: u32, next: u32) -> u32 {
-    (before.rotate_left(13) ^ next).wrapping_mul(0x9e37_79b1)
-}
-
 /// A hash as the table takes it, which looks at its lowest and its highest bits.
 const fn widened(hash: u32) -> u64 {
     hash as u64 * (1 << 32 | 1)
@@ -182,28 +250,73 @@ fn are_equivalent(left: &Value, right: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use retrograph_graph::ids::NodeId;
+    use retrograph_graph::value::temporal::{Scale, Zone};
+
     use super::*;
+
+    /// Columns of each kind with so many different values, of which some are equivalent to those of others.
+    fn columns(rows: usize, count: usize) -> Vec<Vector> {
+        let values = Vec::from_iter((0..rows).map(|row| (row * 7 % count) as i64 - 1));
+        let nulls = Some(Vec::from_iter((0..rows).map(|row| row % 5 == 0)));
+        let of = |value: fn(i64) -> Value| {
+            Vector::from_values(values.iter().copied().map(value).collect())
+        };
+        let mut all = vec![
+            Vector::Absent,
+            Vector::Constant(Value::Int(1)),
+            Vector::Dictionary {
+                codes: (0..rows)
+                    .map(|row| [0, 1, 2, retrograph_graph::NULL_CODE][row % 4])
+                    .collect(),
+                values: [Value::string("a"), Value::Null, Value::Float(1.0)].into(),
+            },
+            Vector::Int {
+                values: values.clone(),
+                nulls: nulls.clone(),
+            },
+            of(|number| Value::Int(i64::MAX.wrapping_add(number))),
+            of(|number| Value::Float(number as f64 / -2.0)),
+            of(|number| Value::Float((number as f64).sqrt())),
+            of(|number| Value::Bool(number > 0)),
+            Vector::Nodes {
+                ids: values.iter().map(|id| NodeId(id.cast_unsigned())).collect(),
+                view: 0,
+            },
+        ];
+        let scales = [
+            Scale::Days,
+            Scale::Local,
+            Scale::Zoned(Zone::UTC),
+            Scale::Zoned(Zone::Offset(3_600)),
+        ];
+        all.extend(scales.map(|scale| Vector::Temporal {
+            values: values.clone(),
+            nulls: nulls.clone(),
+            scale,
+        }));
+        all
+    }
 
     #[test]
     fn rows_of_columns_have_the_numbers_of_their_values() {
-        let dictionary = Vector::Dictionary {
-            codes: (0..60)
-                .map(|row| [0, 1, 2, retrograph_graph::NULL_CODE][row % 4])
-                .collect(),
-            values: [Value::string("a"), Value::Null, Value::Float(1.0)].into(),
-        };
-        let ints = Vector::ints((0..60).map(|row| row % 3).collect());
-        let (mut together, mut alone) = (KeyTable::new(2), KeyTable::new(2));
-        for columns in [
-            [&dictionary, &ints],
-            [&ints, &dictionary],
-            [&ints, &Vector::Absent],
-        ] {
-            let found = Vec::from_iter(together.numbers(&columns, 60));
-            for (row, found) in found.into_iter().enumerate() {
-                let key = columns.map(|column| column.get(row));
-                assert_eq!(found, alone.number(&key));
-                assert_eq!(together.number(&key), (found.0, false));
+        const ROWS: usize = 90;
+        let (mut table, mut expected) = (KeyTable::new(2), Vec::<[Value; 2]>::new());
+        let all = [columns(ROWS, 3), columns(ROWS, 24)].concat();
+        for columns in all
+            .iter()
+            .flat_map(|left| [&all[0], &all[3], left].map(|right| [left, right]))
+        {
+            let found = table.numbers(&columns, ROWS);
+            for (row, number) in (0..).zip(found.numbers) {
+                let key = columns.map(|column| column.get(row as usize));
+                let known = expected
+                    .iter()
+                    .position(|own| own[0].equivalent(&key[0]) && own[1].equivalent(&key[1]));
+                assert_eq!(number as usize, known.unwrap_or(expected.len()), "{key:?}");
+                assert_eq!(found.new.contains(&row), known.is_none(), "{key:?}");
+                assert_eq!(table.number(&key), (number, false), "{key:?}");
+                expected.extend(known.is_none().then_some(key));
             }
         }
     }

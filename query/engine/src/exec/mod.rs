@@ -49,6 +49,7 @@ mod inner;
 mod join;
 mod kept;
 mod kernels;
+mod key_hasher;
 mod key_table;
 mod lists;
 pub(crate) mod live;

@@ -68,7 +68,9 @@ fn nth(first: NodeId, row: usize) -> NodeId {
     NodeId(first.0 + row as u64)
 }
 
-fn is_null_at(nulls: &Nulls, row: usize) -> bool {
+/// Whether a row of a flat vector is null.
+#[inline]
+pub(super) fn is_null_at(nulls: &Nulls, row: usize) -> bool {
     nulls.as_ref().is_some_and(|nulls| nulls[row])
 }
 

@@ -505,6 +505,7 @@ pub fn cmp_int_float(int: i64, float: f64) -> Option<Ordering> {
 }
 
 /// The integer that a float equals exactly, if there is one in 64 bits.
+#[inline]
 #[must_use]
 pub fn exact_int(float: f64) -> Option<i64> {
     const TWO_TO_63: f64 = 9_223_372_036_854_775_808.0;

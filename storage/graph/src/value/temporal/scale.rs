@@ -29,6 +29,7 @@ impl Scale {
     }
 
     /// Where a value lies, in whichever zone it is shown. None if it is of another type, or too far from 1970.
+    #[inline]
     #[must_use]
     pub fn position(&self, value: &Value) -> Option<i64> {
         let (second, nanosecond) = match (self, value) {
@@ -43,6 +44,7 @@ impl Scale {
     }
 
     /// The number that stands for a value, if one does. The offset of a stored one may follow rules that have changed since.
+    #[inline]
     #[must_use]
     pub fn number(&self, value: &Value) -> Option<i64> {
         self.position(value).filter(|_| match (self, value) {
