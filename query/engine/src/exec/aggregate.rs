@@ -19,7 +19,7 @@ use super::id_set::IdSet;
 use super::key_table::KeyTable;
 use super::live::Live;
 use super::pipeline::{Flow, Rest, push_in_parts};
-use super::vector::{Nulls, Vector, value_bytes};
+use super::vector::{Nulls, Vector, is_null_at, value_bytes};
 use crate::base::error::QueryError;
 use crate::functions::{Accumulator, Aggregator};
 use crate::plan::operator::AggregateCall;
@@ -393,72 +393,27 @@ fn take(
     match aggregate {
         Aggregate::Rows(_) | Aggregate::Nodes(_) => Ok(0),
         Aggregate::Plain { aggregator, groups } => {
+            let is_taken = second.is_none()
+                && match numbers {
+                    None => take_together(*aggregator, &mut groups[0], argument, rows)?,
+                    Some(numbers) => take_by_group(*aggregator, groups, argument, numbers)?,
+                };
             let keeps = keeps_values(*aggregator);
-            if let (None, None) = (numbers, second) {
-                match argument {
-                    Vector::Int { values, nulls } => {
-                        let known = without_nulls(values, nulls);
-                        groups[0].push_ints(&known)?;
-                        return Ok(if keeps {
-                            known.len() * size_of::<Value>()
-                        } else {
-                            0
-                        });
-                    }
-                    Vector::Float { values, nulls } => {
-                        let known = without_nulls(values, nulls);
-                        groups[0].push_floats(&known)?;
-                        return Ok(if keeps {
-                            known.len() * size_of::<Value>()
-                        } else {
-                            0
-                        });
-                    }
-                    Vector::Temporal {
-                        values,
-                        nulls,
-                        scale,
-                    } if matches!(aggregator, Aggregator::Min | Aggregator::Max) => {
-                        let known = without_nulls(values, nulls);
-                        for number in known.iter().min().into_iter().chain(known.iter().max()) {
-                            groups[0].push(&scale.value(*number), None)?;
-                        }
-                        return Ok(0);
-                    }
-                    argument if *aggregator == Aggregator::Count => {
-                        let count = argument.count_known(rows);
-                        groups[0].push_rows(count as u64);
-                        return Ok(0);
-                    }
-                    _ => {}
-                }
-            }
-            if let (Aggregator::Count, Some(numbers)) = (*aggregator, numbers) {
-                for (row, group) in numbers.iter().enumerate() {
-                    groups[*group as usize].push_rows((!argument.is_null(row)).into());
-                }
-                return Ok(0);
-            }
-            if let (Aggregator::Sum | Aggregator::Avg, Some(numbers)) = (*aggregator, numbers)
-                && let Vector::Int {
-                    values,
-                    nulls: None,
-                } = argument
-            {
-                for (group, value) in numbers.iter().zip(values) {
-                    let (sum, count) = ((*value).into(), 1);
-                    groups[*group as usize].push_sum(IntegerSum { sum, count });
-                }
-                return Ok(0);
+            if is_taken {
+                return Ok(if keeps {
+                    argument.count_known(rows) * size_of::<Value>()
+                } else {
+                    0
+                });
             }
             let mut bytes = 0;
             for row in 0..rows {
-                let value = argument.get(row);
-                let second = second.map(|second| second.get(row));
+                let value = argument.value(row);
+                let second = second.map(|second| second.value(row));
                 if keeps {
                     bytes += value_bytes(&value);
                 }
-                groups[group_of(numbers, row)].push(&value, second.as_ref())?;
+                groups[group_of(numbers, row)].push(&value, second.as_deref())?;
             }
             Ok(bytes)
         }
@@ -488,6 +443,77 @@ fn take(
             Ok(bytes)
         }
     }
+}
+
+/// Gives a vector to the only group, if that takes no values of it; tells whether it did.
+fn take_together(
+    aggregator: Aggregator,
+    group: &mut Accumulator,
+    argument: &Vector,
+    rows: usize,
+) -> Result<bool, QueryError> {
+    match (aggregator, argument) {
+        (Aggregator::Count, _) => group.push_rows(argument.count_known(rows) as u64),
+        (_, Vector::Int { values, nulls }) => group.push_ints(&without_nulls(values, nulls))?,
+        (_, Vector::Float { values, nulls }) => group.push_floats(&without_nulls(values, nulls))?,
+        (
+            Aggregator::Min | Aggregator::Max,
+            Vector::Temporal {
+                values,
+                nulls,
+                scale,
+            },
+        ) => {
+            let known = without_nulls(values, nulls);
+            for number in known.iter().min().into_iter().chain(known.iter().max()) {
+                group.push_time(scale, *number)?;
+            }
+        }
+        _ => return Ok(false),
+    }
+    Ok(true)
+}
+
+/// The same with a group for each row.
+fn take_by_group(
+    aggregator: Aggregator,
+    groups: &mut [Accumulator],
+    argument: &Vector,
+    numbers: &[u32],
+) -> Result<bool, QueryError> {
+    let rows = numbers.iter().map(|group| *group as usize).enumerate();
+    let known = |nulls| {
+        rows.clone()
+            .filter(move |(row, _)| !is_null_at(nulls, *row))
+    };
+    match (aggregator, argument) {
+        (Aggregator::Count, _) => {
+            rows.for_each(|(row, group)| groups[group].push_rows((!argument.is_null(row)).into()))
+        }
+        (_, Vector::Int { values, nulls }) => {
+            known(nulls).try_for_each(|(row, group)| groups[group].push_int(values[row]))?
+        }
+        (_, Vector::Float { values, nulls }) => {
+            known(nulls).try_for_each(|(row, group)| groups[group].push_float(values[row]))?
+        }
+        (
+            Aggregator::Min | Aggregator::Max,
+            Vector::Temporal {
+                values,
+                nulls,
+                scale,
+            },
+        ) => {
+            let push = |(row, group): (usize, usize)| groups[group].push_time(scale, values[row]);
+            // Times often ascend, and only a new extreme is made into a value.
+            match aggregator {
+                Aggregator::Max => known(nulls).rev().try_for_each(push)?,
+                _ => known(nulls).try_for_each(push)?,
+            }
+        }
+        _ => return Ok(false),
+    }
+    Ok(true)
 }
 
 /// Gives items to the groups of a `collect` that have fewer than are wanted; returns the bytes of these.

@@ -309,6 +309,12 @@ impl Vector {
     pub(crate) fn count_known(&self, rows: usize) -> usize {
         match self {
             Self::NodeRange { .. } => rows,
+            Self::Int { nulls, .. }
+            | Self::Float { nulls, .. }
+            | Self::Bool { nulls, .. }
+            | Self::Temporal { nulls, .. } => {
+                rows - nulls.iter().flatten().filter(|is_null| **is_null).count()
+            }
             Self::Nodes { ids, .. } => ids.iter().filter(|id| id.0 != NULL_ID).count(),
             Self::Relationships { ids, .. } => ids.iter().filter(|id| id.0 != NULL_ID).count(),
             _ => (0..rows).filter(|row| !self.is_null(*row)).count(),

@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 
 use retrograph_graph::IntegerSum;
 use retrograph_graph::value::Value;
-use retrograph_graph::value::temporal::Duration;
+use retrograph_graph::value::temporal::{Duration, Scale};
 
 use super::exact_sum::{Deviation, ExactSum};
 use super::{Aggregator, list, out_of_range, overflow, wrong_type};
@@ -179,6 +179,65 @@ impl Accumulator {
         Ok(())
     }
 
+    /// Takes an integer, for an aggregate of one argument.
+    #[inline]
+    pub fn push_int(&mut self, number: i64) -> Result<(), QueryError> {
+        match &self.state {
+            State::Sum(_) | State::Avg(_) => self.push_sum(IntegerSum {
+                sum: number.into(),
+                count: 1,
+            }),
+            State::Extreme {
+                best: Value::Int(best),
+                wanted,
+            } if number.cmp(best) != *wanted => {}
+            _ => self.push(&Value::Int(number), None)?,
+        }
+        Ok(())
+    }
+
+    /// The same for a float.
+    #[inline]
+    pub fn push_float(&mut self, number: f64) -> Result<(), QueryError> {
+        match &mut self.state {
+            State::Sum(Sum {
+                count,
+                floats: Some(floats),
+                ..
+            })
+            | State::Avg(Sum {
+                count,
+                floats: Some(floats),
+                ..
+            }) => {
+                *count += 1;
+                floats.add(number);
+            }
+            State::Extreme {
+                best: Value::Float(best),
+                wanted,
+            } if number.partial_cmp(best).is_some_and(|side| side != *wanted) => {}
+            State::Deviation { deviation, .. } => deviation.add(number),
+            _ => self.push(&Value::Float(number), None)?,
+        }
+        Ok(())
+    }
+
+    /// The same for a number of a scale.
+    #[inline]
+    pub fn push_time(&mut self, scale: &Scale, number: i64) -> Result<(), QueryError> {
+        match &self.state {
+            State::Extreme { best, wanted }
+                if scale
+                    .position(best)
+                    .is_some_and(|best| best.cmp(&number) == *wanted) =>
+            {
+                Ok(())
+            }
+            _ => self.push(&scale.value(number), None),
+        }
+    }
+
     /// Counts rows without looking at them; for `count(*)`, and for `count(x)` where no value is
     /// null.
     pub fn push_rows(&mut self, count: u64) {
@@ -223,6 +282,7 @@ impl Accumulator {
     }
 
     /// Takes integers that were added up before; for `sum` and `avg`.
+    #[inline]
     pub fn push_sum(&mut self, integers: IntegerSum) {
         if let State::Sum(sum) | State::Avg(sum) = &mut self.state {
             sum.count += integers.count;
@@ -247,7 +307,7 @@ impl Accumulator {
             }
             State::Extreme { .. } | State::Deviation { .. } | State::Percentile(_) => {
                 for number in numbers {
-                    self.push(&Value::Float(*number), None)?;
+                    self.push_float(*number)?;
                 }
             }
         }
