@@ -519,7 +519,6 @@ impl Percentile {
         let Some(fraction) = self.fraction else {
             return Value::Null;
         };
-        self.numbers.sort_by(Value::cmp_order);
         let Some(last) = self.numbers.len().checked_sub(1) else {
             return Value::Null;
         };
@@ -532,18 +531,38 @@ impl Percentile {
             let place = fraction * last as f64;
             let below = (place.floor() as usize).min(last);
             let above = (place.ceil() as usize).min(last);
-            let (low, high) = (
-                as_float(&self.numbers[below]),
-                as_float(&self.numbers[above]),
-            );
+            let [low, high] = self.at([below, above]).map(as_float);
             let share = place - below as f64;
             let between = low * (1.0 - share) + high * share;
             Value::Float(if below == above { low } else { between })
         } else {
             // The least number with at least this fraction of the numbers at or below it.
             let place = (fraction * self.numbers.len() as f64).ceil() as usize;
-            self.numbers.swap_remove(place.saturating_sub(1).min(last))
+            self.at([place.saturating_sub(1).min(last); 2])[0].clone()
         }
+    }
+
+    /// The numbers at two ascending places of their order, in which equivalent ones stand as they came. Of many, only those are sorted
+    /// that lie between the two as floats.
+    fn at(&mut self, places: [usize; 2]) -> [&Value; 2] {
+        const SORTED_MAX: usize = 64;
+        let mut before = 0;
+        if self.numbers.len() > SORTED_MAX {
+            // NaN is last.
+            let key = |number: &Value| {
+                Some(as_float(number))
+                    .filter(|key| !key.is_nan())
+                    .unwrap_or(f64::INFINITY)
+            };
+            let mut keys = Vec::from_iter(self.numbers.iter().map(key));
+            let [least, most] =
+                places.map(|place| *keys.select_nth_unstable_by(place, f64::total_cmp).1);
+            before = keys.iter().filter(|key| **key < least).count();
+            self.numbers
+                .retain(|number| (least <= key(number)) & (key(number) <= most));
+        }
+        self.numbers.sort_by(Value::cmp_order);
+        places.map(|place| &self.numbers[place - before])
     }
 }
 
