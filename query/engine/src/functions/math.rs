@@ -244,10 +244,7 @@ impl Rounding {
 fn round(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
     let value = number("round", &arguments[0])?;
     let Some(precision) = arguments.get(1) else {
-        let floor = value.floor();
-        // Not (value + 0.5).floor(): the sum may round up by itself.
-        let up = value - floor >= 0.5;
-        return Ok(Value::Float(if up { floor + 1.0 } else { floor }));
+        return Ok(Value::Float(round_to_whole(value)));
     };
     let Value::Int(places) = precision else {
         return Err(wrong_type("round", "an integer as precision", precision));
@@ -258,7 +255,7 @@ fn round(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
         )));
     }
     let mode = match arguments.get(2) {
-        None => Rounding::HalfUp,
+        None => return Ok(Value::Float(round_half_up(value, *places))),
         Some(Value::String(name)) => Rounding::parse(name).ok_or_else(|| {
             RuntimeError::argument(format!(
                 "round() knows no mode '{name}'; the modes are UP, DOWN, CEILING, FLOOR, HALF_UP, \
@@ -268,6 +265,31 @@ fn round(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
         Some(other) => return Err(wrong_type("round", "a string as mode", other)),
     };
     Ok(Value::Float(round_decimal(value, *places, mode)))
+}
+
+/// `round(value)`.
+fn round_to_whole(value: f64) -> f64 {
+    let floor = value.floor();
+    // Not (value + 0.5).floor(): the sum may round up by itself.
+    if value - floor >= 0.5 {
+        floor + 1.0
+    } else {
+        floor
+    }
+}
+
+/// `round(value, places)`. Where the scaled number is far from a half, its error does not matter and its digits are not needed.
+#[inline]
+pub(crate) fn round_half_up(value: f64, places: i64) -> f64 {
+    const SCALES: [f64; 10] = [1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
+    if let Some(scale) = usize::try_from(places).ok().and_then(|at| SCALES.get(at)) {
+        let scaled = value.abs() * scale;
+        let whole = (scaled + 0.5).floor();
+        if scaled < 1e12 && (scaled - whole).abs() < 0.499 {
+            return (whole / scale).copysign(value);
+        }
+    }
+    round_decimal(value, places, Rounding::HalfUp)
 }
 
 /// Rounds the shortest decimal form of a float to a number of places.
