@@ -12,7 +12,7 @@ use super::made::{self, Made};
 use super::memo::address;
 use super::repeated::{Subject, of_call};
 use super::vector::Vector;
-use super::{elements, kernels, names};
+use super::{elements, flat_calls, kernels, names};
 use crate::base::error::QueryError;
 use crate::functions::{Function, operators};
 use crate::plan::Expression;
@@ -58,6 +58,11 @@ fn apply(
     } else {
         rows
     };
+    if rows > 1
+        && let Some(values) = flat_calls::of(function, arguments, rows)
+    {
+        return Ok(values);
+    }
     let (deleted, mut made) = (context.deleted.is_some(), Made::of(rows));
     context.call(|call| {
         let mut value = |values: &[Value]| {

@@ -41,6 +41,7 @@ mod elements;
 mod expand;
 mod expression;
 mod first_trails;
+mod flat_calls;
 mod fork;
 mod groups;
 mod held;

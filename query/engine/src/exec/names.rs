@@ -1,11 +1,10 @@
-//! `size()` of many trails, `date()` of many times; `id()`, `type()` and `labels()` of many elements. The last two have few distinct values, and come as a dictionary.
+//! `id()`, `type()` and `labels()` of many elements. The last two have few distinct values, and come as a dictionary.
 
 use std::hash::Hash;
 
 use hashbrown::HashMap;
 use retrograph_graph::ids::{NodeId, RelationshipId};
 use retrograph_graph::value::Value;
-use retrograph_graph::value::temporal::Scale;
 
 use super::context::Context;
 use super::vector::{NULL_ID, Vector};
@@ -22,24 +21,6 @@ pub(super) fn of(
         ("id", Vector::Nodes { ids, .. }) if !ids.contains(&NodeId(NULL_ID)) => Ok(Some(
             Vector::ints(ids.iter().map(|id| id.0.cast_signed()).collect()),
         )),
-        (
-            "date",
-            Vector::Temporal {
-                values,
-                nulls,
-                scale,
-            },
-        ) => Ok(Some(Vector::Temporal {
-            values: values
-                .iter()
-                .map(|number| scale.local(*number).date().epoch_day)
-                .collect(),
-            nulls: nulls.clone(),
-            scale: Scale::Days,
-        })),
-        ("size", Vector::Trails { trails, .. }) => Ok(Some(Vector::ints(
-            (0..rows).map(|row| trails.get(row).len() as i64).collect(),
-        ))),
         ("type", Vector::Relationships { ids, view })
             if !ids.contains(&RelationshipId(NULL_ID)) =>
         {

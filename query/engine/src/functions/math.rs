@@ -24,6 +24,7 @@ macro_rules! float_function {
                 Ok(Value::Float(compute(number($name, &arguments[0])?)))
             },
         )
+        .with_floats($compute)
     };
 }
 
@@ -67,7 +68,8 @@ pub(super) fn functions() -> Vec<Function> {
             Type::Float,
             round,
         )
-        .optional(2),
+        .optional(2)
+        .with_floats(round_to_whole),
         function(
             "rand",
             "A random number, at least 0 and below 1.",

@@ -22,7 +22,7 @@ pub mod internal;
 mod interval;
 mod listing;
 pub mod lists;
-mod math;
+pub(crate) mod math;
 pub(crate) mod merging;
 mod meta;
 mod nearest;
@@ -183,6 +183,8 @@ pub struct Function {
     pub is_deterministic: bool,
     /// The body.
     pub body: ScalarBody,
+    /// What the body makes of one number as a float, if that is always a float.
+    pub of_float: Option<fn(f64) -> f64>,
 }
 
 impl Function {

@@ -164,6 +164,7 @@ pub(super) fn function<const N: usize>(
         null_propagates: true,
         is_deterministic: true,
         body,
+        of_float: None,
     }
 }
 
@@ -186,6 +187,12 @@ impl Function {
         self
     }
 
+    /// The same with what it makes of one float.
+    pub(super) fn with_floats(mut self, of_float: fn(f64) -> f64) -> Self {
+        self.of_float = Some(of_float);
+        self
+    }
+
     /// The same under another name.
     pub(super) fn alias(&self, name: &'static str) -> Self {
         Self {
@@ -198,6 +205,7 @@ impl Function {
             null_propagates: self.null_propagates,
             is_deterministic: self.is_deterministic,
             body: self.body,
+            of_float: self.of_float,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::calendar::NANOSECONDS_PER_SECOND;
 use super::construct::{date_of, from_map, time_of, zone_field, zone_of};
-use super::{Date, DateTime, LocalTime, TemporalError, TemporalType, Time, Zone};
+use super::{Date, DateTime, LocalTime, Scale, TemporalError, TemporalType, Time, Zone};
 use crate::value::{Map, Value};
 
 /// A unit of truncation.
@@ -82,10 +82,7 @@ pub fn truncate(
         if !kind.has_time() || matches!(value, Value::Date(_)) {
             return Err(mismatch());
         }
-        let nanoseconds = time_of(value)?.nanosecond_of_day.cast_signed();
-        let time = LocalTime {
-            nanosecond_of_day: (nanoseconds - nanoseconds % step).cast_unsigned(),
-        };
+        let time = truncate_time(time_of(value)?, step);
         (kind.has_date().then(|| date_of(value)).transpose()?, time)
     } else if kind.has_date() {
         (
@@ -146,6 +143,43 @@ pub fn truncate(
     from_map(kind, &fields)
 }
 
+impl Scale {
+    /// What [`truncate`] makes of each of some numbers without fields, and the scale of that; none if one fails or has no number.
+    #[must_use]
+    pub fn truncated(
+        &self,
+        kind: TemporalType,
+        unit: &str,
+        numbers: &[i64],
+    ) -> Option<(Vec<i64>, Self)> {
+        let (_, unit) = Unit::parse(unit).ok()?;
+        let step = unit.nanoseconds();
+        let to = match (kind, self) {
+            (TemporalType::Date, _) | (_, Self::Days) if step.is_some() => return None,
+            (TemporalType::Date, _) => Self::Days,
+            (TemporalType::LocalDateTime, _) => Self::Local,
+            (TemporalType::DateTime, Self::Zoned(_)) => self.clone(),
+            (TemporalType::DateTime, _) => Self::Zoned(Zone::UTC),
+            _ => return None,
+        };
+        let mut truncated = Vec::with_capacity(numbers.len());
+        for local in numbers.iter().map(|number| self.local(*number)) {
+            let mut local = match step {
+                Some(step) => local.date().at(truncate_time(local.time(), step)),
+                None => truncate_date(local.date(), unit).ok()?.at_midnight(),
+            };
+            if let Self::Zoned(zone) = &to {
+                local.epoch_second = DateTime::from_local(local, zone, None).ok()?.epoch_second;
+            }
+            truncated.push(match to {
+                Self::Days => local.date().epoch_day,
+                _ => Self::Local.position(&Value::LocalDateTime(local))?,
+            });
+        }
+        Some((truncated, to))
+    }
+}
+
 /// Components below the unit add to what truncation left of the second, rather than replace it.
 fn keep_sub_second(fields: &mut Map, unit: Unit, time: LocalTime) {
     let has = |name: &str| fields.contains_key(name);
@@ -164,6 +198,12 @@ fn keep_sub_second(fields: &mut Map, unit: Unit, time: LocalTime) {
             fields.insert("microsecond".into(), Value::Int(rest));
         }
         _ => {}
+    }
+}
+
+const fn truncate_time(time: LocalTime, step: i64) -> LocalTime {
+    LocalTime {
+        nanosecond_of_day: time.nanosecond_of_day - time.nanosecond_of_day % step.cast_unsigned(),
     }
 }
 
