@@ -99,7 +99,7 @@ pub(super) fn eval_part<'b>(
         }
         Expression::Negate(inner) => {
             let inner = eval_part(inner, batch, context)?;
-            Cow::Owned(map_rows(&inner, batch.rows, operators::negate)?)
+            Cow::Owned(kernels::negate(&inner, batch.rows)?)
         }
         Expression::Plus(inner) => {
             let inner = eval_part(inner, batch, context)?;

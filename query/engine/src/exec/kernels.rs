@@ -7,7 +7,7 @@ use retrograph_graph::NULL_CODE;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::Scale;
 
-use super::expression::{map_pairs, not_a_boolean, per_row};
+use super::expression::{map_pairs, map_rows, not_a_boolean, per_row};
 use super::vector::{NULL_ID, Nulls, Vector};
 use crate::base::error::QueryError;
 use crate::functions::operators;
@@ -128,6 +128,11 @@ fn ids_equal(wanted: bool, left: &[u64], right: impl Fn(usize) -> u64) -> Vector
     }))
 }
 
+/// Whether a float surely has all digits of an integer.
+const fn is_float(number: &i64) -> bool {
+    number.unsigned_abs() <= 1 << f64::MANTISSA_DIGITS
+}
+
 /// A comparison.
 pub(crate) fn compare(
     comparison: Comparison,
@@ -154,15 +159,26 @@ pub(crate) fn compare(
                 nulls: nulls.clone(),
             };
         }
-        (Vector::Float { .. }, Vector::Constant(Value::Int(right)))
-            if right.unsigned_abs() <= 1 << f64::MANTISSA_DIGITS =>
-        {
+        (Vector::Float { .. }, Vector::Constant(Value::Int(right))) if is_float(right) => {
             return compare(
                 comparison,
                 left,
                 &Vector::Constant(Value::Float(*right as f64)),
                 rows,
             );
+        }
+        (Vector::Float { .. }, Vector::Int { .. }) => {
+            return compare(comparison.mirrored(), right, left, rows);
+        }
+        (
+            Vector::Int { values, nulls },
+            Vector::Float { .. } | Vector::Constant(Value::Float(_)),
+        ) if values.iter().all(is_float) => {
+            let left = Vector::Float {
+                values: values.iter().map(|value| *value as f64).collect(),
+                nulls: nulls.clone(),
+            };
+            return compare(comparison, &left, right, rows);
         }
         (Vector::Float { values, nulls }, Vector::Constant(Value::Float(right))) => {
             let values = compare_slices(comparison, values, |_| *right);
@@ -362,7 +378,9 @@ fn flat_arithmetic(
             scale: scale.clone(),
         });
     }
-    if let Some(((left, nulls), (right, others))) = ints(left, rows).zip(ints(right, rows)) {
+    if operator != Arithmetic::Power
+        && let Some(((left, nulls), (right, others))) = ints(left, rows).zip(ints(right, rows))
+    {
         let nulls = merge_nulls(nulls, others);
         let values = match operator {
             Arithmetic::Add => int_loop(&left, &right, &nulls, i64::checked_add),
@@ -381,7 +399,8 @@ fn flat_arithmetic(
         Arithmetic::Subtract => pairs.map(|(left, right)| left - right).collect(),
         Arithmetic::Multiply => pairs.map(|(left, right)| left * right).collect(),
         Arithmetic::Divide => pairs.map(|(left, right)| left / right).collect(),
-        Arithmetic::Modulo | Arithmetic::Power => return None,
+        Arithmetic::Modulo => pairs.map(|(left, right)| left % right).collect(),
+        Arithmetic::Power => pairs.map(|(left, right)| left.powf(*right)).collect(),
     };
     let nulls = merge_nulls(nulls, others);
     Some(Vector::Float { values, nulls })
@@ -400,6 +419,21 @@ pub(crate) fn arithmetic(
             operators::arithmetic(operator, left, right)
         }),
     }
+}
+
+/// Unary minus.
+pub(crate) fn negate(of: &Vector, rows: usize) -> Result<Vector, QueryError> {
+    Ok(match of {
+        Vector::Int { values, nulls } if !values.contains(&i64::MIN) => Vector::Int {
+            values: values.iter().map(|value| -value).collect(),
+            nulls: nulls.clone(),
+        },
+        Vector::Float { values, nulls } => Vector::Float {
+            values: values.iter().map(|value| -value).collect(),
+            nulls: nulls.clone(),
+        },
+        _ => map_rows(of, rows, operators::negate)?,
+    })
 }
 
 /// The rows that a predicate keeps.
