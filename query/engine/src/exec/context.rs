@@ -675,10 +675,8 @@ impl<'a> Context<'a> {
 
     /// The same in a view, which may be one of a graph that was made for the answer: names have other numbers there.
     pub(crate) fn key_in(&self, view: ViewNumber, token: &KeyToken) -> Option<KeyId> {
-        match self.is_of_another_graph(view) {
-            true => self.read_in(view).catalog().key(&token.name),
-            false => self.key(token),
-        }
+        let known = token.id.filter(|_| !self.is_of_another_graph(view));
+        known.or_else(|| self.read_in(view).catalog().key(&token.name))
     }
 
     /// The label of a name in a view.

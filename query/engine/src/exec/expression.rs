@@ -25,7 +25,7 @@ use super::{calls, elements, kernels, lists, made, membership, reduce, subquery}
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::types::is_of_type;
 use crate::functions::{operators, property};
-use crate::plan::expression::{Arithmetic, Projection};
+use crate::plan::expression::{Arithmetic, KeyToken, Projection};
 use crate::plan::{Expression, Slot};
 
 /// Shorthand for the result of evaluating over a batch.
@@ -140,6 +140,15 @@ pub(super) fn eval_part<'b>(
         Expression::Index(of, index) => {
             let of = eval_part(of, batch, context)?;
             let index = eval_part(index, batch, context)?;
+            if let Vector::Constant(Value::String(name)) = &*index
+                && of.has_elements()
+            {
+                let key = KeyToken {
+                    name: Arc::clone(name),
+                    id: None,
+                };
+                return elements::property(&of, &key, batch.rows, context).map(Cow::Owned);
+            }
             elements::check_vector(&of, batch.rows, context)?;
             if let Some(floats) = lists::floats_at(&of, &index) {
                 return Ok(Cow::Owned(floats));
@@ -354,11 +363,7 @@ pub(super) fn cannot_fail(expression: &Expression, batch: &Batch, context: &Cont
             let Expression::Slot(slot) = **of else {
                 return false;
             };
-            let are_elements = matches!(
-                batch.column(slot),
-                Vector::Nodes { .. } | Vector::NodeRange { .. } | Vector::Relationships { .. }
-            );
-            are_elements && context.writer.is_none()
+            batch.column(slot).has_elements() && context.writer.is_none()
         }
         _ => false,
     }

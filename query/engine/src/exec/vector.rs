@@ -235,6 +235,14 @@ impl Vector {
         matches!(self, Self::Absent)
     }
 
+    /// Whether it is a flat one of nodes or relationships.
+    pub(crate) const fn has_elements(&self) -> bool {
+        matches!(
+            self,
+            Self::Nodes { .. } | Self::NodeRange { .. } | Self::Relationships { .. }
+        )
+    }
+
     /// The value of a row.
     pub(crate) fn get(&self, row: usize) -> Value {
         match self {
