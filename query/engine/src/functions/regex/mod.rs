@@ -10,6 +10,7 @@ mod translate;
 
 use std::cell::RefCell;
 use std::ops::Range;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use hashbrown::HashMap;
@@ -23,8 +24,8 @@ const STEPS_MAX: usize = 1_000_000;
 /// Expressions that come from data may be many: at this number a thread's cache starts anew.
 const PATTERNS_MAX: usize = 64;
 
-/// Compiled expressions by their text, and by whether they match the whole of one.
-type Known = HashMap<(Arc<str>, bool), Arc<Pattern>>;
+/// Compiled expressions by whether they match the whole of a text, and by their own.
+type Known = [HashMap<Arc<str>, Rc<Pattern>>; 2];
 
 thread_local! {
     static KNOWN: RefCell<Known> = RefCell::default();
@@ -78,17 +79,17 @@ pub(crate) fn group_names(written: &Arc<str>) -> Result<Vec<Option<String>>, Que
     })
 }
 
-fn known(written: &Arc<str>, extent: Extent) -> Result<Arc<Pattern>, QueryError> {
+fn known(written: &Arc<str>, extent: Extent) -> Result<Rc<Pattern>, QueryError> {
     KNOWN.with_borrow_mut(|known| {
-        let key = (Arc::clone(written), extent == Extent::Whole);
-        if let Some(pattern) = known.get(&key) {
-            return Ok(Arc::clone(pattern));
+        let known = &mut known[usize::from(extent == Extent::Whole)];
+        if let Some(pattern) = known.get(written) {
+            return Ok(Rc::clone(pattern));
         }
-        let pattern = Arc::new(compile(written, extent)?);
+        let pattern = Rc::new(compile(written, extent)?);
         if known.len() >= PATTERNS_MAX {
             known.clear();
         }
-        known.insert(key, Arc::clone(&pattern));
+        known.insert(Arc::clone(written), Rc::clone(&pattern));
         Ok(pattern)
     })
 }
