@@ -136,7 +136,7 @@ fn sliced(
     let mut made = Made::of(rows);
     per_row(rows, |row| {
         let (from, to) = (arguments[1].value(row), arguments[2].value(row));
-        let slice = operators::slice(&arguments[0].value(row), Some(&from), Some(&to));
+        let slice = operators::slice(&arguments[0].value(row), &from, &to);
         if let Ok(slice) = &slice {
             made.add(slice, context)?;
         }

@@ -379,8 +379,8 @@ fn place_from(place: i64, length: usize) -> Option<usize> {
     length.checked_sub(usize::try_from(place.unsigned_abs()).ok()?)
 }
 
-/// `of[from..to]`; a bound that is given and null makes the result null.
-pub fn slice(of: &Value, from: Option<&Value>, to: Option<&Value>) -> Outcome {
+/// `of[from..to]`; a bound that is null makes the result null.
+pub fn slice(of: &Value, from: &Value, to: &Value) -> Outcome {
     let items = match of {
         Value::Null => return Ok(Value::Null),
         Value::List(items) => items,
@@ -392,10 +392,9 @@ pub fn slice(of: &Value, from: Option<&Value>, to: Option<&Value>) -> Outcome {
             .into());
         }
     };
-    let bound = |bound: Option<&Value>, absent: usize| match bound {
-        None => Ok(Some(absent)),
-        Some(Value::Null) => Ok(None),
-        Some(Value::Int(place)) => {
+    let bound = |bound: &Value| match bound {
+        Value::Null => Ok(None),
+        Value::Int(place) => {
             let place = if *place < 0 {
                 place_from(*place, items.len()).unwrap_or(0)
             } else {
@@ -403,7 +402,7 @@ pub fn slice(of: &Value, from: Option<&Value>, to: Option<&Value>) -> Outcome {
             };
             Ok(Some(place.min(items.len())))
         }
-        Some(other) => Err(QueryError::from(
+        other => Err(QueryError::from(
             RuntimeError::new(
                 RuntimeKind::TypeError,
                 "ListElementAccessByNonInteger",
@@ -412,8 +411,7 @@ pub fn slice(of: &Value, from: Option<&Value>, to: Option<&Value>) -> Outcome {
             .with_code(ErrorCode::SyntaxError),
         )),
     };
-    let (from, to) = (bound(from, 0)?, bound(to, items.len())?);
-    let (Some(from), Some(to)) = (from, to) else {
+    let (Some(from), Some(to)) = (bound(from)?, bound(to)?) else {
         return Ok(Value::Null);
     };
     Ok(list(
@@ -648,24 +646,24 @@ mod tests {
         let items = ints(&[1, 2, 3]);
         let (one, three, minus, null) = (Int(1), Int(3), Int(-5), Null);
         let cases = [
-            (Some(&one), Some(&three), ints(&[2, 3])),
-            (Some(&one), None, ints(&[2, 3])),
-            (None, Some(&one), ints(&[1])),
-            (Some(&three), Some(&one), ints(&[])),
-            (Some(&minus), Some(&Int(5)), ints(&[1, 2, 3])),
-            (Some(&Int(-3)), Some(&Int(-1)), ints(&[1, 2])),
-            (Some(&null), None, Null),
-            (Some(&one), Some(&null), Null),
+            (&one, &three, ints(&[2, 3])),
+            (&one, &Int(i64::MAX), ints(&[2, 3])),
+            (&Int(0), &one, ints(&[1])),
+            (&three, &one, ints(&[])),
+            (&minus, &Int(5), ints(&[1, 2, 3])),
+            (&Int(-3), &Int(-1), ints(&[1, 2])),
+            (&null, &Int(i64::MAX), Null),
+            (&one, &null, Null),
         ];
         for (from, to, wanted) in cases {
             let got = slice(&items, from, to).expect("no error");
             assert!(is_same(&got, &wanted), "[{from:?}..{to:?}] = {got:?}");
         }
         assert!(is_same(
-            &slice(&Null, Some(&one), None).expect("null"),
+            &slice(&Null, &one, &Int(i64::MAX)).expect("null"),
             &Null
         ));
-        assert!(slice(&Int(1), None, None).is_err());
-        assert!(slice(&items, Some(&Float(1.0)), None).is_err());
+        assert!(slice(&Int(1), &one, &one).is_err());
+        assert!(slice(&items, &Float(1.0), &Int(i64::MAX)).is_err());
     }
 }
