@@ -10,6 +10,7 @@ mod index_pages;
 mod joins;
 mod lists;
 mod long;
+mod reports;
 mod searches;
 mod seeks;
 mod texts;
