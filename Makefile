@@ -155,6 +155,11 @@ peers-documents: bench-programs ## Texts, embeddings and long lists beside Neo4j
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/documents.py \
 		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
 
+.PHONY: peers-reports
+peers-reports: bench-programs ## Sums, groups and distinct values beside Neo4j and DuckDB, which it installs (takes a JDK and Maven)
+	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/reports.py \
+		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
+
 .PHONY: peers-jobs
 peers-jobs: bench-programs ## Imports, exports, builds of indexes and the check of a store beside DuckDB, which it installs
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/jobs.py \

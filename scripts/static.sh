@@ -26,6 +26,8 @@ train() {
   "$programs/retrograph-bench-bolt" --people 20000 --rate 2000 --seconds 1
   REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py --binary "$programs/retrograph" \
     --packages "$place" --only retrograph --people 1000 --seed 7 --seconds 0.3 --compared 1
+  REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/reports.py --binary "$programs/retrograph" \
+    --packages "$place" --alone --payments 50000
 }
 
 if [ "${PGO:-}" = 1 ]; then
