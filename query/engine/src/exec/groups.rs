@@ -7,30 +7,23 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 use retrograph_graph::ids::NodeId;
 use retrograph_graph::value::order::exact_int;
+use retrograph_graph::value::temporal::Scale;
 use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
 
-use super::alike::Alike;
-use super::key_table::{KeyTable, ROWS_PER_KEY_MIN};
-use super::vector::{NULL_ID, Vector};
+use super::key_table::KeyTable;
+use super::number_map::{NO_GROUP, NumberMap};
+use super::vector::{NULL_ID, Nulls, Vector, is_null_at};
 
 /// How many strings of a batch are found by address; more than these are hardly shared.
 const SHARED_TEXTS_MAX: usize = 256;
 
-/// From so many groups of nodes on, they are found by their ids, unless there are more than so many ids for each.
-const HASHED_NODES_MIN: usize = 256;
-const IDS_PER_GROUP_MAX: u64 = 32;
-
-/// Stands where the group of a value has not been looked up.
-const NO_GROUP: u32 = u32::MAX;
-
 /// Numbers groups.
 pub(super) struct Groups {
-    /// The groups of a single key that is a node: by its id where many of the ids up to some have one, else by its hash.
-    by_id: Vec<u32>,
-    by_node: HashMap<u64, u32, foldhash::fast::RandomState>,
-    /// The groups of a single key that is an integer, or a float equal to one.
-    by_int: HashMap<i64, u32, foldhash::fast::RandomState>,
+    /// The groups of a single key that is a node; an integer, or a float equal to one; a date.
+    by_node: NumberMap<32>,
+    by_int: NumberMap<4>,
+    by_day: NumberMap<32>,
     /// The groups of a single key that is a string, and the bytes of these.
     by_string: HashMap<Arc<str>, u32, foldhash::fast::RandomState>,
     string_bytes: usize,
@@ -53,9 +46,9 @@ impl Groups {
     /// None yet, for keys of so many values.
     pub(super) fn new(width: usize) -> Self {
         Self {
-            by_id: Vec::new(),
-            by_node: HashMap::default(),
-            by_int: HashMap::default(),
+            by_node: NumberMap::default(),
+            by_int: NumberMap::default(),
+            by_day: NumberMap::default(),
             by_string: HashMap::default(),
             string_bytes: 0,
             by_text: HashMap::default(),
@@ -84,7 +77,8 @@ impl Groups {
 
     /// The bytes that they occupy.
     pub(super) fn bytes(&self) -> usize {
-        self.keys.bytes() + self.string_bytes + self.by_id.len() * 4 + self.order.len() * 48
+        let arrays = self.by_node.bytes() + self.by_int.bytes() + self.by_day.bytes();
+        self.keys.bytes() + self.string_bytes + arrays + self.order.len() * 48
     }
 
     /// Forgets them.
@@ -113,18 +107,8 @@ impl Groups {
 
     /// The same for a single key.
     fn of_column(&mut self, column: &Vector, rows: usize) -> Vec<u32> {
-        if let Vector::Dictionary { codes, values } = column {
-            return self.of_codes(codes, values);
-        }
-        if let Some(alike) = Alike::of([column], rows, ROWS_PER_KEY_MIN) {
-            let firsts = alike
-                .firsts
-                .iter()
-                .map(|row| self.of_single(&column.value(*row as usize)));
-            let groups = Vec::from_iter(firsts);
-            return alike.numbers(&groups);
-        }
         match column {
+            Vector::Dictionary { codes, values } => self.of_codes(codes, values),
             Vector::Nodes { ids, view } => ids
                 .iter()
                 .map(|&id| match id.0 {
@@ -140,18 +124,14 @@ impl Groups {
                     })
                 })
                 .collect(),
-            Vector::Int {
+            Vector::Int { values, nulls } => self.of_flat(values, nulls, Self::of_int),
+            Vector::Float { values, nulls } => self.of_flat(values, nulls, Self::of_float),
+            Vector::Temporal {
                 values,
-                nulls: None,
-            } => values
-                .iter()
-                .map(|int| self.of_int(*int, || Value::Int(*int)))
-                .collect(),
-            Vector::Float {
-                values,
-                nulls: None,
-            } => values.iter().map(|float| self.of_float(*float)).collect(),
-            Vector::Temporal { .. } => self.of_others(column, rows),
+                nulls,
+                scale: Scale::Days,
+            } => self.of_flat(values, nulls, Self::of_day),
+            Vector::Temporal { .. } | Vector::Bool { .. } => self.of_others(column, rows),
             Vector::Any(values) => {
                 self.by_text.clear();
                 values.iter().map(|value| self.of_item(value)).collect()
@@ -175,60 +155,59 @@ impl Groups {
         (0..others.count()).map(group).collect()
     }
 
-    #[inline]
-    fn of_node(&mut self, node: NodeRef) -> u32 {
-        match self.by_id.get(node.id.0 as usize) {
-            Some(&group) if group != NO_GROUP => group,
-            _ => self.of_other_node(node),
-        }
+    fn of_flat<T: Copy>(
+        &mut self,
+        values: &[T],
+        nulls: &Nulls,
+        group: impl Fn(&mut Self, T) -> u32,
+    ) -> Vec<u32> {
+        let mut of_null = None;
+        let groups = values
+            .iter()
+            .enumerate()
+            .map(|(row, value)| match is_null_at(nulls, row) {
+                true => *of_null.get_or_insert_with(|| self.of_other(&Value::Null)),
+                false => group(self, *value),
+            });
+        groups.collect()
     }
 
-    /// The group of a node that has none by its id.
-    fn of_other_node(&mut self, node: NodeRef) -> u32 {
-        let new = self.order.len() as u32;
-        let group = match self.by_id.get_mut(node.id.0 as usize) {
-            Some(group) => {
-                *group = new;
-                new
-            }
-            None => *self.by_node.entry(node.id.0).or_insert(new),
+    #[inline(always)]
+    fn of_node(&mut self, node: NodeRef) -> u32 {
+        let group = self
+            .by_node
+            .group(node.id.0.cast_signed(), self.order.len() as u32);
+        self.with_key(group, || Value::Node(node))
+    }
+
+    #[inline(always)]
+    fn of_int(&mut self, int: i64) -> u32 {
+        let group = self.by_int.group(int, self.order.len() as u32);
+        self.with_key(group, || Value::Int(int))
+    }
+
+    #[inline(always)]
+    fn of_float(&mut self, float: f64) -> u32 {
+        let Some(int) = exact_int(float) else {
+            return self.of_other(&Value::Float(float));
         };
-        if group == new {
-            self.order.push(Value::Node(node));
-            if self.by_node.len() >= HASHED_NODES_MIN && self.order.len().is_power_of_two() {
-                self.list_nodes();
-            }
+        let group = self.by_int.group(int, self.order.len() as u32);
+        self.with_key(group, || Value::Float(float))
+    }
+
+    #[inline(always)]
+    fn of_day(&mut self, day: i64) -> u32 {
+        let group = self.by_day.group(day, self.order.len() as u32);
+        self.with_key(group, || Scale::Days.value(day))
+    }
+
+    /// A group, which is given its key if it is new.
+    #[inline(always)]
+    fn with_key(&mut self, group: u32, key: impl FnOnce() -> Value) -> u32 {
+        if group as usize == self.order.len() {
+            self.order.push(key());
         }
         group
-    }
-
-    /// Has the groups of all nodes found by their ids, if these are dense enough.
-    fn list_nodes(&mut self) {
-        let last = self.by_node.keys().max().copied().unwrap_or_default();
-        if last < self.order.len() as u64 * IDS_PER_GROUP_MAX {
-            self.by_id.resize(last as usize + 1, NO_GROUP);
-            for (id, group) in self.by_node.drain() {
-                self.by_id[id as usize] = group;
-            }
-        }
-    }
-
-    /// `value` is the key as the query gave it, `int` the integer that it equals.
-    #[inline]
-    fn of_int(&mut self, int: i64, value: impl FnOnce() -> Value) -> u32 {
-        let order = &mut self.order;
-        *self.by_int.entry(int).or_insert_with(|| {
-            order.push(value());
-            (order.len() - 1) as u32
-        })
-    }
-
-    #[inline]
-    fn of_float(&mut self, float: f64) -> u32 {
-        match exact_int(float) {
-            Some(int) => self.of_int(int, || Value::Float(float)),
-            None => self.of_other(&Value::Float(float)),
-        }
     }
 
     fn of_string(&mut self, text: &Arc<str>) -> u32 {
@@ -246,7 +225,8 @@ impl Groups {
         match value {
             Value::String(text) => self.of_string(text),
             Value::Node(node) => self.of_node(*node),
-            Value::Int(int) => self.of_int(*int, || value.clone()),
+            Value::Int(int) => self.of_int(*int),
+            Value::Date(date) => self.of_day(date.epoch_day),
             Value::Float(float) => self.of_float(*float),
             _ => self.of_other(value),
         }

@@ -12,7 +12,7 @@ use super::key_hasher::KeyHasher;
 use super::vector::{Nulls, Vector, are_shared, is_null_at, value_bytes};
 
 /// With so many rows for each key, finding those that are alike takes less than looking all up.
-pub(super) const ROWS_PER_KEY_MIN: usize = 4;
+const ROWS_PER_KEY_MIN: usize = 4;
 
 /// Stands where the number of a row is not known yet.
 const NO_KEY: u32 = u32::MAX;

@@ -63,6 +63,7 @@ mod moment;
 mod morsels;
 mod names;
 mod nested;
+mod number_map;
 mod ordering;
 mod path;
 pub(crate) mod pipeline;
