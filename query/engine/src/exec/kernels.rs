@@ -55,7 +55,11 @@ pub(crate) fn is_null(of: &Vector, rows: usize, wanted: bool) -> Vector {
     match of {
         Vector::Absent => Vector::Constant(Value::Bool(wanted)),
         Vector::Constant(value) => Vector::Constant(Value::Bool(value.is_null() == wanted)),
-        of => Vector::bools((0..rows).map(|row| of.is_null(row) == wanted).collect()),
+        of => Vector::bools(match of.nulls() {
+            Some(None) => vec![!wanted; rows],
+            Some(Some(nulls)) => nulls.iter().map(|is_null| *is_null == wanted).collect(),
+            None => (0..rows).map(|row| of.is_null(row) == wanted).collect(),
+        }),
     }
 }
 

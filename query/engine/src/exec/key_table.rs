@@ -243,9 +243,11 @@ const fn widened(hash: u32) -> u64 {
 /// The strings of a column often share their memory.
 #[inline]
 fn are_equivalent(left: &Value, right: &Value) -> bool {
-    matches!((left, right), (Value::String(left), Value::String(right)) if Arc::ptr_eq(left, right))
-        || are_shared(left, right)
-        || left.equivalent(right)
+    match (left, right) {
+        (Value::String(left), Value::String(right)) => Arc::ptr_eq(left, right) || left == right,
+        (Value::Null, _) => right.is_null(),
+        _ => are_shared(left, right) || left.equivalent(right),
+    }
 }
 
 #[cfg(test)]

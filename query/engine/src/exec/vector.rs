@@ -313,16 +313,24 @@ impl Vector {
         }
     }
 
-    /// How many of the `rows` rows are not null.
-    pub(crate) fn count_known(&self, rows: usize) -> usize {
+    /// Which rows are null, if it is flat and has a mask for that.
+    pub(crate) const fn nulls(&self) -> Option<&Nulls> {
         match self {
-            Self::NodeRange { .. } => rows,
             Self::Int { nulls, .. }
             | Self::Float { nulls, .. }
             | Self::Bool { nulls, .. }
-            | Self::Temporal { nulls, .. } => {
-                rows - nulls.iter().flatten().filter(|is_null| **is_null).count()
-            }
+            | Self::Temporal { nulls, .. } => Some(nulls),
+            _ => None,
+        }
+    }
+
+    /// How many of the `rows` rows are not null.
+    pub(crate) fn count_known(&self, rows: usize) -> usize {
+        if let Some(nulls) = self.nulls() {
+            return rows - nulls.iter().flatten().filter(|is_null| **is_null).count();
+        }
+        match self {
+            Self::NodeRange { .. } => rows,
             Self::Nodes { ids, .. } => ids.iter().filter(|id| id.0 != NULL_ID).count(),
             Self::Relationships { ids, .. } => ids.iter().filter(|id| id.0 != NULL_ID).count(),
             _ => (0..rows).filter(|row| !self.is_null(*row)).count(),
