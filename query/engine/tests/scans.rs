@@ -174,7 +174,7 @@ const IN_ORDER: [&str; 13] = [
     "MATCH (n:N) RETURN collect(n.i), collect(DISTINCT n.s), count(DISTINCT n.x), stDev(n.f)",
     "MATCH (n) RETURN n.i % 1013, n.s, collect(n.x), percentileDisc(DISTINCT n.i, 0.5), min(n.t)",
     "MATCH (n:N)-[:R]->(m) RETURN count(DISTINCT m), count(DISTINCT CASE WHEN n.i > 7000 THEN 1 ELSE m END)",
-    "MATCH (n) RETURN count(DISTINCT CASE WHEN n.i < 10 THEN n.i ELSE n END)",
+    "MATCH (n) RETURN count(DISTINCT CASE WHEN n.i < 10 THEN n.i ELSE n END), count(DISTINCT CASE WHEN n.i < 10 THEN n.s ELSE n END), count(DISTINCT CASE WHEN n.i > 7000 THEN n.i / 2.0 ELSE n.i END)",
     "MATCH (a)-[r]-(b) RETURN b, count(*), sum(r.x)",
     "MATCH (n:N) OPTIONAL MATCH (n)-[:S]->(m) RETURN m.i % 3, count(n), max(COUNT { (n)--() })",
     "MATCH (n:M) RETURN n.i ORDER BY n.i % 3 DESC LIMIT 40",

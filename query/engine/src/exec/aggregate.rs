@@ -5,12 +5,13 @@
 //! bits. Groups leave in the order in which they first appeared.
 
 mod call;
+mod counted;
 
 use retrograph_graph::IntegerSum;
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
-use self::call::{Aggregate, collect_first, count_nodes, take};
+use self::call::{Aggregate, collect_first, take};
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
@@ -109,8 +110,8 @@ impl AggregateState {
                 continue;
             };
             let second = arguments.get(1).map(|second| &**second);
-            if let Aggregate::Nodes(nodes) = aggregate
-                && !count_nodes(nodes, argument, batch.rows)
+            if let Aggregate::Counted(counted) = aggregate
+                && !counted.add(argument, batch.rows)
             {
                 aggregate.make_keys()?;
             }
@@ -154,7 +155,7 @@ impl AggregateState {
     /// The bytes of the groups, without the values that aggregates keep.
     fn bytes(&self) -> usize {
         let aggregates = self.aggregates.iter().map(|aggregate| match aggregate {
-            Aggregate::Nodes(nodes) => nodes.bytes(),
+            Aggregate::Counted(counted) => counted.bytes(),
             Aggregate::Distinct { seen, groups, .. } => seen.bytes() + groups.len() * 64,
             Aggregate::Plain { groups, .. } => groups.len() * 64,
             Aggregate::Rows(_) => 0,

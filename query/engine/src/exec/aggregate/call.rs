@@ -2,15 +2,14 @@
 
 use std::borrow::Cow;
 
-use retrograph_graph::ids::NodeId;
-use retrograph_graph::value::{NodeRef, Value};
+use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
+use super::counted::Counted;
 use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::expression::{cannot_fail, eval_on};
-use crate::exec::id_set::IdSet;
 use crate::exec::key_table::KeyTable;
 use crate::exec::vector::{Nulls, Vector, is_null_at, value_bytes};
 use crate::functions::{Accumulator, Aggregator};
@@ -21,8 +20,8 @@ use crate::plan::operator::AggregateCall;
 pub(super) enum Aggregate {
     /// `count(*)`
     Rows(Vec<u64>),
-    /// `count(DISTINCT node)` without groups; turns into `Distinct` if something else appears.
-    Nodes(IdSet),
+    /// `count(DISTINCT x)` of nodes and integers without groups; turns into `Distinct` if something else appears.
+    Counted(Counted),
     /// Without DISTINCT.
     Plain {
         aggregator: Aggregator,
@@ -41,7 +40,7 @@ impl Aggregate {
         let aggregator = call.aggregator;
         match aggregator {
             Aggregator::CountRows => Self::Rows(Vec::new()),
-            Aggregator::Count if call.distinct && !has_keys => Self::Nodes(IdSet::default()),
+            Aggregator::Count if call.distinct && !has_keys => Self::Counted(Counted::default()),
             _ if call.distinct => Self::Distinct {
                 aggregator,
                 groups: Vec::new(),
@@ -57,7 +56,7 @@ impl Aggregate {
     pub(super) fn clear(&mut self) {
         match self {
             Self::Rows(counts) => counts.clear(),
-            Self::Nodes(nodes) => nodes.clear(),
+            Self::Counted(counted) => counted.clear(),
             Self::Plain { groups, .. } => groups.clear(),
             Self::Distinct { groups, seen, .. } => {
                 groups.clear();
@@ -70,7 +69,7 @@ impl Aggregate {
     pub(super) fn grow(&mut self, count: usize) {
         match self {
             Self::Rows(counts) => counts.resize(count, 0),
-            Self::Nodes(_) => {}
+            Self::Counted(_) => {}
             Self::Plain { aggregator, groups }
             | Self::Distinct {
                 aggregator, groups, ..
@@ -90,19 +89,15 @@ impl Aggregate {
         }
     }
 
-    /// Turns the nodes that were counted into keys, so that other values can join them.
+    /// Turns what was counted into keys, so that other values can join them.
     pub(super) fn make_keys(&mut self) -> Result<(), QueryError> {
-        let Self::Nodes(nodes) = self else {
+        let Self::Counted(counted) = self else {
             return Ok(());
         };
         let (mut count, mut seen) = (Accumulator::new(Aggregator::Count), KeyTable::new(1));
-        for id in nodes.ids() {
-            let node = Value::Node(NodeRef {
-                id: NodeId(id),
-                view: 0,
-            });
-            count.push(&node, None)?;
-            seen.number(&[node]);
+        for value in counted.values() {
+            count.push(&value, None)?;
+            seen.number(&[value]);
         }
         *self = Self::Distinct {
             aggregator: Aggregator::Count,
@@ -119,8 +114,8 @@ impl Aggregate {
         numbers: &[u32],
         has_keys: bool,
     ) -> Result<(), QueryError> {
-        if let (Self::Nodes(nodes), Self::Nodes(more)) = (&mut *self, &other) {
-            more.ids().for_each(|id| _ = nodes.insert(id));
+        if let (Self::Counted(counted), Self::Counted(more)) = (&mut *self, &other) {
+            counted.merge(more);
             return Ok(());
         }
         self.make_keys()?;
@@ -168,7 +163,9 @@ impl Aggregate {
     pub(super) fn finish(&mut self, group: usize) -> Result<Value, QueryError> {
         match self {
             Self::Rows(counts) => Ok(Value::Int(i64::try_from(counts[group]).unwrap_or(i64::MAX))),
-            Self::Nodes(nodes) => Ok(Value::Int(i64::try_from(nodes.len()).unwrap_or(i64::MAX))),
+            Self::Counted(counted) => {
+                Ok(Value::Int(i64::try_from(counted.len()).unwrap_or(i64::MAX)))
+            }
             Self::Plain { aggregator, groups }
             | Self::Distinct {
                 aggregator, groups, ..
@@ -180,25 +177,6 @@ impl Aggregate {
 /// The group of each row of a batch; none where there is only one.
 pub(super) type Numbers = Option<Vec<u32>>;
 
-/// Adds the nodes of a vector; false, with nothing added, if it holds something else than nodes.
-pub(super) fn count_nodes(nodes: &mut IdSet, argument: &Vector, rows: usize) -> bool {
-    match argument {
-        Vector::Nodes { ids, .. } => {
-            nodes.insert_nodes(ids);
-            true
-        }
-        argument => {
-            let all: Option<SmallVec<[_; 8]>> =
-                (0..rows).map(|row| argument.node_at(row).ok()).collect();
-            let Some(all) = all else { return false };
-            all.into_iter().flatten().for_each(|node| {
-                nodes.insert(node.id.0);
-            });
-            true
-        }
-    }
-}
-
 /// Gives the values of a vector to an aggregate; returns the bytes it has to remember for them.
 pub(super) fn take(
     aggregate: &mut Aggregate,
@@ -208,7 +186,7 @@ pub(super) fn take(
     rows: usize,
 ) -> Result<usize, QueryError> {
     match aggregate {
-        Aggregate::Rows(_) | Aggregate::Nodes(_) => Ok(0),
+        Aggregate::Rows(_) | Aggregate::Counted(_) => Ok(0),
         Aggregate::Plain { aggregator, groups } => {
             let is_taken = second.is_none()
                 && match numbers {

@@ -1,0 +1,71 @@
+//! Distinct nodes and integers that are only counted, so that neither their order nor their values are kept.
+
+use hashbrown::HashSet;
+use retrograph_graph::ids::NodeId;
+use retrograph_graph::value::{NodeRef, Value};
+
+use crate::exec::id_set::IdSet;
+use crate::exec::vector::{Vector, is_null_at};
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Counted {
+    nodes: IdSet,
+    integers: HashSet<i64, foldhash::fast::RandomState>,
+}
+
+impl Counted {
+    /// Adds the values of a vector, up to one of another type; tells whether that were all.
+    pub(super) fn add(&mut self, vector: &Vector, rows: usize) -> bool {
+        match vector {
+            Vector::Nodes { ids, .. } => self.nodes.insert_nodes(ids),
+            Vector::Int { values, nulls } => {
+                for row in (0..rows).filter(|row| !is_null_at(nulls, *row)) {
+                    self.integers.insert(values[row]);
+                }
+            }
+            _ => return (0..rows).all(|row| self.add_value(&vector.value(row))),
+        }
+        true
+    }
+
+    fn add_value(&mut self, value: &Value) -> bool {
+        match value {
+            Value::Node(node) => _ = self.nodes.insert(node.id.0),
+            Value::Int(number) => _ = self.integers.insert(*number),
+            other => return other.is_null(),
+        }
+        true
+    }
+
+    pub(super) fn merge(&mut self, other: &Self) {
+        other.nodes.ids().for_each(|id| _ = self.nodes.insert(id));
+        self.integers.extend(&other.integers);
+    }
+
+    /// All of them, in no order.
+    pub(super) fn values(&self) -> impl Iterator<Item = Value> {
+        let nodes = self.nodes.ids().map(|id| {
+            Value::Node(NodeRef {
+                id: NodeId(id),
+                view: 0,
+            })
+        });
+        nodes.chain(self.integers.iter().copied().map(Value::Int))
+    }
+
+    pub(super) fn len(&self) -> u64 {
+        self.nodes.len() + self.integers.len() as u64
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.nodes.bytes() + self.integers.allocation_size()
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.nodes.clear();
+        if !self.integers.is_empty() {
+            self.integers = HashSet::default();
+        }
+    }
+}
