@@ -12,7 +12,8 @@ use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::{Duration, Scale};
 
 use super::exact_sum::{Deviation, ExactSum};
-use super::{Aggregator, list, out_of_range, overflow, wrong_type};
+use super::percentile::Percentile;
+use super::{Aggregator, list, overflow, wrong_type};
 use crate::base::error::QueryError;
 
 const NANOSECONDS_PER_SECOND: i128 = 1_000_000_000;
@@ -82,25 +83,11 @@ struct DurationSum {
     nanoseconds: i128,
 }
 
-#[derive(Clone, Debug)]
-struct Percentile {
-    numbers: Vec<Value>,
-    /// The percentile of the first row.
-    fraction: Option<f64>,
-    interpolates: bool,
-}
-
 impl Accumulator {
     /// An accumulator that has seen nothing.
     #[must_use]
     pub fn new(aggregator: Aggregator) -> Self {
-        let percentile = |interpolates| {
-            State::Percentile(Box::new(Percentile {
-                numbers: Vec::new(),
-                fraction: None,
-                interpolates,
-            }))
-        };
+        let percentile = |interpolates| State::Percentile(Box::new(Percentile::new(interpolates)));
         let deviation = |of_population| State::Deviation {
             deviation: Box::default(),
             of_population,
@@ -171,10 +158,7 @@ impl Accumulator {
                     return Err(wrong_type(name, "numbers", other));
                 }
             },
-            State::Percentile(percentile) => match value {
-                Value::Int(_) | Value::Float(_) => percentile.numbers.push(value.clone()),
-                other => return Err(wrong_type(percentile.name(), "numbers", other)),
-            },
+            State::Percentile(percentile) => percentile.push(value)?,
         }
         Ok(())
     }
@@ -197,7 +181,7 @@ impl Accumulator {
     }
 
     /// The same for a float.
-    #[inline]
+    #[inline(always)]
     pub fn push_float(&mut self, number: f64) -> Result<(), QueryError> {
         match &mut self.state {
             State::Sum(Sum {
@@ -254,7 +238,7 @@ impl Accumulator {
         }
     }
 
-    /// Takes integers; the same as pushing each. For aggregates of one argument.
+    /// Takes integers; the same as pushing each. A percentile has to know its second argument.
     pub fn push_ints(&mut self, numbers: &[i64]) -> Result<(), QueryError> {
         match &mut self.state {
             State::Count { rows, .. } => *rows += numbers.len() as u64,
@@ -272,7 +256,8 @@ impl Accumulator {
                 }
             }
             State::Collect(items) => items.extend(numbers.iter().map(|number| Value::Int(*number))),
-            State::Deviation { .. } | State::Percentile(_) => {
+            State::Percentile(percentile) => percentile.push_ints(numbers),
+            State::Deviation { .. } => {
                 for number in numbers {
                     self.push(&Value::Int(*number), None)?;
                 }
@@ -291,7 +276,7 @@ impl Accumulator {
         }
     }
 
-    /// Takes floats; the same as pushing each. For aggregates of one argument.
+    /// Takes floats; the same as pushing each. A percentile has to know its second argument.
     pub fn push_floats(&mut self, numbers: &[f64]) -> Result<(), QueryError> {
         match &mut self.state {
             State::Count { rows, .. } => *rows += numbers.len() as u64,
@@ -305,7 +290,8 @@ impl Accumulator {
             State::Collect(items) => {
                 items.extend(numbers.iter().map(|number| Value::Float(*number)));
             }
-            State::Extreme { .. } | State::Deviation { .. } | State::Percentile(_) => {
+            State::Percentile(percentile) => percentile.push_floats(numbers),
+            State::Extreme { .. } | State::Deviation { .. } => {
                 for number in numbers {
                     self.push_float(*number)?;
                 }
@@ -336,10 +322,7 @@ impl Accumulator {
             ) => {
                 deviation.merge(&more);
             }
-            (State::Percentile(percentile), State::Percentile(more)) => {
-                percentile.fraction = percentile.fraction.or(more.fraction);
-                percentile.numbers.extend(more.numbers);
-            }
+            (State::Percentile(percentile), State::Percentile(more)) => percentile.merge(*more),
             _ => debug_assert!(false, "accumulators of different aggregators"),
         }
     }
@@ -485,93 +468,6 @@ impl DurationSum {
             seconds: fits(nanoseconds.div_euclid(NANOSECONDS_PER_SECOND))?,
             nanoseconds: i32::try_from(nanoseconds.rem_euclid(NANOSECONDS_PER_SECOND)).unwrap_or(0),
         })))
-    }
-}
-
-impl Percentile {
-    fn name(&self) -> &'static str {
-        if self.interpolates {
-            "percentileCont"
-        } else {
-            "percentileDisc"
-        }
-    }
-
-    /// Checks the percentile of a row and keeps the first one.
-    fn check_fraction(&mut self, given: &Value) -> Result<(), QueryError> {
-        let fraction = match given {
-            #[allow(clippy::cast_precision_loss)]
-            Value::Int(number) => *number as f64,
-            Value::Float(number) => *number,
-            other => return Err(wrong_type(self.name(), "a number as percentile", other)),
-        };
-        if !(0.0..=1.0).contains(&fraction) {
-            return Err(out_of_range(format!(
-                "{}() takes a percentile between 0 and 1, not {fraction}",
-                self.name()
-            )));
-        }
-        self.fraction.get_or_insert(fraction);
-        Ok(())
-    }
-
-    fn result(mut self) -> Value {
-        let Some(fraction) = self.fraction else {
-            return Value::Null;
-        };
-        let Some(last) = self.numbers.len().checked_sub(1) else {
-            return Value::Null;
-        };
-        #[allow(
-            clippy::cast_precision_loss,
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss
-        )]
-        if self.interpolates {
-            let place = fraction * last as f64;
-            let below = (place.floor() as usize).min(last);
-            let above = (place.ceil() as usize).min(last);
-            let [low, high] = self.at([below, above]).map(as_float);
-            let share = place - below as f64;
-            let between = low * (1.0 - share) + high * share;
-            Value::Float(if below == above { low } else { between })
-        } else {
-            // The least number with at least this fraction of the numbers at or below it.
-            let place = (fraction * self.numbers.len() as f64).ceil() as usize;
-            self.at([place.saturating_sub(1).min(last); 2])[0].clone()
-        }
-    }
-
-    /// The numbers at two ascending places of their order, in which equivalent ones stand as they came. Of many, only those are sorted
-    /// that lie between the two as floats.
-    fn at(&mut self, places: [usize; 2]) -> [&Value; 2] {
-        const SORTED_MAX: usize = 64;
-        let mut before = 0;
-        if self.numbers.len() > SORTED_MAX {
-            // NaN is last.
-            let key = |number: &Value| {
-                Some(as_float(number))
-                    .filter(|key| !key.is_nan())
-                    .unwrap_or(f64::INFINITY)
-            };
-            let mut keys = Vec::from_iter(self.numbers.iter().map(key));
-            let [least, most] =
-                places.map(|place| *keys.select_nth_unstable_by(place, f64::total_cmp).1);
-            before = keys.iter().filter(|key| **key < least).count();
-            self.numbers
-                .retain(|number| (least <= key(number)) & (key(number) <= most));
-        }
-        self.numbers.sort_by(Value::cmp_order);
-        places.map(|place| &self.numbers[place - before])
-    }
-}
-
-#[allow(clippy::cast_precision_loss)]
-fn as_float(number: &Value) -> f64 {
-    match number {
-        Value::Int(number) => *number as f64,
-        Value::Float(number) => *number,
-        _ => f64::NAN,
     }
 }
 

@@ -28,6 +28,7 @@ mod meta;
 mod nearest;
 pub mod operators;
 mod past;
+mod percentile;
 pub mod procedures;
 pub mod property;
 pub(crate) mod regex;

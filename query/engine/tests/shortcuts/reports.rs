@@ -207,6 +207,16 @@ fn extremes_and_percentiles_stand_at_their_places_in_the_order() {
         let found = format!(
             "{numbers} RETURN p, percentileDisc(x, p), min(x) + 0.0, max(x) + 0.0, percentileCont(x, p) ORDER BY p"
         );
+        let grouped_by = |keys| {
+            outcome(
+                &runner,
+                &format!(
+                    "MATCH (n:N) WITH {keys} percentileCont(n.{key}, 0.3) AS found RETURN found"
+                ),
+            )
+            .unwrap()
+        };
+        assert_eq!(grouped_by(""), grouped_by("n.i > 0 AS all,"), "{key}");
         let expected = format!(
             "{sorted} WITH *, p * (size(all) - 1) AS at RETURN p, all[toInteger(ceil(p * size(all))) - 1], all[0] + 0.0, all[-1] + 0.0,
              CASE at % 1 WHEN 0 THEN toFloat(all[toInteger(at)]) ELSE all[toInteger(at)] * (1 - at % 1) + all[toInteger(at) + 1] * (at % 1) END"

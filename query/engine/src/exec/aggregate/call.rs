@@ -188,11 +188,15 @@ pub(super) fn take(
     match aggregate {
         Aggregate::Rows(_) | Aggregate::Counted(_) => Ok(0),
         Aggregate::Plain { aggregator, groups } => {
-            let is_taken = second.is_none()
-                && match numbers {
-                    None => take_together(*aggregator, &mut groups[0], argument, rows)?,
-                    Some(numbers) => take_by_group(*aggregator, groups, argument, numbers)?,
-                };
+            let is_taken = match (numbers, second) {
+                (None, None) => take_together(*aggregator, &mut groups[0], argument, rows)?,
+                (None, Some(Vector::Constant(second))) if rows > 0 => {
+                    groups[0].push(&Value::Null, Some(second))?;
+                    take_together(*aggregator, &mut groups[0], argument, rows)?
+                }
+                (Some(numbers), None) => take_by_group(*aggregator, groups, argument, numbers)?,
+                _ => false,
+            };
             let keeps = keeps_values(*aggregator);
             if is_taken {
                 return Ok(if keeps {
