@@ -2,7 +2,9 @@
 
 use super::calendar::NANOSECONDS_PER_SECOND;
 use super::construct::{date_of, from_map, time_of, zone_field, zone_of};
-use super::{Date, DateTime, LocalTime, Scale, TemporalError, TemporalType, Time, Zone};
+use super::{
+    Date, DateTime, LocalDateTime, LocalTime, Scale, TemporalError, TemporalType, Time, Zone,
+};
 use crate::value::{Map, Value};
 
 /// A unit of truncation.
@@ -162,19 +164,28 @@ impl Scale {
             (TemporalType::DateTime, _) => Self::Zoned(Zone::UTC),
             _ => return None,
         };
-        let mut truncated = Vec::with_capacity(numbers.len());
-        for local in numbers.iter().map(|number| self.local(*number)) {
-            let mut local = match step {
-                Some(step) => local.date().at(truncate_time(local.time(), step)),
-                None => truncate_date(local.date(), unit).ok()?.at_midnight(),
-            };
-            if let Self::Zoned(zone) = &to {
-                local.epoch_second = DateTime::from_local(local, zone, None).ok()?.epoch_second;
+        let number_of = |local: LocalDateTime| {
+            let date = truncate_date(local.date(), unit).ok()?;
+            let mut start = date.at(local.time());
+            match &to {
+                Self::Days => return Some(date.epoch_day),
+                Self::Zoned(zone) => {
+                    start.epoch_second = DateTime::from_local(start, zone, None).ok()?.epoch_second
+                }
+                Self::Local => {}
             }
-            truncated.push(match to {
-                Self::Days => local.date().epoch_day,
-                _ => Self::Local.position(&Value::LocalDateTime(local))?,
+            Self::Local.position(&Value::LocalDateTime(start))
+        };
+        let (mut truncated, mut last) = (Vec::with_capacity(numbers.len()), (None, 0));
+        for local in numbers.iter().map(|number| self.local(*number)) {
+            let time = step.map_or(LocalTime::MIDNIGHT, |step| {
+                truncate_time(local.time(), step)
             });
+            let local = local.date().at(time);
+            if last.0 != Some(local) {
+                last = (Some(local), number_of(local)?);
+            }
+            truncated.push(last.1);
         }
         Some((truncated, to))
     }
@@ -208,8 +219,7 @@ const fn truncate_time(time: LocalTime, step: i64) -> LocalTime {
 }
 
 fn truncate_date(date: Date, unit: Unit) -> Result<Date, TemporalError> {
-    let year = date.year();
-    let first_of = |years: i64| Date::from_ymd(year - year.rem_euclid(years), 1, 1);
+    let first_of = |years: i64| Date::from_ymd(date.year().div_euclid(years) * years, 1, 1);
     match unit {
         Unit::Millennium => first_of(1_000),
         Unit::Century => first_of(100),
@@ -218,7 +228,7 @@ fn truncate_date(date: Date, unit: Unit) -> Result<Date, TemporalError> {
         Unit::WeekYear => {
             Date::from_epoch_day(Date::start_of_week_year(date.week_year()).epoch_day)
         }
-        Unit::Quarter => Date::from_ymd(year, (date.quarter() - 1) * 3 + 1, 1),
+        Unit::Quarter => Date::from_ymd(date.year(), (date.quarter() - 1) * 3 + 1, 1),
         Unit::Month => date.with_day(1),
         Unit::Week => date.with_day_of_week(1),
         _ => Ok(date),
