@@ -11,7 +11,7 @@ use retrograph_graph::IntegerSum;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::{Duration, Scale};
 
-use super::exact_sum::{Deviation, ExactSum};
+use super::exact_sum::{Deviation, ExactSum, RunningSum};
 use super::percentile::Percentile;
 use super::{Aggregator, list, overflow, wrong_type};
 use crate::base::error::QueryError;
@@ -69,7 +69,7 @@ struct Sum {
     count: u64,
     integers: i128,
     /// Present once a float came.
-    floats: Option<Box<ExactSum>>,
+    floats: Option<Box<RunningSum>>,
     /// Present once a duration came.
     durations: Option<Box<DurationSum>>,
     /// Whether a number came.
@@ -385,8 +385,10 @@ impl Sum {
         self.count += other.count;
         self.numbers |= other.numbers;
         self.integers += other.integers;
-        if let Some(floats) = other.floats {
-            self.floats.get_or_insert_default().merge(&floats);
+        match (&mut self.floats, other.floats) {
+            (Some(own), Some(more)) => own.merge(&more),
+            (own @ None, more) => *own = more,
+            _ => {}
         }
         if let Some(theirs) = other.durations {
             let sum = self.durations.get_or_insert_default();
@@ -410,7 +412,7 @@ impl Sum {
 
     /// The exact sum of all numbers, if there is a float among them.
     fn float_sum(&self) -> Option<ExactSum> {
-        let mut sum = (**self.floats.as_ref()?).clone();
+        let mut sum = self.floats.as_ref()?.exact();
         if self.integers != 0 {
             sum.add_integer(self.integers);
         }

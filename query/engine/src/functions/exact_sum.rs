@@ -6,10 +6,13 @@
 //! over workers and merging, gives the same bits; the error is at most half a unit in the last place.
 //!
 //! Numbers from 2⁹⁶⁰ on live in a second expansion, scaled by 2⁻¹²⁸, so that no intermediate result
-//! overflows where the sum does not. Infinities and NaN are counted apart. Single numbers of
-//! similar magnitude are first added up in an integer, which is as exact and several times quicker.
+//! overflows where the sum does not. Infinities and NaN are counted apart.
+
+mod running;
 
 use smallvec::SmallVec;
+
+pub(super) use self::running::RunningSum;
 
 type Parts = SmallVec<[f64; 3]>;
 
@@ -25,8 +28,6 @@ const UNSCALED_FITS: f64 = f64::from_bits((1022 - 128 + 1023) << 52);
 /// An exact sum of floats.
 #[derive(Clone, Debug, Default)]
 pub struct ExactSum {
-    /// What is not in the parts yet.
-    fixed: FixedPoint,
     parts: Parts,
     /// The sum of the numbers from [`HUGE`] on, times 2⁻¹²⁸.
     huge: Parts,
@@ -36,54 +37,6 @@ pub struct ExactSum {
     /// Whether anything but -0.0 was added: an empty sum and a sum of negative zeros differ in sign.
     any: bool,
     only_negative_zeros: bool,
-}
-
-/// A sum as a whole number of some power of two.
-#[derive(Clone, Debug, Default)]
-struct FixedPoint {
-    units: i128,
-    /// The exponent of that power.
-    unit: i32,
-    /// How many numbers did not fit since it was chosen.
-    misses: u8,
-}
-
-impl FixedPoint {
-    /// The last bit of a number may lie so many places above the unit; that of the first lies halfway.
-    const PLACES: i32 = 60;
-    /// After so many, the first number was not like the others, or the sum is full.
-    const MISSES_MAX: u8 = 16;
-
-    /// Adds a number if it fits, and tells whether it did.
-    #[inline]
-    fn add(&mut self, number: f64) -> bool {
-        let bits = number.to_bits().cast_signed();
-        let last_bit = (bits >> 52 & 0x7ff) as i32 - 1075;
-        if self.units == 0 {
-            // Far from subnormal numbers, and from huge ones.
-            self.unit = last_bit.clamp(-700, 700) - Self::PLACES / 2;
-        }
-        let shift = last_bit - self.unit;
-        if !(0..Self::PLACES).contains(&shift) {
-            return number == 0.0;
-        }
-        let mantissa = (bits & ((1 << 52) - 1) | 1 << 52) * (bits >> 63 | 1);
-        let sum = self.units.checked_add(i128::from(mantissa) << shift);
-        sum.map(|sum| self.units = sum).is_some()
-    }
-
-    fn add_to(&self, parts: &mut Parts) {
-        pieces(self.units).for_each(|piece| grow(parts, piece * power_of_two(self.unit)));
-    }
-}
-
-/// Floats whose sum is an integer: each has fewer bits than a mantissa.
-fn pieces(integer: i128) -> impl Iterator<Item = f64> {
-    const BITS: i32 = 48;
-    [0, BITS, 2 * BITS].into_iter().filter_map(move |shift| {
-        let piece = (integer.unsigned_abs() >> shift) as i64 & ((1 << BITS) - 1);
-        (piece != 0).then(|| (piece * integer.signum() as i64) as f64 * power_of_two(shift))
-    })
 }
 
 /// The rounded sum of two floats and its error: `a + b = sum + error` exactly.
@@ -197,17 +150,6 @@ impl ExactSum {
         let is_negative_zero = number == 0.0 && number.is_sign_negative();
         self.only_negative_zeros = is_negative_zero && (!self.any || self.only_negative_zeros);
         self.any = true;
-        if !self.fixed.add(number) {
-            self.add_to_expansion(number);
-        }
-    }
-
-    #[inline(never)]
-    fn add_to_expansion(&mut self, number: f64) {
-        self.fixed.misses += 1;
-        if self.fixed.misses == FixedPoint::MISSES_MAX {
-            std::mem::take(&mut self.fixed).add_to(&mut self.parts);
-        }
         if number.abs() < HUGE {
             grow(&mut self.parts, number);
         } else if number.is_nan() {
@@ -329,7 +271,22 @@ impl ExactSum {
 
     /// Adds an integer of any size that a sum of 64-bit integers can reach, exactly.
     pub fn add_integer(&mut self, integer: i128) {
-        pieces(integer).for_each(|piece| self.add(piece));
+        self.add_units(integer, 0);
+    }
+
+    /// Adds an integer times 2 to the power of an exponent that is far from those of huge and subnormal numbers.
+    fn add_units(&mut self, integer: i128, exponent: i32) {
+        // Each piece has fewer bits than a mantissa and is exact.
+        const PIECE_BITS: u32 = 48;
+        let mut rest = integer.unsigned_abs();
+        let mut weight = power_of_two(exponent) * if integer < 0 { -1.0 } else { 1.0 };
+        while rest > 0 {
+            #[allow(clippy::cast_precision_loss)]
+            let piece = (rest & ((1 << PIECE_BITS) - 1)) as f64;
+            self.add(piece * weight);
+            rest >>= PIECE_BITS;
+            weight *= (1_u64 << PIECE_BITS) as f64;
+        }
     }
 
     /// Adds the square of a number, exactly but for an error below 2⁻¹⁰⁷⁴ where the square is that
@@ -342,7 +299,7 @@ impl ExactSum {
 
     /// Adds the numbers of another sum.
     pub fn merge(&mut self, other: &Self) {
-        for part in &other.all_parts() {
+        for part in &other.parts {
             grow(&mut self.parts, *part);
         }
         for part in &other.huge {
@@ -368,20 +325,12 @@ impl ExactSum {
         }
     }
 
-    /// The expansion of all but the huge numbers.
-    fn all_parts(&self) -> Parts {
-        let mut parts = self.parts.clone();
-        self.fixed.add_to(&mut parts);
-        parts
-    }
-
     fn reduced(&self) -> Reduced {
-        let mut plain = self.all_parts();
         if self.huge.is_empty() {
-            return Reduced::Plain(plain);
+            return Reduced::Plain(self.parts.clone());
         }
         let mut scaled = self.huge.clone();
-        for part in &plain {
+        for part in &self.parts {
             let small = part * SCALE_DOWN;
             // A part too small to scale only breaks ties: any number of its sign does.
             let inexact = small * SCALE_UP != *part;
@@ -397,6 +346,7 @@ impl ExactSum {
         if round(&scaled).abs() >= UNSCALED_FITS {
             return Reduced::Scaled(scaled);
         }
+        let mut plain = self.parts.clone();
         for part in &self.huge {
             grow(&mut plain, part * SCALE_UP);
         }
@@ -438,7 +388,7 @@ impl ExactSum {
     /// The sum as the one list of floats in which each is the sum of all that follow it, rounded:
     /// the same for equal sums, however they came about. Only for sums without huge numbers.
     fn canonical_parts(&self) -> Parts {
-        let mut rest = self.all_parts();
+        let mut rest = self.parts.clone();
         let mut out = Parts::new();
         while !rest.is_empty() {
             let leading = round(&rest);
@@ -454,10 +404,10 @@ impl ExactSum {
 #[derive(Clone, Debug, Default)]
 pub struct Deviation {
     count: u64,
-    sum: ExactSum,
-    squares: ExactSum,
+    sum: RunningSum,
+    squares: RunningSum,
     /// What rounding took from the squares; apart, as it is of another magnitude.
-    errors: ExactSum,
+    errors: RunningSum,
     /// Numbers from 2⁴⁷⁰ on in magnitude, times 2⁻⁵⁶⁰, whose squares might overflow.
     large: Option<Box<(ExactSum, ExactSum)>>,
 }
@@ -511,22 +461,23 @@ impl Deviation {
     /// Zero for fewer than two numbers.
     #[must_use]
     pub fn value(&self, of_population: bool) -> f64 {
-        if self.sum.special().is_some() {
+        let small_sum = self.sum.exact();
+        if small_sum.special().is_some() {
             return f64::NAN;
         }
         if self.count < 2 {
             return 0.0;
         }
-        let mut small = self.squares.clone();
-        small.merge(&self.errors);
+        let mut small_squares = self.squares.exact();
+        small_squares.merge(&self.errors.exact());
         let Some(large) = &self.large else {
-            return self.root(&self.sum, &small, of_population);
+            return self.root(&small_sum, &small_squares, of_population);
         };
         let (mut sum, mut squares) = (**large).clone();
-        for part in self.sum.canonical_parts() {
+        for part in small_sum.canonical_parts() {
             sum.add(part * LARGE_DOWN);
         }
-        for part in small.canonical_parts() {
+        for part in small_squares.canonical_parts() {
             squares.add(part * LARGE_DOWN * LARGE_DOWN);
         }
         self.root(&sum, &squares, of_population) * LARGE_UP
@@ -587,25 +538,6 @@ mod tests {
         assert!(sum_of(&[-0.0, -0.0]).is_sign_negative());
         assert!(sum_of(&[-0.0, 0.0]).is_sign_positive());
         assert!(sum_of(&[1.0, -1.0]).is_sign_positive());
-    }
-
-    #[test]
-    fn fixed_points_have_the_sums_of_expansions() {
-        // Some fill the integer, some miss it, some lie at the ends of its units.
-        for (first, spread) in [(0, 1), (-29, 1), (0, 90), (-670, 40), (760, 40)] {
-            let (mut sum, mut parts) = (ExactSum::default(), Parts::new());
-            let others = (0..70_000).map(|at| {
-                (f64::from(at).sin() + 0.9) * power_of_two(first / 100 * 110 + at % spread)
-            });
-            for number in [power_of_two(first)].into_iter().chain(others) {
-                sum.add(number);
-                grow(&mut parts, number);
-            }
-            sum.all_parts()
-                .iter()
-                .for_each(|part| grow(&mut parts, -part));
-            assert!(parts.is_empty(), "{first}, {spread}: {parts:?}");
-        }
     }
 
     #[test]
