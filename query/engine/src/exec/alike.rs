@@ -3,10 +3,9 @@
 //! Booleans, codes of a dictionary, and integers or dates that lie close together are the digits of a number. Where there are
 //! fewer such numbers than rows, an array tells the first row with each. Functions and lookups of groups are done for those alone.
 
-use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
-use super::vector::{LONG_TEXT_BYTES, Nulls, Vector};
+use super::vector::{Nulls, Vector, are_short_texts};
 
 /// Fewer rows are not worth a look.
 const ROWS_MIN: usize = 16;
@@ -136,12 +135,8 @@ impl Alike {
 
     /// The values of all rows, likewise. Short strings stay a dictionary, for the next function.
     pub(super) fn values(self, of_firsts: Vector) -> Vector {
-        let is_short = |value: &Value| match value {
-            Value::String(text) => text.len() < LONG_TEXT_BYTES,
-            other => other.is_null(),
-        };
         match of_firsts {
-            Vector::Any(values) if values.iter().all(is_short) => Vector::Dictionary {
+            Vector::Any(values) if are_short_texts(&values) => Vector::Dictionary {
                 codes: self.places,
                 values: values.into(),
             },

@@ -7,7 +7,7 @@ use super::batch::Batch;
 use super::context::Context;
 use super::id_set::IdSet;
 use super::key_table::KeyTable;
-use super::vector::{NULL_ID, Vector};
+use super::vector::{NULL_ID, Vector, are_short_texts};
 use crate::base::error::QueryError;
 use crate::plan::Slot;
 
@@ -74,9 +74,7 @@ impl DistinctState {
 /// Whether a column surely has no nodes, nor lists that its rows share from batch to batch.
 fn is_plain(column: &Vector) -> bool {
     match column {
-        Vector::Any(values) => values
-            .iter()
-            .all(|value| matches!(value, Value::String(_) | Value::Null)),
+        Vector::Any(values) => are_short_texts(values),
         Vector::Constant(_) | Vector::Nodes { .. } | Vector::NodeRange { .. } => false,
         _ => true,
     }

@@ -11,9 +11,10 @@ use retrograph_graph::value::temporal::Scale;
 use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
 
+use super::batch::BATCH_ROWS_MAX;
 use super::key_table::KeyTable;
 use super::number_map::{NO_GROUP, NumberMap};
-use super::vector::{NULL_ID, Nulls, Vector, is_null_at};
+use super::vector::{NULL_ID, Nulls, Vector, are_short_texts, is_null_at};
 
 /// How many strings of a batch are found by address; more than these are hardly shared.
 const SHARED_TEXTS_MAX: usize = 256;
@@ -24,9 +25,6 @@ pub(super) struct Groups {
     by_node: NumberMap<32>,
     by_int: NumberMap<4>,
     by_day: NumberMap<32>,
-    /// The groups of a single key that is a string, and the bytes of these.
-    by_string: HashMap<Arc<str>, u32, foldhash::fast::RandomState>,
-    string_bytes: usize,
     /// The groups of the strings of the batch at hand by address and length.
     by_text: HashMap<(usize, usize), u32, foldhash::fast::RandomState>,
     /// The groups of the values of the dictionary seen last and then of null, [`NO_GROUP`] where not known yet.
@@ -49,8 +47,6 @@ impl Groups {
             by_node: NumberMap::default(),
             by_int: NumberMap::default(),
             by_day: NumberMap::default(),
-            by_string: HashMap::default(),
-            string_bytes: 0,
             by_text: HashMap::default(),
             by_code: Vec::new(),
             dictionary: Arc::default(),
@@ -78,7 +74,8 @@ impl Groups {
     /// The bytes that they occupy.
     pub(super) fn bytes(&self) -> usize {
         let arrays = self.by_node.bytes() + self.by_int.bytes() + self.by_day.bytes();
-        self.keys.bytes() + self.string_bytes + arrays + self.order.len() * 48
+        let numbered = self.order.len() - self.by_key.len();
+        self.keys.bytes() + arrays + size_of_val(&self.order[..]) + numbered * 24
     }
 
     /// Forgets them.
@@ -132,6 +129,7 @@ impl Groups {
                 scale: Scale::Days,
             } => self.of_flat(values, nulls, Self::of_day),
             Vector::Temporal { .. } | Vector::Bool { .. } => self.of_others(column, rows),
+            Vector::Any(values) if are_short_texts(values) => self.of_others(column, rows),
             Vector::Any(values) => {
                 self.by_text.clear();
                 values.iter().map(|value| self.of_item(value)).collect()
@@ -144,15 +142,21 @@ impl Groups {
 
     /// The group here of each of some others, which come later.
     pub(super) fn of_groups(&mut self, others: &Self) -> Vec<u32> {
-        let group = |group| match self.width {
-            0 => 0,
-            1 => self.of_single(others.key(group, 0)),
-            width => {
-                let key = (0..width).map(|place| others.key(group, place).clone());
-                self.keys.number(&key.collect::<SmallVec<[Value; 4]>>()).0
+        let mut groups = Vec::with_capacity(others.count());
+        match self.width {
+            0 => groups.push(0),
+            1 => {
+                for keys in others.order.chunks(BATCH_ROWS_MAX) {
+                    groups.extend(self.of_column(&Vector::from_values(keys.to_vec()), keys.len()));
+                }
             }
-        };
-        (0..others.count()).map(group).collect()
+            _ => {
+                for (columns, rows) in others.keys.batches() {
+                    groups.extend(self.keys.numbers(&Vec::from_iter(&columns), rows).numbers);
+                }
+            }
+        }
+        groups
     }
 
     fn of_flat<T: Copy>(
@@ -210,20 +214,8 @@ impl Groups {
         group
     }
 
-    fn of_string(&mut self, text: &Arc<str>) -> u32 {
-        if let Some(group) = self.by_string.get(text) {
-            return *group;
-        }
-        let group = self.order.len() as u32;
-        self.order.push(Value::String(Arc::clone(text)));
-        self.by_string.insert(Arc::clone(text), group);
-        self.string_bytes += text.len() + size_of::<Value>();
-        group
-    }
-
     fn of_single(&mut self, value: &Value) -> u32 {
         match value {
-            Value::String(text) => self.of_string(text),
             Value::Node(node) => self.of_node(*node),
             Value::Int(int) => self.of_int(*int),
             Value::Date(date) => self.of_day(date.epoch_day),
@@ -242,7 +234,7 @@ impl Groups {
         if let Some(group) = self.by_text.get(&place) {
             return *group;
         }
-        let group = self.of_string(text);
+        let group = self.of_other(value);
         if self.by_text.len() < SHARED_TEXTS_MAX {
             self.by_text.insert(place, group);
         }
@@ -292,10 +284,7 @@ impl Groups {
             }
         }
         let mut counted = Vec::with_capacity(counts.len());
-        for ((value, group), count) in values.iter().zip(&mut self.by_code).zip(&mut counts) {
-            if let (NO_GROUP, 1.., Value::String(text)) = (*group, *count, value) {
-                *group = self.by_string.get(text).copied().unwrap_or(NO_GROUP);
-            }
+        for (group, count) in self.by_code.iter().zip(&mut counts) {
             if *group != NO_GROUP {
                 counted.push((*group, std::mem::take(count).into()));
             }

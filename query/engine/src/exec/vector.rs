@@ -601,6 +601,14 @@ impl Vector {
 /// A string of so many bytes is long: it is worth asking whether rows share it.
 pub(crate) const LONG_TEXT_BYTES: usize = 256;
 
+/// Whether each of some values is null or a string that is not long.
+pub(super) fn are_short_texts(values: &[Value]) -> bool {
+    values.iter().all(|value| match value {
+        Value::String(text) => text.len() < LONG_TEXT_BYTES,
+        other => other.is_null(),
+    })
+}
+
 /// Whether two values are one list, map, path, vector or long string in memory, as in the rows that were made of one.
 #[inline]
 pub(crate) fn are_shared(left: &Value, right: &Value) -> bool {
