@@ -20,7 +20,7 @@ use crate::plan::operator::AggregateCall;
 pub(super) enum Aggregate {
     /// `count(*)`
     Rows(Vec<u64>),
-    /// `count(DISTINCT x)` of nodes and integers without groups; turns into `Distinct` if something else appears.
+    /// `count(DISTINCT x)` of elements and integers without groups; turns into `Distinct` if something else appears.
     Counted(Counted),
     /// Without DISTINCT.
     Plain {

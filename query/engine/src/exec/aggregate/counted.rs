@@ -1,8 +1,8 @@
-//! Distinct nodes and integers that are only counted, so that neither their order nor their values are kept.
+//! Distinct elements and integers that are only counted, so that neither their order nor their values are kept.
 
 use hashbrown::HashSet;
-use retrograph_graph::ids::NodeId;
-use retrograph_graph::value::{NodeRef, Value};
+use retrograph_graph::ids::{NodeId, RelationshipId};
+use retrograph_graph::value::{NodeRef, RelationshipRef, Value};
 
 use crate::exec::id_set::IdSet;
 use crate::exec::vector::{Vector, is_null_at};
@@ -11,6 +11,7 @@ use crate::exec::vector::{Vector, is_null_at};
 #[derive(Default)]
 pub(super) struct Counted {
     nodes: IdSet,
+    relationships: HashSet<RelationshipId, foldhash::fast::RandomState>,
     integers: HashSet<i64, foldhash::fast::RandomState>,
 }
 
@@ -32,6 +33,7 @@ impl Counted {
     fn add_value(&mut self, value: &Value) -> bool {
         match value {
             Value::Node(node) => _ = self.nodes.insert(node.id.0),
+            Value::Relationship(of) => _ = self.relationships.insert(of.id),
             Value::Int(number) => _ = self.integers.insert(*number),
             other => return other.is_null(),
         }
@@ -40,6 +42,7 @@ impl Counted {
 
     pub(super) fn merge(&mut self, other: &Self) {
         other.nodes.ids().for_each(|id| _ = self.nodes.insert(id));
+        self.relationships.extend(&other.relationships);
         self.integers.extend(&other.integers);
     }
 
@@ -51,21 +54,27 @@ impl Counted {
                 view: 0,
             })
         });
-        nodes.chain(self.integers.iter().copied().map(Value::Int))
+        let relationships = self
+            .relationships
+            .iter()
+            .map(|&id| Value::Relationship(RelationshipRef { id, view: 0 }));
+        nodes
+            .chain(relationships)
+            .chain(self.integers.iter().copied().map(Value::Int))
     }
 
     pub(super) fn len(&self) -> u64 {
-        self.nodes.len() + self.integers.len() as u64
+        self.nodes.len() + (self.relationships.len() + self.integers.len()) as u64
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.nodes.bytes() + self.integers.allocation_size()
+        self.nodes.bytes() + self.relationships.allocation_size() + self.integers.allocation_size()
     }
 
     pub(super) fn clear(&mut self) {
         self.nodes.clear();
-        if !self.integers.is_empty() {
-            self.integers = HashSet::default();
+        if self.len() > 0 {
+            (self.relationships, self.integers) = Default::default();
         }
     }
 }
