@@ -12,7 +12,7 @@ use super::made::{self, Made};
 use super::memo::address;
 use super::repeated::{Subject, of_call};
 use super::vector::Vector;
-use super::{elements, flat_calls, kernels, names};
+use super::{element_calls, elements, flat_calls, kernels};
 use crate::base::error::QueryError;
 use crate::functions::{Function, operators};
 use crate::plan::Expression;
@@ -82,8 +82,8 @@ fn apply(
             && function.is_deterministic
             && !deleted
         {
-            return match names::of(function.name, only, rows, context)? {
-                Some(names) => Ok(names),
+            return match element_calls::of(function.name, only, rows, context)? {
+                Some(values) => Ok(values),
                 None => map_rows(only, rows, |only| value(std::slice::from_ref(only))),
             };
         }

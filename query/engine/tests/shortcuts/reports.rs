@@ -258,3 +258,19 @@ fn a_computed_key_is_looked_up_where_the_element_is_seen() {
     let text = "MATCH (n:N) WITH collect(n) AS all CALL (all) { AS OF VERSION 1 UNWIND all AS n RETURN sum(n['la' + 'ter']) AS computed, sum(n.later) AS written } RETURN computed = written";
     assert_eq!(runner.rows(text), runner.rows("RETURN true"));
 }
+
+#[test]
+fn many_relationships_have_their_own_ends_and_ids() {
+    let runner = runner(100);
+    let wrong = "MATCH (a:N) OPTIONAL MATCH (a)-[r]->(b) WITH *, startNode(r) AS start, endNode(r) AS end, id(r) AS id
+        RETURN count(start) = count(r), sum(CASE WHEN start <> a OR end <> b OR 'r:' + id <> elementId(r) THEN 1 END), count(DISTINCT r) = count(r)";
+    for half in 0..2 {
+        let made = format!(
+            "MATCH (a:N), (b:N {{i: a.i * 7 % 100 + 1}}) WHERE a.i % 2 = {half} CREATE (a)-[:R]->(b) WITH count(*) AS made"
+        );
+        for text in [&format!("{made} {wrong}"), wrong] {
+            assert_eq!(runner.rows(text), runner.rows("RETURN true, 0, 1 = 1"));
+            runner.graph.warm().unwrap();
+        }
+    }
+}

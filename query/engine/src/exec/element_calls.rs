@@ -1,4 +1,4 @@
-//! `id()`, `type()` and `labels()` of many elements. The last two have few distinct values, and come as a dictionary.
+//! `id()`, `startNode()`, `endNode()`, `type()` and `labels()` of many elements. The last two have few distinct values, and come as a dictionary.
 
 use std::hash::Hash;
 
@@ -21,6 +21,23 @@ pub(super) fn of(
         ("id", Vector::Nodes { ids, .. }) if !ids.contains(&NodeId(NULL_ID)) => Ok(Some(
             Vector::ints(ids.iter().map(|id| id.0.cast_signed()).collect()),
         )),
+        ("id", Vector::Relationships { ids, .. }) if !ids.contains(&RelationshipId(NULL_ID)) => {
+            Ok(Some(Vector::ints(
+                ids.iter().map(|id| id.0.cast_signed()).collect(),
+            )))
+        }
+        ("startNode" | "endNode", Vector::Relationships { ids, view })
+            if !ids.contains(&RelationshipId(NULL_ID)) =>
+        {
+            let (end, mut nodes) = (usize::from(function == "endNode"), Vec::with_capacity(rows));
+            context
+                .read_in(*view)
+                .visit_ends(ids.iter().copied(), |_, ends| nodes.push(ends[end]))?;
+            Ok((nodes.len() == rows).then_some(Vector::Nodes {
+                ids: nodes,
+                view: *view,
+            }))
+        }
         ("type", Vector::Relationships { ids, view })
             if !ids.contains(&RelationshipId(NULL_ID)) =>
         {
