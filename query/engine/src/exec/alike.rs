@@ -140,6 +140,8 @@ impl Alike {
                 codes: self.places,
                 values: values.into(),
             },
+            // Whoever holds rows back is charged for a constant once.
+            Vector::Constant(only) => self.values(Vector::from_values(vec![only])),
             others => others.gather(&self.places),
         }
     }

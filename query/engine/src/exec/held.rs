@@ -45,7 +45,7 @@ pub(super) fn bytes_behind(
 ) -> usize {
     let each = batch.columns(wanted).map(|(slot, column)| {
         let Some(value) = shared(column) else {
-            return column.bytes(batch.rows);
+            return column.bytes_behind(held.column(*slot), batch.rows);
         };
         let places = batch.rows * size_of::<Value>();
         if held.rows > 0 && are_shared(value, &held.get(*slot, held.rows - 1)) {

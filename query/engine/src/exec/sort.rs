@@ -97,7 +97,7 @@ impl SortState {
         };
         let mut bytes = batch.rows * 4;
         for (column, values) in self.keys.iter_mut().zip(&values) {
-            bytes += values.bytes(batch.rows);
+            bytes += values.bytes_behind(column, batch.rows);
             column.append(self.rows.rows, values, batch.rows);
         }
         bytes += bytes_behind(&self.rows, &batch, live, context);

@@ -570,6 +570,20 @@ impl Vector {
         }
     }
 
+    /// The bytes that the `rows` rows take once they are appended to a vector. Behind anything but their dictionary, codes become values.
+    pub(crate) fn bytes_behind(&self, held: &Self, rows: usize) -> usize {
+        let values = match (held, self) {
+            (Self::Dictionary { values: own, .. }, Self::Dictionary { values, .. })
+                if Arc::ptr_eq(own, values) =>
+            {
+                0
+            }
+            (_, Self::Dictionary { .. }) => rows * (size_of::<Value>() - size_of::<u32>()),
+            _ => 0,
+        };
+        self.bytes(rows) + values
+    }
+
     /// The bytes that the `rows` rows occupy, strings and collections estimated.
     pub(crate) fn bytes(&self, rows: usize) -> usize {
         match self {

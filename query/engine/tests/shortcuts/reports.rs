@@ -1,7 +1,7 @@
 //! Functions, groups and aggregates give of whole columns what they give of single values.
 
-use retrograph_engine::RunOptions;
 use retrograph_engine::functions::registry;
+use retrograph_engine::{QueryError, RunOptions};
 
 use crate::Runner;
 
@@ -272,5 +272,32 @@ fn many_relationships_have_their_own_ends_and_ids() {
             assert_eq!(runner.rows(text), runner.rows("RETURN true, 0, 1 = 1"));
             runner.graph.warm().unwrap();
         }
+    }
+}
+
+#[test]
+fn held_rows_are_charged_for_the_values_of_their_codes() {
+    let options = RunOptions {
+        memory_bytes_max: Some(2 << 20),
+        ..RunOptions::default()
+    };
+    for text in [
+        "toString(i % 3)",
+        "toString(i / 1000)",
+        "CASE i % 2 WHEN 0 THEN 'even' ELSE 'odd' END",
+    ] {
+        let sorted = |hundreds| {
+            let query = format!(
+                "UNWIND range(1, {hundreds}) AS i UNWIND range(1, 100) AS j WITH {text} AS text ORDER BY text RETURN text"
+            );
+            Runner::new(&[])
+                .run(&query, &options)
+                .map(|(rows, _)| rows.len())
+        };
+        assert_eq!(sorted(200).unwrap(), 20_000, "{text}");
+        assert!(
+            matches!(sorted(900), Err(QueryError::OutOfMemory { .. })),
+            "{text}"
+        );
     }
 }
