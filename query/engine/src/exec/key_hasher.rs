@@ -9,6 +9,11 @@ use retrograph_graph::value::temporal::{LocalDateTime, Scale};
 
 use super::vector::{NULL_ID, Nulls, Vector, are_shared};
 
+/// Tell values from the integers with their bits. Null is hashed as a column of nodes has it.
+const NODE: u8 = 1;
+const BOOLEAN: u8 = 2;
+const DATE: u8 = 3;
+
 /// See the module.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeyHasher(foldhash::quality::RandomState);
@@ -32,12 +37,16 @@ impl KeyHasher {
     fn add_column(&self, hashes: &mut [u32], column: &Vector) {
         let rows = hashes.len();
         match column {
-            Vector::Int { values, nulls }
-            | Vector::Temporal {
+            Vector::Temporal {
                 values,
                 nulls,
                 scale: Scale::Days,
-            } => {
+            } => self.add(
+                hashes,
+                nulls,
+                values.iter().map(|day| self.plain((*day, DATE))),
+            ),
+            Vector::Int { values, nulls } => {
                 self.add(
                     hashes,
                     nulls,
@@ -59,11 +68,15 @@ impl KeyHasher {
                 nulls,
                 values.iter().map(|number| self.float(*number)),
             ),
-            Vector::Bool { values, nulls } => {
-                self.add(hashes, nulls, values.iter().map(|truth| self.plain(*truth)))
-            }
+            Vector::Bool { values, nulls } => self.add(
+                hashes,
+                nulls,
+                values
+                    .iter()
+                    .map(|truth| self.plain((u64::from(*truth), BOOLEAN))),
+            ),
             Vector::Nodes { ids, .. } => {
-                self.add(hashes, &None, ids.iter().map(|id| self.plain(id.0)))
+                self.add(hashes, &None, ids.iter().map(|id| self.plain((id.0, NODE))))
             }
             Vector::Dictionary { codes, values } if values.len() < rows => {
                 let known = Vec::from_iter(
@@ -110,12 +123,12 @@ impl KeyHasher {
     #[inline]
     fn value(&self, value: &Value) -> u32 {
         match value {
-            Value::Null => self.plain(NULL_ID),
-            Value::Bool(truth) => self.plain(*truth),
+            Value::Null => self.plain((NULL_ID, NODE)),
+            Value::Bool(truth) => self.plain((u64::from(*truth), BOOLEAN)),
             Value::Int(number) => self.plain(*number),
             Value::Float(number) => self.float(*number),
-            Value::Node(node) => self.plain(node.id.0),
-            Value::Date(date) => self.plain(date.epoch_day),
+            Value::Node(node) => self.plain((node.id.0, NODE)),
+            Value::Date(date) => self.plain((date.epoch_day, DATE)),
             Value::LocalDateTime(time) => self.time(time.epoch_second, *time),
             Value::DateTime(time) => self.time(time.epoch_second, time.local()),
             other => {
@@ -150,4 +163,32 @@ impl KeyHasher {
 /// The hash of some values and one more.
 const fn joined(before: u32, next: u32) -> u32 {
     (before.rotate_left(13) ^ next).wrapping_mul(0x9e37_79b1)
+}
+
+#[cfg(test)]
+mod tests {
+    use retrograph_graph::ids::NodeId;
+    use retrograph_graph::value::NodeRef;
+
+    use super::*;
+
+    #[test]
+    fn values_of_different_types_with_the_same_bits_hash_apart() {
+        let node = Value::Node(NodeRef {
+            id: NodeId(1),
+            view: 0,
+        });
+        let values = [
+            Value::Null,
+            Value::Int(-1),
+            Value::Int(1),
+            Value::Bool(true),
+            Scale::Days.value(1),
+            node,
+        ];
+        let hasher = KeyHasher::default();
+        let hashes =
+            std::collections::BTreeSet::from_iter(values.iter().map(|value| hasher.value(value)));
+        assert_eq!(hashes.len(), values.len());
+    }
 }
