@@ -255,8 +255,8 @@ fn columns_show_what_has_changed_since_their_pages_were_built() {
 fn a_computed_key_is_looked_up_where_the_element_is_seen() {
     let runner = runner(50);
     runner.rows("MATCH (n:N) SET n.later = 1");
-    let text = "MATCH (n:N) WITH collect(n) AS all CALL (all) { AS OF VERSION 1 UNWIND all AS n RETURN sum(n['la' + 'ter']) AS computed, sum(n.later) AS written } RETURN computed = written";
-    assert_eq!(runner.rows(text), runner.rows("RETURN true"));
+    let text = "MATCH (n:N) WITH collect(n) AS all CALL (all) { AS OF VERSION 1 UNWIND all AS n RETURN sum(n['la' + 'ter']) AS computed, sum(n.later) AS written } RETURN [computed, written]";
+    assert_eq!(runner.rows(text), runner.rows("RETURN [50, 50]"));
 }
 
 #[test]
