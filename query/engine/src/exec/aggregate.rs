@@ -13,6 +13,7 @@ use smallvec::SmallVec;
 
 use self::call::{Aggregate, collect_first, take};
 use super::batch::Batch;
+use super::column::Column;
 use super::context::Context;
 use super::expression::eval;
 use super::groups::Groups;
@@ -144,7 +145,7 @@ impl AggregateState {
     ) -> Result<(), QueryError> {
         context.charge("Aggregate", other.charged)?;
         self.charged += other.charged;
-        let numbers = self.groups.of_groups(&other.groups);
+        let numbers = self.groups.of_groups(other.groups);
         for (aggregate, other) in self.aggregates.iter_mut().zip(other.aggregates) {
             aggregate.grow(self.groups.count());
             aggregate.merge(other, &numbers, self.groups.has_keys())?;
@@ -182,9 +183,8 @@ impl AggregateState {
             1 => Vector::Constant(values.pop().unwrap_or_default()),
             _ => Vector::from_values(values),
         };
-        for (place, (slot, _)) in keys.iter().enumerate() {
-            let values = (0..count).map(|group| self.groups.key(group, place).clone());
-            batch.set(*slot, vector(values.collect()));
+        for ((slot, _), column) in keys.iter().zip(self.groups.take_keys()) {
+            batch.set(*slot, vector_of(column));
         }
         for (aggregate, call) in self.aggregates.iter_mut().zip(calls) {
             aggregate.grow(count);
@@ -195,5 +195,14 @@ impl AggregateState {
         let flow = push_in_parts(batch, live, context, rest)?;
         context.release(std::mem::take(&mut self.charged));
         Ok(flow)
+    }
+}
+
+/// The vector of a value for each group. What follows is quickest with a single one as a constant.
+fn vector_of(mut column: Column) -> Vector {
+    match column.vector() {
+        Vector::Constant(_) => column.into_vector(),
+        _ if column.len() == 1 => Vector::Constant(column.take(0)),
+        _ => column.into_vector(),
     }
 }

@@ -1,6 +1,6 @@
 //! The groups of an aggregation: numbers for keys, in the order in which these first appear.
 
-use std::borrow::Cow;
+use std::borrow::Borrow;
 use std::slice;
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use retrograph_graph::value::temporal::Scale;
 use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
 
-use super::batch::BATCH_ROWS_MAX;
+use super::column::{Column, batches};
 use super::key_table::KeyTable;
 use super::number_map::{NO_GROUP, NumberMap};
 use super::vector::{NULL_ID, Nulls, Vector, are_short_texts, is_null_at};
@@ -35,8 +35,8 @@ pub(super) struct Groups {
     keys: KeyTable,
     /// For each single key of `keys` its group.
     by_key: Vec<u32>,
-    /// The single key of each group.
-    order: Vec<Value>,
+    /// The single keys that are not among `keys`, in the order of their groups.
+    numbered: Column,
     width: usize,
 }
 
@@ -52,7 +52,7 @@ impl Groups {
             dictionary: Arc::default(),
             keys: KeyTable::new(width),
             by_key: Vec::new(),
-            order: Vec::new(),
+            numbered: Column::default(),
             width,
         }
     }
@@ -61,9 +61,15 @@ impl Groups {
     pub(super) fn count(&self) -> usize {
         match self.width {
             0 => 1,
-            1 => self.order.len(),
+            1 => self.next() as usize,
             _ => self.keys.len() as usize,
         }
+    }
+
+    /// The group that a new single key gets.
+    #[inline(always)]
+    const fn next(&self) -> u32 {
+        (self.numbered.len() + self.by_key.len()) as u32
     }
 
     /// Whether there can be several.
@@ -74,28 +80,50 @@ impl Groups {
     /// The bytes that they occupy.
     pub(super) fn bytes(&self) -> usize {
         let arrays = self.by_node.bytes() + self.by_int.bytes() + self.by_day.bytes();
-        let numbered = self.order.len() - self.by_key.len();
-        self.keys.bytes() + arrays + size_of_val(&self.order[..]) + numbered * 24
+        self.keys.bytes() + arrays + size_of_val(&self.by_key[..]) + self.numbered.len() * 48
     }
 
     /// Forgets them.
     pub(super) fn clear(&mut self) {
-        if self.has_keys() {
+        if self.has_keys() && self.count() > 0 {
             *self = Self::new(self.width);
         }
     }
 
-    /// The value at a place of the key of a group.
-    pub(super) fn key(&self, group: usize, place: usize) -> &Value {
-        match self.width {
-            1 => &self.order[group],
-            _ => self.keys.value(group as u32, place),
+    /// Forgets them, and gives their keys: a column for each place, if there are any.
+    pub(super) fn take_keys(&mut self) -> Vec<Column> {
+        if !self.has_keys() {
+            return Vec::new();
         }
+        let Self {
+            keys,
+            by_key,
+            mut numbered,
+            ..
+        } = std::mem::replace(self, Self::new(self.width));
+        let mut columns = keys.into_columns();
+        match &mut columns[..] {
+            _ if numbered.len() == 0 => {}
+            [others] => {
+                let (count, mut taken) = (numbered.len() + others.len(), 0);
+                let keys =
+                    (0..count).map(|group| match by_key.get(taken) == Some(&(group as u32)) {
+                        true => {
+                            taken += 1;
+                            others.take(taken - 1)
+                        }
+                        false => numbered.take(group - taken),
+                    });
+                *others = keys.collect();
+            }
+            _ => columns.push(numbered),
+        }
+        columns
     }
 
     /// The group of each row, by the values of its key.
-    pub(super) fn of_rows(&mut self, vectors: &[Cow<'_, Vector>], rows: usize) -> Vec<u32> {
-        let columns: SmallVec<[&Vector; 4]> = vectors.iter().map(|vector| &**vector).collect();
+    pub(super) fn of_rows(&mut self, vectors: &[impl Borrow<Vector>], rows: usize) -> Vec<u32> {
+        let columns: SmallVec<[&Vector; 4]> = vectors.iter().map(Borrow::borrow).collect();
         match columns[..] {
             [column] => self.of_column(column, rows),
             _ => self.keys.numbers(&columns, rows).numbers,
@@ -128,7 +156,9 @@ impl Groups {
                 nulls,
                 scale: Scale::Days,
             } => self.of_flat(values, nulls, Self::of_day),
-            Vector::Temporal { .. } | Vector::Bool { .. } => self.of_others(column, rows),
+            Vector::Temporal { .. } | Vector::Bool { .. } | Vector::Relationships { .. } => {
+                self.of_others(column, rows)
+            }
             Vector::Any(values) if are_short_texts(values) => self.of_others(column, rows),
             Vector::Any(values) => {
                 self.by_text.clear();
@@ -141,20 +171,13 @@ impl Groups {
     }
 
     /// The group here of each of some others, which come later.
-    pub(super) fn of_groups(&mut self, others: &Self) -> Vec<u32> {
+    pub(super) fn of_groups(&mut self, mut others: Self) -> Vec<u32> {
+        if !self.has_keys() {
+            return vec![0];
+        }
         let mut groups = Vec::with_capacity(others.count());
-        match self.width {
-            0 => groups.push(0),
-            1 => {
-                for keys in others.order.chunks(BATCH_ROWS_MAX) {
-                    groups.extend(self.of_column(&Vector::from_values(keys.to_vec()), keys.len()));
-                }
-            }
-            _ => {
-                for (columns, rows) in others.keys.batches() {
-                    groups.extend(self.keys.numbers(&Vec::from_iter(&columns), rows).numbers);
-                }
-            }
+        for (vectors, rows) in batches(others.take_keys()) {
+            groups.extend(self.of_rows(&vectors, rows));
         }
         groups
     }
@@ -178,15 +201,13 @@ impl Groups {
 
     #[inline(always)]
     fn of_node(&mut self, node: NodeRef) -> u32 {
-        let group = self
-            .by_node
-            .group(node.id.0.cast_signed(), self.order.len() as u32);
+        let group = self.by_node.group(node.id.0.cast_signed(), self.next());
         self.with_key(group, || Value::Node(node))
     }
 
     #[inline(always)]
     fn of_int(&mut self, int: i64) -> u32 {
-        let group = self.by_int.group(int, self.order.len() as u32);
+        let group = self.by_int.group(int, self.next());
         self.with_key(group, || Value::Int(int))
     }
 
@@ -195,21 +216,21 @@ impl Groups {
         let Some(int) = exact_int(float) else {
             return self.of_other(&Value::Float(float));
         };
-        let group = self.by_int.group(int, self.order.len() as u32);
+        let group = self.by_int.group(int, self.next());
         self.with_key(group, || Value::Float(float))
     }
 
     #[inline(always)]
     fn of_day(&mut self, day: i64) -> u32 {
-        let group = self.by_day.group(day, self.order.len() as u32);
+        let group = self.by_day.group(day, self.next());
         self.with_key(group, || Scale::Days.value(day))
     }
 
     /// A group, which is given its key if it is new.
     #[inline(always)]
     fn with_key(&mut self, group: u32, key: impl FnOnce() -> Value) -> u32 {
-        if group as usize == self.order.len() {
-            self.order.push(key());
+        if group == self.next() {
+            self.numbered.push(key());
         }
         group
     }
@@ -315,8 +336,7 @@ impl Groups {
     fn of_other(&mut self, key: &Value) -> u32 {
         let (number, is_new) = self.keys.number(slice::from_ref(key));
         if is_new {
-            self.by_key.push(self.order.len() as u32);
-            self.order.push(key.clone());
+            self.by_key.push(self.next());
         }
         self.by_key[number as usize]
     }
@@ -324,11 +344,7 @@ impl Groups {
     /// The same for each row of a column.
     fn of_others(&mut self, column: &Vector, rows: usize) -> Vec<u32> {
         let found = self.keys.numbers(&[column], rows);
-        for row in found.new {
-            self.by_key.push(self.order.len() as u32);
-            self.order
-                .push(self.keys.value(found.numbers[row as usize], 0).clone());
-        }
+        self.by_key.extend((self.next()..).take(found.new.len()));
         found
             .numbers
             .into_iter()

@@ -13,6 +13,7 @@ use super::vector::{NULL_ID, Nulls, Vector, are_shared};
 const NODE: u8 = 1;
 const BOOLEAN: u8 = 2;
 const DATE: u8 = 3;
+const RELATIONSHIP: u8 = 4;
 
 /// See the module.
 #[derive(Clone, Debug, Default)]
@@ -78,6 +79,14 @@ impl KeyHasher {
             Vector::Nodes { ids, .. } => {
                 self.add(hashes, &None, ids.iter().map(|id| self.plain((id.0, NODE))))
             }
+            Vector::Relationships { ids, .. } => {
+                let kind = |id| if id == NULL_ID { NODE } else { RELATIONSHIP };
+                self.add(
+                    hashes,
+                    &None,
+                    ids.iter().map(|id| self.plain((id.0, kind(id.0)))),
+                );
+            }
             Vector::Dictionary { codes, values } if values.len() < rows => {
                 let known = Vec::from_iter(
                     values
@@ -128,6 +137,7 @@ impl KeyHasher {
             Value::Int(number) => self.plain(*number),
             Value::Float(number) => self.float(*number),
             Value::Node(node) => self.plain((node.id.0, NODE)),
+            Value::Relationship(of) => self.plain((of.id.0, RELATIONSHIP)),
             Value::Date(date) => self.plain((date.epoch_day, DATE)),
             Value::LocalDateTime(time) => self.time(time.epoch_second, *time),
             Value::DateTime(time) => self.time(time.epoch_second, time.local()),

@@ -1,15 +1,14 @@
 //! A hash table of rows of values, by equivalence.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
 use hashbrown::HashTable;
 use retrograph_graph::value::Value;
 
 use super::alike::Alike;
-use super::batch::BATCH_ROWS_MAX;
+use super::column::Column;
 use super::key_hasher::KeyHasher;
-use super::vector::{Nulls, Vector, are_shared, is_null_at, value_bytes};
+use super::vector::{Vector, are_shared, is_null_at};
 
 /// With so many rows for each key, finding those that are alike takes less than looking all up.
 const ROWS_PER_KEY_MIN: usize = 4;
@@ -31,8 +30,8 @@ pub(crate) struct Numbered {
 pub(crate) struct KeyTable {
     width: usize,
     count: u32,
-    /// The values of all keys, one key after the other.
-    keys: Vec<Value>,
+    /// The values of all keys, by their places; none before the first.
+    columns: Vec<Column>,
     /// The hash and the number of each key: the table grows without a look at the values.
     table: HashTable<(u32, u32)>,
     hasher: KeyHasher,
@@ -58,7 +57,13 @@ impl KeyTable {
             return (self.last.1, false);
         }
         let hash = self.hasher.of_key(key);
-        let found = self.find_or_add(hash, |place| Cow::Borrowed(&key[place]));
+        let found = find_or_add(&mut self.table, hash, self.count, |number| {
+            let mut places = self.columns.iter().zip(key);
+            places.all(|(own, value)| are_equivalent(&own.vector().value(number as usize), value))
+        });
+        if found.1 {
+            self.keep(1, |place, own| own.push(key[place].clone()));
+        }
         if let [only @ (Value::List(_) | Value::Map(_) | Value::Path(_))] = key {
             self.last = (only.clone(), found.0);
         }
@@ -90,129 +95,56 @@ impl KeyTable {
             let found = self.table.find(widened(*hash), |(own, _)| own == hash);
             found.map_or(NO_KEY, |(_, number)| *number)
         };
-        let (mut numbers, mut new) = (Vec::from_iter(hashes.iter().map(first_with)), Vec::new());
-        for (place, column) in columns.iter().enumerate() {
-            self.check(place, column, &mut numbers);
+        let (mut numbers, mut new) = (
+            Vec::from_iter(hashes.iter().map(first_with)),
+            Vec::<u32>::with_capacity(rows),
+        );
+        for (own, column) in self.columns.iter().zip(columns) {
+            check(own.vector(), column, &mut numbers);
         }
         for (row, number) in numbers.iter_mut().enumerate() {
-            if *number == NO_KEY {
-                let (found, is_new) =
-                    self.find_or_add(hashes[row], |place| columns[place].value(row));
-                *number = found;
-                new.extend(is_new.then_some(row as u32));
+            if *number != NO_KEY {
+                continue;
+            }
+            // The keys that are new in this batch are still in its rows.
+            let is_same = |number: u32| {
+                columns.iter().enumerate().all(|(place, column)| {
+                    let key = match number.checked_sub(self.count) {
+                        Some(at) => column.value(new[at as usize] as usize),
+                        None => self.columns[place].vector().value(number as usize),
+                    };
+                    are_equivalent(&key, &column.value(row))
+                })
+            };
+            let (found, is_new) = find_or_add(
+                &mut self.table,
+                hashes[row],
+                self.count + new.len() as u32,
+                is_same,
+            );
+            *number = found;
+            if is_new {
+                new.push(row as u32);
             }
         }
+        self.keep(new.len(), |place, own| own.extend(columns[place], &new));
         Numbered { numbers, new }
     }
 
-    /// Takes their numbers from the rows of a column whose keys may have another value at its place.
-    fn check(&self, place: usize, column: &Vector, numbers: &mut [u32]) {
-        match column {
-            Vector::Int { values, nulls } => self.check_by(
-                place,
-                numbers,
-                nulls,
-                |row, key| matches!(key, Value::Int(own) if *own == values[row]),
-            ),
-            Vector::Float { values, nulls } => self.check_by(
-                place,
-                numbers,
-                nulls,
-                |row, key| matches!(key, Value::Float(own) if *own == values[row]),
-            ),
-            Vector::Bool { values, nulls } => self.check_by(
-                place,
-                numbers,
-                nulls,
-                |row, key| matches!(key, Value::Bool(own) if *own == values[row]),
-            ),
-            Vector::Temporal {
-                values,
-                nulls,
-                scale,
-            } => self.check_by(place, numbers, nulls, |row, key| {
-                scale.number(key) == Some(values[row])
-            }),
-            Vector::Nodes { ids, .. } => self.check_by(
-                place,
-                numbers,
-                &None,
-                |row, key| matches!(key, Value::Node(own) if own.id == ids[row]),
-            ),
-            _ => self.check_by(place, numbers, &None, |row, key| {
-                are_equivalent(key, &column.value(row))
-            }),
+    /// Keeps so many new keys, whose values `append` puts into the column of each place.
+    fn keep(&mut self, count: usize, append: impl Fn(usize, &mut Column)) {
+        self.columns.resize_with(self.width, Column::default);
+        for (place, column) in self.columns.iter_mut().enumerate() {
+            append(place, column);
+            self.bytes += column.bytes_from(self.count as usize, are_shared);
         }
+        self.bytes += 16 * count;
+        self.count += count as u32;
     }
 
-    fn check_by(
-        &self,
-        place: usize,
-        numbers: &mut [u32],
-        nulls: &Nulls,
-        has: impl Fn(usize, &Value) -> bool,
-    ) {
-        for (row, number) in numbers.iter_mut().enumerate() {
-            if *number != NO_KEY {
-                let key = self.value(*number, place);
-                let is_same = match is_null_at(nulls, row) {
-                    true => key.is_null(),
-                    false => has(row, key),
-                };
-                if !is_same {
-                    *number = NO_KEY;
-                }
-            }
-        }
-    }
-
-    #[inline]
-    fn find_or_add<'v>(
-        &mut self,
-        hash: u32,
-        value: impl Fn(usize) -> Cow<'v, Value>,
-    ) -> (u32, bool) {
-        let is_same = |(found, number): &(u32, u32)| {
-            *found == hash
-                && (0..self.width)
-                    .all(|place| are_equivalent(self.value(*number, place), &value(place)))
-        };
-        if let Some((_, number)) = self.table.find(widened(hash), is_same) {
-            return (*number, false);
-        }
-        let (number, first) = (self.count, self.keys.len());
-        self.table
-            .insert_unique(widened(hash), (hash, number), |(hash, _)| widened(*hash));
-        self.keys
-            .extend((0..self.width).map(|place| value(place).into_owned()));
-        let bytes = (first..self.keys.len()).map(|at| match at.checked_sub(self.width) {
-            Some(above) if are_shared(&self.keys[above], &self.keys[at]) => size_of::<Value>(),
-            _ => value_bytes(&self.keys[at]),
-        });
-        self.bytes += 16 + bytes.sum::<usize>();
-        self.count += 1;
-        (number, true)
-    }
-
-    /// The value at a place of a key.
-    pub(crate) fn value(&self, number: u32, place: usize) -> &Value {
-        &self.keys[number as usize * self.width + place]
-    }
-
-    /// All keys by their numbers, as the columns and the number of rows of batches.
-    pub(crate) fn batches(&self) -> impl Iterator<Item = (Vec<Vector>, usize)> {
-        self.keys
-            .chunks(self.width.max(1) * BATCH_ROWS_MAX)
-            .map(|keys| {
-                let column = |place| keys[place..].iter().step_by(self.width).cloned().collect();
-                (
-                    (0..self.width)
-                        .map(column)
-                        .map(Vector::from_values)
-                        .collect(),
-                    keys.len() / self.width,
-                )
-            })
+    /// The values of all keys by their numbers, a column for each place; none if no key was looked up.
+    pub(super) fn into_columns(self) -> Vec<Column> {
+        self.columns
     }
 
     /// The number of keys.
@@ -228,10 +160,93 @@ impl KeyTable {
     /// Empties the table.
     pub(crate) fn clear(&mut self) {
         self.count = 0;
-        self.keys.clear();
+        self.columns.clear();
         self.table.clear();
         self.bytes = 0;
         self.last = Default::default();
+    }
+}
+
+/// The number of a key, which is `next` if it is new; and whether it is.
+#[inline]
+fn find_or_add(
+    table: &mut HashTable<(u32, u32)>,
+    hash: u32,
+    next: u32,
+    is_same: impl Fn(u32) -> bool,
+) -> (u32, bool) {
+    let entry = table.entry(
+        widened(hash),
+        |(own, number)| *own == hash && is_same(*number),
+        |(hash, _)| widened(*hash),
+    );
+    let (_, number) = *entry.or_insert((hash, next)).get();
+    (number, number == next)
+}
+
+/// Takes their numbers from the rows of a column whose keys have other values at its place.
+fn check(keys: &Vector, column: &Vector, numbers: &mut [u32]) {
+    use Vector::{Bool, Dictionary, Float, Int, Nodes, Relationships, Temporal};
+    let both = [keys, column];
+    match both {
+        [Int { values: own, .. }, Int { values, .. }] => check_flat(both, own, values, numbers),
+        [Float { values: own, .. }, Float { values, .. }] => check_flat(both, own, values, numbers),
+        [Bool { values: own, .. }, Bool { values, .. }] => check_flat(both, own, values, numbers),
+        [
+            Temporal {
+                values: own,
+                scale: of_own,
+                ..
+            },
+            Temporal { values, scale, .. },
+        ] if of_own == scale => check_flat(both, own, values, numbers),
+        [Nodes { ids: own, .. }, Nodes { ids, .. }] => check_flat(both, own, ids, numbers),
+        [Relationships { ids: own, .. }, Relationships { ids, .. }] => {
+            check_flat(both, own, ids, numbers)
+        }
+        [
+            Dictionary {
+                codes: own,
+                values: of_own,
+            },
+            Dictionary { codes, values },
+        ] if Arc::ptr_eq(of_own, values) => check_flat(both, own, codes, numbers),
+        [
+            Vector::Any(own),
+            Temporal {
+                values,
+                nulls,
+                scale,
+            },
+        ] => check_by(both, numbers, |key, row| {
+            !is_null_at(nulls, row) && scale.number(&own[key]) == Some(values[row])
+        }),
+        _ => check_by(both, numbers, |_, _| false),
+    }
+}
+
+/// The same by what stands for the values in both.
+fn check_flat<T: PartialEq>(both: [&Vector; 2], own: &[T], values: &[T], numbers: &mut [u32]) {
+    let [own_nulls, nulls] = both.map(|vector| vector.nulls().unwrap_or(&None));
+    check_by(both, numbers, |key, row| {
+        own[key] == values[row] && is_null_at(own_nulls, key) == is_null_at(nulls, row)
+    });
+}
+
+/// The same, where values need not be compared for a key and a row that `are_identical`.
+fn check_by(
+    [keys, column]: [&Vector; 2],
+    numbers: &mut [u32],
+    are_identical: impl Fn(usize, usize) -> bool,
+) {
+    for (row, number) in numbers.iter_mut().enumerate() {
+        let key = *number as usize;
+        if *number != NO_KEY
+            && !are_identical(key, row)
+            && !are_equivalent(&keys.value(key), &column.value(row))
+        {
+            *number = NO_KEY;
+        }
     }
 }
 
@@ -251,14 +266,14 @@ fn are_equivalent(left: &Value, right: &Value) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use retrograph_graph::ids::NodeId;
+pub(super) mod tests {
+    use retrograph_graph::ids::{NodeId, RelationshipId};
     use retrograph_graph::value::temporal::{Scale, Zone};
 
     use super::*;
 
     /// Columns of each kind with so many different values, of which some are equivalent to those of others.
-    fn columns(rows: usize, count: usize) -> Vec<Vector> {
+    pub(crate) fn columns(rows: usize, count: usize) -> Vec<Vector> {
         let values = Vec::from_iter((0..rows).map(|row| (row * 7 % count) as i64 - 1));
         let nulls = Some(Vec::from_iter((0..rows).map(|row| row % 5 == 0)));
         let of = |value: fn(i64) -> Value| {
@@ -285,6 +300,18 @@ mod tests {
                 ids: values.iter().map(|id| NodeId(id.cast_unsigned())).collect(),
                 view: 0,
             },
+            Vector::NodeRange {
+                first: NodeId(1),
+                view: 1,
+            },
+            Vector::Relationships {
+                ids: values
+                    .iter()
+                    .map(|id| RelationshipId(id.cast_unsigned()))
+                    .collect(),
+                view: 0,
+            },
+            of(|number| Value::string(number.to_string())),
         ];
         let scales = [
             Scale::Days,
@@ -324,6 +351,31 @@ mod tests {
     }
 
     #[test]
+    fn a_row_keeps_the_key_with_its_hash_only_if_that_has_its_value() {
+        const ROWS: usize = 12;
+        let all = columns(ROWS, 3);
+        let listed = all
+            .iter()
+            .map(|vector| Vector::Any((0..ROWS).map(|row| vector.get(row)).collect()));
+        for keys in all.iter().cloned().chain(listed) {
+            for (column, key) in all
+                .iter()
+                .flat_map(|column| (0..ROWS).map(move |key| (column, key)))
+            {
+                let mut numbers = [key as u32; ROWS];
+                check(&keys, column, &mut numbers);
+                let expected =
+                    std::array::from_fn(|row| keys.get(key).equivalent(&column.get(row)));
+                assert_eq!(
+                    numbers.map(|number| number != NO_KEY),
+                    expected,
+                    "{key} of {keys:?}, {column:?}"
+                );
+            }
+        }
+    }
+
+    #[test]
     fn a_shared_list_keeps_its_number_until_the_table_is_emptied() {
         let mut table = KeyTable::new(1);
         let [one, two, equal] = [1, 2, 1].map(|item| [Value::list([Value::Int(item)])]);
@@ -350,7 +402,7 @@ mod tests {
         assert_eq!(table.number(&nan()), (2, true));
         assert_eq!(table.number(&nan()), (2, false));
         assert_eq!(table.len(), 3);
-        assert!(table.value(1, 0).is_null());
+        assert!(table.clone().into_columns()[0].take(1).is_null());
         table.clear();
         assert_eq!(table.number(&nan()), (0, true));
     }

@@ -29,6 +29,7 @@ mod bidirectional;
 mod bound;
 mod by_length;
 mod calls;
+mod column;
 mod conditional;
 pub(crate) mod context;
 mod create;

@@ -243,6 +243,11 @@ impl Vector {
         )
     }
 
+    /// Whether it has a plain number for each row.
+    pub(crate) const fn is_flat(&self) -> bool {
+        self.has_elements() || self.nulls().is_some()
+    }
+
     /// The value of a row.
     pub(crate) fn get(&self, row: usize) -> Value {
         match self {

@@ -8,6 +8,7 @@ use smallvec::SmallVec;
 use super::counted::Counted;
 use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
+use crate::exec::column::batches;
 use crate::exec::context::Context;
 use crate::exec::expression::{cannot_fail, eval_on};
 use crate::exec::key_table::KeyTable;
@@ -141,7 +142,7 @@ impl Aggregate {
                 }
             }
             (own, Self::Distinct { seen, .. }) => {
-                for (mut columns, rows) in seen.batches() {
+                for (mut columns, rows) in batches(seen.into_columns()) {
                     let groups = match columns.pop_if(|_| has_keys) {
                         Some(Vector::Int { values, .. }) => Some(
                             values
