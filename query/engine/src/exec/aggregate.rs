@@ -4,14 +4,18 @@
 //! there is one group, which takes whole vectors at once, and counts of distinct nodes are sets of
 //! bits. Groups leave in the order in which they first appeared.
 
+mod accumulators;
 mod call;
 mod counted;
+mod extremes;
+mod lists;
+mod rows;
+mod sums;
 
 use retrograph_graph::IntegerSum;
-use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
-use self::call::{Aggregate, collect_first, take};
+use self::call::Aggregate;
 use super::batch::Batch;
 use super::column::Column;
 use super::context::Context;
@@ -72,51 +76,23 @@ impl AggregateState {
             .iter()
             .map(|(_, key)| eval(key, batch, context))
             .collect::<Result<SmallVec<[_; 4]>, _>>()?;
-        let counts_rows = |aggregate: &Aggregate| matches!(aggregate, Aggregate::Rows(_));
         if let [vector] = &vectors[..]
             && let Vector::Dictionary { codes, values } = &**vector
-            && self.aggregates.iter().all(counts_rows)
+            && calls.iter().all(|call| call.arguments.is_empty())
         {
             let counted = self.groups.count_codes(codes, values);
             for aggregate in &mut self.aggregates {
-                aggregate.grow(self.groups.count());
-                aggregate.count(counted.iter().copied());
+                aggregate.accumulators.resize(self.groups.count());
+                aggregate
+                    .accumulators
+                    .count(counted.iter().map(|&(group, rows)| (group as usize, rows)));
             }
             return context.charge_at_least("Aggregate", self.bytes());
         }
         let numbers = (!keys.is_empty()).then(|| self.groups.of_rows(&vectors, batch.rows));
         for (aggregate, call) in self.aggregates.iter_mut().zip(calls) {
-            aggregate.grow(self.groups.count());
-            match &numbers {
-                None => aggregate.count([(0, batch.rows as u64)]),
-                Some(numbers) => aggregate.count(numbers.iter().map(|group| (*group, 1))),
-            }
-            if counts_rows(aggregate) {
-                continue;
-            }
-            if let (Some(wanted), Aggregate::Plain { groups, .. }, [item]) =
-                (call.items_read, &mut *aggregate, &call.arguments[..])
-            {
-                let grown = collect_first(wanted, item, groups, &numbers, batch, context)?;
-                context.charge("Aggregate", grown)?;
-                self.charged += grown;
-                continue;
-            }
-            let arguments = call
-                .arguments
-                .iter()
-                .map(|argument| eval(argument, batch, context))
-                .collect::<Result<SmallVec<[_; 2]>, _>>()?;
-            let Some(argument) = arguments.first() else {
-                continue;
-            };
-            let second = arguments.get(1).map(|second| &**second);
-            if let Aggregate::Counted(counted) = aggregate
-                && !counted.add(argument, batch.rows)
-            {
-                aggregate.make_keys()?;
-            }
-            let grown = take(aggregate, argument, second, &numbers, batch.rows)?;
+            aggregate.accumulators.resize(self.groups.count());
+            let grown = aggregate.push(call, numbers.as_deref(), batch, context)?;
             if grown > 0 {
                 context.charge("Aggregate", grown)?;
                 self.charged += grown;
@@ -129,11 +105,8 @@ impl AggregateState {
     pub(crate) fn push_sums(&mut self, rows: usize, sums: impl IntoIterator<Item = IntegerSum>) {
         let mut sums = sums.into_iter();
         for aggregate in &mut self.aggregates {
-            aggregate.grow(1);
-            aggregate.count([(0, rows as u64)]);
-            if let Aggregate::Plain { groups, .. } = aggregate {
-                groups[0].push_sum(sums.next().unwrap_or_default());
-            }
+            aggregate.accumulators.resize(1);
+            aggregate.push_sum(rows, &mut sums);
         }
     }
 
@@ -147,7 +120,7 @@ impl AggregateState {
         self.charged += other.charged;
         let numbers = self.groups.of_groups(other.groups);
         for (aggregate, other) in self.aggregates.iter_mut().zip(other.aggregates) {
-            aggregate.grow(self.groups.count());
+            aggregate.accumulators.resize(self.groups.count());
             aggregate.merge(other, &numbers, self.groups.has_keys())?;
         }
         context.charge_at_least("Aggregate", self.bytes())
@@ -155,13 +128,12 @@ impl AggregateState {
 
     /// The bytes of the groups, without the values that aggregates keep.
     fn bytes(&self) -> usize {
-        let aggregates = self.aggregates.iter().map(|aggregate| match aggregate {
-            Aggregate::Counted(counted) => counted.bytes(),
-            Aggregate::Distinct { seen, groups, .. } => seen.bytes() + groups.len() * 64,
-            Aggregate::Plain { groups, .. } => groups.len() * 64,
-            Aggregate::Rows(_) => 0,
-        });
-        self.groups.bytes() + self.groups.count() * 16 + aggregates.sum::<usize>()
+        let count = self.groups.count();
+        let aggregates = self
+            .aggregates
+            .iter()
+            .map(|aggregate| aggregate.bytes(count));
+        self.groups.bytes() + aggregates.sum::<usize>()
     }
 
     /// Pushes on a row for each group.
@@ -179,17 +151,12 @@ impl AggregateState {
         }
         let mut batch = self.entry.row(0, live);
         batch.rows = count;
-        let vector = |mut values: Vec<Value>| match values.len() {
-            1 => Vector::Constant(values.pop().unwrap_or_default()),
-            _ => Vector::from_values(values),
-        };
         for ((slot, _), column) in keys.iter().zip(self.groups.take_keys()) {
             batch.set(*slot, vector_of(column));
         }
         for (aggregate, call) in self.aggregates.iter_mut().zip(calls) {
-            aggregate.grow(count);
-            let values = (0..count).map(|group| aggregate.finish(group));
-            batch.set(call.slot, vector(values.collect::<Result<_, _>>()?));
+            aggregate.accumulators.resize(count);
+            batch.set(call.slot, vector_of(aggregate.finish()?));
         }
         self.clear();
         let flow = push_in_parts(batch, live, context, rest)?;

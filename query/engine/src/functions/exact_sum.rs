@@ -12,7 +12,7 @@ mod running;
 
 use smallvec::SmallVec;
 
-pub(super) use self::running::RunningSum;
+pub(crate) use self::running::RunningSum;
 
 type Parts = SmallVec<[f64; 3]>;
 

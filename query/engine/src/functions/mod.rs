@@ -6,9 +6,8 @@
 //!
 //! [`registry`] finds functions and aggregates by name, [`procedures`] holds procedures. The bodies
 //! stand in one module per subject. [`operators`] has the pure operators on values, [`property`] the
-//! access to components, [`aggregate`] the accumulators over [`exact_sum`].
+//! access to components, [`exact_sum`] the sums of floats.
 
-pub mod aggregate;
 mod algorithms;
 pub(crate) mod apoc;
 mod awaiting;
@@ -28,7 +27,7 @@ mod meta;
 mod nearest;
 pub mod operators;
 mod past;
-mod percentile;
+pub(crate) mod percentile;
 pub mod procedures;
 pub mod property;
 pub(crate) mod regex;
@@ -38,7 +37,7 @@ pub mod spatial;
 mod strings;
 pub(crate) mod temporal;
 #[cfg(test)]
-mod testing;
+pub(crate) mod testing;
 pub mod types;
 mod upkeep;
 pub(crate) mod vector;
@@ -46,7 +45,6 @@ pub(crate) mod vector;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use aggregate::Accumulator;
 pub use past::{CHANGE, compare, instant_named, version_named};
 pub use procedures::Procedures;
 pub use registry::{AggregateFunction, aggregate, aggregates, all, scalar};

@@ -12,7 +12,7 @@ use crate::base::error::QueryError;
 
 /// The state of one group.
 #[derive(Clone, Debug)]
-pub(super) struct Percentile {
+pub(crate) struct Percentile {
     numbers: Numbers,
     /// The percentile of the first row.
     fraction: Option<f64>,
@@ -79,7 +79,7 @@ fn select<T: Copy>(
 }
 
 impl Percentile {
-    pub(super) const fn new(interpolates: bool) -> Self {
+    pub(crate) const fn new(interpolates: bool) -> Self {
         Self {
             numbers: Numbers::Ints(Vec::new()),
             fraction: None,
@@ -87,7 +87,7 @@ impl Percentile {
         }
     }
 
-    pub(super) fn push(&mut self, value: &Value) -> Result<(), QueryError> {
+    pub(crate) fn push(&mut self, value: &Value) -> Result<(), QueryError> {
         match value {
             Value::Int(number) => self.push_ints(&[*number]),
             Value::Float(number) => self.push_floats(&[*number]),
@@ -97,7 +97,7 @@ impl Percentile {
     }
 
     #[inline]
-    pub(super) fn push_ints(&mut self, more: &[i64]) {
+    pub(crate) fn push_ints(&mut self, more: &[i64]) {
         match &mut self.numbers {
             _ if more.is_empty() => {}
             Numbers::Ints(numbers) => numbers.extend_from_slice(more),
@@ -106,7 +106,7 @@ impl Percentile {
     }
 
     #[inline]
-    pub(super) fn push_floats(&mut self, more: &[f64]) {
+    pub(crate) fn push_floats(&mut self, more: &[f64]) {
         match &mut self.numbers {
             _ if more.is_empty() => {}
             Numbers::Floats(numbers) => numbers.extend_from_slice(more),
@@ -116,7 +116,7 @@ impl Percentile {
     }
 
     /// Takes the numbers of another, which came later.
-    pub(super) fn merge(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         self.fraction = self.fraction.or(other.fraction);
         match other.numbers {
             Numbers::Ints(more) => self.push_ints(&more),
@@ -134,7 +134,7 @@ impl Percentile {
     }
 
     /// Checks the percentile of a row and keeps the first one.
-    pub(super) fn check_fraction(&mut self, given: &Value) -> Result<(), QueryError> {
+    pub(crate) fn check_fraction(&mut self, given: &Value) -> Result<(), QueryError> {
         let fraction = match given {
             #[allow(clippy::cast_precision_loss)]
             Value::Int(number) => *number as f64,
@@ -151,7 +151,7 @@ impl Percentile {
         Ok(())
     }
 
-    pub(super) fn result(self) -> Value {
+    pub(crate) fn result(self) -> Value {
         let Some(fraction) = self.fraction else {
             return Value::Null;
         };

@@ -2,7 +2,7 @@
 //!
 //! Numbers of similar magnitude are added as whole multiples of one power of two, in 128 bits. Only the others take an expansion.
 
-use super::ExactSum;
+use super::{ExactSum, power_of_two};
 
 /// The last bit of a number may lie so many places above the unit; that of the first lies halfway.
 const PLACES: i16 = 60;
@@ -92,6 +92,23 @@ impl RunningSum {
         (shift < self.units.unsigned_abs().leading_zeros()).then(|| self.units << shift)
     }
 
+    /// Whether no number was added.
+    pub(crate) const fn is_empty(&self) -> bool {
+        !self.has_units && self.others.is_none()
+    }
+
+    /// Its sum with an integer, rounded once, and then divided by a count.
+    #[inline]
+    pub(crate) fn quotient(&self, integer: i128, count: u64) -> f64 {
+        if self.others.is_none() && integer == 0 {
+            // The cast rounds to the nearest, ties to even; the unit changes the exponent alone.
+            return self.units as f64 * power_of_two(self.unit.into()) / count as f64;
+        }
+        let mut sum = self.exact();
+        sum.add_integer(integer);
+        sum.mean(count)
+    }
+
     /// All of it as an expansion, which can be rounded.
     pub(crate) fn exact(&self) -> ExactSum {
         let mut sum = self.others.as_deref().cloned().unwrap_or_default();
@@ -105,7 +122,6 @@ impl RunningSum {
 
 #[cfg(test)]
 mod tests {
-    use super::super::power_of_two;
     use super::*;
 
     /// Adds numbers in parts of some length, merges these, and compares every bit with an expansion.
@@ -117,6 +133,8 @@ mod tests {
             numbers.iter().for_each(|number| expected.add(*number));
             sum.merge(&part);
         }
+        assert_eq!(sum.quotient(0, 1).to_bits(), expected.value().to_bits());
+        assert_eq!(sum.quotient(0, 7).to_bits(), expected.mean(7).to_bits());
         let [found, expected] =
             [sum.exact(), expected].map(|sum| (sum.value().to_bits(), sum.canonical_parts()));
         assert_eq!(found, expected, "{:?} by {length}", &numbers[..3]);
@@ -147,6 +165,8 @@ mod tests {
             -0.0,
             1.5,
             -1.5,
+            1.5 + f64::EPSILON,
+            1e-7,
             5e-324,
             1e200,
             f64::MAX,
