@@ -505,8 +505,10 @@ impl<E> Index for Searched<'_, E> {
                 .flatten(),
             Seen::AsStored => Some(self.read.property(element, key)?),
         };
-        let value = value.unwrap_or_default();
-        Ok(texts(&value).map(Arc::from).collect())
+        Ok(match value.unwrap_or_default() {
+            Value::String(text) => vec![text],
+            other => texts(&other).map(Arc::from).collect(),
+        })
     }
 
     fn charge(&mut self, bytes: usize) -> Result<(), Stop<E>> {

@@ -8,6 +8,7 @@
 //! analyzers make of all characters. Whoever changes any of it adds a new [`ANALYSIS_VERSION`]
 //! beside the old one.
 
+mod excerpts;
 mod languages;
 mod stop_words;
 mod tables;
@@ -18,6 +19,7 @@ use std::sync::LazyLock;
 
 use frostem::Stemmer;
 
+pub(crate) use excerpts::Excerpts;
 use stop_words::StopWords;
 use words::Splitter;
 

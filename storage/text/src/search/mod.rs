@@ -514,8 +514,16 @@ impl<I: Index> Search<'_, I> {
         let statistics = self.index.statistics(field)?;
         let mut candidates = self.postings(field, &first.0)?;
         let mut weight = inverse_frequency(candidates.len() as u64, statistics.documents);
-        for (term, _) in rest {
+        let occurrences = |postings: &[Posting]| {
+            postings
+                .iter()
+                .map(|posting| u64::from(posting.frequency))
+                .sum::<u64>()
+        };
+        let mut rarest = (occurrences(&candidates), 0);
+        for (word, (term, _)) in (1..).zip(rest) {
             let postings = self.postings(field, term)?;
+            rarest = rarest.min((occurrences(&postings), word));
             weight += inverse_frequency(postings.len() as u64, statistics.documents);
             let before = size_of_val(candidates.as_slice());
             combine::retain_common(&mut candidates, &postings);
@@ -525,6 +533,7 @@ impl<I: Index> Search<'_, I> {
             self.forget(postings);
         }
         let phrase = phrase::Phrase::new(&terms, slop);
+        let mut excerpts = phrase.excerpts(self.of_texts, rarest.1);
         let ranking = Ranking::new(statistics);
         let mut hits = Vec::new();
         let matters = |found: &&Posting| {
@@ -537,7 +546,10 @@ impl<I: Index> Search<'_, I> {
         for candidate in candidates.iter().filter(matters) {
             self.index.charge(0)?;
             let texts = self.index.texts(candidate.document, field)?;
-            let texts = texts.iter().map(|text| &**text);
+            let texts = texts.iter().flat_map(|text| match &mut excerpts {
+                Some(excerpts) => excerpts.of(text),
+                None => vec![&**text],
+            });
             let index = &mut *self.index;
             let frequency = phrase.frequency(self.of_texts, texts, &mut || index.charge(0))?;
             if frequency > 0.0 {

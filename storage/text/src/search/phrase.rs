@@ -1,6 +1,6 @@
 //! How often a phrase occurs in a text.
 
-use crate::analysis::Analyzer;
+use crate::analysis::{Analyzer, Excerpts, ITEM_GAP};
 
 /// The words of a phrase, by distinct term.
 pub struct Phrase<'p> {
@@ -26,6 +26,21 @@ impl<'p> Phrase<'p> {
             terms,
             slop,
         }
+    }
+
+    /// What finds the parts of texts in which it may be, by one of its words. As the items of a list these have the frequency of the texts.
+    pub fn excerpts(&self, analyzer: &Analyzer, word: usize) -> Option<Excerpts<'p>> {
+        let (&(term, place), &(_, last)) = (self.words.get(word)?, self.words.last()?);
+        // A longer one could reach from one item into the next.
+        if last.saturating_add(self.slop) >= ITEM_GAP {
+            return None;
+        }
+        Excerpts::new(
+            analyzer,
+            self.terms[term],
+            (place + self.slop) as usize,
+            (last - place + self.slop) as usize,
+        )
     }
 
     /// Once for each occurrence, less for those that are out of place. Long texts and phrases take time: `tick`
@@ -187,6 +202,52 @@ mod tests {
                 Err("ended")
             );
         }
+    }
+
+    #[test]
+    fn excerpts_have_the_frequency_of_their_texts() {
+        const OTHERS: [&str; 20] = [
+            "", "", "'", ".", ",", ":", "_", "1", "\n", "\r\n", "  ", " - ", " the ", "\u{345}",
+            " \u{93e}", "\u{200d}", "\u{212a}", "\u{2019}", "語", " Ä ",
+        ];
+        let mut seed = 1_u64;
+        let mut below = |count: usize| {
+            seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            (seed >> 33) as usize % count
+        };
+        let mut occurring = 0;
+        for round in 0..20_000 {
+            let analyzer = Analyzer::named(["standard", "simple", "stop", "whitespace"][round % 4])
+                .expect("a known name");
+            let [sought, texts @ ..] = [2 + below(2), below(60), below(9)].map(|words| {
+                let word = |_| {
+                    [
+                        ["k", "K", "b", "bb", "x", "y", "z"][below(7)],
+                        OTHERS.get(below(70)).unwrap_or(&" "),
+                    ]
+                };
+                (0..words).flat_map(word).collect::<String>()
+            });
+            let mut words = Vec::new();
+            analyzer.analyze(&sought, 0, &mut |term, place| {
+                words.push((term.to_owned(), place))
+            });
+            let phrase = Phrase::new(&words, [0, 0, 1, 3, 98, 120][below(6)]);
+            let frequency =
+                |texts: Vec<&str>| phrase.frequency(analyzer, texts, &mut || Ok::<_, ()>(()));
+            let expected = frequency(texts.iter().map(String::as_str).collect());
+            for mut excerpts in (0..words.len()).filter_map(|word| phrase.excerpts(analyzer, word))
+            {
+                assert_eq!(
+                    frequency(texts.iter().flat_map(|text| excerpts.of(text)).collect()),
+                    expected,
+                    "{analyzer:?} {words:?}~{} {texts:?}",
+                    phrase.slop
+                );
+                occurring += usize::from(expected > Ok(0.0));
+            }
+        }
+        assert!(occurring > 5_000, "{occurring}");
     }
 
     #[test]
