@@ -22,6 +22,11 @@ const ALIVE_WAIT: Duration = Duration::from_secs(20);
 /// The largest message that is taken, unless set otherwise.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
 
+/// How much of an answer may have come that is not read yet. A connection has room for all the 256 calls that a server takes on it,
+/// so that those which are not read hold up no other.
+const CALL_WINDOW_BYTES: u32 = 2 << 20;
+const CONNECTION_WINDOW_BYTES: u32 = 1 << 30;
+
 /// What the requests of this client go by.
 const AGENT: &str = concat!("retrograph-client/", env!("CARGO_PKG_VERSION"));
 
@@ -240,6 +245,10 @@ impl ClientBuilder {
             .tcp_nodelay(true)
             .http2_keep_alive_interval(ALIVE_PERIOD)
             .keep_alive_timeout(ALIVE_WAIT)
+            .initial_stream_window_size(CALL_WINDOW_BYTES)
+            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+            // What still comes for a dropped call counts as an error, of which the library bears 1,024 in the life of a connection.
+            .http2_max_local_error_reset_streams(None)
             .user_agent(AGENT)
             .map_err(|_| bad())?;
         if is_encrypted {
