@@ -5,6 +5,7 @@ mod history;
 mod outcomes;
 mod reads;
 mod receipts;
+mod shared_connections;
 #[path = "../support/mod.rs"]
 mod support;
 

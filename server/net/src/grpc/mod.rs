@@ -20,6 +20,7 @@ mod elements;
 mod imported;
 mod imports;
 mod jobs;
+mod limits;
 mod manifests;
 mod methods;
 mod observed;

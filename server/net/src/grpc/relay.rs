@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt, BodyStream, Full, Limited, StreamBody};
 use hyper::client::conn::http2;
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use prost::Message;
 use retrograph_bolt::Failure;
@@ -27,7 +27,7 @@ use tonic::codegen::http;
 
 use super::api::{self, Api};
 use super::awaited::{AtStake, Awaited};
-use super::status;
+use super::{limits, status};
 use crate::cluster::{About, Cluster, Located, Tag};
 use crate::identity::Recognised;
 use crate::target::{Caller, Found, Targets};
@@ -211,7 +211,7 @@ impl Relay {
             return Some(link);
         }
         let stream = cluster.stream_to(to, &About::Grpc).await.ok()?;
-        let shaken = http2::handshake(TokioExecutor::new(), TokioIo::new(stream)).await;
+        let shaken = limits::relaying().handshake(TokioIo::new(stream)).await;
         let (link, connection) = shaken.ok()?;
         // It ends with the last call, once the way is forgotten.
         tokio::spawn(connection);

@@ -10,9 +10,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use hyper::body::Incoming;
-use hyper::server::conn::http2;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
 use opentelemetry::trace::SpanContext;
 use parking_lot::Mutex;
 use retrograph_bolt::Failure;
@@ -44,7 +43,7 @@ use super::methods::Methods;
 use super::observed::Observed;
 use super::opaque::Opaque;
 use super::relay::{self, Introduction, Passed, Relay};
-use super::status;
+use super::{limits, status};
 use crate::client_certificate::Certified;
 use crate::connections::Refusal;
 use crate::identity::Identity;
@@ -53,22 +52,8 @@ use crate::socket::Socket;
 use crate::target::{Caller, Targets};
 use crate::traces;
 
-/// How often a connection on which nothing happens is asked whether it is still there, and how long it may
-/// take to say so.
-const KEEP_ALIVE_PERIOD: Duration = Duration::from_secs(30);
-const KEEP_ALIVE_TIME: Duration = Duration::from_secs(20);
-
 /// How long calls may take to end when the server stops.
 const GRACE: Duration = Duration::from_millis(500);
-
-/// How large the headers of a call may be.
-const HEADER_BYTES_MAX: u32 = 32 << 10;
-
-/// How many calls there may be on a connection at the same time.
-const CALLS_MAX: u32 = 256;
-
-/// How much of an answer may wait to be sent.
-const UNSENT_BYTES_MAX: usize = 256 << 10;
 
 /// How large a message may be of those whom nobody knows: the name of a service.
 const OPEN_BYTES_MAX: usize = 4 << 10;
@@ -271,14 +256,7 @@ impl Connection {
     {
         let peer = self.peer;
         let connection = self;
-        let mut protocol = http2::Builder::new(TokioExecutor::new());
-        protocol
-            .timer(TokioTimer::new())
-            .max_concurrent_streams(CALLS_MAX)
-            .max_header_list_size(HEADER_BYTES_MAX)
-            .max_send_buf_size(UNSENT_BYTES_MAX)
-            .keep_alive_interval(KEEP_ALIVE_PERIOD)
-            .keep_alive_timeout(KEEP_ALIVE_TIME);
+        let protocol = limits::serving(connection.is_of_member);
         let answer = {
             let connection = Arc::clone(&connection);
             service_fn(move |request| {
