@@ -258,6 +258,22 @@ struct AboutGraph {
     graph: String,
 }
 
+/// The same for the id of a query or of a transaction.
+#[derive(Clone, PartialEq, Message)]
+struct AboutId {
+    #[prost(string, tag = "1")]
+    id: String,
+}
+
+/// A [`v1::RunRequest`] without its parameters, which may take long to read.
+#[derive(Clone, PartialEq, Message)]
+struct BareRun {
+    #[prost(string, tag = "1")]
+    query: String,
+    #[prost(message, optional, tag = "4")]
+    options: Option<v1::TransactionOptions>,
+}
+
 fn graph_of(options: Option<v1::TransactionOptions>) -> String {
     options.map(|options| options.graph).unwrap_or_default()
 }
@@ -308,16 +324,12 @@ impl Method {
 
     /// The member that has the transaction or query that a message is about.
     fn member(self, message: &[u8]) -> Option<MemberId> {
-        let id = match self {
-            Self::Cancel => v1::CancelRequest::decode(message).map(|it| it.query_id),
-            Self::RunInTransaction => {
-                v1::TransactionRunRequest::decode(message).map(|it| it.transaction_id)
+        match self {
+            Self::Cancel | Self::RunInTransaction | Self::Commit | Self::Rollback => {
+                api::member_of(&AboutId::decode(message).ok()?.id)
             }
-            Self::Commit => v1::CommitRequest::decode(message).map(|it| it.transaction_id),
-            Self::Rollback => v1::RollbackRequest::decode(message).map(|it| it.transaction_id),
-            _ => return None,
-        };
-        api::member_of(&id.ok()?)
+            _ => None,
+        }
     }
 
     /// Who has to answer a message, where some graphs are not on all members. On a thread that may wait.
@@ -334,7 +346,7 @@ impl Method {
         }
         let is_for_leader = self.is_for_leader(api, message);
         let graph = match self {
-            Self::Run => v1::RunRequest::decode(message).map(|it| graph_of(it.options)),
+            Self::Run => BareRun::decode(message).map(|it| graph_of(it.options)),
             Self::Begin => v1::BeginRequest::decode(message).map(|it| graph_of(it.options)),
             Self::Import => v1::ImportRequest::decode(message).map(|it| match it.part {
                 Some(v1::import_request::Part::Options(options)) => options.graph,
@@ -376,7 +388,7 @@ impl Method {
             })
         };
         match self {
-            Self::Run => v1::RunRequest::decode(message).is_ok_and(|it| may_write(it.options)),
+            Self::Run => BareRun::decode(message).is_ok_and(|it| may_write(it.options)),
             Self::Begin => v1::BeginRequest::decode(message).is_ok_and(|it| may_write(it.options)),
             // The past is the same everywhere.
             Self::Time => false,
@@ -390,8 +402,7 @@ impl Method {
         let is_system = |options: Option<v1::TransactionOptions>| {
             options.is_some_and(|options| options.graph == "system")
         };
-        matches!(self, Self::Run)
-            && v1::RunRequest::decode(message).is_ok_and(|it| is_system(it.options))
+        matches!(self, Self::Run) && BareRun::decode(message).is_ok_and(|it| is_system(it.options))
     }
 
     /// The tag with which a message is passed on to a member, and what is at stake then. On a thread that may wait.
@@ -417,7 +428,7 @@ impl Method {
         };
         Ok(match self {
             Self::Run => {
-                let run = v1::RunRequest::decode(message).unwrap_or_default();
+                let run = BareRun::decode(message).unwrap_or_default();
                 let options = run.options.unwrap_or_default();
                 if options.read_only {
                     return Ok((None, AtStake::Nothing));
@@ -442,5 +453,57 @@ impl Method {
             // An import that is begun again goes on.
             _ => (None, AtStake::Nothing),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_parts_that_say_who_answers_are_read_alone() {
+        let id = || "it@7".to_owned();
+        for (method, message) in [
+            (
+                Method::Cancel,
+                v1::CancelRequest { query_id: id() }.encode_to_vec(),
+            ),
+            (
+                Method::Commit,
+                v1::CommitRequest {
+                    transaction_id: id(),
+                }
+                .encode_to_vec(),
+            ),
+            (
+                Method::Rollback,
+                v1::RollbackRequest {
+                    transaction_id: id(),
+                }
+                .encode_to_vec(),
+            ),
+            (
+                Method::RunInTransaction,
+                v1::TransactionRunRequest {
+                    transaction_id: id(),
+                    query: "RETURN 1".into(),
+                    ..Default::default()
+                }
+                .encode_to_vec(),
+            ),
+        ] {
+            assert_eq!(method.member(&message), Some(MemberId(7)));
+        }
+        let run = v1::RunRequest {
+            query: "RETURN $x".into(),
+            parameters: [("x".into(), v1::Value::default())].into(),
+            mode: v1::Mode::Profile.into(),
+            options: Some(v1::TransactionOptions {
+                graph: "g".into(),
+                ..Default::default()
+            }),
+        };
+        let bare = BareRun::decode(&*run.encode_to_vec()).unwrap();
+        assert_eq!((bare.query, bare.options), (run.query, run.options));
     }
 }
