@@ -170,7 +170,7 @@ impl Api {
             let result = work(&api, &responses);
             responses.end(result);
         }));
-        Ok(Response::new(requests))
+        Ok(Response::new(requests.gathered().await))
     }
 
     /// The graph that a call names, and how it is read and written there.

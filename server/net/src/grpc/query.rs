@@ -67,7 +67,8 @@ impl Query for Api {
             told.bookmark = summary
                 .version
                 .and_then(|version| bookmark::of(&target.graph, version));
-            responses.send(part(Part::Summary(told)))
+            responses.send_last(part(Part::Summary(told)));
+            Ok(())
         })
         .await
     }

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use retrograph_engine::CancelToken;
 use retrograph_errors::ErrorCode;
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use tokio_stream::Stream;
 use tonic::Status;
 use tracing::warn;
@@ -27,13 +27,23 @@ const WAITING_MAX: usize = 2;
 /// How often a worker that waits looks whether it is to go on.
 const LOOK: Duration = Duration::from_millis(50);
 
-/// How the stream ended, once it has.
-type End = Arc<Mutex<Option<Result<(), Status>>>>;
+/// How long the first messages wait for the others, so that a short answer leaves in one packet.
+const GATHERING_TIME: Duration = Duration::from_millis(1);
+
+/// How a stream ends.
+struct End<T> {
+    /// A message that leaves together with the status.
+    last: Option<T>,
+    /// Once it has ended.
+    result: Option<Result<(), Status>>,
+}
 
 /// The worker's end.
 pub struct ResponseSender<T> {
     messages: mpsc::Sender<T>,
-    end: End,
+    /// Dropped when no more messages fit, or behind `messages`.
+    gathering: Mutex<Option<oneshot::Sender<()>>>,
+    end: Arc<Mutex<End<T>>>,
     runtime: Handle,
     cancel: CancelToken,
     deadline: Option<Instant>,
@@ -45,7 +55,8 @@ pub struct ResponseSender<T> {
 /// The client's end. Dropping it tells the worker to stop.
 pub struct RequestStream<T> {
     messages: mpsc::Receiver<T>,
-    end: End,
+    gathered: oneshot::Receiver<()>,
+    end: Arc<Mutex<End<T>>>,
     cancel: CancelToken,
     is_over: bool,
 }
@@ -58,9 +69,14 @@ pub fn pair<T>(
     stall: Duration,
 ) -> (ResponseSender<T>, RequestStream<T>) {
     let (sender, messages) = mpsc::channel(WAITING_MAX);
-    let end = End::default();
+    let (gathering, gathered) = oneshot::channel();
+    let end = Arc::new(Mutex::new(End {
+        last: None,
+        result: None,
+    }));
     let responses = ResponseSender {
         messages: sender,
+        gathering: Mutex::new(Some(gathering)),
         end: Arc::clone(&end),
         runtime: Handle::current(),
         cancel: cancel.clone(),
@@ -70,6 +86,7 @@ pub fn pair<T>(
     };
     let requests = RequestStream {
         messages,
+        gathered,
         end,
         cancel,
         is_over: false,
@@ -108,7 +125,10 @@ impl<T> ResponseSender<T> {
     pub fn try_send(&self, message: T) -> Result<Option<T>, Status> {
         match self.messages.try_send(message) {
             Ok(()) => Ok(None),
-            Err(mpsc::error::TrySendError::Full(message)) => Ok(Some(message)),
+            Err(mpsc::error::TrySendError::Full(message)) => {
+                self.gathering.lock().take();
+                Ok(Some(message))
+            }
             Err(mpsc::error::TrySendError::Closed(_)) => Err(cancelled()),
         }
     }
@@ -190,9 +210,14 @@ impl<T> ResponseSender<T> {
         )
     }
 
+    /// Has a message sent when the stream ends. A client that leaves on reading it has not cancelled its call then.
+    pub fn send_last(&self, message: T) {
+        self.end.lock().last = Some(message);
+    }
+
     /// Says how the stream ends, which it does when this is dropped.
     pub fn end(&self, result: Result<(), Status>) {
-        *self.end.lock() = Some(result);
+        self.end.lock().result = Some(result);
     }
 }
 
@@ -207,6 +232,14 @@ pub fn too_late() -> Status {
     status::of_call(ErrorCode::TimedOut, message)
 }
 
+impl<T> RequestStream<T> {
+    /// Itself, once the worker has ended, has no more room, or takes its time.
+    pub async fn gathered(mut self) -> Self {
+        let _ = tokio::time::timeout(GATHERING_TIME, &mut self.gathered).await;
+        self
+    }
+}
+
 impl<T> Stream for RequestStream<T> {
     type Item = Result<T, Status>;
 
@@ -218,8 +251,11 @@ impl<T> Stream for RequestStream<T> {
         if let Some(message) = received {
             return Poll::Ready(Some(Ok(message)));
         }
+        if let Some(last) = self.end.lock().last.take() {
+            return Poll::Ready(Some(Ok(last)));
+        }
         self.is_over = true;
-        let end = self.end.lock().take();
+        let end = self.end.lock().result.take();
         match end {
             Some(Ok(())) => Poll::Ready(None),
             Some(Err(status)) => Poll::Ready(Some(Err(status))),
@@ -237,5 +273,31 @@ pub fn lost() -> Status {
 impl<T> Drop for RequestStream<T> {
     fn drop(&mut self) {
         self.cancel.cancel();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+    use tokio_stream::StreamExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_last_message_comes_with_the_end_and_the_others_do_not_wait_for_that() {
+        let (responses, stream) = pair(&"test".into(), CancelToken::new(), None, LOOK);
+        responses.send(1).unwrap();
+        responses.send_last(2);
+        let mut stream = stream.gathered().await;
+        let mut at_once = || {
+            stream
+                .next()
+                .now_or_never()
+                .map(|next| next.map(Result::unwrap))
+        };
+        assert_eq!([at_once(), at_once()], [Some(Some(1)), None]);
+        responses.end(Ok(()));
+        drop(responses);
+        assert_eq!([at_once(), at_once()], [Some(Some(2)), Some(None)]);
     }
 }

@@ -320,7 +320,8 @@ impl Transactions for Api {
             // Before the client is told, so that it can go on at once.
             taken.give_back();
             let (summary, receipt) = ended?;
-            responses.send(part(Part::Summary(summary_of(&summary, wanted, receipt))))
+            responses.send_last(part(Part::Summary(summary_of(&summary, wanted, receipt))));
+            Ok(())
         })
         .await
     }
