@@ -81,6 +81,10 @@ impl Query {
     /// # Errors
     /// If it fails before that.
     pub async fn stream(self) -> Result<Rows, Error> {
+        self.prepared().open().await
+    }
+
+    fn prepared(self) -> Prepared {
         let Self { call, options } = self;
         let message = v1::RunRequest {
             query: call.text,
@@ -88,34 +92,56 @@ impl Query {
             mode: call.mode.into(),
             options: Some(options.to_message(&call.graph)),
         };
-        let deadline = deadline(options.timeout);
-        let mut tries = call.client.tries(options.only_reads());
-        loop {
-            let link = call.client.link();
-            let request = link.request(message.clone());
-            let mut service = service!(link, QueryClient);
-            let error = match Rows::open(&link, service.run(request), deadline).await {
-                Ok(rows) => return Ok(rows),
-                Err(error) => error,
-            };
-            tries.failed(&link, error).await?;
+        Prepared {
+            client: call.client,
+            message,
+            options,
         }
     }
 
     /// Runs the query and takes all rows. Unlike those of a stream they can be asked for anew as long as none
     /// was handed out, so more failures are mended.
     async fn collect(self) -> Result<(Vec<Row>, Summary), Error> {
-        let is_read = self.options.only_reads();
-        let mut tries = self.call.client.tries(is_read);
+        let query = self.prepared();
+        let mut tries = query.client.tries(query.options.only_reads());
         loop {
-            let link = self.call.client.link();
-            let error = match self.clone().stream().await {
+            let link = query.client.link();
+            let error = match query.open().await {
                 // It has been tried often enough.
                 Err(error) => return Err(error),
                 Ok(rows) => match rows.collect().await {
                     Ok(collected) => return Ok(collected),
                     Err(error) => error,
                 },
+            };
+            tries.failed(&link, error).await?;
+        }
+    }
+}
+
+/// A query as it is sent, for each time that it is tried.
+struct Prepared {
+    client: Client,
+    message: v1::RunRequest,
+    options: Options,
+}
+
+impl Prepared {
+    async fn open(&self) -> Result<Rows, Error> {
+        let Self {
+            client,
+            message,
+            options,
+        } = self;
+        let deadline = deadline(options.timeout);
+        let mut tries = client.tries(options.only_reads());
+        loop {
+            let link = client.link();
+            let request = link.request(message.clone());
+            let mut service = service!(link, QueryClient);
+            let error = match Rows::open(&link, service.run(request), deadline).await {
+                Ok(rows) => return Ok(rows),
+                Err(error) => error,
             };
             tries.failed(&link, error).await?;
         }
