@@ -75,7 +75,7 @@ impl<'r> ImportedSource<'r> {
         let since = Instant::now();
         loop {
             // What it has begun to read is kept.
-            let message = tokio::time::timeout(LOOK, self.requests.message());
+            let message = async { tokio::time::timeout(LOOK, self.requests.message()).await };
             match self.runtime.block_on(message) {
                 Ok(Ok(Some(message))) => {
                     return match message.part {
@@ -230,6 +230,11 @@ impl Source for ImportedSource<'_> {
 
     fn progress(&self) -> Progress {
         self.progress
+    }
+
+    /// A client that knows the size of its input has it at hand.
+    fn for_reading_ahead(&mut self) -> Option<&mut (dyn Source + Send)> {
+        (self.progress.total > 0).then_some(self)
     }
 
     fn refers_ahead(&self) -> bool {
