@@ -126,7 +126,7 @@ fn oversized_integer(text: &[u8]) -> Option<(usize, &[u8])> {
 }
 
 /// A map as JSON.
-pub fn object<'m>(members: impl Iterator<Item = (&'m Arc<str>, Json)>) -> Json {
+fn object<'m>(members: impl Iterator<Item = (&'m Arc<str>, Json)>) -> Json {
     let members: Map<String, Json> = members.map(|(key, json)| (key.to_string(), json)).collect();
     if members.keys().any(|key| key.starts_with('$')) {
         return json!({ "$map": members });

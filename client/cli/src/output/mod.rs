@@ -13,7 +13,7 @@ use retrograph_graph::value::Value;
 
 pub use table::Table;
 
-use crate::json;
+use crate::json::{self, Json};
 
 /// How results are printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -33,6 +33,8 @@ pub enum Format {
 pub struct Printer<'w> {
     columns: Vec<Arc<str>>,
     sheet: Sheet<'w>,
+    /// A line or a field while it is made.
+    buffer: Vec<u8>,
     rows: u64,
     has_begun: bool,
     failed: Option<io::Error>,
@@ -55,6 +57,7 @@ impl<'w> Printer<'w> {
         Self {
             columns: Vec::new(),
             sheet,
+            buffer: Vec::new(),
             rows: 0,
             has_begun: false,
             failed: None,
@@ -99,16 +102,8 @@ impl<'w> Printer<'w> {
         }
         let printed = match &mut self.sheet {
             Sheet::Table(table) => table.row(row),
-            Sheet::Json(out) => {
-                let members = self.columns.iter().zip(row);
-                let object: serde_json::Map<String, serde_json::Value> = members
-                    .map(|(column, output)| (column.to_string(), json::write(output)))
-                    .collect();
-                serde_json::to_writer(&mut **out, &object)
-                    .map_err(io::Error::from)
-                    .and_then(|()| out.write_all(b"\n"))
-            }
-            Sheet::Csv(csv) => csv.write_record(row.iter().map(field)).map_err(io_error),
+            Sheet::Json(out) => write_json(&json::Row(&self.columns, row), &mut self.buffer, out),
+            Sheet::Csv(csv) => write_csv(row, &mut self.buffer, csv),
         };
         self.note(printed);
     }
@@ -176,17 +171,32 @@ fn io_error(error: csv::Error) -> io::Error {
     }
 }
 
-/// A field of CSV: null is empty, strings and numbers are plain, what has parts is JSON.
-fn field(output: &Output) -> String {
-    match output {
-        Output::Value(Value::Null) => String::new(),
-        Output::Value(Value::String(text)) => text.to_string(),
-        Output::Value(value @ (Value::Point(_) | Value::Vector(_))) => {
-            json::write(&Output::Value(value.clone())).to_string()
+fn write_json(row: &json::Row<'_>, line: &mut Vec<u8>, out: &mut dyn Write) -> io::Result<()> {
+    line.clear();
+    serde_json::to_writer(&mut *line, row)?;
+    line.push(b'\n');
+    out.write_all(line)
+}
+
+/// A row of CSV: null is empty, strings and numbers are plain, what has parts is JSON.
+fn write_csv(
+    row: &[Output],
+    field: &mut Vec<u8>,
+    csv: &mut csv::Writer<&mut dyn Write>,
+) -> io::Result<()> {
+    for output in row {
+        field.clear();
+        match output {
+            Output::Value(Value::Null) => {}
+            Output::Value(Value::String(text)) => field.extend_from_slice(text.as_bytes()),
+            Output::Value(value) if !matches!(value, Value::Point(_) | Value::Vector(_)) => {
+                write!(field, "{value}")?
+            }
+            composite => serde_json::to_writer(&mut *field, &Json(composite))?,
         }
-        Output::Value(value) => value.to_string(),
-        composite => json::write(composite).to_string(),
+        csv.write_field(&field).map_err(io_error)?;
     }
+    csv.write_record(None::<&[u8]>).map_err(io_error)
 }
 
 #[cfg(test)]
