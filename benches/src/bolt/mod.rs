@@ -3,6 +3,7 @@
 //!
 //! Client and server share the machine, as the limit does: on two cores, the client's part counts.
 
+mod grpc;
 pub mod point;
 mod receipts;
 
@@ -100,11 +101,13 @@ pub fn run(settings: &Settings) -> anyhow::Result<Report> {
     let listen = SocketAddr::from(([127, 0, 0, 1], 0));
     let options = Options {
         bolt: Some(bolt::Options::new(listen)),
+        grpc: Some(retrograph_net::grpc::Options::new(listen)),
         ..Options::new(access)
     };
     let server = Server::listen(Arc::clone(&database), options)?;
-    let address = server
+    let (address, over_grpc) = server
         .bolt_address()
+        .zip(server.grpc_address())
         .context("the server does not listen")?;
     let stop = server.stop();
     let serving = thread::spawn(move || server.run());
@@ -117,7 +120,8 @@ pub fn run(settings: &Settings) -> anyhow::Result<Report> {
     let mut report = Report { lines: Vec::new() };
     let served = match settings.receipts {
         true => Ok(()),
-        false => measure(settings, &database, &graph, load, &mut report),
+        false => measure(settings, &database, &graph, load, &mut report)
+            .and_then(|()| grpc::measure(settings, over_grpc, load, &mut report)),
     };
     let measured =
         served.and_then(|()| receipts::measure(settings, &database, &graph, load, &mut report));
@@ -215,9 +219,24 @@ fn within(
     people: i64,
     time: Duration,
 ) -> anyhow::Result<Answered> {
+    let (options, mut parameters) = (RunOptions::default(), Parameters::default());
+    one_by_one(people, time, |id| {
+        parameters.insert("id".into(), Value::Int(id));
+        let mut rows = Collected::default();
+        database
+            .engine()
+            .run(graph, point::QUERY, &parameters, &options, &mut rows)?;
+        Ok(rows.rows.len())
+    })
+}
+
+/// Asks for one person after the other, for a time. `ask` tells how many rows came.
+fn one_by_one(
+    people: i64,
+    time: Duration,
+    mut ask: impl FnMut(i64) -> anyhow::Result<usize>,
+) -> anyhow::Result<Answered> {
     let mut times_ns = hdrhistogram::Histogram::new_with_bounds(1, 3_600_000_000_000, 3)?;
-    let options = RunOptions::default();
-    let mut parameters = Parameters::default();
     let begun = Instant::now();
     for turn in 0_i64.. {
         if begun.elapsed() >= time {
@@ -226,13 +245,9 @@ fn within(
         // A stride that visits everybody.
         let id = turn.wrapping_mul(7_919).rem_euclid(people);
         let before = Instant::now();
-        parameters.insert("id".into(), Value::Int(id));
-        let mut rows = Collected::default();
-        database
-            .engine()
-            .run(graph, point::QUERY, &parameters, &options, &mut rows)?;
+        let rows = ask(id)?;
         let took = u64::try_from(before.elapsed().as_nanos()).unwrap_or(u64::MAX);
-        anyhow::ensure!(rows.rows.len() == 1, "person {id} was not found");
+        anyhow::ensure!(rows == 1, "person {id} was not found");
         times_ns.saturating_record(took);
     }
     #[allow(clippy::cast_precision_loss)]
@@ -240,10 +255,15 @@ fn within(
     Ok(Answered { rate, times_ns })
 }
 
-/// How many rows a second come, each a number and a text, and how many bytes come in all.
+/// A query of so many rows, each a number and a text.
+fn streamed(rows: i64, text: &str) -> String {
+    format!("UNWIND range(1, {rows}) AS i RETURN i, '{text}' AS text")
+}
+
+/// How many such rows a second come, and how many bytes come in all.
 fn stream(rows: i64, text: &str, address: SocketAddr) -> anyhow::Result<(f64, u64)> {
     let mut client = point::connect(address)?;
-    let query = format!("UNWIND range(1, {rows}) AS i RETURN i, '{text}' AS text");
+    let query = streamed(rows, text);
     let begun = Instant::now();
     client.ask(Run {
         query,
