@@ -9,6 +9,7 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use retrograph_bolt::client::{Client, ClientError, anonymous};
 use retrograph_bolt::message::request::{Extra, Hello, Mode, Portion, Request};
 use retrograph_bolt::message::response::Received;
@@ -85,10 +86,8 @@ struct Blocking {
 impl Blocking {
     /// Whether the other end is there, while nothing is expected of it.
     fn is_alive(&mut self) -> bool {
-        let stream = &mut self.stream;
-        let read = async { timeout(Duration::ZERO, stream.read(&mut [0])).await };
-        // Nothing comes unasked but the end.
-        self.cluster.runtime().block_on(read).is_err()
+        // Nothing comes unasked but the end. A timeout, even of no time, would wait for the next millisecond.
+        self.stream.read(&mut [0]).now_or_never().is_none()
     }
 
     fn wait<T>(
