@@ -71,3 +71,25 @@ async fn answers_over_grpc_say_which_state_they_are_about() {
         assert_eq!(summary.consistency, Some(expected), "{text}");
     }
 }
+
+#[test]
+fn a_way_to_the_leader_gives_the_right_answers_after_failures() {
+    let cluster = Cluster::of_three();
+    let mut client = cluster.connect((cluster.leader(0) + 1) % 3);
+    let mut rows_of = |text: &str| {
+        client.ask(run(text, Mode::Write)).expect("it is sent");
+        client.answer().map(|(rows, _)| rows.len()).ok()
+    };
+    for (count, failing) in (1..).zip([
+        "NO CYPHER",
+        "UNWIND [1, 0] AS i RETURN 1 / i",
+        "UNWIND [1, 0] AS i CREATE (:Passed {x: 1 / i})",
+        "RETURN $missing",
+    ]) {
+        assert_eq!(rows_of(failing), None);
+        assert_eq!(
+            rows_of("CREATE (:Passed) WITH 1 AS one MATCH (n:Passed) RETURN n"),
+            Some(count)
+        );
+    }
+}

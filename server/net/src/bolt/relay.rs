@@ -311,10 +311,10 @@ impl Relay {
             Command::Commit => (Request::Commit, None),
             Command::Rollback => (Request::Rollback, None),
             Command::Pull { .. } | Command::Discard { .. } => {
-                let Some(request) = portion(&command) else {
-                    return Ok(Ok(()));
+                return match self.link.send(portion(&command).as_slice()) {
+                    Ok(()) => self.rows(outbox),
+                    Err(error) => Ok(Err(error.into())),
                 };
-                return self.rows(request, outbox);
             }
             // These are not passed on as they are.
             Command::Reset | Command::Route(_) => return Ok(Ok(())),
@@ -324,24 +324,28 @@ impl Relay {
             Request::Run(_) | Request::Begin(_) => Open::Transaction,
             _ => Open::Nothing,
         };
-        let answer = match self.ask(request) {
+        let has_rows = then.is_some();
+        let answer = match self.ask(&Vec::from_iter([request].into_iter().chain(then))) {
             Ok(answer) => answer,
             Err(lost) => return Ok(Err(lost)),
         };
         self.open = opens;
-        match then {
-            None => outbox.send(Vec::new(), Some(Outcome::Done(answer)))?,
-            Some(rows) => {
-                outbox.send_reply(Reply::opened(answer))?;
-                return self.rows(rows, outbox);
-            }
+        if has_rows {
+            outbox.send_reply(Reply::opened(answer))?;
+            return self.rows(outbox);
         }
-        Ok(Ok(()))
+        outbox.send(Vec::new(), Some(Outcome::Done(answer))).map(Ok)
     }
 
-    fn ask(&mut self, request: Request) -> Result<Metadata, Lost> {
-        self.link.send(&[request])?;
-        match self.link.receive()? {
+    /// Sends requests together, and gives the answer to the first.
+    fn ask(&mut self, requests: &[Request]) -> Result<Metadata, Lost> {
+        self.link.send(requests)?;
+        let mut received = self.link.receive()?;
+        // Rows may have been asked for together with a statement that has failed.
+        if matches!((requests, &received), ([Request::Reset], Received::Ignored)) {
+            received = self.link.receive()?;
+        }
+        match received {
             Received::Success(mut answer) => {
                 // The client's own connection tells the number of a result.
                 answer.remove("qid");
@@ -351,11 +355,8 @@ impl Relay {
         }
     }
 
-    /// Passes rows on as they are.
-    fn rows(&mut self, request: Request, outbox: &Outbox) -> Result<Result<(), Lost>, QueryError> {
-        if let Err(error) = self.link.send(&[request]) {
-            return Ok(Err(error.into()));
-        }
+    /// Passes the rows that were asked for on as they are.
+    fn rows(&mut self, outbox: &Outbox) -> Result<Result<(), Lost>, QueryError> {
         loop {
             let mut rows = Vec::new();
             let end = match self.link.receive_rows(&mut rows, ROWS_BYTES) {
@@ -388,7 +389,7 @@ impl Relay {
     /// Makes the connection ready again. False if it is gone.
     fn reset(&mut self) -> bool {
         self.link.stream().cancel = CancelToken::new();
-        let reset = self.ask(Request::Reset);
+        let reset = self.ask(&[Request::Reset]);
         reset.is_ok()
     }
 }
