@@ -41,62 +41,86 @@ fn of_arrays(
     let bases = pages.iter().map(|page| (*page)?.base(version));
     let bases: Vec<_> = bases.collect();
     let (nulls, mut open) = (None, Vec::new());
-    let column = match bases.iter().flatten().next()?.values() {
-        Values::Int8(_) => ints(&bases, places, &mut open, |values| match values {
-            Values::Int8(values) => values,
-            _ => &[],
-        }),
-        Values::Int16(_) => ints(&bases, places, &mut open, |values| match values {
-            Values::Int16(values) => values,
-            _ => &[],
-        }),
-        Values::Int32(_) => ints(&bases, places, &mut open, |values| match values {
-            Values::Int32(values) => values,
-            _ => &[],
-        }),
-        Values::Int64(_) => ints(&bases, places, &mut open, |values| match values {
-            Values::Int64(values) => values,
-            _ => &[],
-        }),
-        Values::Float(_) => {
-            let values = read(&bases, places, &mut open, |values, at| match values {
-                Values::Float(values) => Some(values[at]),
-                _ => None,
-            });
-            Column::Float { values, nulls }
-        }
-        Values::Bool(_) => {
-            let values = read(&bases, places, &mut open, |values, at| match values {
-                Values::Bool(values) => Some(values[at]),
-                _ => None,
-            });
-            Column::Bool { values, nulls }
-        }
-        Values::Temporal(_, scale) => Column::Temporal {
-            values: read(&bases, places, &mut open, |values, at| match values {
-                Values::Temporal(values, own) if own == scale => Some(values[at]),
-                _ => None,
+    let column =
+        match bases.iter().flatten().next()?.values() {
+            Values::Int8(_) => ints(&bases, places, &mut open, |values| match values {
+                Values::Int8(values) => values,
+                _ => &[],
             }),
-            nulls,
-            scale: scale.clone(),
-        },
-        Values::Dictionary {
-            is_shared: true, ..
-        } => Column::Dictionary {
-            // Few values for many rows.
-            values: longest(&bases).filter(|values| values.len() <= places.len() / 2)?,
-            codes: read(&bases, places, &mut open, |values, at| match values {
-                Values::Dictionary {
-                    codes,
-                    is_shared: true,
-                    ..
-                } => Some(codes[at].into()),
-                _ => None,
+            Values::Int16(_) => ints(&bases, places, &mut open, |values| match values {
+                Values::Int16(values) => values,
+                _ => &[],
             }),
-        },
-        Values::None | Values::Dictionary { .. } => return None,
-    };
+            Values::Int32(_) => ints(&bases, places, &mut open, |values| match values {
+                Values::Int32(values) => values,
+                _ => &[],
+            }),
+            Values::Int64(_) => ints(&bases, places, &mut open, |values| match values {
+                Values::Int64(values) => values,
+                _ => &[],
+            }),
+            Values::Float(_) => {
+                let values = read(&bases, places, &mut open, |values, at| match values {
+                    Values::Float(values) => Some(values[at]),
+                    _ => None,
+                });
+                Column::Float { values, nulls }
+            }
+            Values::Bool(_) => {
+                let values = read(&bases, places, &mut open, |values, at| match values {
+                    Values::Bool(values) => Some(values[at]),
+                    _ => None,
+                });
+                Column::Bool { values, nulls }
+            }
+            Values::Temporal(_, scale) => Column::Temporal {
+                values: read(&bases, places, &mut open, |values, at| match values {
+                    Values::Temporal(values, own) if own == scale => Some(values[at]),
+                    _ => None,
+                }),
+                nulls,
+                scale: scale.clone(),
+            },
+            // Few values for many rows stay codes.
+            Values::Dictionary { is_shared, .. } => {
+                match is_shared.then(|| longest(&bases)).flatten() {
+                    Some(values) if values.len() <= places.len() / 2 => Column::Dictionary {
+                        values,
+                        codes: read(&bases, places, &mut open, |values, at| match values {
+                            Values::Dictionary {
+                                codes,
+                                is_shared: true,
+                                ..
+                            } => Some(codes[at].into()),
+                            _ => None,
+                        }),
+                    },
+                    _ => Column::Any(copies(&read(&bases, places, &mut open, |values, at| {
+                        match values {
+                            Values::Dictionary { codes, values, .. } => {
+                                Some(values.get(usize::from(codes[at])))
+                            }
+                            _ => None,
+                        }
+                    }))),
+                }
+            }
+            Values::None => return None,
+        };
     Some((column, open))
+}
+
+/// Copies of values; null for none. Counting a reference waits for its memory alone, so the counts of all strings are looked at first.
+fn copies(values: &[Option<&Value>]) -> Vec<Value> {
+    let counts = values.iter().map(|value| match value {
+        Some(Value::String(text)) => Arc::strong_count(text),
+        _ => 0,
+    });
+    std::hint::black_box(counts.max());
+    values
+        .iter()
+        .map(|value| value.cloned().unwrap_or_default())
+        .collect()
 }
 
 /// Integers. Where a page is nothing but an `array` of the usual width, that is all that is looked at.
@@ -131,11 +155,11 @@ fn ints<'p, T: Copy + Into<i64> + 'p>(
 }
 
 #[inline]
-fn read<T: Default>(
-    bases: &[Option<Base<'_>>],
+fn read<'p, T: Default>(
+    bases: &[Option<Base<'p>>],
     places: impl ExactSizeIterator<Item = Place>,
     open: &mut Vec<usize>,
-    value: impl Fn(&Values, usize) -> Option<T>,
+    value: impl Fn(&'p Values, usize) -> Option<T>,
 ) -> Vec<T> {
     let rows = places.enumerate();
     rows.map(|row| read_one(bases, row, open, &value)).collect()
@@ -143,11 +167,11 @@ fn read<T: Default>(
 
 /// The value of a row if the base of its page tells it; else the row is open.
 #[inline]
-fn read_one<T: Default>(
-    bases: &[Option<Base<'_>>],
+fn read_one<'p, T: Default>(
+    bases: &[Option<Base<'p>>],
     (row, (page, local)): (usize, Place),
     open: &mut Vec<usize>,
-    value: impl Fn(&Values, usize) -> Option<T>,
+    value: impl Fn(&'p Values, usize) -> Option<T>,
 ) -> T {
     let base = bases[page as usize].as_ref();
     let base = base.filter(|base| base.has(local as usize));
