@@ -5,7 +5,7 @@
 //! ([`GraphOptions::index_builder`](crate::GraphOptions)), the log is flushed by hand, and rows are in memory.
 
 use std::io;
-use std::thread::{Builder, JoinHandle};
+use std::thread::{self, Builder, JoinHandle};
 
 /// Starts a thread under a name that tools show.
 ///
@@ -13,4 +13,33 @@ use std::thread::{Builder, JoinHandle};
 /// The system starts no more threads.
 pub fn start(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     Builder::new().name(name.to_owned()).spawn(work)
+}
+
+/// What comes of two jobs, of which a thread of its own does the first. If the system starts none, they are done in turn.
+pub(crate) fn side_by_side<A: Send, B>(
+    thread: Builder,
+    first: impl Fn() -> A + Sync,
+    second: impl FnOnce() -> B,
+) -> (thread::Result<A>, B) {
+    thread::scope(|scope| match thread.spawn_scoped(scope, &first) {
+        Ok(running) => {
+            let second = second();
+            (running.join(), second)
+        }
+        Err(_) => (Ok(first()), second()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_jobs_are_done_whether_or_not_a_thread_starts() {
+        let who = || thread::current().id();
+        for (stack_bytes, starts) in [(1 << 20, true), (usize::MAX / 4 + 1, false)] {
+            let (first, second) = side_by_side(Builder::new().stack_size(stack_bytes), who, who);
+            assert_eq!(first.unwrap() != second, starts);
+        }
+    }
 }

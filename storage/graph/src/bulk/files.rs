@@ -2,11 +2,13 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread::Builder;
 
 use retrograph_ledger::Hash;
 
 use super::BulkLoader;
 use super::ingest::{checksum, ingest_directory};
+use crate::background::side_by_side;
 use crate::effect::{EffectHasher, record_at};
 use crate::encoding::varint::put_u64;
 use crate::entry::ENTRY_BYTES_MAX;
@@ -43,20 +45,23 @@ impl BulkLoader {
             let name = format!("{}-{leadership}-{number}-{}.rows", version.0, family.name());
             (family, directory.join(name))
         };
-        std::thread::scope(|scope| {
-            let hashed = scope.spawn(|| self.hash(tokens));
-            let elements = scope.spawn(|| self.write_elements(path(Family::Element), version));
+        let elements = || self.write_elements(path(Family::Element), version);
+        let sets = || {
             let adjacency = adjacency.iter().map(AdjacencyKey::bytes);
-            let adjacency = self.write_set(path(Family::Adjacency), adjacency, version);
-            let index = self.write_set(path(Family::Index), self.index.iter(), version);
-            let (elements, hashed) = (elements.join(), hashed.join());
-            let panicked = |_| GraphError::corrupt("bulk batch", "a thread of it panicked");
-            let files = [Some(elements.map_err(panicked)??), adjacency?, index?];
-            Ok((
-                files.into_iter().flatten().collect(),
-                hashed.map_err(panicked)??,
-            ))
-        })
+            [
+                self.write_set(path(Family::Adjacency), adjacency, version),
+                self.write_set(path(Family::Index), self.index.iter(), version),
+            ]
+        };
+        let files = || side_by_side(Builder::new(), elements, sets);
+        let (hashed, (elements, [adjacency, index])) =
+            side_by_side(Builder::new(), || self.hash(tokens), files);
+        let panicked = |_| GraphError::corrupt("bulk batch", "a thread of it panicked");
+        let files = [Some(elements.map_err(panicked)??), adjacency?, index?];
+        Ok((
+            files.into_iter().flatten().collect(),
+            hashed.map_err(panicked)??,
+        ))
     }
 
     fn hash(&self, tokens: &[u8]) -> Result<(u64, Hash), GraphError> {
