@@ -54,7 +54,9 @@ pub fn run(
         Ok::<_, Failure>(printer.finish()?)
     };
     std::thread::scope(|scope| {
-        let asking = scope.spawn(ask);
+        let asking = std::thread::Builder::new().spawn_scoped(scope, ask);
+        let asking =
+            asking.map_err(|error| Failure::new(format!("cannot start a thread: {error}")))?;
         let copied = io::copy(&mut rows, &mut file);
         // A query whose rows nobody takes ends.
         drop(rows);
