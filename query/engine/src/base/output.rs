@@ -172,10 +172,11 @@ impl RelationshipOutput {
 /// The opaque, stable name of an element.
 #[must_use]
 pub fn element_id(element: ElementId) -> String {
-    match element {
-        ElementId::Node(id) => format!("n:{id}"),
-        ElementId::Relationship(id) => format!("r:{id}"),
-    }
+    let (kind, number) = match element {
+        ElementId::Node(id) => ("n:", id.0),
+        ElementId::Relationship(id) => ("r:", id.0),
+    };
+    [kind, itoa::Buffer::new().format(number)].concat()
 }
 
 /// The element of an element id, as [`element_id`] writes it.

@@ -36,8 +36,9 @@ impl Source {
     fn properties(&self) -> Result<Vec<(KeyId, Value)>> {
         Ok(match self {
             Self::Record(record) => {
-                let mut all = Vec::new();
-                for property in record.properties() {
+                let properties = record.properties();
+                let mut all = Vec::with_capacity(properties.len());
+                for property in properties {
                     all.push(property?);
                 }
                 all.truncate(shown(&all).len());
