@@ -12,7 +12,7 @@ use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Endpoint;
 use tonic_prost::ProstCodec;
 
-use super::Writer;
+use super::Caller;
 use super::servers::{Processes, await_listener, free_address};
 
 /// `etcdserverpb.PutRequest`, as far as it is needed.
@@ -75,7 +75,7 @@ impl Etcd {
         }))
     }
 
-    pub(super) fn writer(&self, number: usize) -> anyhow::Result<Writer> {
+    pub(super) fn writer(&self, number: usize) -> anyhow::Result<Caller> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;

@@ -1,4 +1,4 @@
-//! What replication costs: statements that write one node, at a server alone, at clusters of three and of one, and keys at
+//! What replication costs: statements that write one node or read, at a server alone, at clusters of three and of one, and keys at
 //! three members of etcd.
 //!
 //! All are processes of this machine, which share its processors and its disk with the clients. Each write is on the disks of a
@@ -16,8 +16,9 @@ use std::time::{Duration, Instant};
 use anyhow::anyhow;
 use clap::Parser;
 use hdrhistogram::Histogram;
+use retrograph_bolt::message::request::Mode;
 
-/// Measures writes at servers that are started for it.
+/// Measures writes or reads at servers that are started for it.
 #[derive(Clone, Debug, Parser)]
 #[command(version)]
 pub struct Settings {
@@ -27,9 +28,12 @@ pub struct Settings {
     /// The program `etcd`; left out if it is not there.
     #[arg(long, default_value = "etcd")]
     pub etcd: PathBuf,
-    /// How many clients write at the same time, each waiting for its answer.
+    /// How many clients ask at the same time, each waiting for its answer.
     #[arg(long, value_delimiter = ',', default_value = "1,16,64,256")]
     pub clients: Vec<usize>,
+    /// They read, without bookmarks, in place of writing. etcd is left out.
+    #[arg(long)]
+    pub reads: bool,
     /// Seconds for each measurement.
     #[arg(long, default_value_t = 5.0)]
     pub seconds: f64,
@@ -38,17 +42,17 @@ pub struct Settings {
 /// In how many parts the time of a measurement is taken.
 const TURNS: u32 = 10;
 
-/// Writes something once, and waits until that is acknowledged.
-type Writer = Box<dyn FnMut() -> anyhow::Result<()> + Send>;
+/// Asks something once, and waits for the answer.
+type Caller = Box<dyn FnMut() -> anyhow::Result<()> + Send>;
 
 /// What many clients did together.
-struct Written {
+struct Calls {
     /// For how long.
     time: Duration,
     times_ns: Histogram<u64>,
 }
 
-impl Written {
+impl Calls {
     fn nothing() -> anyhow::Result<Self> {
         Ok(Self {
             time: Duration::ZERO,
@@ -65,7 +69,7 @@ impl Written {
 /// What was measured: for each number of clients, each system.
 pub struct Report {
     systems: Vec<&'static str>,
-    rows: Vec<(usize, Vec<Written>)>,
+    rows: Vec<(usize, Vec<Calls>)>,
 }
 
 #[allow(clippy::cast_precision_loss, reason = "for people")]
@@ -76,15 +80,15 @@ impl fmt::Display for Report {
             write!(f, "  {system:>36}")?;
         }
         writeln!(f, "  {:>12}", "three / one")?;
-        for (clients, written) in &self.rows {
+        for (clients, calls) in &self.rows {
             write!(f, "{clients:>8}")?;
-            for one in written {
+            for one in calls {
                 let (rate, times_ns) = (one.rate(), &one.times_ns);
                 let at = |quantile| times_ns.value_at_quantile(quantile) as f64 / 1e6;
                 let (median, slow) = (at(0.5), at(0.99));
                 write!(f, "  {rate:>8.0}/s {median:>7.2} ms p99 {slow:>7.2} ms")?;
             }
-            match &written[..] {
+            match &calls[..] {
                 [one, three, ..] => writeln!(f, "  {:>12.2}", three.rate() / one.rate())?,
                 _ => writeln!(f)?,
             }
@@ -96,7 +100,7 @@ impl fmt::Display for Report {
 /// Measures.
 ///
 /// # Errors
-/// If a server does not start, or a write fails.
+/// If a server does not start, or a call fails.
 pub fn run(settings: &Settings) -> anyhow::Result<Report> {
     let program = match &settings.retrograph {
         Some(program) => program.clone(),
@@ -106,41 +110,49 @@ pub fn run(settings: &Settings) -> anyhow::Result<Report> {
     let alone = servers::Servers::start(&program, 0)?;
     let one = servers::Servers::start(&program, 1)?;
     let three = servers::Servers::start(&program, 3)?;
-    let etcd = etcd::Etcd::start(&settings.etcd)?;
-    let mut systems = vec!["one server", "three members", "a cluster of one"];
-    let mut writers = Vec::new();
-    for servers in [&alone, &three, &one] {
-        let all = (0..most).map(|_| servers.writer());
-        writers.push(all.collect::<Result<_, _>>()?);
+    let (mode, etcd) = match settings.reads {
+        true => (Mode::Read, None),
+        false => (Mode::Write, etcd::Etcd::start(&settings.etcd)?),
+    };
+    let mut systems = vec![
+        "one server",
+        "three members",
+        "at a follower",
+        "a cluster of one",
+    ];
+    let mut callers = Vec::new();
+    for (servers, member) in [(&alone, 0), (&three, 0), (&three, 1), (&one, 0)] {
+        let all = (0..most).map(|_| servers.caller(member, mode));
+        callers.push(all.collect::<Result<_, _>>()?);
     }
     if let Some(etcd) = &etcd {
         systems.push("etcd, three members");
         let all = (0..most).map(|number| etcd.writer(number));
-        writers.push(all.collect::<Result<_, _>>()?);
+        callers.push(all.collect::<Result<_, _>>()?);
     }
     let time = Duration::from_secs_f64(settings.seconds);
     let rows = settings.clients.iter();
-    let rows = rows.map(|&clients| Ok((clients, measure(&mut writers, clients, time)?)));
+    let rows = rows.map(|&clients| Ok((clients, measure(&mut callers, clients, time)?)));
     let rows = rows.collect::<anyhow::Result<_>>()?;
     Ok(Report { systems, rows })
 }
 
-/// Has so many writers of each system write for a time. The systems take turns, for the speed of a machine changes from one
+/// Has so many callers of each system call for a time. The systems take turns, for the speed of a machine changes from one
 /// second to the next.
 fn measure(
-    systems: &mut [Vec<Writer>],
+    systems: &mut [Vec<Caller>],
     clients: usize,
     time: Duration,
-) -> anyhow::Result<Vec<Written>> {
+) -> anyhow::Result<Vec<Calls>> {
     let mut all = Vec::new();
-    for writers in &mut *systems {
+    for callers in &mut *systems {
         // To warm up.
-        write(&mut writers[..clients], time / TURNS)?;
-        all.push(Written::nothing()?);
+        call(&mut callers[..clients], time / TURNS)?;
+        all.push(Calls::nothing()?);
     }
     for _ in 0..TURNS {
-        for (writers, sum) in systems.iter_mut().zip(&mut all) {
-            let turn = write(&mut writers[..clients], time / TURNS)?;
+        for (callers, sum) in systems.iter_mut().zip(&mut all) {
+            let turn = call(&mut callers[..clients], time / TURNS)?;
             sum.time += turn.time;
             sum.times_ns.add(turn.times_ns)?;
         }
@@ -148,26 +160,26 @@ fn measure(
     Ok(all)
 }
 
-/// Has all write as often as they can for a time.
-fn write(writers: &mut [Writer], time: Duration) -> anyhow::Result<Written> {
-    let barrier = Barrier::new(writers.len());
+/// Has all call as often as they can for a time.
+fn call(callers: &mut [Caller], time: Duration) -> anyhow::Result<Calls> {
+    let barrier = Barrier::new(callers.len());
     let parts: Vec<_> = thread::scope(|scope| {
-        let threads: Vec<_> = writers
+        let threads: Vec<_> = callers
             .iter_mut()
-            .map(|writer| {
+            .map(|caller| {
                 let barrier = &barrier;
-                scope.spawn(move || -> anyhow::Result<Written> {
-                    let mut written = Written::nothing()?;
+                scope.spawn(move || -> anyhow::Result<Calls> {
+                    let mut calls = Calls::nothing()?;
                     barrier.wait();
                     let begun = Instant::now();
                     while begun.elapsed() < time {
                         let before = Instant::now();
-                        writer()?;
+                        caller()?;
                         let took = u64::try_from(before.elapsed().as_nanos());
-                        written.times_ns.saturating_record(took.unwrap_or(u64::MAX));
+                        calls.times_ns.saturating_record(took.unwrap_or(u64::MAX));
                     }
-                    written.time = begun.elapsed();
-                    Ok(written)
+                    calls.time = begun.elapsed();
+                    Ok(calls)
                 })
             })
             .collect();
@@ -176,7 +188,7 @@ fn write(writers: &mut [Writer], time: Duration) -> anyhow::Result<Written> {
             .map(thread::ScopedJoinHandle::join)
             .collect()
     });
-    let mut all = Written::nothing()?;
+    let mut all = Calls::nothing()?;
     for part in parts {
         let part = part.map_err(|_| anyhow!("a client's thread panicked"))??;
         all.time = all.time.max(part.time);

@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 use retrograph_bolt::client::{Client, ClientError};
-use retrograph_bolt::message::request::{AuthToken, Run};
+use retrograph_bolt::message::request::{AuthToken, Extra, Mode, Run};
 use retrograph_bolt::value::map;
 use retrograph_bolt::{Value, Version};
 use tempfile::TempDir;
 
-use super::Writer;
+use super::Caller;
 
 /// How long a server may take to start.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -53,8 +53,8 @@ pub(super) fn await_listener(address: SocketAddr) -> anyhow::Result<()> {
 pub(super) struct Servers {
     _processes: Processes,
     directory: TempDir,
-    /// Where drivers reach the first, which leads.
-    bolt: SocketAddr,
+    /// Where drivers reach them. The first leads.
+    bolt: Vec<SocketAddr>,
 }
 
 impl Servers {
@@ -62,8 +62,8 @@ impl Servers {
     pub(super) fn start(program: &Path, members: usize) -> anyhow::Result<Self> {
         let directory = tempfile::tempdir()?;
         let mut processes = Processes(Vec::new());
-        // Where the others reach the first, and where drivers do.
-        let (mut first, mut first_bolt) = (None::<String>, None);
+        // Where the others reach the first, and where drivers reach each.
+        let (mut first, mut addresses) = (None::<String>, Vec::new());
         for number in 0..members.max(1) {
             let data = directory.path().join(number.to_string());
             if members > 0 {
@@ -94,12 +94,12 @@ impl Servers {
             let process = process.with_context(|| format!("{} cannot be run", program.display()));
             processes.0.push(process?);
             await_listener(bolt)?;
-            first_bolt.get_or_insert(bolt);
+            addresses.push(bolt);
         }
         let servers = Self {
             _processes: processes,
             directory,
-            bolt: first_bolt.context("there is no server")?,
+            bolt: addresses,
         };
         servers.await_members(members)?;
         Ok(servers)
@@ -110,7 +110,7 @@ impl Servers {
         if members == 0 {
             return Ok(());
         }
-        let mut client = self.connect()?;
+        let mut client = self.connect(0)?;
         let begun = Instant::now();
         loop {
             client.ask(Run {
@@ -128,7 +128,7 @@ impl Servers {
         }
     }
 
-    fn connect(&self) -> anyhow::Result<Client<TcpStream>> {
+    fn connect(&self, member: usize) -> anyhow::Result<Client<TcpStream>> {
         let credential = fs::read_to_string(self.directory.path().join("0/admin.credential"))?;
         let (name, password) = credential.trim().split_once(':').context("no credential")?;
         let user = AuthToken {
@@ -137,7 +137,7 @@ impl Servers {
             credentials: Some(password.to_owned()),
             ..AuthToken::default()
         };
-        let socket = TcpStream::connect(self.bolt)?;
+        let socket = TcpStream::connect(self.bolt[member])?;
         socket.set_nodelay(true)?;
         Ok(Client::open(
             socket,
@@ -147,16 +147,23 @@ impl Servers {
         )?)
     }
 
-    pub(super) fn writer(&self) -> anyhow::Result<Writer> {
-        let mut client = self.connect()?;
-        let mut written = 0;
+    /// One who writes a node at a member, or counts them.
+    pub(super) fn caller(&self, member: usize, mode: Mode) -> anyhow::Result<Caller> {
+        let (mut client, mut number) = (self.connect(member)?, 0);
+        let query = match mode {
+            Mode::Write => "CREATE (:Event {number: $number})",
+            Mode::Read => "MATCH (e:Event) RETURN count(e)",
+        };
         Ok(Box::new(move || {
-            written += 1;
+            number += 1;
             loop {
                 client.ask(Run {
-                    query: "CREATE (:Event {number: $number})".to_owned(),
-                    parameters: map([("number", Value::Int(written))]),
-                    ..Run::default()
+                    query: query.to_owned(),
+                    parameters: map([("number", Value::Int(number))]),
+                    extra: Extra {
+                        mode,
+                        ..Extra::default()
+                    },
                 })?;
                 match client.answer() {
                     // More wait than a tenant may have wait. A driver tries again, too; the time counts.
