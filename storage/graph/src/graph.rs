@@ -383,18 +383,29 @@ impl Graph {
     /// # Errors
     /// The store cannot be read.
     pub fn job_steps(&self) -> Result<Vec<(Version, JobStep)>, GraphError> {
+        let mut steps = Vec::new();
+        self.visit_job_steps(|version, step| steps.push((version, step)))?;
+        Ok(steps)
+    }
+
+    /// Hands them over one by one.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn visit_job_steps(
+        &self,
+        mut visit: impl FnMut(Version, JobStep),
+    ) -> Result<(), GraphError> {
         let replica = self.replica();
         let prefix = job_step_prefix();
         let end = prefix_end(&prefix);
         let mut rows = replica.store.scan(Family::Meta, &prefix, &end, false)?;
-        let mut steps = Vec::new();
         while rows.valid() {
             let version = version_in(rows.key(), 1).unwrap_or_default();
-            steps.push((version, read_job_step(rows.value())?));
+            visit(version, read_job_step(rows.value())?);
             rows.next();
         }
-        rows.status()?;
-        Ok(steps)
+        Ok(rows.status()?)
     }
 
     /// The effects of a commit, rebuilt from the rows; empty for version 0.

@@ -2,12 +2,15 @@
 //!
 //! The names say what they are: `transaction:<id>`, else `<kind>:<graph>:<name>`.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_engine::{Output, Parameters};
 use retrograph_errors::ErrorCode;
+use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
+use retrograph_graph::{Graph, GraphError};
 use retrograph_proto::v1;
 use retrograph_proto::v1::jobs_server::Jobs;
 use retrograph_proto::v1::{JobKind, JobState};
@@ -17,17 +20,18 @@ use super::api::Api;
 use super::caller::Call;
 use super::responses::RequestStream;
 use super::schema::text;
-use super::time::given;
+use super::time::{given, integer};
 use super::{elements, page, status, terms};
 use crate::failures;
 use crate::target::{Terms, instant_of};
 
-/// The commits of each job, with what the first of them says.
+/// The last commit, for those who may see commits.
+const LAST_COMMIT: &str = "CALL graph.commits(null, null, 1) YIELD version RETURN version";
+
+/// Some jobs, with what the first commit of each says.
 const IMPORTS: &str = "\
-    CALL graph.commits() YIELD version, commit WHERE commit.job IS NOT NULL \
-    WITH commit.job AS job, count(*) AS steps, min(version) AS first, max(version) AS last \
-    CALL graph.commits(first, first) YIELD source, actor, time \
-    RETURN job, source, actor, time, steps, last ORDER BY job";
+    UNWIND $jobs AS job CALL graph.commits(job.first, job.first) YIELD source, actor, time \
+    RETURN job.name, source, actor, time, job.steps, job.last";
 
 /// The jobs that state their steps in the ledger, of one kind.
 const STATED: &str = "\
@@ -185,7 +189,11 @@ impl Api {
     /// Imports are what commits say of themselves.
     fn imports(&self, call: &Call, graph: &str) -> Result<Vec<v1::Job>, Status> {
         let (target, options) = self.target(call, graph, read_only())?;
-        let rows = self.rows(&target, &options, IMPORTS, &Parameters::new())?;
+        let last = self.rows(&target, &options, LAST_COMMIT, &Parameters::new())?;
+        let last = last.first().and_then(|row| number(row, 0)).unwrap_or(0);
+        let jobs =
+            jobs_up_to(&target.graph, last).map_err(|error| status::of_query(&error.into(), ""))?;
+        let rows = self.rows(&target, &options, IMPORTS, &given([("jobs", jobs)]))?;
         let running = self.imports.lock();
         let state = |id: &String| match running.get(id) {
             None => JobState::AtRest,
@@ -249,6 +257,27 @@ impl Api {
         let found = jobs.into_iter().find(|job| job.job_id == id);
         found.ok_or_else(|| not_found(id))
     }
+}
+
+/// The jobs that have made commits up to a version, by name. The other commits are not looked at.
+fn jobs_up_to(graph: &Graph, end: u64) -> Result<Value, GraphError> {
+    let mut jobs = BTreeMap::new();
+    graph.visit_job_steps(|Version(version), step| {
+        if version <= end {
+            let [_, last, steps] = jobs.entry(step.id).or_insert([version, version, 0]);
+            (*last, *steps) = (version, *steps + 1);
+        }
+    })?;
+    let jobs = jobs.into_iter().map(|(name, numbers)| {
+        let [first, last, steps] = numbers.map(integer);
+        Value::map([
+            ("name", Value::String(name)),
+            ("first", first),
+            ("last", last),
+            ("steps", steps),
+        ])
+    });
+    Ok(Value::List(jobs.collect()))
 }
 
 fn read_only() -> Terms {

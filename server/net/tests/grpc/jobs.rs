@@ -1,5 +1,7 @@
 //! `Jobs`.
 
+use retrograph_engine::{Collected, Parameters, RunOptions};
+use retrograph_graph::commit::{CommitInfo, JobStep};
 use retrograph_proto::v1;
 use retrograph_proto::v1::jobs_client::JobsClient;
 use retrograph_proto::v1::query_client::QueryClient;
@@ -57,4 +59,55 @@ async fn jobs_are_listed_and_ended() {
             (Code::NotFound, "JOB_NOT_FOUND".into())
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn imports_are_told_by_their_commits_among_others() {
+    let fixture = with_grpc(|_| {});
+    let graph = fixture.database.graph("g").unwrap();
+    for (sequence, job) in (1..).zip([None, Some("b"), Some("a"), None, Some("b"), None]) {
+        let commit = CommitInfo {
+            source: Some(format!("file {sequence}").into()),
+            job: job.map(|id| JobStep {
+                id: id.into(),
+                sequence,
+                watermark: Vec::new().into(),
+            }),
+            ..CommitInfo::default()
+        };
+        let options = RunOptions {
+            commit,
+            ..RunOptions::default()
+        };
+        let made = || {
+            fixture.database.engine().run(
+                &graph,
+                "CREATE ()",
+                &Parameters::new(),
+                &options,
+                &mut Collected::default(),
+            )
+        };
+        tokio::task::block_in_place(made).unwrap();
+    }
+    let request = v1::ListJobsRequest {
+        kinds: vec![v1::JobKind::Import.into()],
+        ..v1::ListJobsRequest::default()
+    };
+    let listed = JobsClient::new(line(&fixture).await)
+        .list_jobs(request)
+        .await
+        .unwrap()
+        .into_inner();
+    let told = listed
+        .jobs
+        .iter()
+        .map(|job| (&*job.job_id, &*job.subject, job.steps, job.last_version));
+    assert_eq!(
+        Vec::from_iter(told),
+        [
+            ("import:g:a", "file 3", Some(1), Some(3)),
+            ("import:g:b", "file 2", Some(2), Some(5))
+        ]
+    );
 }
