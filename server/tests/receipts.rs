@@ -382,3 +382,60 @@ fn answers_of_graphs_in_turns_are_stated_together() {
     );
     assert!(graphs[0].applied().index - before < 500);
 }
+
+#[test]
+fn more_receipts_than_a_query_can_hold_are_listed_and_their_release_is_stated() {
+    let directory = tempfile::tempdir().unwrap();
+    let database = open(&directory.path().join("data"));
+    let graph = database.create_graph("g").unwrap();
+    let parameters = Parameters::from_iter([("long".into(), Value::string("x".repeat(300_000)))]);
+    let run = |actor: &str, text: &str| {
+        let options = RunOptions {
+            commit: CommitInfo {
+                actor: actor.into(),
+                ..CommitInfo::default()
+            },
+            memory_bytes_max: Some(12 << 20),
+            ..RunOptions::default()
+        };
+        let mut found = Collected::default();
+        database
+            .run(
+                Scope::Alone(&graph),
+                text,
+                &parameters,
+                &options,
+                actor == "ana",
+                &mut found,
+            )
+            .unwrap();
+        found.rows
+    };
+    for _ in 0..100 {
+        run("ana", "RETURN size($long)");
+    }
+    for (bounds, count) in [
+        ("'2999-01-01', '2000-01-01'", 0),
+        ("null, '2000-01-01'", 0),
+        ("", 100),
+    ] {
+        let listed =
+            format!("CALL graph.receipts({bounds}) YIELD id RETURN [count(*), count(DISTINCT id)]");
+        assert_eq!(
+            run("auditor", &listed),
+            run("auditor", &format!("RETURN [{count}, {count}]"))
+        );
+    }
+    // Closing puts the statements that wait into the ledger.
+    drop((graph, database));
+    let database = open(&directory.path().join("data"));
+    let graph = database.graph("g").unwrap();
+    let openings = stated(&graph).into_iter().map(|(_, opening)| opening);
+    let released = Vec::from_iter(
+        openings
+            .filter(|opening| &*opening.principal == "auditor")
+            .map(|opening| opening.rows),
+    );
+    assert!(released.len() > 1);
+    assert_eq!(released.iter().sum::<u64>(), 100);
+}

@@ -11,6 +11,7 @@ mod jobs;
 mod key_procedures;
 mod keys;
 mod ledgers;
+mod list;
 mod outbox;
 mod policy;
 mod procedures;

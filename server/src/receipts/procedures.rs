@@ -1,29 +1,24 @@
-//! Receipts by procedure: which there are, fetching and replaying them, and which answers get one.
+//! Receipts by procedure: fetching and replaying them, and which answers get one.
 //!
 //! Who asked sees their own; those who may audit see all, and replay them.
 
 use std::sync::{Arc, Weak};
 
-use retrograph_engine::functions::{
-    CallContext, Procedure, instant_named, instant_utc, version_named,
-};
+use retrograph_engine::functions::{CallContext, Procedure, version_named};
 use retrograph_engine::output::{NodeOutput, Output, RelationshipOutput, element_id};
 use retrograph_engine::types::Type;
 use retrograph_engine::{QueryError, Refusal, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
-use retrograph_graph::ids::{ElementId, SystemTime, Version};
+use retrograph_graph::ids::{ElementId, Version};
 use retrograph_graph::value::Value;
-use retrograph_receipt::{Opening, Plan, ReceiptId, Statement};
+use retrograph_receipt::{Opening, ReceiptId, Statement};
 
-use super::records::LAST_RECEIPT;
 use super::releases::Release;
 use super::replay::{Difference, ReplayError, Verdict};
-use super::values::read_parameters;
-use super::{ReceiptPolicy, disclosure, jobs, key_procedures, start_of_id};
+use super::{ReceiptPolicy, disclosure, jobs, key_procedures, list};
 use crate::database::Database;
 use crate::procedures::{is_true, open, procedure, text};
-use crate::registry;
 
 /// Makes them callable.
 pub(crate) fn register(database: &Arc<Database>) {
@@ -57,7 +52,7 @@ pub(crate) fn register(database: &Arc<Database>) {
     );
     let others = [
         policies(database),
-        list(database),
+        list::procedure(database),
         fetch(database),
         fetch_of_commit(database),
         replay(database),
@@ -151,118 +146,6 @@ pub(super) fn may_audit(context: &CallContext<'_>, procedure: &str) -> Result<()
 
 pub(super) fn int(number: u64) -> Value {
     Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
-}
-
-fn list(database: &Arc<Database>) -> Procedure {
-    listing(
-        database,
-        "graph.receipts",
-        "The receipts of this graph, oldest first: of all answers, or of those given from one instant up to another. Who \
-         may not audit sees those of their own queries.",
-        &[("from", Type::Any), ("to", Type::Any)],
-        0,
-        &[
-            ("id", Type::String),
-            ("user", Type::String),
-            ("tenant", Type::String),
-            ("query", Type::String),
-            ("parameters", Type::Map),
-            ("purpose", Type::String),
-            ("rows", Type::Integer),
-            ("answeredAt", Type::DateTime),
-            ("version", Type::Integer),
-            ("repeats", Type::String),
-            ("complete", Type::Boolean),
-            ("run", Type::String),
-            ("number", Type::Integer),
-        ],
-        Box::new(|database, context, arguments, sink| {
-            let system = database.system.graph();
-            let failed = |error| RuntimeError::argument(chain(&error));
-            let users = registry::users(system).map_err(failed)?;
-            let tenants = registry::tenants(system).map_err(failed)?;
-            let mut bounds = [[0; 16], [0xff; 16]];
-            for (at, bound) in bounds.iter_mut().enumerate() {
-                if let Some(time) = instant(arguments.get(at))? {
-                    bound[8..].fill(0);
-                    bound[..8].copy_from_slice(&start_of_id(time.0));
-                }
-            }
-            let sees_all = sees_all(context);
-            let actor = Arc::clone(&context.caller.actor);
-            let bounds = bounds.map(|bound| bound.min(LAST_RECEIPT));
-            let mut release = Release::to(context);
-            let listed = context.read.graph().statements(bounds, |stated| {
-                (context.check)(0)?;
-                let Ok(statement) = Statement::decode(stated.public) else {
-                    return Err(unreadable(&stated.id));
-                };
-                let opening = Opening::decode(stated.private).ok();
-                let is_own = opening
-                    .as_ref()
-                    .is_some_and(|opening| opening.principal == actor);
-                if sees_all || is_own {
-                    if let Some(opening) = &opening {
-                        release.add(statement.id, opening);
-                    }
-                    sink(row(&statement, opening, |actor| {
-                        let tenant = tenants.get(actor).cloned();
-                        let name = users.get(actor).unwrap_or(actor).clone();
-                        (name, tenant)
-                    }))?;
-                }
-                Ok::<_, QueryError>(true)
-            });
-            release.state(database, context, ("graph.receipts", arguments))?;
-            listed
-        }),
-    )
-}
-
-fn row(
-    statement: &Statement,
-    opening: Option<Opening>,
-    name: impl Fn(&Arc<str>) -> (Arc<str>, Option<Arc<str>>),
-) -> Vec<Value> {
-    let (mut asked, mut rows) = ([const { Value::Null }; 5], Value::Null);
-    if let Some(opening) = opening {
-        let parameters = read_parameters(&opening.parameters).unwrap_or_default();
-        let parameters = parameters.iter();
-        let parameters = parameters.map(|(name, value)| (name.as_str(), value.clone()));
-        let (name, tenant) = name(&opening.principal);
-        asked = [
-            Value::String(name),
-            tenant.map_or(Value::Null, Value::String),
-            Value::String(opening.text),
-            Value::map(parameters),
-            opening.purpose.map_or(Value::Null, Value::String),
-        ];
-        rows = int(opening.rows);
-    }
-    let repeats = match statement.plan {
-        Plan::Deterministic => "yes",
-        Plan::Pinned => "with the same plan",
-        Plan::NotReplayable => "no",
-    };
-    let (run, number) = match statement.place {
-        Some(place) => (
-            Value::string(format!("{:016x}", place.run)),
-            int(place.number),
-        ),
-        None => (Value::Null, Value::Null),
-    };
-    let mut row = vec![Value::string(statement.id.to_string())];
-    row.extend(asked);
-    row.extend([
-        rows,
-        instant_utc(statement.answered_at),
-        int(statement.version),
-        Value::string(repeats),
-        Value::Bool(statement.is_complete),
-        run,
-        number,
-    ]);
-    row
 }
 
 fn fetch(database: &Arc<Database>) -> Procedure {
@@ -509,13 +392,6 @@ fn moment_of(context: &CallContext<'_>, moment: &Value) -> Result<Version, Query
     }
 }
 
-fn instant(value: Option<&Value>) -> Result<Option<SystemTime>, QueryError> {
-    match value {
-        None | Some(Value::Null) => Ok(None),
-        Some(value) => instant_named(value).map(Some),
-    }
-}
-
 fn receipt_id(text: &str) -> Result<ReceiptId, RuntimeError> {
     text.parse().map_err(|_| {
         let message = format!("{text:?} is no id of a receipt; `SHOW RECEIPTS` lists them");
@@ -528,7 +404,7 @@ fn unknown(id: ReceiptId) -> QueryError {
     RuntimeError::argument(message).into()
 }
 
-fn unreadable(id: &[u8; 16]) -> QueryError {
+pub(super) fn unreadable(id: &[u8; 16]) -> QueryError {
     let message = format!("the statement of receipt {} cannot be read", ReceiptId(*id));
     RuntimeError::argument(message).into()
 }

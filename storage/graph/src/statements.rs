@@ -76,6 +76,23 @@ impl Graph {
         path.map_err(|error| GraphError::corrupt("ledger tiles", error))
     }
 
+    /// The id of the last statement from one id to another, both included.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn last_statement(
+        &self,
+        [first, last]: [[u8; 16]; 2],
+    ) -> Result<Option<[u8; 16]>, GraphError> {
+        let (store, end) = (self.store(), [&statement_key(&last)[..], &[0]].concat());
+        let rows = store.scan(Family::Entry, &statement_key(&first), &end, true)?;
+        rows.status()?;
+        Ok(rows
+            .valid()
+            .then(|| read_statement_key(rows.key()))
+            .transpose()?)
+    }
+
     /// Hands over the statements from the first to the last id, both included, until one is enough.
     ///
     /// # Errors
