@@ -41,73 +41,79 @@ fn of_arrays(
     let bases = pages.iter().map(|page| (*page)?.base(version));
     let bases: Vec<_> = bases.collect();
     let (nulls, mut open) = (None, Vec::new());
-    let column =
-        match bases.iter().flatten().next()?.values() {
-            Values::Int8(_) => ints(&bases, places, &mut open, |values| match values {
-                Values::Int8(values) => values,
-                _ => &[],
+    let column = match bases.iter().flatten().next()?.values() {
+        Values::Int8(_) => ints(&bases, places, &mut open, |values| match values {
+            Values::Int8(values) => values,
+            _ => &[],
+        }),
+        Values::Int16(_) => ints(&bases, places, &mut open, |values| match values {
+            Values::Int16(values) => values,
+            _ => &[],
+        }),
+        Values::Int32(_) => ints(&bases, places, &mut open, |values| match values {
+            Values::Int32(values) => values,
+            _ => &[],
+        }),
+        Values::Int64(_) => ints(&bases, places, &mut open, |values| match values {
+            Values::Int64(values) => values,
+            _ => &[],
+        }),
+        Values::Float(_) => {
+            let values = read(&bases, places, &mut open, |values, at| match values {
+                Values::Float(values) => Some(values[at]),
+                _ => None,
+            });
+            Column::Float { values, nulls }
+        }
+        Values::Bool(_) => {
+            let values = read(&bases, places, &mut open, |values, at| match values {
+                Values::Bool(values) => Some(values[at]),
+                _ => None,
+            });
+            Column::Bool { values, nulls }
+        }
+        Values::Temporal(_, scale) => Column::Temporal {
+            values: read(&bases, places, &mut open, |values, at| match values {
+                Values::Temporal(values, own) if own == scale => Some(values[at]),
+                _ => None,
             }),
-            Values::Int16(_) => ints(&bases, places, &mut open, |values| match values {
-                Values::Int16(values) => values,
-                _ => &[],
-            }),
-            Values::Int32(_) => ints(&bases, places, &mut open, |values| match values {
-                Values::Int32(values) => values,
-                _ => &[],
-            }),
-            Values::Int64(_) => ints(&bases, places, &mut open, |values| match values {
-                Values::Int64(values) => values,
-                _ => &[],
-            }),
-            Values::Float(_) => {
-                let values = read(&bases, places, &mut open, |values, at| match values {
-                    Values::Float(values) => Some(values[at]),
-                    _ => None,
-                });
-                Column::Float { values, nulls }
-            }
-            Values::Bool(_) => {
-                let values = read(&bases, places, &mut open, |values, at| match values {
-                    Values::Bool(values) => Some(values[at]),
-                    _ => None,
-                });
-                Column::Bool { values, nulls }
-            }
-            Values::Temporal(_, scale) => Column::Temporal {
-                values: read(&bases, places, &mut open, |values, at| match values {
-                    Values::Temporal(values, own) if own == scale => Some(values[at]),
-                    _ => None,
-                }),
-                nulls,
-                scale: scale.clone(),
-            },
-            // Few values for many rows stay codes.
-            Values::Dictionary { is_shared, .. } => {
-                match is_shared.then(|| longest(&bases)).flatten() {
-                    Some(values) if values.len() <= places.len() / 2 => Column::Dictionary {
-                        values,
-                        codes: read(&bases, places, &mut open, |values, at| match values {
-                            Values::Dictionary {
-                                codes,
-                                is_shared: true,
-                                ..
-                            } => Some(codes[at].into()),
-                            _ => None,
-                        }),
-                    },
-                    _ => Column::Any(copies(&read(&bases, places, &mut open, |values, at| {
-                        match values {
-                            Values::Dictionary { codes, values, .. } => {
-                                Some(values.get(usize::from(codes[at])))
-                            }
-                            _ => None,
-                        }
-                    }))),
-                }
-            }
-            Values::None => return None,
-        };
+            nulls,
+            scale: scale.clone(),
+        },
+        Values::Dictionary { is_shared, .. } => {
+            of_dictionaries(&bases, places, &mut open, *is_shared)
+        }
+        Values::None => return None,
+    };
     Some((column, open))
+}
+
+/// The values of pages with dictionaries. Few values for many rows stay codes, if the first page has a shared one.
+fn of_dictionaries(
+    bases: &[Option<Base<'_>>],
+    places: impl ExactSizeIterator<Item = Place>,
+    open: &mut Vec<usize>,
+    is_shared: bool,
+) -> Column {
+    if is_shared
+        && let Some(values) = longest(bases)
+        && values.len() <= places.len() / 2
+    {
+        let codes = read(bases, places, open, |values, at| match values {
+            Values::Dictionary {
+                codes,
+                is_shared: true,
+                ..
+            } => Some(codes[at].into()),
+            _ => None,
+        });
+        return Column::Dictionary { codes, values };
+    }
+    let found = read(bases, places, open, |values, at| match values {
+        Values::Dictionary { codes, values, .. } => Some(values.get(usize::from(codes[at]))),
+        _ => None,
+    });
+    Column::Any(copies(&found))
 }
 
 /// Copies of values; null for none. Counting a reference waits for its memory alone, so the counts of all strings are looked at first.
