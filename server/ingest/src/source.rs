@@ -187,7 +187,7 @@ pub trait Source {
     /// How far it has been read.
     fn progress(&self) -> Progress;
 
-    /// Itself, if it waits for nobody, so that another thread may read on while a batch is loaded.
+    /// Itself, if all its input is at hand, so that another thread may read on while a batch is loaded.
     fn for_reading_ahead(&mut self) -> Option<&mut (dyn Source + Send)> {
         None
     }

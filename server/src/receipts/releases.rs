@@ -15,7 +15,7 @@ use crate::database::Database;
 /// What such a receipt has as its purpose.
 const PURPOSE: &str = "release of openings";
 
-/// The openings that one call has shown. Its receipt has a row for each that is of somebody else, with the id.
+/// The openings that one call, or one portion of a list, has shown. Its receipt has a row for each that is of somebody else, with the id.
 pub(super) struct Release {
     actor: Arc<str>,
     secret: Secret,
