@@ -255,8 +255,8 @@ errors! {
     Unavailable = "UNAVAILABLE", TransientError.General.DatabaseUnavailable, UNEXPECTED, Unavailable, Safe,
         "Try again; if it lasts, ask `/health/ready` what is wrong.";
     /// This member does not lead the graph.
-    NotLeading = "NOT_LEADING", ClientError.Cluster.NotALeader, ROLLBACK, Unavailable, Never,
-        "Write through the member that leads.";
+    NotLeading = "NOT_LEADING", ClientError.Cluster.NotALeader, ROLLBACK, Unavailable, Safe,
+        "Try again: every member passes writes on to the one that leads.";
 
     /// The protocol is broken, a field cannot be what it is, or a parameter cannot be a value.
     InvalidRequest = "INVALID_REQUEST", ClientError.Request.Invalid, PROTOCOL, InvalidArgument, Never,
@@ -337,7 +337,7 @@ impl ErrorCode {
     /// Whether drivers try again by themselves.
     #[must_use]
     pub fn is_transient(self) -> bool {
-        self.class() == Class::TransientError
+        self.class() == Class::TransientError || self == Self::NotLeading
     }
 
     /// Whether it is about who the client is and what it may do.

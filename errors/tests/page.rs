@@ -18,7 +18,7 @@ Neo4j and, from 5.7 on, the status of GQL; [gRPC](grpc.md#failures) its status w
 [the command](cli.md#query) shows.
 
 *Again?* says whether trying again helps: *yes*, nothing took effect; *look first*, it may have taken effect. Drivers
-try again by themselves what is a `TransientError`.
+try again by themselves what is a `TransientError`, and `NotALeader`.
 
 ";
 

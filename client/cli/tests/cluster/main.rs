@@ -8,6 +8,7 @@ mod receipts;
 mod shared_connections;
 #[path = "../support/mod.rs"]
 mod support;
+mod transfers;
 
 use std::io::{BufRead, BufReader, Read, Write as _};
 use std::net::{TcpListener, TcpStream};
