@@ -20,7 +20,7 @@ use crate::database::{Database, DatabaseError, OpenOptions};
 use crate::group::Group;
 use crate::member::{Member, MemberIdentity};
 use crate::placement::Placement;
-use crate::registry::{self, Holders, Members};
+use crate::registry::{self, Members};
 use crate::replication::Shared;
 use crate::trouble::report;
 use crate::withdrawal;
@@ -311,7 +311,7 @@ impl Database {
                 .map(|(&id, group)| (id, group.clone()))
                 .collect()
         };
-        let Ok(holders) = Holders::read(self.system.graph()) else {
+        let Ok(holders) = self.holders.get(self.system.graph()) else {
             return false;
         };
         groups.iter().all(|(id, group)| {

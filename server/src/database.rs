@@ -9,7 +9,6 @@ use parking_lot::Mutex;
 use retrograph_engine::host_info::Unreadable;
 use retrograph_engine::{DatabaseDescription, Engine, EngineSettings, HostInfo, Setting};
 use retrograph_graph::clock::{Clock, MachineClock};
-use retrograph_graph::ids::Version;
 use retrograph_graph::kv::RocksOptions;
 use retrograph_graph::replicate::LeadError;
 use retrograph_graph::{Graph, GraphError, GraphOptions, ImageOptions};
@@ -25,12 +24,12 @@ use crate::group::{FlushError, Group};
 use crate::index_builder::{IndexBuilder, Notifier};
 use crate::maintenance::{Groups, Maintenance};
 use crate::member::{Member, MemberIdentity};
-use crate::moving::{Leaving, Moved};
+use crate::moving::Leaving;
 use crate::place::Place;
 use crate::placement::Placement;
 use crate::procedures;
 use crate::receipts::{self, Receipts};
-use crate::registry::{self, GraphInfo, RegistryError, SYSTEM_GROUP};
+use crate::registry::{self, GraphInfo, Holders, Latest, RegistryError, SYSTEM_GROUP};
 use crate::replication::Replication;
 use crate::retention::Keeper;
 
@@ -274,22 +273,19 @@ pub struct Database {
     pub(crate) levels: Levels,
     pub(crate) others: Others,
     pub(crate) leaving: Leaving,
-    pub(crate) moved: Mutex<Moved>,
+    pub(crate) holders: Latest<Holders>,
     pub(crate) directory: DataDir,
 }
 
 /// The graph of clients that name none, if one is chosen.
 pub(crate) type DefaultGraph = Arc<Mutex<Option<Arc<str>>>>;
 
-/// Names by ids, as of a version.
-type UserNames = (Option<Version>, HashMap<Arc<str>, Arc<str>>);
-
 /// What statements learn about the database.
 struct Host {
     system: Arc<Graph>,
     default_graph: DefaultGraph,
-    /// The users that the graph `system` has.
-    users: Mutex<UserNames>,
+    /// The names of the users by their ids.
+    users: Latest<HashMap<Arc<str>, Arc<str>>>,
 }
 
 impl HostInfo for Host {
@@ -330,12 +326,7 @@ impl HostInfo for Host {
     }
 
     fn user_name(&self, actor: &str) -> Result<Option<Arc<str>>, Unreadable> {
-        let version = self.system.latest();
-        let mut known = self.users.lock();
-        if known.0 != Some(version) {
-            *known = (Some(version), registry::users(&self.system)?);
-        }
-        Ok(known.1.get(actor).cloned())
+        Ok(self.users.get(&self.system)?.get(actor).cloned())
     }
 }
 
@@ -402,7 +393,7 @@ impl Database {
         engine.set_host_info(Arc::new(Host {
             system: system.graph().clone(),
             default_graph: Arc::clone(&default_graph),
-            users: Mutex::default(),
+            users: Latest::new(registry::users),
         }));
         let database = Arc::new(Self {
             placement: OnceLock::new(),
@@ -425,7 +416,7 @@ impl Database {
             levels,
             others: Others::default(),
             leaving: Leaving::default(),
-            moved: Mutex::default(),
+            holders: Latest::new(Holders::read),
             receipts: Receipts::default(),
             directory,
         });

@@ -26,7 +26,7 @@ use crate::cluster::{FIRST_ELECTION_TIME, PAUSE};
 use crate::copies::CopyOrder;
 use crate::database::{Database, DatabaseError, OpenOptions};
 use crate::graphs::check_name;
-use crate::registry::{self, GraphInfo, Holders, doing};
+use crate::registry::{self, GraphInfo, doing};
 use crate::replication::Replication;
 
 /// Why a graph cannot be forked.
@@ -175,7 +175,7 @@ impl Database {
             let Some(shared) = shared.and_then(Replication::among_members) else {
                 return Ok(());
             };
-            let members = Holders::read(self.system.graph())?.of(id).len();
+            let members = self.holders.get(self.system.graph())?.of(id).len();
             if let [voters] = &shared.group().members().voters[..]
                 && voters.len() > members / 2
             {

@@ -10,14 +10,13 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::Mutex;
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
-use retrograph_graph::ids::Version;
 use retrograph_raft::{GroupId, LogError, MemberId};
 
 use crate::cluster::Leader;
 use crate::data_dir::DataDirError;
 use crate::database::{Database, DatabaseError, SYSTEM};
 use crate::group::Group;
-use crate::registry::{self, GraphInfo, Holders, SYSTEM_GROUP, doing};
+use crate::registry::{self, GraphInfo, SYSTEM_GROUP, doing};
 use crate::trouble::report;
 
 type HasLeft = dyn Fn(GroupId) -> bool + Send + Sync;
@@ -40,9 +39,6 @@ impl Leaving {
         *self.under_way.lock() == Some(group)
     }
 }
-
-/// Whether a graph is not on all members, as of a version of `system`.
-pub(crate) type Moved = Option<(Version, bool)>;
 
 impl Database {
     /// Has some members hold a graph, and no others; none stands for all. Only where `system` is [led](Self::leads). It
@@ -79,7 +75,7 @@ impl Database {
     /// # Errors
     /// If the system graph cannot be read.
     pub fn holders(&self) -> Result<BTreeMap<Arc<str>, BTreeSet<MemberId>>, DatabaseError> {
-        let holders = Holders::read(self.system.graph())?;
+        let holders = self.holders.get(self.system.graph())?;
         let graphs = self.graphs()?.into_iter();
         let graphs = graphs.map(|info| (info.name, GroupId(info.group)));
         let all = graphs.chain([(SYSTEM.into(), SYSTEM_GROUP)]);
@@ -95,7 +91,7 @@ impl Database {
     pub fn held_graphs(&self) -> Result<Vec<GraphInfo>, DatabaseError> {
         let mut graphs = self.graphs()?;
         if let Some(member) = &self.member {
-            let holders = Holders::read(self.system.graph())?;
+            let holders = self.holders.get(self.system.graph())?;
             graphs.retain(|info| !holders.are_without(GroupId(info.group), member.id));
         }
         Ok(graphs)
@@ -107,18 +103,9 @@ impl Database {
         if self.member.is_none() {
             return false;
         }
-        let version = self.system.graph().latest();
-        let mut known = self.moved.lock();
-        match *known {
-            Some((at, is_so)) if at == version => is_so,
-            _ => {
-                // One that cannot be read says so to whoever wants something of it.
-                let holders = Holders::read(self.system.graph());
-                let is_so = holders.is_ok_and(|holders| holders.are_chosen());
-                *known = Some((version, is_so));
-                is_so
-            }
-        }
+        // One that cannot be read says so to whoever wants something of it.
+        let holders = self.holders.get(self.system.graph());
+        holders.is_ok_and(|holders| holders.are_chosen())
     }
 
     /// Who leads the graphs that this member has, by name.
@@ -170,7 +157,7 @@ impl Database {
         if self.directory.is_leaving_group(group) {
             self.remove_copy(group, &info.name);
         }
-        let holders = Holders::read(self.system.graph())?;
+        let holders = self.holders.get(self.system.graph())?;
         if !holders.are_without(group, member.id) || self.directory.all_groups()?.contains(&group) {
             return Ok(());
         }

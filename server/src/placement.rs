@@ -19,7 +19,7 @@ use retrograph_raft::{GroupId, MemberId};
 use tokio::time::timeout;
 
 use crate::database::{Database, DatabaseError, SYSTEM};
-use crate::registry::{self, Holders, Members, SYSTEM_GROUP};
+use crate::registry::{self, Members, SYSTEM_GROUP};
 use crate::replication::Shared;
 use crate::trouble::report;
 
@@ -124,7 +124,7 @@ impl Database {
         }
         let (members, holders) = {
             let system = self.system.graph();
-            (registry::members(system)?, Holders::read(system)?)
+            (registry::members(system)?, self.holders.get(system)?)
         };
         let is_led_here = self.leads();
         let system_leader = self.system_leader();

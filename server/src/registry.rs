@@ -27,9 +27,11 @@ use retrograph_graph::{CommitError, Graph, GraphError, GraphRead, Isolation, Sca
 use retrograph_raft::{GroupId, MemberId};
 
 mod holders;
+mod latest;
 mod receipts;
 
 pub(crate) use holders::{Holders, choose_holders};
+pub(crate) use latest::Latest;
 pub(crate) use receipts::{Stating, has_role, set_stating, statings};
 
 /// The group of the system graph.

@@ -2,12 +2,10 @@
 
 use std::sync::Arc;
 
-use parking_lot::RwLock;
-use retrograph_graph::ids::Version;
 use retrograph_graph::{CommitInfo, Graph};
 
 use crate::database::{Database, DatabaseError};
-use crate::registry::{self, Stating, doing};
+use crate::registry::{self, Latest, Stating, doing};
 
 /// Which answers of a graph are stated without being asked for.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -18,12 +16,17 @@ pub struct ReceiptPolicy {
     pub is_required: bool,
 }
 
-/// Those of the graphs that have one.
-type Known = Arc<[Arc<Stating>]>;
+/// The policies of the graphs that have one.
+pub(super) struct Policies(Latest<Vec<Arc<Stating>>>);
 
-/// The policies of a database, as of a version of the graph `system`.
-#[derive(Default)]
-pub(super) struct Policies(RwLock<Option<(Version, Known)>>);
+impl Default for Policies {
+    fn default() -> Self {
+        Self(Latest::new(|system| {
+            let policies = registry::statings(system)?;
+            Ok(policies.into_iter().map(Arc::new).collect())
+        }))
+    }
+}
 
 impl Database {
     /// Says which answers of a graph are stated from now on.
@@ -113,19 +116,9 @@ impl Database {
     }
 
     /// The policies as they are now.
-    fn refresh_policies(&self) -> Known {
-        let system = self.system.graph();
-        let version = system.latest();
-        let Policies(known) = &self.receipts.policies;
-        if let Some((of, policies)) = &*known.read()
-            && *of == version
-        {
-            return Arc::clone(policies);
-        }
+    fn refresh_policies(&self) -> Arc<Vec<Arc<Stating>>> {
+        let Policies(policies) = &self.receipts.policies;
         // Who cannot read the graph `system` learns that from everything else.
-        let policies = registry::statings(system).unwrap_or_default();
-        let policies: Known = policies.into_iter().map(Arc::new).collect();
-        *known.write() = Some((version, Arc::clone(&policies)));
-        policies
+        policies.get(self.system.graph()).unwrap_or_default()
     }
 }
