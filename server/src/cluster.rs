@@ -278,8 +278,7 @@ impl Database {
     /// Opens the graph of a group if it is on the list, and to be here.
     pub(crate) fn open_listed(&self, group: GroupId) -> Result<bool, DatabaseError> {
         let _opening = self.opening.lock();
-        let graphs = self.graphs()?;
-        match graphs.iter().find(|graph| graph.group == group.0) {
+        match self.list()?.of_group(group) {
             None => Ok(false),
             Some(info) => match self.open_graph(info) {
                 // Whoever asks may have heard before this member that it is to hold the graph.

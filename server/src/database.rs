@@ -29,7 +29,7 @@ use crate::place::Place;
 use crate::placement::Placement;
 use crate::procedures;
 use crate::receipts::{self, Receipts};
-use crate::registry::{self, GraphInfo, Holders, Latest, RegistryError, SYSTEM_GROUP};
+use crate::registry::{self, GraphInfo, GraphList, Holders, Latest, RegistryError, SYSTEM_GROUP};
 use crate::replication::Replication;
 use crate::retention::Keeper;
 
@@ -256,7 +256,7 @@ pub struct Database {
     pub(crate) groups: Groups,
     pub(crate) system: Arc<Group>,
     pub(crate) default_graph: DefaultGraph,
-    /// Held while a graph is made, opened, renamed or dropped.
+    /// Held while a graph is made, opened, renamed or dropped. One that is open is found without it.
     pub(crate) opening: Mutex<()>,
     /// The groups of forks that are being made, which are not on the list yet.
     pub(crate) unfinished: Mutex<HashSet<GroupId>>,
@@ -273,6 +273,7 @@ pub struct Database {
     pub(crate) levels: Levels,
     pub(crate) others: Others,
     pub(crate) leaving: Leaving,
+    list: Latest<GraphList>,
     pub(crate) holders: Latest<Holders>,
     pub(crate) directory: DataDir,
 }
@@ -416,6 +417,7 @@ impl Database {
             levels,
             others: Others::default(),
             leaving: Leaving::default(),
+            list: Latest::new(GraphList::read),
             holders: Latest::new(Holders::read),
             receipts: Receipts::default(),
             directory,
@@ -474,7 +476,11 @@ impl Database {
     /// # Errors
     /// If the system graph cannot be read.
     pub fn graphs(&self) -> Result<Vec<GraphInfo>, DatabaseError> {
-        Ok(registry::list(self.system.graph())?)
+        Ok(self.list()?.all().to_vec())
+    }
+
+    pub(crate) fn list(&self) -> Result<Arc<GraphList>, RegistryError> {
+        self.list.get(self.system.graph())
     }
 
     /// A graph by its name; `system` is one too. Opened at the first use.
@@ -485,15 +491,11 @@ impl Database {
         if name == SYSTEM {
             return Ok(self.system.graph().clone());
         }
-        let _opening = self.opening.lock();
-        let graphs = self.graphs()?;
-        match graphs.iter().find(|graph| &*graph.name == name) {
-            Some(info) => self.open_graph(info),
-            None => Err(DatabaseError::NoSuchGraph {
-                name: name.to_owned(),
-                known: graphs.into_iter().map(|graph| graph.name).collect(),
-            }),
+        if let Some(graph) = self.graph_of(GroupId(self.list()?.named(name)?.group)) {
+            return Ok(graph);
         }
+        let _opening = self.opening.lock();
+        self.open_graph(self.list()?.named(name)?)
     }
 
     /// The graph that describes the others.
@@ -559,13 +561,10 @@ impl Database {
             .map(|(&id, group)| (id, Arc::clone(group)))
             .collect();
         // A graph that cannot be named any more is none that is told of.
-        let known = self.graphs().unwrap_or_default();
+        let known = self.list().unwrap_or_default();
         let name = |id: GroupId| match id {
             SYSTEM_GROUP => Some(SYSTEM.into()),
-            id => {
-                let found = known.iter().find(|graph| graph.group == id.0);
-                found.map(|graph| Arc::clone(&graph.name))
-            }
+            id => known.of_group(id).map(|graph| Arc::clone(&graph.name)),
         };
         let named = groups
             .into_iter()

@@ -130,18 +130,11 @@ impl Database {
         if name == SYSTEM {
             return Err(DatabaseError::SystemGraph);
         }
-        let graphs = self.graphs()?;
-        match graphs.iter().find(|graph| &*graph.name == name) {
-            Some(info) => Ok(info.clone()),
-            None => Err(DatabaseError::NoSuchGraph {
-                name: name.to_owned(),
-                known: graphs.into_iter().map(|graph| graph.name).collect(),
-            }),
-        }
+        self.list()?.named(name).cloned()
     }
 
     pub(crate) fn check_free(&self, name: &str) -> Result<(), DatabaseError> {
-        match self.graphs()?.iter().any(|graph| &*graph.name == name) {
+        match self.list()?.named(name).is_ok() {
             false => Ok(()),
             true => Err(DatabaseError::GraphExists {
                 name: name.to_owned(),
@@ -189,5 +182,34 @@ pub(crate) fn check_name(name: &str) -> Result<(), DatabaseError> {
         false => Err(DatabaseError::BadName {
             name: name.to_owned(),
         }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+    use std::thread;
+    use std::time::Duration;
+
+    use super::*;
+    use crate::OpenOptions;
+
+    #[test]
+    fn an_open_graph_is_found_while_another_is_being_opened() {
+        let directory = tempfile::tempdir().unwrap();
+        let database = Database::open(directory.path(), OpenOptions::creating()).unwrap();
+        let made = database.create_graph("a").unwrap();
+        let (sender, found) = mpsc::channel();
+        thread::scope(|scope| {
+            let _opening = database.opening.lock();
+            scope.spawn(|| {
+                sender
+                    .send(["a", "b"].map(|name| database.graph(name)))
+                    .unwrap()
+            });
+            let [open, absent] = found.recv_timeout(Duration::from_secs(120)).unwrap();
+            assert!(Arc::ptr_eq(&open.unwrap(), &made));
+            assert!(matches!(absent, Err(DatabaseError::NoSuchGraph { .. })));
+        });
     }
 }

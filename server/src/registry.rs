@@ -28,10 +28,12 @@ use retrograph_raft::{GroupId, MemberId};
 
 mod holders;
 mod latest;
+mod list;
 mod receipts;
 
 pub(crate) use holders::{Holders, choose_holders};
 pub(crate) use latest::Latest;
+pub(crate) use list::GraphList;
 pub(crate) use receipts::{Stating, has_role, set_stating, statings};
 
 /// The group of the system graph.

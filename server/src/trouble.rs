@@ -46,7 +46,7 @@ impl Database {
                 takes_writes: false,
             });
         }
-        if let Err(error) = self.graphs() {
+        if let Err(error) = crate::registry::list(self.system.graph()) {
             troubles.push(Trouble {
                 graph: None,
                 reason: format!("the graphs cannot be listed: {}", chain(&error)),

@@ -378,12 +378,17 @@ impl Targets {
         if !moment.is_empty() && !moment.starts_with('@') {
             return None;
         }
-        let graphs = self.shared.database.graphs().ok()?;
-        if graphs.iter().any(|graph| &*graph.name == USUAL) {
+        if self.has_usual() {
             return None;
         }
         let home = self.home(identity).ok().filter(|home| home != USUAL)?;
         Some(format!("{home}{moment}"))
+    }
+
+    /// Whether a graph has the usual name. In doubt one has, so that the name never leads to another.
+    fn has_usual(&self) -> bool {
+        let found = self.shared.database.group_named(USUAL);
+        !matches!(found, Err(DatabaseError::NoSuchGraph { .. }))
     }
 
     fn home(&self, identity: &Identity) -> Result<String, Failure> {
@@ -392,6 +397,9 @@ impl Targets {
             && identity.may_use(name).is_ok()
         {
             return Ok(name.to_string());
+        }
+        if default.is_none() && self.has_usual() && identity.may_use(&USUAL.into()).is_ok() {
+            return Ok(USUAL.to_owned());
         }
         let graphs = self
             .shared
@@ -402,7 +410,6 @@ impl Targets {
         let usable = identity.usable(usable.collect());
         match (usable.as_slice(), &default) {
             ([only], _) => Ok(only.to_string()),
-            (several, None) if several.iter().any(|name| &**name == USUAL) => Ok(USUAL.to_owned()),
             // Why it may not be used is told when it is.
             ([], Some(name)) => Ok(name.to_string()),
             ([], None) if !graphs.is_empty() => {
