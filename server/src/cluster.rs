@@ -244,8 +244,16 @@ impl Database {
                 return shared.group().answer(request).await;
             }
             let database = Arc::clone(&self);
-            let opened = tokio::task::spawn_blocking(move || database.open_listed(group)).await;
-            match opened {
+            let turn = Arc::clone(&self.opening_for_others).lock_owned().await;
+            if self.graph_of(group).is_some() {
+                continue;
+            }
+            let opened = tokio::task::spawn_blocking(move || {
+                // It outlasts a request that is given up.
+                let _turn = turn;
+                database.open_listed(group)
+            });
+            match opened.await {
                 Ok(Ok(true)) => {}
                 // That there is one is told by an entry that may be on its way.
                 Ok(Ok(false)) if begun.elapsed() < UNKNOWN_GROUP_TIME => {
@@ -602,5 +610,36 @@ impl Shared {
     fn is_about_to_lead(&self, group: &Group) -> bool {
         let replication = self.group();
         replication.leader() == Some(self.member()) && !group.graph().is_leading()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::task::{Context, Waker};
+
+    use super::*;
+
+    #[test]
+    fn requests_about_groups_that_are_not_open_leave_threads_for_other_work() {
+        let directory = tempfile::tempdir().unwrap();
+        let database = Database::open(directory.path(), OpenOptions::creating()).unwrap();
+        let mut runtime = tokio::runtime::Builder::new_multi_thread();
+        let runtime = runtime
+            .worker_threads(1)
+            .max_blocking_threads(2)
+            .build()
+            .unwrap();
+        let _entered = runtime.enter();
+        let _opening = database.opening.lock();
+        for group in 1..20 {
+            let mut given_up = Arc::clone(&database).answer(GroupId(group), Request::ReadIndex);
+            let polled = given_up
+                .as_mut()
+                .poll(&mut Context::from_waker(Waker::noop()));
+            assert!(polled.is_pending());
+        }
+        let (sender, done) = std::sync::mpsc::channel();
+        runtime.spawn_blocking(move || sender.send(()));
+        done.recv_timeout(Duration::from_secs(120)).unwrap();
     }
 }

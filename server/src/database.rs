@@ -258,6 +258,9 @@ pub struct Database {
     pub(crate) default_graph: DefaultGraph,
     /// Held while a graph is made, opened, renamed or dropped. One that is open is found without it.
     pub(crate) opening: Mutex<()>,
+    /// Held by the one request of other members that waits for that lock on a thread. With a thread for each group, none
+    /// would be left to apply entries.
+    pub(crate) opening_for_others: Arc<tokio::sync::Mutex<()>>,
     /// The groups of forks that are being made, which are not on the list yet.
     pub(crate) unfinished: Mutex<HashSet<GroupId>>,
     /// How often a name came to stand for something else.
@@ -406,6 +409,7 @@ impl Database {
             system,
             default_graph,
             opening: Mutex::new(()),
+            opening_for_others: Arc::default(),
             unfinished: Mutex::default(),
             names: AtomicU64::new(0),
             notifier,

@@ -212,24 +212,11 @@ impl Database {
     /// Opens the graphs there are, and removes those that were dropped. One that cannot be opened does not keep it from
     /// the others.
     fn follow_list(&self) -> Result<(), DatabaseError> {
-        let _opening = self.opening.lock();
         let mut followed = Ok(());
-        for info in self.graphs()? {
-            match self.open_graph(&info) {
-                Ok(_) => {}
-                Err(DatabaseError::Elsewhere { .. }) => continue,
-                Err(error) => {
-                    followed = Err(error);
-                    continue;
-                }
-            }
-            self.unfinished.lock().remove(&GroupId(info.group));
-            if let Some(group) = self.groups.lock().get(&GroupId(info.group))
-                && group.name() != info.name
-            {
-                group.rename(&info.name);
-            }
+        for info in self.list()?.all() {
+            followed = self.follow_listed(GroupId(info.group)).and(followed);
         }
+        let _opening = self.opening.lock();
         // Of some only files are there: of those that were dropped while this member was off.
         let there: HashSet<_> = self.directory.all_groups()?.into_iter().collect();
         let unfinished = self.unfinished.lock().clone();
@@ -239,6 +226,27 @@ impl Database {
             }
         }
         followed
+    }
+
+    /// Opens the graph of a group under the name that it has now. The lock is taken for each, so that a graph that a client
+    /// wants does not wait for all others.
+    fn follow_listed(&self, id: GroupId) -> Result<(), DatabaseError> {
+        let _opening = self.opening.lock();
+        let list = self.list()?;
+        let Some(info) = list.of_group(id) else {
+            return Ok(());
+        };
+        match self.open_graph(info) {
+            Err(DatabaseError::Elsewhere { .. }) => return Ok(()),
+            opened => opened?,
+        };
+        self.unfinished.lock().remove(&id);
+        if let Some(group) = self.groups.lock().get(&id)
+            && group.name() != info.name
+        {
+            group.rename(&info.name);
+        }
+        Ok(())
     }
 }
 
