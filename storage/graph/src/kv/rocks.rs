@@ -34,6 +34,8 @@ const ARENA_BYTES: usize = 128 << 10;
 const WRITE_BUFFER_BYTES: usize = 32 << 20;
 /// Log lines of RocksDB itself, which are kept for two runs.
 const INFO_LOG_BYTES_MAX: usize = 1 << 20;
+/// The disk that the list of files takes in advance. The library's 4 MiB are most of what a small graph takes.
+const MANIFEST_STEP_BYTES: usize = 128 << 10;
 /// Runs of this many deletions within a window mark a file of a current family for compaction.
 const DELETION_WINDOW: usize = 1024;
 const DELETION_TRIGGER: usize = 512;
@@ -112,6 +114,9 @@ impl RocksStore {
         database.set_paranoid_checks(true);
         database.set_write_buffer_manager(&options.resources.write_buffers);
         database.set_max_open_files(512);
+        // At most 16 files are read on opening, for which the library would start some 200 threads.
+        database.set_max_file_opening_threads(1);
+        database.set_manifest_preallocation_size(MANIFEST_STEP_BYTES);
         database.set_max_background_jobs(2);
         database.set_keep_log_file_num(2);
         database.set_max_log_file_size(INFO_LOG_BYTES_MAX);
