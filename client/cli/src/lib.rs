@@ -39,6 +39,7 @@ use remote::Place;
 /// Does what the arguments of the process ask for, and gives its exit code.
 pub fn run() -> ExitCode {
     interrupt::outlive_terminal();
+    retrograph_net::allow_most_open_files();
     let arguments = Arguments::parse();
     let data = arguments.data();
     let data_flag = arguments.data_flag().map(ToOwned::to_owned);

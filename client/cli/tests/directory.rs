@@ -154,3 +154,20 @@ fn nothing_is_served_to_other_machines_without_authentication_or_in_the_clear() 
         .failure(1);
     assert!(error.contains("--allow-plaintext"), "{error}");
 }
+
+#[test]
+fn commands_open_more_files_than_a_process_begins_with() {
+    let retrograph = Retrograph::empty();
+    for graph in 0..10 {
+        retrograph
+            .run(&["graph", "create", &format!("g{graph}")])
+            .success();
+    }
+    for command in ["info", "verify --store", "backup create copy"] {
+        let line = format!("ulimit -Sn 64; exec \"$0\" {command} --data data");
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", &line, env!("CARGO_BIN_EXE_retrograph")]);
+        let ran = shell.current_dir(retrograph.directory()).output();
+        support::Outcome::of(ran.expect("the shell starts")).success();
+    }
+}

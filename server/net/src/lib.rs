@@ -40,6 +40,6 @@ mod workers;
 pub use admission::TurnOptions;
 pub use cluster::Cluster;
 pub use identity::Access;
-pub use open_files::{OpenFiles, allow_open_files};
+pub use open_files::{OpenFiles, allow_most_open_files, allow_open_files};
 pub use retrograph_admission::{Settings as AdmissionSettings, machine_bytes};
 pub use server::{ListenError, Options, Protection, Server, Stop};

@@ -27,6 +27,19 @@ pub fn allow_open_files(connections_max: usize) -> OpenFiles {
     }
 }
 
+/// Has the system allow as many open files as it does without a privilege. Each open graph takes a dozen and more, and
+/// many systems begin with 1,024.
+pub fn allow_most_open_files() {
+    #[cfg(unix)]
+    {
+        use rustix::process::{Resource, getrlimit};
+
+        /// What macOS allows, which names no maximum.
+        const OPEN_MAX: u64 = 10_240;
+        raise(getrlimit(Resource::Nofile).maximum.unwrap_or(OPEN_MAX));
+    }
+}
+
 /// Raises the limit as far as possible up to `wanted`; what it is then, if there is one.
 #[cfg(unix)]
 fn raise(wanted: u64) -> Option<u64> {
