@@ -253,7 +253,7 @@ impl Authenticator {
                     name: vouched.user,
                     tenant_grants: snapshot.grants_of_tenant(&vouched.tenant),
                     tenant: vouched.tenant,
-                    grants: grants.into(),
+                    grants,
                     is_operator,
                     proof: Proof::Password,
                     must_change_password: false,

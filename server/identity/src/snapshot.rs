@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use parking_lot::RwLock;
 use retrograph_admission::Limits;
 use retrograph_engine::Output;
 use retrograph_graph::ids::{SystemTime, Version};
@@ -10,6 +11,12 @@ use retrograph_graph::value::Value;
 
 use crate::role::built_in;
 use crate::{Action, Actions, DEFAULT_TENANT, EVERY_GRAPH, Grant, Principal, Proof};
+
+/// For so many sets of roles it is kept what they allow; for further ones it is found each time.
+const ROLE_SETS_MAX: usize = 1_024;
+
+/// What roles allow together, and whether beyond the tenant.
+type Granted = (Arc<[Grant]>, bool);
 
 /// A user as the graph says.
 #[derive(Clone, Debug)]
@@ -51,6 +58,8 @@ pub(crate) struct Snapshot {
     tenants: BTreeMap<Arc<str>, Tenant>,
     user_limits: HashMap<Arc<str>, Arc<Limits>>,
     roles: BTreeMap<Arc<str>, Vec<Grant>>,
+    /// By the sets of roles that were asked about.
+    granted: RwLock<HashMap<Vec<Arc<str>>, Granted>>,
 }
 
 /// A row of the graph is not what this program writes.
@@ -222,8 +231,11 @@ impl Snapshot {
         built_in(name).is_some() || self.roles.contains_key(name)
     }
 
-    /// What roles allow together, and whether beyond the tenant. Roles that are not there allow nothing.
-    pub(crate) fn granted(&self, roles: &[Arc<str>]) -> (Vec<Grant>, bool) {
+    /// What roles allow. Those that are not there allow nothing.
+    pub(crate) fn granted(&self, roles: &[Arc<str>]) -> Granted {
+        if let Some(known) = self.granted.read().get(roles) {
+            return known.clone();
+        }
         let mut grants = Vec::new();
         let mut is_operator = false;
         for role in roles {
@@ -236,7 +248,12 @@ impl Snapshot {
             }
             grants.extend(self.roles.get(role).into_iter().flatten().cloned());
         }
-        (grants, is_operator)
+        let granted = (Arc::from(grants), is_operator);
+        let mut known = self.granted.write();
+        if known.len() < ROLE_SETS_MAX {
+            known.insert(roles.to_vec(), granted.clone());
+        }
+        granted
     }
 
     /// The user as one who was recognised.
@@ -246,7 +263,7 @@ impl Snapshot {
             id: Arc::clone(&user.id),
             name: Arc::clone(&user.name),
             tenant: Arc::clone(&user.tenant),
-            grants: grants.into(),
+            grants,
             tenant_grants: self.grants_of_tenant(&user.tenant),
             is_operator,
             proof: Proof::Password,

@@ -225,7 +225,7 @@ impl Directory {
             let (grants, is_operator) = snapshot.granted(roles);
             let is_somebody = user.is_none() && snapshot.has_tenant(&principal.tenant);
             return Ok(is_somebody.then(|| Principal {
-                grants: grants.into(),
+                grants,
                 tenant_grants: snapshot.grants_of_tenant(&principal.tenant),
                 is_operator,
                 ..principal.clone()

@@ -155,7 +155,7 @@ impl Directory {
         if let Some(other) = copy_of {
             known_role(&snapshot, other)?;
             // What reaches beyond the tenant is not a grant, and is not copied.
-            (grants, _) = snapshot.granted(&[other.into()]);
+            grants = snapshot.granted(&[other.into()]).0.to_vec();
             activity.push_str(&format!(" as copy of `{other}`"));
         }
         let text = "OPTIONAL MATCH (old:Role {name: $name}) OPTIONAL MATCH (old)-[:GRANTS]->(g:Grant) \
