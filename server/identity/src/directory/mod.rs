@@ -127,6 +127,8 @@ pub struct Directory {
     database: Arc<Database>,
     system: Arc<Graph>,
     latest: ArcSwap<Snapshot>,
+    /// Held while that is read anew, so that one caller does it for all.
+    reading: Mutex<()>,
     /// Held while the graph is changed.
     changing: Mutex<()>,
 }
@@ -142,6 +144,7 @@ impl Directory {
             database,
             system,
             latest: ArcSwap::default(),
+            reading: Mutex::new(()),
             changing: Mutex::new(()),
         };
         if !directory.database.sets_up() {
@@ -167,11 +170,13 @@ impl Directory {
 
     /// The state of the latest version.
     pub(crate) fn snapshot(&self) -> Result<Arc<Snapshot>> {
-        let known = self.latest.load();
-        if known.version == self.system.latest() {
-            return Ok(Arc::clone(&known));
+        let wanted = self.system.latest();
+        let known = || Some(self.latest.load_full()).filter(|known| known.version >= wanted);
+        if let Some(known) = known() {
+            return Ok(known);
         }
-        self.read_again()
+        let _reading = self.reading.lock();
+        known().map_or_else(|| self.read_again(), Ok)
     }
 
     fn read_again(&self) -> Result<Arc<Snapshot>> {
@@ -191,7 +196,6 @@ impl Directory {
             &rows(&snapshot::user_limits())?,
         )?;
         let snapshot = Arc::new(snapshot);
-        // Of two that read at once, the later version stays; the earlier one is read again at need.
         self.latest.store(Arc::clone(&snapshot));
         Ok(snapshot)
     }
