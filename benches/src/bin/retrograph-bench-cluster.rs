@@ -3,10 +3,14 @@
 use std::io::Write as _;
 
 use clap::Parser as _;
-use retrograph_bench::cluster::{Settings, run};
+use retrograph_bench::cluster::{Settings, run, with_graphs};
 
 fn main() -> anyhow::Result<()> {
-    let report = run(&Settings::parse())?;
+    let settings = Settings::parse();
+    let report = match settings.graphs {
+        Some(graphs) => with_graphs(&settings, graphs)?,
+        None => run(&settings)?.to_string(),
+    };
     write!(std::io::stdout().lock(), "{report}")?;
     Ok(())
 }

@@ -5,6 +5,7 @@
 //! majority before it is acknowledged.
 
 mod etcd;
+mod graphs;
 mod servers;
 
 use std::fmt;
@@ -17,6 +18,8 @@ use anyhow::anyhow;
 use clap::Parser;
 use hdrhistogram::Histogram;
 use retrograph_bolt::message::request::Mode;
+
+pub use graphs::with_graphs;
 
 /// Measures writes or reads at servers that are started for it.
 #[derive(Clone, Debug, Parser)]
@@ -37,6 +40,18 @@ pub struct Settings {
     /// Seconds for each measurement.
     #[arg(long, default_value_t = 5.0)]
     pub seconds: f64,
+    /// Measures what so many graphs cost, in place of many clients.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(100..), conflicts_with_all = ["clients", "reads", "seconds"])]
+    pub graphs: Option<u32>,
+}
+
+impl Settings {
+    fn program(&self) -> std::io::Result<PathBuf> {
+        match &self.retrograph {
+            Some(program) => Ok(program.clone()),
+            None => Ok(std::env::current_exe()?.with_file_name("retrograph")),
+        }
+    }
 }
 
 /// In how many parts the time of a measurement is taken.
@@ -102,10 +117,7 @@ impl fmt::Display for Report {
 /// # Errors
 /// If a server does not start, or a call fails.
 pub fn run(settings: &Settings) -> anyhow::Result<Report> {
-    let program = match &settings.retrograph {
-        Some(program) => program.clone(),
-        None => std::env::current_exe()?.with_file_name("retrograph"),
-    };
+    let program = settings.program()?;
     let most = settings.clients.iter().copied().max().unwrap_or_default();
     let alone = servers::Servers::start(&program, 0)?;
     let one = servers::Servers::start(&program, 1)?;

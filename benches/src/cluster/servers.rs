@@ -50,8 +50,19 @@ pub(super) fn await_listener(address: SocketAddr) -> anyhow::Result<()> {
     Ok(())
 }
 
+fn serve(program: &Path, data: &Path, bolt: SocketAddr) -> anyhow::Result<Child> {
+    let mut command = Command::new(program);
+    command.args(["serve", "--listen", &bolt.to_string(), "--data"]);
+    command
+        .arg(data)
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
+    let process = command.spawn();
+    process.with_context(|| format!("{} cannot be run", program.display()))
+}
+
 pub(super) struct Servers {
-    _processes: Processes,
+    processes: Processes,
     directory: TempDir,
     /// Where drivers reach them. The first leads.
     bolt: Vec<SocketAddr>,
@@ -84,20 +95,12 @@ impl Servers {
                 first.get_or_insert(address);
             }
             let bolt = free_address()?;
-            let mut command = Command::new(program);
-            command.args(["serve", "--listen", &bolt.to_string(), "--data"]);
-            command
-                .arg(&data)
-                .stdout(Stdio::null())
-                .stderr(Stdio::null());
-            let process = command.spawn();
-            let process = process.with_context(|| format!("{} cannot be run", program.display()));
-            processes.0.push(process?);
+            processes.0.push(serve(program, &data, bolt)?);
             await_listener(bolt)?;
             addresses.push(bolt);
         }
         let servers = Self {
-            _processes: processes,
+            processes,
             directory,
             bolt: addresses,
         };
@@ -128,9 +131,56 @@ impl Servers {
         }
     }
 
-    fn connect(&self, member: usize) -> anyhow::Result<Client<TcpStream>> {
+    pub(super) fn kill(&mut self, member: usize) -> std::io::Result<()> {
+        let process = &mut self.processes.0[member];
+        process.kill()?;
+        process.wait().map(drop)
+    }
+
+    /// The hundredths of a second for which a member has used processors, as Linux tells them.
+    pub(super) fn ticks(&self, member: usize) -> anyhow::Result<f64> {
+        let stat = fs::read_to_string(format!("/proc/{}/stat", self.processes.0[member].id()))?;
+        let (_, fields) = stat.rsplit_once(") ").context("no name of a process")?;
+        let user_and_system = fields.split(' ').skip(11).take(2);
+        Ok(user_and_system
+            .map(str::parse::<f64>)
+            .sum::<Result<_, _>>()?)
+    }
+
+    /// Kills a member, and starts it again.
+    pub(super) fn restart(&mut self, program: &Path, member: usize) -> anyhow::Result<()> {
+        self.kill(member)?;
+        self.processes.0[member] = serve(
+            program,
+            &self.directory.path().join(member.to_string()),
+            self.bolt[member],
+        )?;
+        await_listener(self.bolt[member])
+    }
+
+    /// The disk that the first takes, with what its files have taken in advance.
+    pub(super) fn disk_kib(&self) -> anyhow::Result<f64> {
+        let told = Command::new("du")
+            .arg("-sk")
+            .arg(self.directory.path().join("0"))
+            .output()?;
+        let told = String::from_utf8(told.stdout)?;
+        Ok(told.split('\t').next().unwrap_or_default().parse()?)
+    }
+
+    /// The administrator at a member.
+    pub(super) fn connect(&self, member: usize) -> anyhow::Result<Client<TcpStream>> {
         let credential = fs::read_to_string(self.directory.path().join("0/admin.credential"))?;
         let (name, password) = credential.trim().split_once(':').context("no credential")?;
+        self.log_in(member, name, password)
+    }
+
+    pub(super) fn log_in(
+        &self,
+        member: usize,
+        name: &str,
+        password: &str,
+    ) -> anyhow::Result<Client<TcpStream>> {
         let user = AuthToken {
             scheme: "basic".to_owned(),
             principal: Some(name.to_owned()),
