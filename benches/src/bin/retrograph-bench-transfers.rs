@@ -20,7 +20,7 @@ struct Settings {
 }
 
 /// A name, a text, and what stands for `@` in the question and in the plainer one.
-const QUESTIONS: [(&str, &str, [&str; 2]); 24] = [
+const QUESTIONS: [(&str, &str, [&str; 2]); 25] = [
     (
         "all versions of a 1-hop / now",
         "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
@@ -45,6 +45,11 @@ const QUESTIONS: [(&str, &str, [&str; 2]); 24] = [
         "changes with states / without",
         "CALL graph.changes(2) YIELD @ AS x WITH x LIMIT 10000 RETURN count(x)",
         ["after", "id"],
+    ),
+    (
+        "into a large commit / a small",
+        "MATCH (a:A {k: $accounts - 9}) CALL graph.changes(@, elementId(a)) YIELD id RETURN id LIMIT 1",
+        ["1", "9"],
     ),
     (
         "filter by date / integer",

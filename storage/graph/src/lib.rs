@@ -64,6 +64,7 @@ mod statements;
 pub mod statistics;
 mod stored;
 mod timeline;
+mod touched;
 pub mod transaction;
 pub mod value;
 pub mod vector;
@@ -98,6 +99,7 @@ pub use rule::{
 pub use statements::{STATED_BYTES_MAX, StatedLeaf};
 pub use statistics::{Estimates, IndexEstimate};
 pub use timeline::Period;
+pub use touched::TouchedCursor;
 pub use transaction::{GoOn, Isolation, Mark, PipelinedCommit, Sequence, Transaction};
 pub use value::curve::PointBox;
 pub use vector::VectorSettings;

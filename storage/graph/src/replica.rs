@@ -15,6 +15,7 @@ use crate::apply::{ApplyObserver, Machine};
 use crate::blocks::Blocks;
 use crate::catalog::{Catalog, ReadCatalog};
 use crate::commit::CommitHeader;
+use crate::encoding::DecodeError;
 use crate::encoding::varint::Reader;
 use crate::error::GraphError;
 use crate::graph::{Applied, CommitRecord, GraphOptions};
@@ -252,27 +253,27 @@ impl Replica {
 
     /// The header of a commit; `None` for version 0.
     pub fn commit_header(&self, version: Version) -> Result<Option<CommitHeader>, GraphError> {
-        self.check_readable(version)?;
-        let mut header = None;
-        self.store
-            .get_with(Family::Entry, &commit_key(version), &mut |bytes| {
-                header =
-                    Some(CommitRow::decode(bytes).and_then(|row| CommitHeader::decode(row.header)));
-            })?;
-        header
-            .transpose()
-            .map_err(|error| GraphError::corrupt(format!("commit {version}"), error))
+        self.with_commit(version, |row| CommitHeader::decode(row.header))
     }
 
     /// The number of the leaf of a commit, and the data that the leaf hashes; `None` for version 0.
     pub fn commit_leaf(&self, version: Version) -> Result<Option<(u64, Vec<u8>)>, GraphError> {
+        self.with_commit(version, |row| Ok((row.leaf, row.header.to_vec())))
+    }
+
+    /// Reads a part of the row of a commit; `None` for version 0.
+    pub fn with_commit<T>(
+        &self,
+        version: Version,
+        read: impl Fn(CommitRow<'_>) -> Result<T, DecodeError>,
+    ) -> Result<Option<T>, GraphError> {
         self.check_readable(version)?;
-        let mut leaf = None;
+        let mut part = None;
         let key = commit_key(version);
         self.store.get_with(Family::Entry, &key, &mut |bytes| {
-            leaf = Some(CommitRow::decode(bytes).map(|row| (row.leaf, row.header.to_vec())));
+            part = Some(CommitRow::decode(bytes).and_then(&read));
         })?;
-        leaf.transpose()
+        part.transpose()
             .map_err(|error| GraphError::corrupt(format!("commit {version}"), error))
     }
 
@@ -405,7 +406,7 @@ fn read_commit(version: Version, bytes: &[u8]) -> Result<CommitRecord, GraphErro
     let read = || {
         let row = CommitRow::decode(bytes)?;
         let touched = Touched::decode(&mut Reader::new(row.touched))?;
-        Ok::<_, crate::encoding::DecodeError>(CommitRecord {
+        Ok::<_, DecodeError>(CommitRecord {
             header: CommitHeader::decode(row.header)?,
             index: row.index,
             leaf: row.leaf,

@@ -7,6 +7,7 @@ use crate::commit::CommitHeader;
 use crate::error::GraphError;
 use crate::graph::CommitRecord;
 use crate::ids::{ElementId, SystemTime, Version};
+use crate::touched::TouchedCursor;
 
 impl GraphRead {
     fn check_reached(&self, version: Version) -> Result<()> {
@@ -45,6 +46,22 @@ impl GraphRead {
     pub fn commit_record(&self, version: Version) -> Result<Option<CommitRecord>> {
         self.check_reached(version)?;
         self.replica.commit_record(version)
+    }
+
+    /// The same with the elements one by one: all, or those behind one.
+    ///
+    /// # Errors
+    /// The version lies behind the view.
+    pub fn commit_cursor(
+        &self,
+        version: Version,
+        after: Option<ElementId>,
+    ) -> Result<Option<(CommitHeader, TouchedCursor)>> {
+        self.check_reached(version)?;
+        self.replica.with_commit(version, |row| {
+            let touched = TouchedCursor::new(version, row.touched, after)?;
+            Ok((CommitHeader::decode(row.header)?, touched))
+        })
     }
 
     /// The commits from a version up to the view, in their order.

@@ -173,6 +173,14 @@ impl Touched {
 
     /// Reads the bytes.
     pub fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let mut touched = Self::decode_without_ids(reader)?;
+        read_ids(reader, |id| touched.nodes.push(NodeId(id)))?;
+        read_ids(reader, |id| touched.relationships.push(RelationshipId(id)))?;
+        Ok(touched)
+    }
+
+    /// Reads what stands before the ids.
+    pub(crate) fn decode_without_ids(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let mut touched = Self::default();
         for _ in 0..reader.count(2, "tokens")? {
             let offset = reader.offset();
@@ -183,8 +191,6 @@ impl Touched {
             let id = IndexId(reader.varint_u32("index")?);
             touched.schema.push((id, reader.flag("schema change")?));
         }
-        read_ids(reader, |id| touched.nodes.push(NodeId(id)))?;
-        read_ids(reader, |id| touched.relationships.push(RelationshipId(id)))?;
         Ok(touched)
     }
 }
@@ -201,16 +207,18 @@ fn put_ids(ids: impl Iterator<Item = u64>, count: usize, out: &mut Vec<u8>) {
 fn read_ids(reader: &mut Reader<'_>, mut push: impl FnMut(u64)) -> Result<(), DecodeError> {
     let mut before = 0_u64;
     for _ in 0..reader.count(1, "touched ids")? {
-        let offset = reader.offset();
-        before = before
-            .checked_add(reader.varint("touched id")?)
-            .ok_or(DecodeError::Invalid {
-                what: "touched id",
-                offset,
-            })?;
+        before = read_id_after(before, reader)?;
         push(before);
     }
     Ok(())
+}
+
+/// Reads a touched id, which is written as its distance from the one before.
+pub(crate) fn read_id_after(before: u64, reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
+    let (what, offset) = ("touched id", reader.offset());
+    before
+        .checked_add(reader.varint(what)?)
+        .ok_or(DecodeError::Invalid { what, offset })
 }
 
 /// The row of a commit.

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use retrograph_graph::ids::{ElementId, Version};
+use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_graph::{CommitHeader, GraphRead};
+use retrograph_graph::{CommitHeader, GraphRead, TouchedCursor};
 
 use super::element::{change, kind, state, with_id};
 use super::moment::{first_from, not_there_yet};
@@ -23,9 +23,7 @@ struct Open {
     commit: Value,
     /// The graph before and after it.
     views: [GraphRead; 2],
-    touched: Vec<ElementId>,
-    /// How many of them were told.
-    told: usize,
+    touched: TouchedCursor,
 }
 
 pub(super) fn changes(
@@ -63,14 +61,11 @@ pub(super) fn changes(
                 }
                 (context.check)(0)?;
                 (context.count)(1);
-                let record = read.commit_record(version)?;
                 let resumed = after.take();
-                if let Some(record) = record {
-                    let touched = record.touched;
-                    (context.check)(touched.capacity() * size_of::<ElementId>())?;
-                    let told = resumed.map_or(0, |last| touched.partition_point(|it| *it <= last));
-                    let begun = begin(&mut columns, &record.header, &read, touched, told)?;
-                    if begun.touched.is_empty() && resumed.is_none() {
+                if let Some((header, touched)) = read.commit_cursor(version, resumed)? {
+                    (context.check)(touched.bytes())?;
+                    let begun = begin(&mut columns, &header, &read, touched)?;
+                    if begun.touched.is_done() && resumed.is_none() {
                         version = version.next();
                         return Ok(Some(begun.row(
                             begun.columns.clone(),
@@ -90,8 +85,7 @@ fn begin(
     columns: &mut Commits,
     header: &CommitHeader,
     read: &GraphRead,
-    touched: Vec<ElementId>,
-    told: usize,
+    touched: TouchedCursor,
 ) -> Result<Open, QueryError> {
     let before = Version(header.version.0.saturating_sub(1));
     Ok(Open {
@@ -99,18 +93,16 @@ fn begin(
         commit: recorded(header),
         views: [read.at(before)?, read.at(header.version)?],
         touched,
-        told,
     })
 }
 
 impl Open {
     /// The row of the next element.
     fn next(&mut self, context: &CallContext<'_>) -> Result<Option<Vec<Value>>, QueryError> {
-        let Some(element) = self.touched.get(self.told).copied() else {
+        let Some(element) = self.touched.take()? else {
             return Ok(None);
         };
-        self.told += 1;
-        let is_last = self.told == self.touched.len();
+        let is_last = self.touched.is_done();
         let [mut became, mut before, mut after] = [const { Value::Null }; 3];
         if STATES.iter().any(|column| context.asks_for(*column)) {
             (context.check)(0)?;
