@@ -352,6 +352,9 @@ impl Replica {
 /// How many commits are read at a time.
 const COMMITS_AT_ONCE: usize = 64;
 
+/// Fewer are, once their rows have so many bytes.
+const BYTES_AT_ONCE: usize = 64 << 10;
+
 /// The commits of a replica from a version on.
 pub(crate) struct Commits {
     replica: Arc<Replica>,
@@ -375,12 +378,14 @@ impl Commits {
         self.next = self.end;
         let store = self.replica.store.as_ref();
         let mut rows = store.scan(Family::Entry, &first, &end, false)?;
+        let mut bytes = 0;
         while rows.valid() {
             let version = version_in(rows.key(), 1).unwrap_or_default();
-            if self.read.len() == COMMITS_AT_ONCE {
+            if self.read.len() == COMMITS_AT_ONCE || bytes >= BYTES_AT_ONCE {
                 self.next = version;
                 return Ok(());
             }
+            bytes += rows.value().len();
             self.read.push_back(read_commit(version, rows.value()));
             rows.next();
         }
