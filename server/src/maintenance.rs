@@ -25,6 +25,9 @@ const PERIOD: Duration = Duration::from_secs(1);
 /// After a group could not be written, it is tried again when this has passed.
 const RETRY: Duration = Duration::from_secs(5);
 
+/// A bulk load counts as over when no batch has come for so long.
+const LOAD_IDLE: Duration = Duration::from_secs(10);
+
 /// The open groups of a member.
 pub(crate) type Groups = Arc<Mutex<HashMap<GroupId, Arc<Group>>>>;
 
@@ -98,6 +101,7 @@ fn run(groups: &Groups, stop: &(Mutex<bool>, Condvar)) {
         seen.retain(|id, _| open.iter().any(|(open, _)| open == id));
         for (id, group) in open {
             group.clean();
+            group.graph().end_idle_load(LOAD_IDLE);
             let seen = seen.entry(id).or_default();
             if group.write_failure().is_some() {
                 let is_early = seen.failed.is_some_and(|at| at.elapsed() < RETRY);

@@ -30,6 +30,7 @@ mod ingest;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
 use roaring::RoaringTreemap;
 use smallvec::SmallVec;
@@ -85,7 +86,7 @@ pub struct BulkLoader {
     catalog: Arc<Catalog>,
     /// Nodes that are known to exist in the view, or are of the batch.
     known: RoaringTreemap,
-    /// Whether the store has been told that a load goes on.
+    /// Whether it has sent a batch, so that the store expects more.
     is_loading: bool,
 }
 
@@ -93,13 +94,18 @@ impl Drop for BulkLoader {
     fn drop(&mut self) {
         self.leader.leave(self.view);
         if self.is_loading {
-            // If it fails, files are only merged later than they could be.
-            let _ = self.leader.replica.store.set_loading(false);
+            self.leader.replica.end_load(Duration::ZERO);
         }
     }
 }
 
 impl Graph {
+    /// Has the files of a bulk load merged if no batch has come for so long. Only the member that has its loader knows
+    /// when it is over.
+    pub fn end_idle_load(&self, idle: Duration) {
+        self.replica().end_load(idle);
+    }
+
     /// A loader of new nodes and relationships.
     ///
     /// # Errors
@@ -308,10 +314,7 @@ impl BulkLoader {
                 time,
             });
         }
-        if !std::mem::replace(&mut self.is_loading, true) {
-            let store = &self.leader.replica.store;
-            store.set_loading(true).map_err(GraphError::from)?;
-        }
+        self.is_loading = true;
         self.records.sort_unstable_by_key(|(element, ..)| *element);
         let adjacency = Arc::new(sorted(&self.adjacency));
         self.index.sort_unstable();

@@ -6,6 +6,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::time::Instant;
 
 use arc_swap::ArcSwap;
 use parking_lot::{Condvar, Mutex, RwLock};
@@ -54,6 +55,8 @@ pub(crate) struct Replica {
     format: AtomicU32,
     pub moments: Moments,
     pub stated: StatedTimes,
+    /// When the last batch of a bulk load was applied, while that lasts.
+    pub last_batch: Mutex<Option<Instant>>,
     /// The latest version that views may see.
     version: AtomicU64,
     pub published: Mutex<Applied>,
@@ -95,6 +98,7 @@ impl Replica {
             format: AtomicU32::new(format),
             unindexed: Mutex::default(),
             moments: Moments::default(),
+            last_batch: Mutex::default(),
             stated: StatedTimes::load(store.as_ref())?,
             version: AtomicU64::new(applied.version.0),
             published: Mutex::new(applied),

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use retrograph_graph::ids::{ElementId, NodeId, Version};
 use retrograph_graph::kv::{
@@ -172,6 +173,16 @@ fn a_bulk_load_makes_the_graph_that_transactions_make() {
     }
 }
 
+/// Whether the latest options that RocksDB has written down are those of a load.
+fn merges_seldom(store: &Path) -> bool {
+    let files = std::fs::read_dir(store)
+        .unwrap()
+        .map(|file| file.unwrap().path());
+    let options = files.filter(|path| path.to_string_lossy().contains("/OPTIONS-"));
+    let latest = std::fs::read_to_string(options.max().unwrap()).unwrap();
+    latest.contains("level0_file_num_compaction_trigger=32")
+}
+
 #[test]
 fn other_members_make_the_files_of_what_came_with_the_log() {
     /// The log of a graph that other members have, too.
@@ -230,6 +241,11 @@ fn other_members_make_the_files_of_what_came_with_the_log() {
     follower.apply(entries.len() as u64, last).unwrap();
     assert_same(&follower, &graph);
     follower.verify().unwrap();
+    // It merges files as seldom as the leader, until it has heard of no batch for a while.
+    follower.end_idle_load(Duration::from_secs(3_600));
+    assert!(merges_seldom(&leading) && merges_seldom(&following));
+    follower.end_idle_load(Duration::ZERO);
+    assert!(!merges_seldom(&following));
     for path in [leading, following] {
         let left = std::fs::read_dir(path.join("ingest")).unwrap();
         assert_eq!(left.count(), 0, "files stay behind");
@@ -474,7 +490,7 @@ fn the_files_of_a_load_are_merged_when_it_is_over() {
     let loaded = bytes();
     drop(loader);
     // Merged files are packed tighter.
-    let mut pauses = (0..6_000).map(|_| std::thread::sleep(std::time::Duration::from_millis(10)));
+    let mut pauses = (0..6_000).map(|_| std::thread::sleep(Duration::from_millis(10)));
     assert!(
         pauses.any(|()| bytes() < loaded * 3 / 4),
         "{loaded}, {}",

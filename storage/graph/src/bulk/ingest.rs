@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use retrograph_ledger::Hash;
 use sha2::{Digest, Sha256};
@@ -130,6 +131,22 @@ impl<'a> Plan<'a> {
 }
 
 impl Replica {
+    /// Tells the store that a load goes on. If this or the end fails, files are only merged at another time.
+    fn note_batch(&self) {
+        let mut last = self.last_batch.lock();
+        if last.replace(Instant::now()).is_none() {
+            let _ = self.store.set_loading(true);
+        }
+    }
+
+    /// Tells the store that the load is over, if no batch has come for so long.
+    pub(super) fn end_load(&self, idle: Duration) {
+        let mut last = self.last_batch.lock();
+        if last.take_if(|last| last.elapsed() >= idle).is_some() {
+            let _ = self.store.set_loading(false);
+        }
+    }
+
     /// The files of a bulk batch. Those that this member does not have are made of the contents that came with the log.
     fn take_files(
         &self,
@@ -182,6 +199,7 @@ impl Replica {
                 batch.put(Family::Meta, &token_key(kind, id), &value);
             }
         }
+        self.note_batch();
         // Files are durable when they are taken over. Whatever else is in the store must be durable
         // before, or a crash would leave rows of this entry beside a state long before it.
         self.store.flush()?;
