@@ -66,16 +66,18 @@ pub fn to_value(value: Value) -> v1::Value {
         Value::Vector(Vector::F64(values)) => Kind::Vector(v1::Vector {
             items: Some(v1::vector::Items::Float64(v1::Float64Items { values })),
         }),
-        Value::Node(node) => Kind::Node(to_node(node)),
-        Value::Relationship(relationship) => Kind::Relationship(to_relationship(relationship)),
-        Value::Path(path) => Kind::Path(v1::Path {
+        Value::Node(node) => Kind::Node(to_node(node).into()),
+        Value::Relationship(relationship) => {
+            Kind::Relationship(to_relationship(relationship).into())
+        }
+        Value::Path(path) => Kind::Path(Box::new(v1::Path {
             nodes: path.nodes.into_iter().map(to_node).collect(),
             relationships: path
                 .steps
                 .into_iter()
                 .map(|step| to_relationship(step.relationship))
                 .collect(),
-        }),
+        })),
     };
     v1::Value { kind: Some(kind) }
 }
@@ -120,9 +122,9 @@ pub fn from_value(value: v1::Value) -> Result<Value, Error> {
         Kind::Bytes(bytes) => Value::Bytes(bytes),
         Kind::List(list) => Value::List(from_values(list.items)?),
         Kind::Map(map) => Value::Map(from_map(map.entries)?),
-        Kind::Node(node) => Value::Node(from_node(node)?),
-        Kind::Relationship(relationship) => Value::Relationship(from_relationship(relationship)?),
-        Kind::Path(path) => Value::Path(from_path(path)?),
+        Kind::Node(node) => Value::Node(from_node(*node)?),
+        Kind::Relationship(relationship) => Value::Relationship(from_relationship(*relationship)?),
+        Kind::Path(path) => Value::Path(from_path(*path)?),
         Kind::Date(date) => Value::Date(Date {
             epoch_day: date.epoch_day,
         }),
@@ -351,7 +353,7 @@ mod tests {
     fn what_is_not_understood_is_no_null() {
         assert!(from_value(v1::Value { kind: None }).is_err());
         let broken = v1::Value {
-            kind: Some(Kind::Path(v1::Path::default())),
+            kind: Some(Kind::Path(Box::default())),
         };
         assert!(from_value(broken).is_err());
         let flat = v1::Point {

@@ -41,13 +41,13 @@ pub mod value {
         Map(super::Map),
         /// A node. In results only.
         #[prost(message, tag = "9")]
-        Node(super::Node),
+        Node(::prost::alloc::boxed::Box<super::Node>),
         /// A relationship. In results only.
         #[prost(message, tag = "10")]
-        Relationship(super::Relationship),
+        Relationship(::prost::alloc::boxed::Box<super::Relationship>),
         /// A path. In results only.
         #[prost(message, tag = "11")]
-        Path(super::Path),
+        Path(::prost::alloc::boxed::Box<super::Path>),
         /// A calendar date.
         #[prost(message, tag = "12")]
         Date(super::Date),

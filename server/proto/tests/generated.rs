@@ -45,7 +45,12 @@ fn the_interface_for_clients() {
         &descriptors.encode_to_vec(),
     );
     let made = tempfile::tempdir().unwrap();
-    let builder = builder().out_dir(made.path());
+    // Without these a value takes a third of the room, and so do the lists and maps of values.
+    let builder = builder()
+        .boxed(".retrograph.v1.Value.kind.node")
+        .boxed(".retrograph.v1.Value.kind.relationship")
+        .boxed(".retrograph.v1.Value.kind.path")
+        .out_dir(made.path());
     builder.compile_fds(descriptors).unwrap();
     let code = std::fs::read(made.path().join("retrograph.v1.rs")).unwrap();
     check(&generated.join("retrograph.v1.rs"), &code);

@@ -203,9 +203,9 @@ pub fn write(
         }),
         Value::Node(_) | Value::Relationship(_) | Value::Path(_) => {
             let element = match Output::of(value, views)? {
-                Output::Node(node) => of_kind(Kind::Node(of_node(node))),
-                Output::Relationship(of) => of_kind(Kind::Relationship(of_relationship(of))),
-                Output::Path(path) => of_kind(Kind::Path(of_path(path))),
+                Output::Node(node) => of_kind(Kind::Node(of_node(node).into())),
+                Output::Relationship(of) => of_kind(Kind::Relationship(of_relationship(of).into())),
+                Output::Path(path) => of_kind(Kind::Path(of_path(path).into())),
                 Output::Value(_) | Output::List(_) | Output::Map(_) => null(),
             };
             weight.add(element.encoded_len())?;
@@ -385,7 +385,7 @@ mod tests {
         for bad in [
             v1::Value { kind: None },
             deep,
-            of_kind(Kind::Node(v1::Node::default())),
+            of_kind(Kind::Node(Box::default())),
             of_kind(Kind::Point(v1::Point {
                 srid: 4326,
                 coordinates: vec![1.0],
