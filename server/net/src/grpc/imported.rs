@@ -1,5 +1,6 @@
 //! The changes that a client sends, as a source of the loader.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -37,6 +38,8 @@ pub struct ImportedSource<'r> {
     progress: Progress,
     /// The file where the last change stands.
     file: Arc<str>,
+    /// The labels, types, keys and spaces of ids in the current message, so that its changes share them.
+    names: HashSet<Arc<str>, foldhash::fast::RandomState>,
 }
 
 fn lost(message: impl Into<String>) -> SourceError {
@@ -67,6 +70,7 @@ impl<'r> ImportedSource<'r> {
             is_last: false,
             progress: Progress::default(),
             file: "".into(),
+            names: HashSet::default(),
         }
     }
 
@@ -137,24 +141,30 @@ impl<'r> ImportedSource<'r> {
     }
 
     /// A change, or why it is none.
-    fn change(&self, sent: Option<Kind>) -> Result<Change, String> {
+    fn change(&mut self, sent: Option<Kind>) -> Result<Change, String> {
         match sent {
             Some(Kind::Node(node)) => {
-                let mut ids = node.ids.into_iter().map(external);
+                let mut ids = node.ids.into_iter().map(|id| self.external(id));
                 Ok(Change::Node {
                     key: ids.next(),
                     more_keys: ids.collect(),
-                    labels: node.labels.into_iter().map(Arc::from).collect(),
-                    properties: properties(node.properties)?,
+                    labels: node.labels.iter().map(|label| self.name(label)).collect(),
+                    properties: self.properties(node.properties)?,
                     mode: mode(node.mode)?,
                 })
             }
             Some(Kind::Relationship(of)) => Ok(Change::Relationship {
-                key: of.id.map(external),
-                type_name: of.r#type.into(),
-                start: of.start.map(external).ok_or("it starts nowhere")?,
-                end: of.end.map(external).ok_or("it ends nowhere")?,
-                properties: properties(of.properties)?,
+                key: of.id.map(|id| self.external(id)),
+                type_name: self.name(&of.r#type),
+                start: of
+                    .start
+                    .map(|id| self.external(id))
+                    .ok_or("it starts nowhere")?,
+                end: of
+                    .end
+                    .map(|id| self.external(id))
+                    .ok_or("it ends nowhere")?,
+                properties: self.properties(of.properties)?,
                 mode: mode(of.mode)?,
             }),
             Some(Kind::Schema(_)) if !self.may_change_schema => {
@@ -167,23 +177,31 @@ impl<'r> ImportedSource<'r> {
             None => Err("it changes nothing".to_owned()),
         }
     }
-}
 
-fn external(id: v1::ImportId) -> ExternalId {
-    ExternalId {
-        space: id.space.into(),
-        id: id.id.into(),
+    fn name(&mut self, text: &str) -> Arc<str> {
+        self.names.get(text).cloned().unwrap_or_else(|| {
+            let name = Arc::from(text);
+            self.names.insert(Arc::clone(&name));
+            name
+        })
     }
-}
 
-fn properties(sent: Vec<v1::ImportedProperty>) -> Result<Properties, String> {
-    let properties = sent.into_iter().map(|property| {
-        let value = property.value.unwrap_or_default();
-        let value = values::value(value);
-        let value = value.map_err(|problem| format!("`{}`: {problem}", property.name))?;
-        Ok((property.name.into(), value))
-    });
-    properties.collect()
+    fn external(&mut self, id: v1::ImportId) -> ExternalId {
+        ExternalId {
+            space: self.name(&id.space),
+            id: id.id.into(),
+        }
+    }
+
+    fn properties(&mut self, sent: Vec<v1::ImportedProperty>) -> Result<Properties, String> {
+        let properties = sent.into_iter().map(|property| {
+            let value = property.value.unwrap_or_default();
+            let value = values::value(value);
+            let value = value.map_err(|problem| format!("`{}`: {problem}", property.name))?;
+            Ok((self.name(&property.name), value))
+        });
+        properties.collect()
+    }
 }
 
 fn mode(sent: i32) -> Result<Mode, String> {
@@ -223,6 +241,7 @@ impl Source for ImportedSource<'_> {
                 done: batch.done,
                 total: batch.total,
             };
+            self.names.clear();
             self.is_last = batch.is_last;
             self.changes = batch.changes.into_iter();
         }
