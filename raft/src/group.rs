@@ -336,7 +336,9 @@ impl ReplicatedGroup {
         let has_slept = self.network.sleep.slept_within(window);
         let is_there = |member: &u64, has_entries: bool| {
             let at = answered.get(member).copied().flatten();
-            has_slept && has_entries || at.is_some_and(|at| at.elapsed() < window)
+            let has_agreed =
+                has_slept && has_entries && !self.network.sleep.is_absent(MemberId(*member));
+            has_agreed || at.is_some_and(|at| at.elapsed() < window)
         };
         let lacking = members
             .filter(|(member, matched)| is_there(member, matched.is_some()))

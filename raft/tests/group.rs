@@ -1,6 +1,6 @@
 //! Groups of several members over graphs: what was acknowledged is on all of them, whatever breaks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -495,7 +495,10 @@ fn a_group_sleeps_until_something_happens() {
     let mut cluster = Cluster::new(GroupOptions::default());
     let until_asleep = |cluster: &Cluster| {
         eventually("all sleep", || {
-            cluster.running.values().for_each(ReplicatedGroup::rest);
+            cluster
+                .running
+                .values()
+                .for_each(|group| group.rest(&BTreeSet::new()));
             let mut running = cluster.running.values();
             running.all(|group| group.is_asleep()).then_some(())
         });
@@ -534,6 +537,44 @@ fn a_group_sleeps_until_something_happens() {
     cluster.check(&acknowledged);
 }
 
+#[test]
+fn a_group_sleeps_without_an_absent_member_until_that_is_back() {
+    let cluster = Cluster::new(GroupOptions::default());
+    let until_asleep = |absent: &BTreeSet<MemberId>| {
+        eventually("the others sleep", || {
+            let others = cluster
+                .running
+                .iter()
+                .filter(|(member, _)| !absent.contains(member));
+            let mut others = others.map(|(_, group)| group);
+            others.clone().for_each(|group| group.rest(absent));
+            others.all(|group| group.is_asleep()).then_some(())
+        });
+    };
+    let mut acknowledged = vec![cluster.commit()];
+    until_asleep(&BTreeSet::new());
+    // It sleeps on, and so never asks for what it misses.
+    let away = ALL
+        .into_iter()
+        .find(|member| *member != cluster.leader())
+        .expect("there are three");
+    cluster.network.isolate(away);
+    for _ in 0..2 {
+        acknowledged.push(cluster.commit());
+        until_asleep(&BTreeSet::from([away]));
+    }
+    let leader = &cluster.running[&cluster.leader()];
+    assert!(!leader.lacking().expect("it leads").contains_key(&away));
+    cluster.network.heal();
+    leader.rest(&BTreeSet::new());
+    assert!(!leader.is_asleep());
+    eventually("it has everything", || {
+        (cluster.graph(away).latest() >= acknowledged[2].version).then_some(())
+    });
+    until_asleep(&BTreeSet::new());
+    cluster.check(&acknowledged);
+}
+
 /// Else it would hand over to the one that is gone, and take no entries meanwhile.
 #[test]
 fn who_takes_over_a_group_that_slept_does_not_count_on_the_leader_before() {
@@ -541,7 +582,7 @@ fn who_takes_over_a_group_that_slept_does_not_count_on_the_leader_before() {
     cluster.commit();
     let gone = cluster.leader();
     eventually("all sleep", || {
-        cluster.running[&gone].rest();
+        cluster.running[&gone].rest(&BTreeSet::new());
         let mut groups = cluster.running.values();
         groups.all(|group| group.is_asleep()).then_some(())
     });

@@ -128,6 +128,7 @@ impl Database {
         };
         let is_led_here = self.leads();
         let system_leader = self.system_leader();
+        let absent = self.absent_among(&members);
         let groups: Vec<_> = {
             let groups = self.groups.lock();
             groups
@@ -178,7 +179,7 @@ impl Database {
             shared.follow_members(&wanted, &members);
             match system_leader {
                 _ if id == SYSTEM_GROUP => {}
-                None if is_led_here && is_to_stay => shared.group().rest(),
+                None if is_led_here && is_to_stay => shared.group().rest(&absent),
                 None => {}
                 Some(leader) => {
                     if let Some(next) = self.next_leader(leader, &wanted)? {
@@ -188,6 +189,18 @@ impl Database {
             }
         }
         followed
+    }
+
+    /// The other members that have not answered lately, if this one leads `system`, which never sleeps.
+    fn absent_among(&self, members: &Members) -> BTreeSet<MemberId> {
+        let Some(system) = self.system.replication().among_members() else {
+            return BTreeSet::new();
+        };
+        let heard = system.group().lacking();
+        let is_absent = |id: &MemberId| {
+            *id != system.member() && heard.as_ref().is_some_and(|heard| !heard.contains_key(id))
+        };
+        members.keys().copied().filter(is_absent).collect()
     }
 
     /// Which of its holders is to lead a graph that this member leads, while another one leads `system`. None if this one

@@ -99,7 +99,7 @@ impl Network {
         to: Peer,
         request: Request,
     ) -> RpcResult<Response> {
-        self.sleep.note(&request);
+        self.sleep.before_sending(to.member, &request).await;
         let GroupRows { store, group, .. } = &self.rows;
         let refused = |error: LogError| RPCError::Unreachable(Unreachable::new(&error));
         let stamp = store.stamp(self.member, to.member).map_err(refused)?;

@@ -3,7 +3,10 @@
 //! Once all members have everything, the leader asks the others to sleep and then does so itself. Whatever a member sends
 //! or receives about the group wakes it. Nobody in the group notices meanwhile that the leader is gone: whoever has it
 //! sleep watches the members by other means, and [wakes](ReplicatedGroup::wake) it then.
+//!
+//! Members that this watcher finds absent are left out, if a majority remains. The group wakes when one of them is back.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +14,8 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Raft, ReadPolicy};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
-use tokio::time::Instant;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
 
 use super::ReplicatedGroup;
 use super::machine::Machine;
@@ -21,6 +25,9 @@ use crate::types::{LogPosition, MemberId, Vote};
 
 /// How long nothing has to happen before a group may sleep.
 const IDLE: Duration = Duration::from_secs(2);
+
+/// How long a leader that sleeps holds back each attempt to reach a member that was left out.
+const HELD: Duration = Duration::from_secs(10);
 
 /// Whether a member sleeps.
 pub(crate) struct Sleep {
@@ -37,6 +44,12 @@ struct State {
     woken: Instant,
     /// When something was last done but saying that the leader leads.
     active: Instant,
+    /// The members that the watcher did not hear of, when it last said so.
+    absent: BTreeSet<MemberId>,
+    /// Those that were absent when this leader began to sleep; none while it is awake.
+    left_out: BTreeSet<MemberId>,
+    /// Lets what is held back for them go.
+    released: Arc<Notify>,
     /// Starts and stops the clock of the group; there is none before the group is open.
     clock: Option<Box<dyn Fn(bool) + Send>>,
 }
@@ -50,6 +63,9 @@ impl Default for Sleep {
             is_asking: false,
             woken: now,
             active: now,
+            absent: BTreeSet::new(),
+            left_out: BTreeSet::new(),
+            released: Arc::default(),
             clock: None,
         };
         Self {
@@ -86,6 +102,37 @@ impl Sleep {
         state.wake()
     }
 
+    /// The same for what is about to be sent to a member. Attempts to bring an absent one up to date never end, so they
+    /// wake nobody, and are seldom while the group sleeps.
+    pub(crate) async fn before_sending(&self, to: MemberId, request: &Request) {
+        if !matches!(request, Request::Append(_) | Request::Offer(_)) || !self.is_absent(to) {
+            self.note(request);
+            return;
+        }
+        let released = {
+            let state = self.state.lock();
+            if !state.left_out.contains(&to) {
+                return;
+            }
+            Arc::clone(&state.released).notified_owned()
+        };
+        // It is sent either way.
+        let _ = timeout(HELD, released).await;
+    }
+
+    pub(crate) fn is_absent(&self, member: MemberId) -> bool {
+        self.state.lock().absent.contains(&member)
+    }
+
+    /// Notes who is absent, and wakes if one that was left out is not.
+    fn note_absent(&self, absent: &BTreeSet<MemberId>) {
+        let mut state = self.state.lock();
+        state.absent.clone_from(absent);
+        if !state.left_out.is_subset(absent) {
+            state.wake();
+        }
+    }
+
     pub(crate) fn wake(&self) -> bool {
         self.state.lock().wake()
     }
@@ -119,13 +166,18 @@ impl Sleep {
         is_idle.then_some(state.active)
     }
 
-    /// Notes that the others are being asked to sleep, and whether they agreed: then this member does so, too, unless
-    /// something has happened since. Returns whether it does.
-    fn ask(&self, is_asking: bool, agreed_since: Option<Instant>) -> bool {
+    /// Notes that the others are being asked to sleep.
+    fn ask(&self) {
+        self.state.lock().is_asking = true;
+    }
+
+    /// Notes whether they agreed: then this member sleeps, too, unless something has happened since. Returns whether it does.
+    fn asked(&self, agreed_since: Option<Instant>, left_out: BTreeSet<MemberId>) -> bool {
         let mut state = self.state.lock();
-        state.is_asking = is_asking;
+        state.is_asking = false;
         let sleeps = agreed_since == Some(state.active);
         if sleeps {
+            state.left_out = left_out;
             state.sleep();
         }
         sleeps
@@ -133,11 +185,18 @@ impl Sleep {
 
     /// Forgets the replication, which holds this.
     pub(crate) fn disconnect(&self) {
-        self.state.lock().clock = None;
+        let mut state = self.state.lock();
+        state.clock = None;
+        state.release();
     }
 }
 
 impl State {
+    fn release(&mut self) {
+        self.left_out.clear();
+        self.released.notify_waiters();
+    }
+
     fn sleep(&mut self) {
         self.is_asleep = true;
         self.is_unconfirmed = true;
@@ -151,6 +210,7 @@ impl State {
             return false;
         }
         self.is_asleep = false;
+        self.release();
         self.woken = Instant::now();
         self.active = self.woken;
         if let Some(clock) = &self.clock {
@@ -158,6 +218,16 @@ impl State {
         }
         true
     }
+}
+
+/// A group that has nothing left to do.
+struct Settled {
+    vote: Vote,
+    /// The last entry.
+    last: LogPosition,
+    /// The other members that have it.
+    others: Vec<Peer>,
+    left_out: BTreeSet<MemberId>,
 }
 
 impl ReplicatedGroup {
@@ -178,27 +248,28 @@ impl ReplicatedGroup {
         let _ = self.raft.trigger().elect(false).await;
     }
 
-    /// Has the whole group sleep if this member leads it, nothing has happened for two seconds, and all members have
-    /// everything. It is to be called again and again.
-    pub fn rest(self: &Arc<Self>) {
+    /// Has the whole group sleep if this member leads it, nothing has happened for two seconds, and all members but
+    /// the absent ones have everything. It is to be called again and again.
+    pub fn rest(self: &Arc<Self>, absent: &BTreeSet<MemberId>) {
+        self.network.sleep.note_absent(absent);
         let Some(idle_since) = self.network.sleep.idle_since() else {
             return;
         };
-        if let Some((vote, last, others)) = self.settled() {
-            self.network.sleep.ask(true, None);
+        if let Some(settled) = self.settled(absent) {
+            self.network.sleep.ask();
             let group = Arc::clone(self);
             self.runtime
-                .spawn(async move { group.put_to_sleep(idle_since, vote, last, others).await });
+                .spawn(async move { group.put_to_sleep(idle_since, settled).await });
         }
     }
 
-    async fn put_to_sleep(
-        &self,
-        idle_since: Instant,
-        vote: Vote,
-        last: LogPosition,
-        others: Vec<Peer>,
-    ) {
+    async fn put_to_sleep(&self, idle_since: Instant, settled: Settled) {
+        let Settled {
+            vote,
+            last,
+            others,
+            left_out,
+        } = settled;
         // What still says that this member leads would wake the others again.
         self.raft.runtime_config().tick(false);
         tokio::time::sleep(self.options.heartbeat).await;
@@ -210,30 +281,41 @@ impl ReplicatedGroup {
                 break;
             }
         }
-        if !self.network.sleep.ask(false, agreed_since) {
+        if !self.network.sleep.asked(agreed_since, left_out) {
             self.raft.runtime_config().tick(true);
             // Those who sleep wake by it. If it has stopped, nobody expects to hear of it.
             let _ = self.raft.trigger().heartbeat().await;
         }
     }
 
-    /// The last entry, and the other members, if this one leads and all of them have answered lately and have it.
-    fn settled(&self) -> Option<(Vote, LogPosition, Vec<Peer>)> {
+    /// The group, if this member leads it, and those that are not absent are a majority, have answered lately and have
+    /// the last entry.
+    fn settled(&self, absent: &BTreeSet<MemberId>) -> Option<Settled> {
         self.leadership()?;
         let lacking = self.lacking()?;
         let members = self.members();
+        let [voters] = &members.voters[..] else {
+            return None;
+        };
+        let others = members
+            .addresses
+            .into_iter()
+            .filter(|(member, _)| *member != self.member);
+        let (left_out, others): (Vec<_>, Vec<_>) = others
+            .map(|(member, address)| Peer { member, address })
+            .partition(|peer| absent.contains(&peer.member));
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let last = types::position(metrics.last_applied);
-        let has_all = |member: &MemberId| *member == self.member || lacking.get(member) == Some(&0);
-        let is_settled = members.voters.len() == 1
+        let is_settled = 2 * voters.difference(absent).count() > voters.len()
             && metrics.last_log_index == metrics.last_applied.map(|last| last.index)
-            && members.addresses.keys().all(has_all);
-        is_settled.then(|| {
-            let addresses = members.addresses.into_iter();
-            let others = addresses.filter(|(member, _)| *member != self.member);
-            let others = others.map(|(member, address)| Peer { member, address });
-            (types::vote(&metrics.vote), last, others.collect())
+            && others
+                .iter()
+                .all(|peer| lacking.get(&peer.member) == Some(&0));
+        is_settled.then(|| Settled {
+            vote: types::vote(&metrics.vote),
+            last: types::position(metrics.last_applied),
+            others,
+            left_out: left_out.iter().map(|peer| peer.member).collect(),
         })
     }
 }
