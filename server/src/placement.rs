@@ -15,12 +15,13 @@ use parking_lot::{Condvar, Mutex};
 use retrograph_errors::chain;
 use retrograph_graph::background;
 use retrograph_graph::ids::Version;
-use retrograph_raft::{GroupId, MemberId};
+use retrograph_raft::{GroupId, MemberId, ReplicatedGroup};
+use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::database::{Database, DatabaseError, SYSTEM};
 use crate::registry::{self, Members, SYSTEM_GROUP};
-use crate::replication::Shared;
+use crate::replication::{Shared, wait};
 use crate::trouble::report;
 
 /// How often it is looked at what is to be done.
@@ -136,6 +137,7 @@ impl Database {
                 .map(|(&id, group)| (id, Arc::clone(group)))
                 .collect()
         };
+        let mut transfers = Vec::new();
         for (id, group) in groups {
             let Some(shared) = group.replication().among_members() else {
                 continue;
@@ -182,13 +184,26 @@ impl Database {
                 None if is_led_here && is_to_stay => shared.group().rest(&absent),
                 None => {}
                 Some(leader) => {
-                    if let Some(next) = self.next_leader(leader, &wanted)? {
-                        shared.ask(|group| async move { group.transfer_leadership(next).await });
-                    }
+                    let next = self.next_leader(leader, &wanted)?;
+                    transfers.extend(next.map(|next| (shared.group(), next)));
                 }
             }
         }
+        self.transfer_all(transfers);
         followed
+    }
+
+    /// Hands groups to other members, all at the same time: each takes a heartbeat, and writes wait for it.
+    fn transfer_all(&self, transfers: Vec<(Arc<ReplicatedGroup>, MemberId)>) {
+        let Some(member) = self.member.as_ref().filter(|_| !transfers.is_empty()) else {
+            return;
+        };
+        let transfers = transfers
+            .into_iter()
+            .map(|(group, next)| async move { group.transfer_leadership(next).await });
+        wait(&member.runtime, async {
+            JoinSet::from_iter(transfers).join_all().await
+        });
     }
 
     /// The other members that have not answered lately, if this one leads `system`, which never sleeps.
