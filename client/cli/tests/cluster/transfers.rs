@@ -1,10 +1,11 @@
-//! Writes over gRPC while one member hands the lead to another.
+//! What runs while one member hands the lead to another.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use retrograph_bolt::message::request::Mode;
 use retrograph_client::{Error, Retry};
 
-use crate::{Cluster, FOR_EVER, eventually};
+use crate::{Cluster, FOR_EVER, eventually, run};
 
 /// Has the next member lead, and waits until it has written the graph.
 fn transfer(cluster: &Cluster) {
@@ -62,4 +63,20 @@ async fn a_query_that_has_committed_a_part_is_not_run_again() {
     let error = ended.expect_err("its leader is gone");
     assert_ne!(error.retry(), Retry::Safe, "{error}");
     assert_eq!(count(&cluster, "n"), count(&cluster, "DISTINCT n.i"));
+}
+
+#[test]
+fn a_driver_at_a_follower_is_answered_by_the_old_leader() {
+    let cluster = Cluster::of_three();
+    let next = (cluster.leader(0) + 1) % 3;
+    let mut client = cluster.connect(next);
+    // This statement surely runs there while the lead is handed on.
+    let transfer = format!("CALL cluster.transferLeader({})", next + 1);
+    eventually("the next one leads", || {
+        let mut statement = run(&transfer, Mode::Write);
+        statement.extra.database = Some("system".to_owned());
+        client.ask(statement).expect("sent");
+        client.answer().expect("it is answered");
+        (cluster.leader(next) == next).then_some(())
+    });
 }
