@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Instant;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::{Condvar, Mutex, RwLock};
 use roaring::RoaringTreemap;
 
@@ -38,7 +38,10 @@ use crate::stored::Stored;
 /// The rows of a graph.
 pub(crate) struct Replica {
     pub store: Arc<dyn OrderedStore>,
+    /// Held while an entry is applied, which may take seconds: queries must not need it.
     pub machine: Mutex<Machine>,
+    /// That of the machine, once the store has it.
+    pub identity: ArcSwapOption<Identity>,
     pub catalog: Arc<ArcSwap<Catalog>>,
     pub blocks: RwLock<Blocks>,
     pub counts: RwLock<HashMap<Statistic, u64>>,
@@ -86,6 +89,7 @@ impl Replica {
             observers.push(images.follower());
         }
         let replica = Self {
+            identity: ArcSwapOption::new(machine.identity.clone()),
             machine: Mutex::new(machine),
             catalog,
             blocks: RwLock::new(blocks),
@@ -129,7 +133,7 @@ impl Replica {
 
     /// Who the graph is; `None` before its first entry.
     pub fn identity(&self) -> Option<Arc<Identity>> {
-        self.machine.lock().identity.clone()
+        self.identity.load_full()
     }
 
     /// Lets views see what is applied, and wakes those who wait for it.

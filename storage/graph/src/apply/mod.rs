@@ -295,6 +295,7 @@ impl Replica {
         self.begin_writing(loaded.applied.version);
         self.horizon
             .store(read_horizon(store)?.0, Ordering::Release);
+        self.identity.store(loaded.identity.clone());
         *machine = loaded;
         drop(machine);
         self.images.clear();
@@ -341,6 +342,7 @@ impl Replica {
                 machine.append_entry(payload, &mut batch);
                 machine.put_position(kind, &mut batch);
                 self.store.write(batch)?;
+                self.identity.store(machine.identity.clone());
             }
             Entry::Mark(time) => {
                 check_time(machine, time)?;
