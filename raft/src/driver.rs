@@ -1,8 +1,7 @@
 //! Replication in a group with a single voter.
 //!
 //! With one voter, an entry is committed as soon as it is durable. So the driver appends to the log
-//! store and applies from the answer: on the thread that did the fsync, which for a lone proposer is
-//! the one that waits. Answers come in the order of the log, one at a time, and so do applies.
+//! store, and applies what that has answered for, one entry at a time and in the order of the log ([`Backlog`]).
 //!
 //! **Leadership.** At each opening the member elects itself: it saves its vote in a new term, above
 //! any it has seen, and puts a blank entry of that term into the log. Once that is applied the
@@ -28,6 +27,7 @@ use retrograph_graph::IsOver;
 use retrograph_graph::apply::Verdict;
 use retrograph_graph::replicate::Room;
 
+use crate::backlog::Backlog;
 use crate::error::LogError;
 use crate::pending::Change;
 use crate::replication::{
@@ -142,6 +142,7 @@ pub enum OpenError {
 /// Dropping it refuses further proposals, and waits until those made are durable and applied.
 pub struct SingleMember<M: StateMachine> {
     applier: Arc<Applier<M>>,
+    backlog: Arc<Backlog>,
     log: Arc<LogStore>,
     group: GroupId,
     leadership: Leadership,
@@ -217,6 +218,7 @@ impl<M: StateMachine> SingleMember<M> {
         };
         let driver = SingleMember {
             applier: Arc::new(applier),
+            backlog: Arc::default(),
             log,
             group,
             leadership: Leadership { term, member },
@@ -277,7 +279,7 @@ impl<M: StateMachine> SingleMember<M> {
         let group = self.group;
         // Nobody proposes meanwhile, and everything proposed has had its answer.
         let next = self.next.lock();
-        self.log.shared().drain();
+        self.drain();
         {
             let mut flow = self.applier.flow.lock();
             match &flow.refused {
@@ -318,7 +320,13 @@ impl<M: StateMachine> SingleMember<M> {
         self.applier.refuse(Arc::new(StopCause::Closed), false);
         // Whoever holds this lock has queued its entry when it is free.
         drop(self.next.lock());
+        self.drain();
+    }
+
+    /// Waits until all that was proposed is durable and applied.
+    fn drain(&self) {
         self.log.shared().drain();
+        self.backlog.drain();
     }
 
     /// Keeps room in the queue for proposals of so many bytes; waits for it until it is over.
@@ -368,10 +376,11 @@ impl<M: StateMachine> SingleMember<M> {
             payload,
         };
         let log = self.log.shared();
-        let (proposal, answer) = Proposal::new(index, Arc::clone(log));
+        let backlog = Arc::clone(&self.backlog);
+        let (proposal, answer) = Proposal::new(index, Arc::clone(log), Arc::clone(&backlog));
         let applier = Arc::clone(&self.applier);
         let to_apply = entry.clone();
-        let done = move |durable: Result<(), LogError>| {
+        let apply = move |durable: Result<(), LogError>| {
             let outcome = match durable {
                 Ok(()) => applier.apply(&to_apply),
                 Err(error) => Err(applier.refuse(Arc::new(StopCause::Log(error)), true)),
@@ -379,6 +388,7 @@ impl<M: StateMachine> SingleMember<M> {
             drop(room);
             answer.give(outcome);
         };
+        let done = move |durable| backlog.push(index, Box::new(move || apply(durable)));
         match log.submit(self.group, Change::Append(vec![entry]), Box::new(done)) {
             Ok(()) => *next = index.next(),
             Err(error) => {
@@ -446,13 +456,15 @@ impl<M: StateMachine> Applier<M> {
         }
         let index = entry.index;
         let applied = LogIndex(self.applied.load(Ordering::Relaxed));
-        assert_eq!(
-            index,
-            applied.next(),
-            "entries are applied in the order of the log"
-        );
         let payload = EntryPayload::new(&entry.payload);
-        let machine = AssertUnwindSafe(|| self.machine.apply(index, entry.term, payload));
+        let machine = AssertUnwindSafe(|| {
+            assert_eq!(
+                index,
+                applied.next(),
+                "entries are applied in the order of the log"
+            );
+            self.machine.apply(index, entry.term, payload)
+        });
         match catch_unwind(machine) {
             Ok(Ok(verdict)) => {
                 self.applied.store(index.0, Ordering::Release);

@@ -14,6 +14,7 @@
 //! honest and that a file grows in order (`docs/decisions/0002-log-store-on-rocksdb.md`).
 
 mod answer;
+mod backlog;
 mod driver;
 mod error;
 mod group;

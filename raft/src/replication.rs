@@ -15,6 +15,7 @@ use retrograph_graph::kv::StoreError;
 use retrograph_graph::replicate::{LeadError, Replicate};
 
 use crate::answer::{Answer, Answered, answer};
+use crate::backlog::Backlog;
 use crate::error::{LogError, explain};
 use crate::room::Full;
 use crate::store::Shared;
@@ -166,18 +167,24 @@ pub struct Proposal {
     index: LogIndex,
     outcome: Answered<Outcome>,
     log: Arc<Shared>,
+    backlog: Arc<Backlog>,
     is_known: bool,
 }
 
 pub(crate) type Outcome = Result<Verdict, Arc<StopCause>>;
 
 impl Proposal {
-    pub(crate) fn new(index: LogIndex, log: Arc<Shared>) -> (Self, Answer<Outcome>) {
+    pub(crate) fn new(
+        index: LogIndex,
+        log: Arc<Shared>,
+        backlog: Arc<Backlog>,
+    ) -> (Self, Answer<Outcome>) {
         let (answer, outcome) = answer();
         let proposal = Proposal {
             index,
             outcome,
             log,
+            backlog,
             is_known: false,
         };
         (proposal, answer)
@@ -191,7 +198,7 @@ impl Proposal {
     /// Waits until the entry is committed and applied on this member; returns its index.
     pub fn wait(mut self) -> Result<LogIndex, CommitError> {
         self.is_known = true;
-        let outcome = self.log.wait(self.outcome.receiver());
+        let outcome = self.backlog.wait(self.index, &self.log, &mut self.outcome);
         self.result(outcome)
     }
 

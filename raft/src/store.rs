@@ -25,7 +25,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
+use std::sync::mpsc::{Receiver, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -496,25 +496,25 @@ impl Shared {
         self.wait(&answer).unwrap_or(Err(LogError::Abandoned))
     }
 
-    /// Waits for an answer and, as long as nobody else does, writes the rounds it takes.
-    ///
-    /// `None` if the sender was dropped without one.
-    pub(crate) fn wait<T>(&self, answer: &Receiver<T>) -> Option<T> {
-        loop {
-            match answer.try_recv() {
-                Ok(value) => return Some(value),
-                Err(TryRecvError::Disconnected) => return None,
-                Err(TryRecvError::Empty) => {}
-            }
-            let Some(io) = self.io.try_lock() else { break };
-            if !self.round(io) {
-                break;
+    /// Waits for an answer; `None` if the sender was dropped without one.
+    fn wait<T>(&self, answer: &Receiver<T>) -> Option<T> {
+        let mut answered = None;
+        self.write_until(|| {
+            answered = answer.try_recv().ok();
+            answered.is_some()
+        });
+        answered.or_else(|| answer.recv().ok())
+    }
+
+    /// Writes rounds until a request is answered, as long as nobody else writes. If it is not by then, it will be.
+    pub(crate) fn write_until(&self, mut is_answered: impl FnMut() -> bool) {
+        while !is_answered() {
+            if !self.io.try_lock().is_some_and(|io| self.round(io)) {
+                // Another thread is writing, or has written and is giving the answers. If the request is
+                // still queued, the flusher takes it up as soon as that thread is done.
+                return self.request_flush();
             }
         }
-        // Another thread is writing, or has written and is giving the answers. If the request is
-        // still queued, the flusher takes it up as soon as that thread is done.
-        self.request_flush();
-        answer.recv().ok()
     }
 
     /// Has the flusher write what is queued.

@@ -570,3 +570,41 @@ fn the_log_store_outlives_a_driver_and_serves_many() {
     assert!(matches!(log.last(GroupId(2)), Ok(Some(last)) if last.index == LogIndex(2)));
     assert!(!matches!(log.last(GroupId(1)), Err(LogError::Closed)));
 }
+
+#[test]
+fn a_group_commits_while_another_one_applies() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let log = open_log(directory.path());
+    let machine = Recorder::starting_at(0);
+    let slow = open(&log, &machine);
+    let other = SingleMember::open(
+        Arc::clone(&log),
+        GroupId(2),
+        MEMBER,
+        Recorder::starting_at(0),
+        DriverOptions::default(),
+    );
+    let other = other.expect("the driver opens");
+    let commit = |driver: &SingleMember<_>| {
+        driver
+            .propose(vec![1], None)
+            .expect("taken")
+            .wait()
+            .expect("committed")
+    };
+    let (tell, told) = std::sync::mpsc::channel();
+    let before = log.stats().entries;
+    machine.set_gate(true);
+    thread::scope(|scope| {
+        scope.spawn(|| commit(&slow));
+        while log.stats().entries == before {
+            thread::yield_now();
+        }
+        scope.spawn(|| commit(&slow));
+        scope.spawn(|| tell.send(commit(&other)));
+        let committed = told.recv_timeout(std::time::Duration::from_secs(60));
+        machine.set_gate(false);
+        assert_eq!(committed, Ok(LogIndex(2)));
+    });
+    assert_eq!(machine.data().len(), 2);
+}
