@@ -137,8 +137,8 @@ impl Ticket {
         };
     }
 
-    /// The same while it waits for its own commit, which is time that it takes.
-    pub fn pause_for_commit(&self) {
+    /// The same while it waits for the graph, as for its own commit, which is time that it takes.
+    pub fn pause_for_graph(&self) {
         self.pause();
         self.progress.lock().paused = None;
     }
@@ -219,7 +219,7 @@ mod tests {
         assert_eq!(ticket.finish(Usage::default()), None, "it has not begun");
         ticket.begin([None, None], None).expect("room");
         assert_eq!(admission.load(), (1, 0));
-        for pause in [Ticket::pause, Ticket::pause_for_commit] {
+        for pause in [Ticket::pause, Ticket::pause_for_graph] {
             pause(&ticket);
             pause(&ticket);
             assert_eq!(admission.load(), (0, 0));

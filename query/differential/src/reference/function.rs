@@ -141,6 +141,10 @@ impl Evaluator<'_> {
             check: &|_| Ok(()),
             ending: &Default::default,
             count: &|_| (),
+            wait: &|wait| {
+                wait();
+                Ok(())
+            },
             columns: 0,
             later: None,
             caller: &Caller::default(),

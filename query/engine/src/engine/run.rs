@@ -11,7 +11,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 
-use super::options::{CatchUp, RunOptions};
+use super::options::{AsOf, CatchUp, RunOptions};
 use super::past_answers::{Answer, Lookup, Question};
 use super::prepared::{Prepared, plan_given};
 use super::trace::{Stage, Trace, measure};
@@ -102,13 +102,13 @@ impl Run<'_> {
             return Ok(self.summary(Some(outcome), at));
         }
         if prepared.plan.access == Access::Read {
-            let view = || self.resolve(view_of(graph, options)?, now);
+            let view = || self.resolve(self.view_of(graph)?, now);
             let read = match (view(), &options.catch_up) {
                 // Other members may have it.
                 (Err(QueryError::Compile(wrong)), Some(copy))
                     if wrong.detail == Detail::TimeInFuture =>
                 {
-                    copy.catch_up()?;
+                    self.limits.wait(|| copy.catch_up())??;
                     view()?
                 }
                 (read, _) => read?,
@@ -199,6 +199,15 @@ impl Run<'_> {
                 let outcome = self.statement(writes, Some(statement), times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), None))
             }
+        }
+    }
+
+    /// The view that the options name. An instant that the graph has not reached waits for the log.
+    fn view_of(&self, graph: &Arc<Graph>) -> Result<GraphRead, QueryError> {
+        let view = || view_of(graph, self.options);
+        match self.options.as_of {
+            Some(AsOf::Time(time)) if time > graph.applied().time => self.limits.wait(view)?,
+            _ => view(),
         }
     }
 
@@ -496,7 +505,7 @@ impl Run<'_> {
         if !transaction.has_writes()
             && let Some(copy) = copy.take()
         {
-            copy.catch_up()?;
+            self.limits.wait(|| copy.catch_up())??;
             if graph.latest() > transaction.view() {
                 transaction.rollback();
                 return Ok(None);
@@ -504,7 +513,7 @@ impl Run<'_> {
         }
         let ticket = self.limits.account.ticket();
         if let Some(ticket) = ticket {
-            ticket.pause_for_commit();
+            ticket.pause_for_graph();
         }
         let committed = measure(self.trace, Stage::Committing, || {
             let is_over = || self.limits.check().is_err();

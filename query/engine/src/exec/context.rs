@@ -228,6 +228,28 @@ impl Limits {
         }
     }
 
+    /// Waits without a slot, and is not charged for it: for commits, other members, the builder of indexes. Beside what
+    /// that gives, it tells whether the query may go on.
+    pub(crate) fn paused<T>(&self, wait: impl FnOnce() -> T) -> (T, Result<(), QueryError>) {
+        let Some(ticket) = self.account.ticket() else {
+            return (wait(), Ok(()));
+        };
+        ticket.pause_for_graph();
+        let waited = wait();
+        // The limits know better why it did not wait any longer.
+        let resumed = ticket.resume();
+        (
+            waited,
+            resumed.or_else(|rejected| self.check().and(Err(rejected.into()))),
+        )
+    }
+
+    /// The same for what is of no interest unless the query goes on.
+    pub(crate) fn wait<T>(&self, wait: impl FnOnce() -> T) -> Result<T, QueryError> {
+        let (waited, resumed) = self.paused(wait);
+        resumed.map(|()| waited)
+    }
+
     /// Fails if the query was cancelled or has run too long.
     pub(crate) fn check(&self) -> Result<(), QueryError> {
         if self.cancel.as_ref().is_some_and(CancelToken::is_cancelled) {
@@ -581,16 +603,6 @@ impl<'a> Context<'a> {
             .map_err(|_| RuntimeError::argument("a query cannot read so many versions").into())
     }
 
-    /// Waits for something that needs no slot: a commit, or others' commits.
-    pub(crate) fn wait<T>(&self, wait: impl FnOnce() -> T) -> (T, Result<(), QueryError>) {
-        let Some(ticket) = self.limits.account.ticket() else {
-            return (wait(), Ok(()));
-        };
-        ticket.pause_for_commit();
-        let waited = wait();
-        (waited, ticket.resume().map_err(QueryError::from))
-    }
-
     /// Runs `body` with what functions may use.
     pub(crate) fn call<T>(&self, body: impl FnOnce(&mut CallContext<'_>) -> T) -> T {
         let mut random = rand::random::<u64>;
@@ -608,6 +620,7 @@ impl<'a> Context<'a> {
             },
             ending: &|| self.limits.ending(),
             count: &|rows| self.limits.account.scanned(rows),
+            wait: &|wait| self.limits.wait(wait),
             columns: u64::MAX,
             later: None,
             caller: self.caller.unwrap_or(&NOBODY),

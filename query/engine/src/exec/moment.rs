@@ -142,7 +142,7 @@ fn versions(range: &VersionRange, context: &mut Context<'_>) -> Result<[Version;
             if first == last && !range.has_last {
                 return Ok([Version(1), Version(0)]);
             }
-            let begin = match context.views.get(0).resolve(first) {
+            let begin = match final_version(first, context)? {
                 Err(GraphError::BeforeGraph { .. }) => Version(1),
                 _ => end_of(&from, true, range.span, context)?,
             };
@@ -178,6 +178,18 @@ fn end_of(
     at(time, "the range of time", span, context)
 }
 
+/// What the graph answers for an instant. One that it has not reached waits for the log.
+fn final_version(
+    time: SystemTime,
+    context: &Context<'_>,
+) -> Result<Result<Version, GraphError>, QueryError> {
+    let read = context.views.get(0);
+    match time <= read.reached() {
+        true => Ok(read.resolve(time)),
+        false => context.limits.wait(|| read.resolve(time)),
+    }
+}
+
 /// The last version at an instant; `what` names it in errors.
 fn at(
     time: SystemTime,
@@ -185,7 +197,7 @@ fn at(
     span: Span,
     context: &Context<'_>,
 ) -> Result<Version, QueryError> {
-    match context.views.get(0).resolve(time) {
+    match final_version(time, context)? {
         Ok(version) => kept(version.min(context.last), what, span, context),
         Err(GraphError::BeforeGraph { oldest, .. }) => Err(Diagnostic::error(
             Detail::TimeBeforeHistory,

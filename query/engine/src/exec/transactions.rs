@@ -224,7 +224,7 @@ impl TransactionsState {
             // While it waits for the disk, others run.
             let info = commits.commit.clone();
             let is_over = || context.check_limits().is_err();
-            let (done, resumed) = context.wait(|| {
+            let (done, resumed) = context.limits.paused(|| {
                 let done = attempts.commit(transaction, info, &is_over);
                 if matches!(&done, Err(error) if error.is_write_conflict()) {
                     // For those before it that want the same, and for what it lost to.

@@ -73,10 +73,9 @@ fn wait(
     loop {
         (context.check)(0)?;
         let left = patience.saturating_sub(started.elapsed());
-        let answers = read
-            .await_index(name, left.min(SLICE))
-            .map_err(|error| failed(error.to_string()))?;
-        if answers {
+        let mut answers = Ok(false);
+        (context.wait)(&mut || answers = read.await_index(name, left.min(SLICE)))?;
+        if answers.map_err(|error| failed(error.to_string()))? {
             return Ok(());
         }
         if left.is_zero() {

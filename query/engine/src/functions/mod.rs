@@ -82,6 +82,8 @@ pub struct CallContext<'a> {
     pub ending: &'a dyn Fn() -> Ending,
     /// Counts what was read in the graph to find rows, beside the rows.
     pub count: &'a dyn Fn(u64),
+    /// Waits for others, while the query holds no slot.
+    pub wait: &'a Wait<'a>,
     /// The columns that are asked for, a bit for each; see [`CallContext::asks_for`].
     pub columns: u64,
     /// The rows of a procedure behind those that it handed to the sink.
@@ -91,6 +93,9 @@ pub struct CallContext<'a> {
     /// Views of graphs that were made for the answer; see [`CallContext::show_elements_of`].
     pub made: Vec<GraphRead>,
 }
+
+/// Calls what waits; fails if the query may not go on afterwards.
+type Wait<'a> = dyn Fn(&mut dyn FnMut()) -> Result<(), QueryError> + 'a;
 
 /// What ends a query before its time; by default nothing but the limit of the engine.
 #[derive(Clone, Debug, Default)]

@@ -41,6 +41,10 @@ pub(crate) fn with_context<T>(read: &GraphRead, body: impl FnOnce(&mut CallConte
         check: &|_| Ok(()),
         ending: &Default::default,
         count: &|_| {},
+        wait: &|wait| {
+            wait();
+            Ok(())
+        },
         columns: u64::MAX,
         later: None,
         caller: &crate::base::host_info::Caller::default(),
