@@ -11,7 +11,7 @@ mod giver;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex};
 
-use retrograph_admission::{Admission, Settings};
+use retrograph_admission::{Admission, Length, Settings};
 use retrograph_engine::{
     Authorizer, Collected, Control, Engine, EngineSettings, Listener, Listeners, Outcome,
     Parameters, QueryError, Refusal, Report, RequiredPrivileges, Rights, RowSink, RunOptions,
@@ -167,7 +167,7 @@ fn each_exit_of_a_statement_is_reported_once() {
     assert_eq!(fixture.told(), statement("Refused", None));
 
     let running = Giver(Arc::clone(&fixture.admission)).ticket().unwrap();
-    running.begin([None, None], None).unwrap();
+    running.begin(Length::Long, [None, None], None).unwrap();
     fixture.run("RETURN 1", options, &mut Collected::default());
     drop(running);
     assert_eq!(

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use crate::cancel::CancelToken;
 use crate::machine::machine_bytes;
 use crate::memory::Pool;
-use crate::scheduler::{Rejected, Requester, Scheduler, Terms, TicketId};
+use crate::scheduler::{Length, Rejected, Requester, Scheduler, Terms, TicketId};
 use crate::{Moment, Units, Usage};
 
 /// How a server admits queries.
@@ -192,10 +192,15 @@ impl Admission {
     ///
     /// # Errors
     /// It may not, or not soon enough.
-    pub fn enter(self: &Arc<Self>, of: &Requester, wait: &Wait<'_>) -> Result<Permit, Rejected> {
+    pub fn enter(
+        self: &Arc<Self>,
+        of: &Requester,
+        length: Length,
+        wait: &Wait<'_>,
+    ) -> Result<Permit, Rejected> {
         let arrived = self.now();
         let mut inside = self.inside.lock();
-        let id = inside.scheduler.arrive(of, arrived)?;
+        let id = inside.scheduler.arrive(of, length, arrived)?;
         let is_started = self.hand_out(&mut inside, arrived).contains(&id);
         if !is_started {
             inside.threads.insert(id, thread::current());
@@ -387,7 +392,9 @@ mod tests {
                 scope.spawn(move || {
                     let of = somebody(["a", "b"][number % 2]);
                     for _ in 0..50 {
-                        let permit = door.enter(&of, &Wait::default()).expect("a turn");
+                        let permit = door
+                            .enter(&of, Length::Long, &Wait::default())
+                            .expect("a turn");
                         assert_eq!(inside.fetch_add(1, Ordering::SeqCst), 0);
                         inside.fetch_sub(1, Ordering::SeqCst);
                         permit.pause();
@@ -406,7 +413,7 @@ mod tests {
     fn who_waits_can_be_cancelled_and_gives_up_in_time() {
         let door = door(1, LONG);
         let running = door
-            .enter(&somebody("a"), &Wait::default())
+            .enter(&somebody("a"), Length::Long, &Wait::default())
             .expect("at once");
         let is_cancelled = AtomicBool::new(false);
         thread::scope(|scope| {
@@ -415,7 +422,7 @@ mod tests {
                     deadline: None,
                     is_cancelled: &|| is_cancelled.load(Ordering::SeqCst),
                 };
-                door.enter(&somebody("b"), &wait).map(|_| ())
+                door.enter(&somebody("b"), Length::Long, &wait).map(|_| ())
             });
             while door.load() != (1, 1) {
                 thread::yield_now();
@@ -429,7 +436,7 @@ mod tests {
             deadline: Some(Instant::now()),
             ..Wait::default()
         };
-        let refused = door.enter(&somebody("b"), &late).map(|_| ());
+        let refused = door.enter(&somebody("b"), Length::Long, &late).map(|_| ());
         assert_eq!(refused, Err(Rejected::TimedOut));
         drop(running);
         assert_eq!(door.load(), (0, 0));
@@ -439,9 +446,11 @@ mod tests {
     fn nobody_waits_longer_than_may_be() {
         let door = door(1, Duration::ZERO);
         let _running = door
-            .enter(&somebody("a"), &Wait::default())
+            .enter(&somebody("a"), Length::Long, &Wait::default())
             .expect("at once");
-        let refused = door.enter(&somebody("b"), &Wait::default()).map(|_| ());
+        let refused = door
+            .enter(&somebody("b"), Length::Long, &Wait::default())
+            .map(|_| ());
         assert!(
             matches!(refused, Err(Rejected::Waited { .. })),
             "{refused:?}"
@@ -459,7 +468,9 @@ mod tests {
             ..somebody("a")
         };
         for _ in 0..3 {
-            let permit = door.enter(&of, &Wait::default()).expect("a turn");
+            let permit = door
+                .enter(&of, Length::Long, &Wait::default())
+                .expect("a turn");
             let units = permit.finish(Usage {
                 returned: 100,
                 ..Usage::default()

@@ -93,7 +93,9 @@ mod tests {
             user_limits: Arc::new(limits),
         };
         let ticket = Ticket::new(admission, requester);
-        ticket.begin([None, None], None).expect("room");
+        ticket
+            .begin(crate::Length::Long, [None, None], None)
+            .expect("room");
         ticket
     }
 

@@ -38,7 +38,7 @@ pub use machine::machine_bytes;
 pub use memory::{OverBudget, Pool};
 pub use moment::Moment;
 pub use reservation::{NoMemory, Reservation};
-pub use scheduler::{Rejected, Requester};
+pub use scheduler::{Length, Rejected, Requester};
 pub use slow::{SlowLog, SlowQuery};
 pub use ticket::{Charge, Ticket};
 pub use units::{Units, Usage};

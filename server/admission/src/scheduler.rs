@@ -6,7 +6,8 @@
 //! wait, a ticket is rejected at once with a time after which trying again makes sense.
 //!
 //! A few slots are kept for tenants that run nothing, so that one that is there already cannot keep
-//! others waiting for the end of its long queries.
+//! others waiting for the end of its long queries. A few more are kept for [short](Length) queries, which pass long
+//! ones only while these have all slots that they may.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -27,6 +28,9 @@ const IDLE_MAX: usize = 1_024;
 
 /// How many queries come between two looks for such.
 const FORGET_EVERY: u64 = 1_024;
+
+/// The most that a short query costs.
+const SHORT_MAX: Units = Units::whole(100);
 
 /// How much runs and waits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,6 +57,34 @@ impl Terms {
     /// Whether no others are free while so many queries run.
     fn is_scarce(&self, running: u32) -> bool {
         self.slots.saturating_sub(running) <= self.reserved()
+    }
+
+    /// The longest query that a tenant which runs something may start while so many long ones run.
+    fn longest(&self, long: u32) -> Length {
+        match long + self.slots / 8 + self.reserved() < self.slots {
+            true => Length::Long,
+            false => Length::Short,
+        }
+    }
+}
+
+/// What a query is expected to take.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Length {
+    /// Little, as it did the last time.
+    Short,
+    /// Much, or nobody knows.
+    Long,
+}
+
+impl Length {
+    /// That of a query which cost so much.
+    #[must_use]
+    pub fn of(cost: Units) -> Self {
+        match cost <= SHORT_MAX {
+            true => Self::Short,
+            false => Self::Long,
+        }
     }
 }
 
@@ -157,6 +189,7 @@ enum Stage {
 struct Ticket {
     tenant: Arc<str>,
     user: Arc<str>,
+    length: Length,
     stage: Stage,
     /// What tenant and user were charged when it started; nothing before.
     charged: Option<(i64, i64)>,
@@ -188,7 +221,7 @@ struct Tenant {
 #[derive(Clone, Debug)]
 struct User {
     side: Side,
-    queue: VecDeque<TicketId>,
+    queue: VecDeque<(TicketId, Length)>,
 }
 
 impl Side {
@@ -245,6 +278,8 @@ pub struct Scheduler {
     /// Those that started as they arrived, and have not been named yet.
     started: Vec<TicketId>,
     running: u32,
+    /// How many of them are long.
+    long: u32,
     waiting: usize,
     next: u64,
     /// How long a query runs, by the latest ones.
@@ -262,6 +297,7 @@ impl Scheduler {
             tickets: HashMap::default(),
             started: Vec::new(),
             running: 0,
+            long: 0,
             waiting: 0,
             next: 0,
             typical: Duration::from_millis(1),
@@ -291,7 +327,12 @@ impl Scheduler {
     ///
     /// # Errors
     /// It cannot wait.
-    pub fn arrive(&mut self, of: &Requester, now: Moment) -> Result<TicketId, Rejected> {
+    pub fn arrive(
+        &mut self,
+        of: &Requester,
+        length: Length,
+        now: Moment,
+    ) -> Result<TicketId, Rejected> {
         self.forget_idle(now);
         let tenant = self
             .tenants
@@ -314,7 +355,8 @@ impl Scheduler {
             && self.waiting == 0
             && tenant.side.may_run_one_more()
             && user.side.may_run_one_more();
-        let is_for_others = self.terms.is_scarce(self.running) && tenant.side.running > 0;
+        let is_for_others = tenant.side.running > 0
+            && (self.terms.is_scarce(self.running) || length > self.terms.longest(self.long));
         let mut starts = is_free && !is_for_others;
         for (side, kind, name) in [
             (&mut tenant.side, "the tenant", &of.tenant),
@@ -361,6 +403,7 @@ impl Scheduler {
             tenant.side.running += 1;
             user.side.running += 1;
             self.running += 1;
+            self.long += u32::from(length == Length::Long);
             self.started.push(id);
         }
         self.tickets.insert(
@@ -368,6 +411,7 @@ impl Scheduler {
             Ticket {
                 tenant: Arc::clone(&of.tenant),
                 user: Arc::clone(&of.user),
+                length,
                 stage: if starts {
                     Stage::Running
                 } else {
@@ -409,8 +453,8 @@ impl Scheduler {
             tenant.ring.join(&ticket.user, user.side.limits.weight);
             user.side.waiting += 1;
             match ticket.charged {
-                None => user.queue.push_back(id),
-                Some(_) => user.queue.push_front(id),
+                None => user.queue.push_back((id, ticket.length)),
+                Some(_) => user.queue.push_front((id, ticket.length)),
             }
         }
     }
@@ -437,22 +481,27 @@ impl Scheduler {
             tenant.look(now);
         }
         let is_scarce = self.terms.is_scarce(self.running);
+        let of_busy = self.terms.longest(self.long);
+        let longest = |tenant: &Tenant| match tenant.side.running {
+            0 => Length::Long,
+            _ => of_busy,
+        };
         let tenants = &self.tenants;
         let name = self.ring.pick(|name| {
             let tenant = tenants.get(name)?;
             let has_one = tenant.side.running > 0;
-            let is_ready = tenant.may_start() && !(is_scarce && has_one);
+            let is_ready = tenant.may_start(longest(tenant)) && !(is_scarce && has_one);
             is_ready.then_some(tenant.side.estimate)
         })?;
         let tenant = self.tenants.get_mut(&name)?;
         let tenant_charge = tenant.side.estimate;
-        let users = &tenant.users;
+        let (users, longest) = (&tenant.users, longest(tenant));
         let user_name = tenant.ring.pick(|name| {
             let user = users.get(name)?;
-            user.may_start().then_some(user.side.estimate)
+            user.next(longest).map(|_| user.side.estimate)
         })?;
         let user = tenant.users.get_mut(&user_name)?;
-        let id = user.queue.pop_front()?;
+        let (id, length) = user.queue.remove(user.next(longest)?)?;
         let user_charge = user.side.estimate;
         for side in [&mut user.side, &mut tenant.side] {
             side.waiting -= 1;
@@ -466,6 +515,7 @@ impl Scheduler {
         }
         self.waiting -= 1;
         self.running += 1;
+        self.long += u32::from(length == Length::Long);
         let ticket = self.tickets.get_mut(&id)?;
         ticket.stage = Stage::Running;
         ticket.since = now;
@@ -489,6 +539,7 @@ impl Scheduler {
         ticket.stage = Stage::Paused;
         ticket.ran += now.since(ticket.since);
         self.running -= 1;
+        self.long -= u32::from(ticket.length == Length::Long);
         if let Some(tenant) = self.tenants.get_mut(&ticket.tenant) {
             tenant.side.running -= 1;
             if let Some(user) = tenant.users.get_mut(&ticket.user) {
@@ -522,7 +573,7 @@ impl Scheduler {
         if let Some(user) = tenant.users.get_mut(&ticket.user) {
             user.side.tickets -= 1;
             if is_waiting {
-                user.queue.retain(|other| *other != id);
+                user.queue.retain(|(other, _)| *other != id);
                 user.side.waiting -= 1;
                 tenant.side.waiting -= 1;
                 self.waiting -= 1;
@@ -609,18 +660,22 @@ impl Tenant {
         }
     }
 
-    fn may_start(&self) -> bool {
+    fn may_start(&self, longest: Length) -> bool {
         let mut users = self.users.values();
         self.side.waiting > 0
             && self.side.may_run_one_more()
             && self.side.had_credit()
-            && users.any(|user| user.may_start())
+            && users.any(|user| user.next(longest).is_some())
     }
 }
 
 impl User {
-    fn may_start(&self) -> bool {
-        !self.queue.is_empty() && self.side.may_run_one_more() && self.side.had_credit()
+    /// Where in its queue the first query stands that may start.
+    fn next(&self, longest: Length) -> Option<usize> {
+        if !self.side.may_run_one_more() || !self.side.had_credit() {
+            return None;
+        }
+        self.queue.iter().position(|(_, length)| *length <= longest)
     }
 }
 

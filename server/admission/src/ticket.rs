@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use crate::cancel::CancelToken;
 use crate::controller::{Admission, Permit, Wait};
 use crate::memory::Pool;
-use crate::scheduler::{Rejected, Requester};
+use crate::scheduler::{Length, Rejected, Requester};
 use crate::units::{Units, Usage};
 
 /// See the module. Dropped, it gives its slot back.
@@ -107,13 +107,14 @@ impl Ticket {
     /// It may not run, or not soon enough.
     pub fn begin(
         &self,
+        length: Length,
         cancel: [Option<&CancelToken>; 2],
         deadline: Option<Instant>,
     ) -> Result<(), Rejected> {
         let mut progress = self.progress.lock();
         progress.deadline = deadline;
         progress.cancel = cancel.map(Option::<&CancelToken>::cloned);
-        let permit = progress.wait(|wait| self.admission.enter(&self.requester, wait))?;
+        let permit = progress.wait(|wait| self.admission.enter(&self.requester, length, wait))?;
         progress.stage = Stage::Running(permit);
         progress.begun = Some(Instant::now());
         Ok(())
@@ -217,7 +218,9 @@ mod tests {
         });
         let ticket = ticket(&admission);
         assert_eq!(ticket.finish(Usage::default()), None, "it has not begun");
-        ticket.begin([None, None], None).expect("room");
+        ticket
+            .begin(Length::Long, [None, None], None)
+            .expect("room");
         assert_eq!(admission.load(), (1, 0));
         for pause in [Ticket::pause, Ticket::pause_for_graph] {
             pause(&ticket);
@@ -242,12 +245,14 @@ mod tests {
             ..Settings::default()
         });
         let running = ticket(&admission);
-        running.begin([None, None], None).expect("room");
+        running
+            .begin(Length::Long, [None, None], None)
+            .expect("room");
         let token = CancelToken::new();
         token.cancel();
-        let refused = ticket(&admission).begin([None, Some(&token)], None);
+        let refused = ticket(&admission).begin(Length::Long, [None, Some(&token)], None);
         assert_eq!(refused, Err(Rejected::Cancelled));
-        let late = ticket(&admission).begin([None, None], Some(Instant::now()));
+        let late = ticket(&admission).begin(Length::Long, [None, None], Some(Instant::now()));
         assert_eq!(late, Err(Rejected::TimedOut));
         drop(running);
         assert_eq!(admission.load(), (0, 0));

@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use retrograph_admission::{Charge, Requester, Usage};
+use retrograph_admission::{Charge, Length, Requester, Usage};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::encoding::canonical::canonical;
 use retrograph_graph::ids::Version;
@@ -172,6 +172,9 @@ impl<'a> Scope<'a> {
             prepared: self.prepared.as_deref(),
             parameters: Some(self.parameters),
         };
+        if let Some((prepared, charge)) = report.prepared.zip(report.charge) {
+            prepared.took(Length::of(charge.units));
+        }
         for listener in self.listeners.into_iter().flatten() {
             listener.ended(&report);
         }

@@ -672,7 +672,7 @@ fn begin(
         return Ok(());
     };
     registration.set_waiting(true);
-    let begun = tickets::begin(&**tickets, limits, &prepared.plan);
+    let begun = tickets::begin(&**tickets, limits, prepared);
     registration.set_waiting(false);
     let ticket = begun?;
     if let Some(changes) = changes {

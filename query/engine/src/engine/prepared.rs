@@ -2,9 +2,11 @@
 
 use std::cell::{Cell, OnceCell};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use parking_lot::Mutex;
+use retrograph_admission::Length;
 use retrograph_cypher::ast::{StatementBody, StatementMode};
 use retrograph_cypher::{Concealed, Severity};
 use retrograph_graph::GraphRead;
@@ -58,6 +60,8 @@ pub(crate) struct Prepared {
     pub(crate) epoch: u64,
     /// The slots of the columns.
     pub(crate) slots: Vec<Slot>,
+    /// Whether its last run was short.
+    was_short: AtomicBool,
     idle: Mutex<Vec<Working>>,
     /// The version that was read last, with its time.
     moment: Mutex<Option<(Version, SystemTime)>>,
@@ -78,6 +82,20 @@ impl Prepared {
         let plan = &self.plan;
         let is_run = self.mode != Some(StatementMode::Explain);
         is_run && !self.names_version() && (plan.commits || plan.access == Access::Read)
+    }
+
+    /// What its next run is expected to take.
+    pub(super) fn length(&self) -> Length {
+        match self.was_short.load(Ordering::Relaxed) {
+            true => Length::Short,
+            false => Length::Long,
+        }
+    }
+
+    /// Notes what a run took.
+    pub(super) fn took(&self, length: Length) {
+        self.was_short
+            .store(length == Length::Short, Ordering::Relaxed);
     }
 
     /// Tells a sink what kind of rows come.
@@ -149,6 +167,7 @@ impl Prepared {
             epoch,
             idle: Mutex::default(),
             moment: Mutex::default(),
+            was_short: AtomicBool::new(false),
         })
     }
 

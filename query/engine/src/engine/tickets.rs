@@ -11,6 +11,7 @@ use std::time::Instant;
 
 use retrograph_admission::Ticket;
 
+use super::prepared::Prepared;
 use crate::base::error::QueryError;
 use crate::exec::account::Account;
 use crate::exec::context::Limits;
@@ -33,14 +34,14 @@ pub trait Tickets: Debug + Send + Sync {
 pub(crate) fn begin(
     tickets: &dyn Tickets,
     limits: &mut Limits,
-    plan: &Plan,
+    prepared: &Prepared,
 ) -> Result<Arc<Ticket>, QueryError> {
     let ticket = tickets.ticket()?;
-    if only_call(plan).is_some_and(|procedure| tickets.runs_at_once(procedure)) {
+    if only_call(&prepared.plan).is_some_and(|procedure| tickets.runs_at_once(procedure)) {
         ticket.begin_at_once();
     } else {
         let cancel = [limits.cancel.as_ref(), limits.terminated.as_ref()];
-        let begun = ticket.begin(cancel, limits.deadline.map(|(at, _)| at));
+        let begun = ticket.begin(prepared.length(), cancel, limits.deadline.map(|(at, _)| at));
         // The limits know better why it did not wait any longer.
         begun.map_err(|rejected| limits.check().err().unwrap_or_else(|| rejected.into()))?;
     }

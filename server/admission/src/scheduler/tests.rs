@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 
+use super::Length::{Long, Short};
 use super::*;
 use crate::Usage;
 
@@ -45,7 +46,7 @@ fn simulate(scheduler: &mut Scheduler, loads: &[Load], whole: Duration) -> Vec<f
     for (number, load) in loads.iter().enumerate() {
         for _ in 0..load.clients {
             of.insert(
-                scheduler.arrive(&load.requester, now).expect("room"),
+                scheduler.arrive(&load.requester, Long, now).expect("room"),
                 number,
             );
         }
@@ -71,7 +72,7 @@ fn simulate(scheduler: &mut Scheduler, loads: &[Load], whole: Duration) -> Vec<f
         got[number] += scheduler.finish(id, cost, now).as_f64();
         of.insert(
             scheduler
-                .arrive(&loads[number].requester, now)
+                .arrive(&loads[number].requester, Long, now)
                 .expect("room"),
             number,
         );
@@ -141,16 +142,35 @@ fn a_tenant_that_runs_nothing_finds_a_slot_free() {
     let plain = Limits::default();
     let heavy = requester("heavy", "u", &plain);
     for _ in 0..50 {
-        scheduler.arrive(&heavy, Moment(0)).expect("room");
+        scheduler.arrive(&heavy, Short, Moment(0)).expect("room");
     }
     assert_eq!(scheduler.dispatch(Moment(0)).len(), 7);
     let light = scheduler
-        .arrive(&requester("light", "u", &plain), Moment(1))
+        .arrive(&requester("light", "u", &plain), Long, Moment(1))
         .expect("room");
     assert_eq!(scheduler.dispatch(Moment(1)), [light], "at once");
     assert_eq!(scheduler.load(), (8, 43));
     scheduler.finish(light, |_| Units::whole(1), Moment(2));
     assert!(scheduler.dispatch(Moment(2)).is_empty(), "it stays free");
+}
+
+#[test]
+fn short_queries_pass_long_ones_only_while_these_have_all_their_slots() {
+    let mut scheduler = Scheduler::new(terms(8));
+    let (of, now) = (requester("a", "u", &Limits::default()), Moment(0));
+    let long = [(); 8].map(|()| scheduler.arrive(&of, Long, now).expect("room"));
+    assert_eq!(scheduler.dispatch(now), long[..6]);
+    let short = [(); 3].map(|()| scheduler.arrive(&of, Short, now).expect("room"));
+    assert_eq!(scheduler.dispatch(now), [short[0]]);
+    for (ended, next) in [
+        (short[0], short[1]),
+        (long[0], long[6]),
+        (long[1], long[7]),
+        (long[2], short[2]),
+    ] {
+        scheduler.finish(ended, |_| Units::whole(1), now);
+        assert_eq!(scheduler.dispatch(now), [next]);
+    }
 }
 
 #[test]
@@ -162,14 +182,14 @@ fn queues_are_bounded_and_who_comes_late_is_told_when_to_come_back() {
     let small = requester("small", "u", &with("queued", 2));
     let mut admitted = Vec::new();
     for _ in 0..3 {
-        admitted.push(scheduler.arrive(&small, Moment(0)).expect("room"));
+        admitted.push(scheduler.arrive(&small, Long, Moment(0)).expect("room"));
         scheduler.dispatch(Moment(0));
     }
     let Err(Rejected::Queue {
         whose,
         waiting: 2,
         retry_after,
-    }) = scheduler.arrive(&small, Moment(0))
+    }) = scheduler.arrive(&small, Long, Moment(0))
     else {
         panic!("the queue of the tenant is full");
     };
@@ -177,18 +197,18 @@ fn queues_are_bounded_and_who_comes_late_is_told_when_to_come_back() {
     assert!(retry_after >= RETRY_MIN);
     let other = requester("other", "u", &Limits::default());
     for _ in 0..3 {
-        scheduler.arrive(&other, Moment(0)).expect("room");
+        scheduler.arrive(&other, Long, Moment(0)).expect("room");
     }
     let full = scheduler
-        .arrive(&other, Moment(0))
+        .arrive(&other, Long, Moment(0))
         .expect_err("the whole queue is full");
     assert!(full.to_string().contains("the server"), "{full}");
     // Who leaves the queue makes room.
     scheduler.finish(admitted[2], |_| Units::default(), Moment(0));
-    scheduler.arrive(&other, Moment(0)).expect("room");
+    scheduler.arrive(&other, Long, Moment(0)).expect("room");
     let none = requester("none", "u", &with("queued", 0));
     assert!(
-        scheduler.arrive(&none, Moment(0)).is_err(),
+        scheduler.arrive(&none, Long, Moment(0)).is_err(),
         "it does not wait at all"
     );
 }
@@ -198,14 +218,14 @@ fn no_more_run_of_a_tenant_or_user_than_may() {
     let mut scheduler = Scheduler::new(terms(16));
     let mut of = requester("a", "u", &with("concurrent", 3));
     for _ in 0..5 {
-        scheduler.arrive(&of, Moment(0)).expect("room");
+        scheduler.arrive(&of, Long, Moment(0)).expect("room");
     }
     let running = scheduler.dispatch(Moment(0));
     assert_eq!(running.len(), 3);
     of.user = "v".into();
     of.user_limits = Arc::new(with("concurrent", 1));
-    scheduler.arrive(&of, Moment(0)).expect("room");
-    scheduler.arrive(&of, Moment(0)).expect("room");
+    scheduler.arrive(&of, Long, Moment(0)).expect("room");
+    scheduler.arrive(&of, Long, Moment(0)).expect("room");
     for id in running {
         scheduler.finish(id, |_| Units::whole(1), Moment(1));
     }
@@ -223,25 +243,27 @@ fn who_has_used_up_their_units_waits_for_new_ones_and_is_sent_away_if_that_takes
     let mut limits = with("unitsPerSecond", 10);
     limits.set("unitsBurst", Some(20)).expect("a limit");
     let of = requester("a", "u", &limits);
-    let first = scheduler.arrive(&of, Moment(0)).expect("room");
+    let first = scheduler.arrive(&of, Long, Moment(0)).expect("room");
     assert_eq!(scheduler.dispatch(Moment(0)), [first]);
     scheduler.finish(first, |_| Units::whole(40), Moment(0));
-    let second = scheduler.arrive(&of, Moment(0)).expect("it waits");
+    let second = scheduler.arrive(&of, Long, Moment(0)).expect("it waits");
     assert!(scheduler.dispatch(Moment(0)).is_empty());
     let at = scheduler.waits_until(second, Moment(0)).expect("it waits");
     assert_eq!(at.0 / 1_000, 2_000);
     // Others are not held up.
     let other = scheduler
-        .arrive(&requester("b", "u", &Limits::default()), Moment(0))
+        .arrive(&requester("b", "u", &Limits::default()), Long, Moment(0))
         .expect("room");
     assert_eq!(scheduler.dispatch(Moment(0)), [other]);
     assert_eq!(scheduler.dispatch(at), [second]);
     scheduler.finish(second, |_| Units::whole(200), at);
-    let Err(Rejected::Units { retry_after, .. }) = scheduler.arrive(&of, at) else {
+    let Err(Rejected::Units { retry_after, .. }) = scheduler.arrive(&of, Long, at) else {
         panic!("twenty seconds are too long to wait");
     };
     let later = at.after(retry_after);
-    let third = scheduler.arrive(&of, later).expect("it was told right");
+    let third = scheduler
+        .arrive(&of, Long, later)
+        .expect("it was told right");
     assert_eq!(scheduler.dispatch(later), [third]);
 }
 
@@ -250,7 +272,7 @@ fn a_pause_gives_the_slot_away_and_comes_back_before_those_who_have_not_begun() 
     let mut scheduler = Scheduler::new(terms(1));
     let of = requester("a", "u", &Limits::default());
     let ids: Vec<_> = (0..3)
-        .map(|_| scheduler.arrive(&of, Moment(0)).expect("room"))
+        .map(|_| scheduler.arrive(&of, Long, Moment(0)).expect("room"))
         .collect();
     assert_eq!(scheduler.dispatch(Moment(0)), [ids[0]]);
     scheduler.pause(ids[0], Moment(5));
@@ -277,7 +299,7 @@ proptest! {
     /// could start; in the end everything has run.
     #[test]
     fn slots_are_neither_overbooked_nor_wasted(
-        slots in 1_u32..6,
+        slots in 1_u32..10,
         events in prop::collection::vec((0_u8..4, 0_usize..3, 0_usize..3, 1_u64..50_000), 1..300),
     ) {
         let mut scheduler = Scheduler::new(terms(slots));
@@ -293,7 +315,7 @@ proptest! {
             match event {
                 0 | 1 => {
                     let of = requester(names[tenant], names[user], &limits[tenant]);
-                    if let Ok(id) = scheduler.arrive(&of, now) {
+                    if let Ok(id) = scheduler.arrive(&of, [Short, Long, Long][pick % 3], now) {
                         waiting.push(id);
                     }
                 }
@@ -324,6 +346,8 @@ proptest! {
             prop_assert!(running.len() <= slots as usize);
             prop_assert_eq!(scheduler.load(), (running.len() as u32, waiting.len()));
             prop_assert!(scheduler.load_of("c").0 <= 2);
+            let long = running.iter().filter(|id| scheduler.tickets[*id].length == Long);
+            prop_assert_eq!(long.count(), scheduler.long as usize);
             let idle = names.iter().filter(|name| {
                 let (runs, waits) = scheduler.load_of(name);
                 runs == 0 && waits > 0
