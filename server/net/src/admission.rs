@@ -193,11 +193,6 @@ fn is_starved(error: &QueryError) -> bool {
     }
 }
 
-/// The lesser of two limits.
-pub(crate) fn least<T: Ord>(one: Option<T>, other: Option<T>) -> Option<T> {
-    one.into_iter().chain(other).min()
-}
-
 /// A line in the log, where nothing stands that users wrote: the text is told by `server.slowQueries`.
 fn tell(query: &SlowQuery) {
     warn!(

@@ -17,6 +17,7 @@ use tonic::{Response, Status};
 
 use super::caller::Call;
 use super::changes::Feeds;
+use super::feed_turns::FeedTurns;
 use super::opaque::Opaque;
 use super::responses::{RequestStream, ResponseSender, lost, pair};
 use super::service::Options;
@@ -44,6 +45,7 @@ pub struct Parts {
     /// Imports that run, by the names of their jobs: whose they are, and what ends them.
     pub imports: Mutex<HashMap<String, (Arc<str>, CancelToken)>>,
     pub feeds: Feeds,
+    pub feed_turns: FeedTurns,
 }
 
 /// A query that can be cancelled while this lives.
@@ -96,6 +98,7 @@ impl Api {
             transactions: Open::default(),
             imports: Mutex::default(),
             feeds: Feeds::default(),
+            feed_turns: FeedTurns::default(),
         }))
     }
 

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use prost::Message as _;
+use retrograph_admission::Requester;
 use retrograph_engine::{CancelToken, Control};
 use retrograph_graph::Graph;
 use retrograph_graph::apply::{ApplyObserver, Change};
@@ -27,7 +28,6 @@ use super::reading::Reading;
 use super::responses::{RequestStream, ResponseSender, lost, pair};
 use super::status;
 use super::time::{given, integer};
-use crate::admission::least;
 use crate::identity::of_refusal;
 
 /// How much is made at a time.
@@ -103,21 +103,16 @@ impl Feed {
         graph.latest() < self.next && graph.check_in_use().is_ok()
     }
 
-    /// How many rows a statement of the reader may have.
-    fn rows_max(&self) -> Result<u64, Status> {
-        let identity = &self.call.session.caller.identity;
-        let requester = identity.requester();
-        let requester = requester.map_err(|refusal| status::of(&of_refusal(&refusal)))?;
-        let (tenant, user) = (&requester.tenant_limits, &requester.user_limits);
-        Ok(least(tenant.rows_max, user.rows_max).unwrap_or(u64::MAX))
+    /// Who reads it, with the limits of now.
+    fn reader(&self) -> Result<Requester, Status> {
+        let requester = self.call.session.caller.identity.requester();
+        requester.map_err(|refusal| status::of(&of_refusal(&refusal)))
     }
 
     /// The next messages, and the feed behind them; none if there is nothing to tell.
     fn next(mut self, api: &Api) -> Result<(Vec<v1::ChangesResponse>, Self), Status> {
         let mut messages: Vec<v1::ChangesResponse> = Vec::new();
-        if self.is_idle() {
-            return Ok((messages, self));
-        }
+
         let text = match self.has_states {
             true => WITH_STATES,
             false => WITHOUT_STATES,
@@ -125,7 +120,10 @@ impl Feed {
         let parameters = given([
             ("from", integer(self.next.0)),
             ("after", self.after.clone()),
-            ("limit", integer(self.rows_max()?)),
+            (
+                "limit",
+                integer(self.reader()?.rows_max().unwrap_or(u64::MAX)),
+            ),
         ]);
         let reading = self.reading.clone();
         let graph = &reading.target.graph;
@@ -206,11 +204,20 @@ impl Api {
         responses: &ResponseSender<v1::ChangesResponse>,
     ) -> Result<(), Status> {
         let mut announced = self.feeds.of(&feed.reading.target.graph);
+        let reading = feed.clone();
+        let turns = self
+            .work(move |api| Ok(api.feed_turns.of(&reading.reader()?)))
+            .await?;
         loop {
             announced.borrow_and_update();
-            loop {
+            while !feed.is_idle() {
                 responses.check()?;
+                let turn = tokio::select! {
+                    status = responses.abandoned() => return Err(status),
+                    turn = turns.take() => turn,
+                };
                 let (messages, behind) = self.work(move |api| feed.next(api)).await?;
+                drop(turn);
                 feed = behind;
                 if messages.is_empty() {
                     break;

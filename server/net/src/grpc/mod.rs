@@ -17,6 +17,7 @@ mod awaited;
 pub(crate) mod caller;
 mod changes;
 mod elements;
+mod feed_turns;
 mod imported;
 mod imports;
 mod jobs;
