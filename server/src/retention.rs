@@ -22,7 +22,7 @@ use crate::trouble::report;
 /// How often it is looked at what has become too old.
 const PERIOD: Duration = Duration::from_secs(60);
 
-/// The horizon is moved when so many of these parts of the time that is kept lie behind it too many.
+/// The horizon is moved once it lags by one of so many parts of the time that is kept.
 const PARTS: i64 = 32;
 
 /// The shortest time that can be kept.
@@ -125,8 +125,7 @@ fn due(graph: &Graph, until: SystemTime, micros: i64) -> Result<Option<Version>,
     };
     let horizon = graph.horizon();
     let is_due = version > horizon
-        && (horizon == Version(0)
-            || graph.version_time(version)?.0 - graph.version_time(horizon)?.0 >= micros / PARTS);
+        && (horizon == Version(0) || until.0 - graph.version_time(horizon)?.0 >= micros / PARTS);
     Ok(is_due.then_some(version))
 }
 
