@@ -130,3 +130,47 @@ fn what_is_older_than_the_history_to_keep_is_refused_for_good() {
     assert!(graph.verify_version(Version(15)).is_err());
     graph.verify_version(Version(16)).unwrap();
 }
+
+#[test]
+fn the_last_changes_of_a_quiet_graph_are_let_go() {
+    let directory = tempfile::tempdir().unwrap();
+    let database = Database::open(directory.path(), OpenOptions::creating()).unwrap();
+    let graph = database.create_graph("g").unwrap();
+    // Less than a step of the horizon lies between them.
+    for day in [100, 99] {
+        let transaction = graph.begin(Isolation::Serializable);
+        transaction.create_node(Sequence(0), &[], vec![]).unwrap();
+        let info = CommitInfo {
+            asserted_time: Some(days_ago(day)),
+            ..CommitInfo::default()
+        };
+        transaction.commit(info).unwrap();
+    }
+    for (hot, oldest) in [(99 * DAY + DAY / 2, 1), (90 * DAY, 2)] {
+        database
+            .set_retention_by("g", Some(hot), CommitInfo::default())
+            .unwrap();
+        assert_eq!(graph.horizon(), Version(oldest));
+    }
+}
+
+#[test]
+fn the_disk_is_given_back_without_further_writes() {
+    let directory = tempfile::tempdir().unwrap();
+    let database = Database::open(directory.path(), OpenOptions::creating()).unwrap();
+    let graph = database.create_graph("g").unwrap();
+    ask(&database, "UNWIND range(1, 1000) AS i CREATE ()").unwrap();
+    for _ in 0..10 {
+        ask(&database, "MATCH (n) SET n.text = randomUUID()").unwrap();
+    }
+    graph.flush().unwrap();
+    let bytes = || graph.store().statistics().unwrap().file_bytes;
+    let before = bytes();
+    graph.retain_from(graph.latest()).unwrap();
+    graph.sweep(&|| true).unwrap();
+    let has_shrunk = (0..3_000).any(|_| {
+        std::thread::sleep(Duration::from_millis(20));
+        bytes() < before / 2
+    });
+    assert!(has_shrunk, "{} of {before} bytes are left", bytes());
+}

@@ -12,7 +12,7 @@ use crate::entry::Entry;
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{SystemTime, Version};
-use crate::kv::{Family, OrderedStore, WriteBatch};
+use crate::kv::{Family, OrderedStore, RowCursor, WriteBatch};
 use crate::replica::Replica;
 use crate::rows::closed::{segment_offset, trailing_version, version_in};
 use crate::rows::entry::deletions_prefix;
@@ -102,6 +102,10 @@ impl Replica {
                     .put(Family::Meta, &SWEPT_KEY, &integer_value(horizon.0));
             }
             store.write(piece.batch)?;
+            if is_done && removed > 0 {
+                // Only deletions that are in files have the store rewrite those with the rows.
+                store.flush()?;
+            }
             if is_done || !go_on() {
                 return Ok(removed);
             }
@@ -125,7 +129,8 @@ impl Piece {
         horizon: Version,
         next: &mut Key,
     ) -> Result<bool, GraphError> {
-        let mut cursor = store.scan(Family::Closed, next, &[0xff], false)?;
+        let mut cursor = store.scan_once(Family::Closed, next, &[0xff])?;
+        let mut ahead = store.scan_once(Family::Closed, next, &[0xff])?;
         // The segment under the cursor, and whether later versions read another one.
         let mut segment: Option<(Key, bool)> = None;
         let mut looked_at = 0;
@@ -150,7 +155,7 @@ impl Piece {
                 return Err(GraphError::corrupt("closed row", "its key is too short"));
             };
             if segment.as_ref().is_none_or(|(known, _)| **known != *prefix) {
-                let is_past = is_followed(store, prefix, offset, horizon)?;
+                let is_past = is_followed(ahead.as_mut(), prefix, offset, horizon)?;
                 segment = Some((Key::from_slice(prefix), is_past));
             }
             if let Some((prefix, true)) = &segment {
@@ -175,7 +180,7 @@ impl Piece {
 /// Whether the segment behind one of a set begins at the horizon or before, so that no version that can be read needs
 /// this one.
 fn is_followed(
-    store: &dyn OrderedStore,
+    cursor: &mut dyn RowCursor,
     segment: &[u8],
     offset: usize,
     horizon: Version,
@@ -186,9 +191,10 @@ fn is_followed(
     let set = &segment[..offset];
     let mut next = Key::from_slice(set);
     next.extend_from_slice(&version_bytes(start.next()));
-    let cursor = store.scan(Family::Closed, &next, &prefix_end(set), false)?;
-    let follows =
-        cursor.valid() && version_in(cursor.key(), offset).is_some_and(|next| next <= horizon);
+    cursor.seek(&next);
+    let follows = cursor.valid()
+        && cursor.key().starts_with(set)
+        && version_in(cursor.key(), offset).is_some_and(|next| next <= horizon);
     cursor.status()?;
     Ok(follows)
 }

@@ -36,7 +36,7 @@ const WRITE_BUFFER_BYTES: usize = 32 << 20;
 const INFO_LOG_BYTES_MAX: usize = 1 << 20;
 /// The disk that the list of files takes in advance. The library's 4 MiB are most of what a small graph takes.
 const MANIFEST_STEP_BYTES: usize = 128 << 10;
-/// Runs of this many deletions within a window mark a file of a current family for compaction.
+/// Runs of this many deletions within a window mark a file of current or closed rows for compaction.
 const DELETION_WINDOW: usize = 1024;
 const DELETION_TRIGGER: usize = 512;
 /// A cursor that passes so many deleted rows of a write buffer in one step has it flushed with the next write, so that
@@ -190,6 +190,8 @@ fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb:
     let mut options = family_base_options();
     if matches!(family, Family::Element | Family::Adjacency | Family::Index) {
         options = options.get_options_from_string(FLUSH_ON_DELETIONS)?;
+    }
+    if !matches!(family, Family::Entry | Family::Meta) {
         options.add_compact_on_deletion_collector_factory(DELETION_WINDOW, DELETION_TRIGGER, 0.5);
     }
     if matches!(family, Family::Entry | Family::Meta) {
