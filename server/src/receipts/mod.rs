@@ -148,21 +148,23 @@ pub enum ReceiptError {
 }
 
 impl ReceiptError {
-    /// The failure of a query whose answer has no receipt, and which wrote a version if it is to say so.
     fn of_query(self, committed: Option<Version>) -> QueryError {
-        let reason = retrograph_errors::chain(&self);
-        let error = |message| RuntimeError::new(RuntimeKind::ProcedureError, "NoReceipt", message);
-        match committed {
-            // To be told that it failed, and to run it again, would be wrong.
-            Some(version) => error(format!(
-                "there is no receipt, but the query was committed as version {version}: {reason}"
-            )),
-            None => {
-                error(format!("there is no receipt: {reason}")).with_code(ErrorCode::Unavailable)
-            }
-        }
-        .into()
+        no_receipt(&self, committed)
     }
+}
+
+/// The failure of a query whose answer has no receipt, and which wrote a version if it is to say so.
+fn no_receipt(cause: &dyn std::error::Error, committed: Option<Version>) -> QueryError {
+    let reason = retrograph_errors::chain(cause);
+    let error = |message| RuntimeError::new(RuntimeKind::ProcedureError, "NoReceipt", message);
+    match committed {
+        // To be told that it failed, and to run it again, would be wrong.
+        Some(version) => error(format!(
+            "there is no receipt, but the query was committed as version {version}: {reason}"
+        )),
+        None => error(format!("there is no receipt: {reason}")).with_code(ErrorCode::Unavailable),
+    }
+    .into()
 }
 
 /// Where a statement runs.
@@ -234,7 +236,9 @@ impl Database {
             Scope::Alone(_) => &options.commit,
             Scope::Within(transaction) => &transaction.options().commit,
         };
-        let stating = self.stating(graph);
+        let stating = self
+            .stating(graph)
+            .map_err(|error| no_receipt(&error, None))?;
         let policy = stating.as_ref().map(|of| of.policy).unwrap_or_default();
         let is_drawn = stating.is_some_and(|stating| {
             stating.users.contains(&commit.actor) || rand::random::<f64>() < policy.share

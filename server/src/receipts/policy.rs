@@ -5,7 +5,7 @@ use std::sync::Arc;
 use retrograph_graph::{CommitInfo, Graph};
 
 use crate::database::{Database, DatabaseError};
-use crate::registry::{self, Latest, Stating, doing};
+use crate::registry::{self, Latest, RegistryError, Stating, doing};
 
 /// Which answers of a graph are stated without being asked for.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -73,52 +73,98 @@ impl Database {
         Ok(())
     }
 
-    /// Whether answers of a graph, or of any, are stated without being asked for.
+    /// Whether answers of a graph, or of any, are stated without being asked for; so it is if that cannot be read.
     #[must_use]
     pub fn states_answers(&self, graph: Option<&Arc<Graph>>) -> bool {
-        match graph {
-            Some(graph) => self.stating(graph).is_some(),
-            None => !self.refresh_policies().is_empty(),
-        }
+        self.has_policy(graph, |_| true)
     }
 
     /// Whether a query of a graph, or of any, may fail unless its answer is stated at once: which takes the member that
     /// leads the graph.
     #[must_use]
     pub fn requires_receipts(&self, graph: Option<&Arc<Graph>>) -> bool {
-        match graph {
-            Some(graph) => self.receipt_policy(graph).is_required,
+        self.has_policy(graph, |policy| policy.is_required)
+    }
+
+    /// Whether a graph, or any, may have such a policy.
+    fn has_policy(&self, graph: Option<&Arc<Graph>>, is_such: fn(ReceiptPolicy) -> bool) -> bool {
+        let found = match graph {
+            Some(graph) => self
+                .stating(graph)
+                .map(|of| of.is_some_and(|of| is_such(of.policy))),
             None => self
-                .refresh_policies()
-                .iter()
-                .any(|of| of.policy.is_required),
+                .policies()
+                .map(|all| all.iter().any(|of| is_such(of.policy))),
+        };
+        found.unwrap_or(true)
+    }
+
+    /// Which answers of a graph are stated; the strictest policy if that cannot be read.
+    #[must_use]
+    pub fn receipt_policy(&self, graph: &Arc<Graph>) -> ReceiptPolicy {
+        match self.stating(graph) {
+            Ok(of) => of.map(|of| of.policy).unwrap_or_default(),
+            Err(_) => ReceiptPolicy {
+                share: 1.0,
+                is_required: true,
+            },
         }
     }
 
-    /// Which answers of a graph are stated.
-    #[must_use]
-    pub fn receipt_policy(&self, graph: &Arc<Graph>) -> ReceiptPolicy {
-        self.stating(graph).map(|of| of.policy).unwrap_or_default()
-    }
-
-    /// The same with the roles and their users; `None` if no answer is stated.
-    pub(super) fn stating(&self, graph: &Arc<Graph>) -> Option<Arc<Stating>> {
-        let policies = self.refresh_policies();
+    /// The policy with the roles and their users; `None` if no answer is stated.
+    pub(super) fn stating(
+        &self,
+        graph: &Arc<Graph>,
+    ) -> Result<Option<Arc<Stating>>, RegistryError> {
+        let policies = self.policies()?;
         if policies.is_empty() {
-            return None;
+            return Ok(None);
         }
         let groups = self.groups.lock();
         let is_of = |stating: &&Arc<Stating>| {
             let found = groups.get(&stating.group);
             found.is_some_and(|found| Arc::ptr_eq(found.graph(), graph))
         };
-        policies.iter().find(is_of).cloned()
+        Ok(policies.iter().find(is_of).cloned())
     }
 
     /// The policies as they are now.
-    fn refresh_policies(&self) -> Arc<Vec<Arc<Stating>>> {
+    fn policies(&self) -> Result<Arc<Vec<Arc<Stating>>>, RegistryError> {
         let Policies(policies) = &self.receipts.policies;
-        // Who cannot read the graph `system` learns that from everything else.
-        policies.get(self.system.graph()).unwrap_or_default()
+        policies.get(self.system.graph())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    use retrograph_engine::{Collected, Parameters, RunOptions};
+    use retrograph_graph::ids::NodeId;
+
+    use super::*;
+    use crate::database::OpenOptions;
+    use crate::receipts::{Scope, Wanted};
+
+    #[test]
+    fn nothing_is_answered_under_a_policy_that_cannot_be_read() {
+        let directory = tempfile::tempdir().unwrap();
+        let database = Database::open(directory.path(), OpenOptions::creating()).unwrap();
+        let graph = database.create_graph("g").unwrap();
+        let mut database = Arc::into_inner(database).unwrap();
+        database.receipts.policies =
+            Policies(Latest::new(|_| Err(RegistryError::Malformed(NodeId(0)))));
+        let (none, options) = (Parameters::new(), RunOptions::default());
+        let mut found = Collected::default();
+        let ran = database.run_for(
+            Wanted::Nothing,
+            Scope::Alone(&graph),
+            "RETURN 1",
+            &none,
+            &options,
+            &mut found,
+        );
+        assert!(ran.is_err() && found.rows.is_empty());
+        assert!(database.requires_receipts(None) && database.receipt_policy(&graph).is_required);
     }
 }

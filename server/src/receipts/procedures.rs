@@ -119,7 +119,8 @@ fn policies(database: &Arc<Database>) -> Procedure {
             let failed = |error: &dyn std::error::Error| RuntimeError::argument(chain(error));
             for info in database.held_graphs().map_err(|error| failed(&error))? {
                 let graph = database.graph(&info.name).map_err(|error| failed(&error))?;
-                let (policy, stating) = (database.receipt_policy(&graph), database.stating(&graph));
+                let stating = database.stating(&graph).map_err(|error| failed(&error))?;
+                let policy = stating.as_ref().map(|of| of.policy).unwrap_or_default();
                 let roles = stating.iter().flat_map(|of| of.roles.clone());
                 sink(vec![
                     Value::String(info.name),
