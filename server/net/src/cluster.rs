@@ -145,6 +145,8 @@ pub struct Cluster {
     bolt: OnceLock<(Arc<bolt::Service>, watch::Receiver<bool>)>,
     grpc: OnceLock<(Arc<grpc::Service>, watch::Receiver<bool>)>,
     heard: Mutex<BTreeMap<MemberId, Heard>>,
+    /// Those that did not answer the last time, whether or not they ever have.
+    silent: Mutex<BTreeSet<MemberId>>,
     leaderships: outcomes::Leaderships,
     /// Whether the leader does not know this member any more.
     is_removed: AtomicBool,
@@ -178,6 +180,7 @@ impl Cluster {
             bolt: OnceLock::new(),
             grpc: OnceLock::new(),
             heard: Mutex::default(),
+            silent: Mutex::default(),
             leaderships: outcomes::Leaderships::default(),
             is_removed: AtomicBool::new(false),
         });
@@ -264,6 +267,18 @@ impl Cluster {
     pub(crate) fn is_up(&self, member: MemberId) -> bool {
         let heard = self.heard.lock();
         heard.get(&member).is_some_and(|heard| heard.is_up)
+    }
+
+    /// Whether a member did not answer when it was last asked, or is none. One that was not asked yet is neither up nor down.
+    pub(crate) fn is_down(&self, member: MemberId) -> bool {
+        let is_silent = self.silent.lock().contains(&member);
+        is_silent || !self.is_up(member) && self.peer(member).is_err()
+    }
+
+    /// Whether a member that led a graph is cut off or paused, of which it says nothing, and has been replaced. One that has
+    /// only handed the lead on can still end what it has begun.
+    pub(crate) fn is_lost(&self, member: MemberId, graph: &Located) -> bool {
+        self.is_led_by_other_than(graph, member) && self.is_down(member)
     }
 
     fn status(&self) -> Status {
@@ -358,6 +373,10 @@ impl Cluster {
     fn note(&self, peer: &Peer, answered: Option<Heard>) {
         let is_up = answered.is_some();
         let mut known = self.heard.lock();
+        match is_up {
+            true => self.silent.lock().remove(&peer.member),
+            false => self.silent.lock().insert(peer.member),
+        };
         let mut was_up = is_up;
         match (known.get_mut(&peer.member), answered) {
             (Some(heard), None) => was_up = std::mem::take(&mut heard.is_up),

@@ -70,12 +70,6 @@ fn a_driver_at_a_follower_is_answered_by_the_old_leader() {
     let cluster = Cluster::of_three();
     let next = (cluster.leader(0) + 1) % 3;
     let mut client = cluster.connect(next);
-    // One that has just joined takes those for lost of whom it has not heard yet.
-    eventually("it has heard of all", || {
-        let up = "CALL cluster.members() YIELD isUp WHERE isUp RETURN isUp";
-        client.ask(run(up, Mode::Read)).expect("sent");
-        (client.count_rows().expect("they are listed") == 3).then_some(())
-    });
     // This statement surely runs there while the lead is handed on.
     let transfer = format!("CALL cluster.transferLeader({})", next + 1);
     eventually("the next one leads", || {

@@ -90,13 +90,6 @@ impl Blocking {
         self.stream.read(&mut [0]).now_or_never().is_none()
     }
 
-    /// Whether the other member is cut off or paused, of which it says nothing, and has been replaced. One that has only
-    /// handed the lead on can still end what it has begun.
-    fn is_lost(&self) -> bool {
-        self.cluster.is_led_by_other_than(&self.graph, self.leader)
-            && !self.cluster.is_up(self.leader)
-    }
-
     fn wait<T>(
         &mut self,
         mut io: impl AsyncFnMut(&mut MemberStream) -> io::Result<T>,
@@ -109,7 +102,7 @@ impl Blocking {
                 Err(_) if self.cancel.is_cancelled() => {
                     return Err(io::Error::other("it is not wanted any more"));
                 }
-                Err(_) if self.is_lost() => {
+                Err(_) if self.cluster.is_lost(self.leader, &self.graph) => {
                     return Err(io::Error::other("another member leads"));
                 }
                 Err(_) => {}

@@ -56,7 +56,7 @@ impl Awaited {
     fn is_replaced(&self) -> bool {
         match &self.led {
             Some(graph) => self.cluster.is_led_by_other_than(graph, self.member),
-            None => !self.cluster.is_up(self.member),
+            None => self.cluster.is_down(self.member),
         }
     }
 
@@ -68,8 +68,13 @@ impl Awaited {
         let frames = stream::unfold(Some((self, body)), |state| async {
             let (awaited, mut body) = state?;
             let next = async { body.frame().await.transpose() };
-            // One that only does not lead any more can still end what it has begun.
-            let is_lost = || awaited.is_replaced() && !awaited.cluster.is_up(awaited.member);
+            let Self {
+                cluster, member, ..
+            } = &awaited;
+            let is_lost = || match &awaited.led {
+                Some(graph) => cluster.is_lost(*member, graph),
+                None => cluster.is_down(*member),
+            };
             let (frame, state) = match hear(next, is_lost).await {
                 Ok(frame) => (frame?, Some((awaited, body))),
                 Err(reason) => {

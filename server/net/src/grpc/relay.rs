@@ -162,7 +162,7 @@ impl Relay {
             }
             // What only a member had that is gone is gone, too.
             let is_gone =
-                matches!(&addressee, Addressee::Member(member) if !cluster.is_up(*member));
+                matches!(&addressee, Addressee::Member(member) if cluster.is_down(*member));
             if is_gone || begun.elapsed() > ELECTION_TIME || member.is_none() && is_about_system {
                 // What can be answered without a leader is.
                 return here(parts, body);
