@@ -320,8 +320,11 @@ impl ReplicatedGroup {
     /// Entries of the log that are not applied yet on this member.
     pub fn unapplied_entries(&self) -> u64 {
         let metrics = self.raft.metrics();
-        let last = metrics.borrow_watched().last_log_index;
-        last.map_or(0, |last| (last + 1).saturating_sub(self.applied_index().0))
+        let metrics = metrics.borrow_watched();
+        // Not by the state, which answers only between entries.
+        let applied = types::position(metrics.last_applied).index;
+        let last = metrics.last_log_index;
+        last.map_or(0, |last| (last + 1).saturating_sub(applied.0))
     }
 
     /// How many entries each member lacks that has answered lately; `None` if this member does not lead.
