@@ -190,7 +190,7 @@ fn read(client: &mut Client<TcpStream>, graph: &str) -> Result<f64, ClientError>
 }
 
 /// The milliseconds of a statement.
-fn ask(
+pub(super) fn ask(
     client: &mut Client<TcpStream>,
     graph: &str,
     mode: Mode,

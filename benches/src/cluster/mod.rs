@@ -4,6 +4,7 @@
 //! All are processes of this machine, which share its processors and its disk with the clients. Each write is on the disks of a
 //! majority before it is acknowledged.
 
+mod beside;
 mod etcd;
 mod graphs;
 mod servers;
@@ -19,6 +20,7 @@ use clap::Parser;
 use hdrhistogram::Histogram;
 use retrograph_bolt::message::request::Mode;
 
+pub use beside::beside_work;
 pub use graphs::with_graphs;
 
 /// Measures writes or reads at servers that are started for it.
@@ -43,6 +45,9 @@ pub struct Settings {
     /// Measures what so many graphs cost, in place of many clients.
     #[arg(long, value_parser = clap::value_parser!(u32).range(100..), conflicts_with_all = ["clients", "reads", "seconds"])]
     pub graphs: Option<u32>,
+    /// Measures small statements beside work on so many nodes, in place of many clients.
+    #[arg(long, value_name = "NODES", conflicts_with_all = ["clients", "reads", "seconds", "graphs"])]
+    pub beside: Option<u32>,
 }
 
 impl Settings {
