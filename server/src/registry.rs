@@ -573,10 +573,10 @@ pub(crate) fn set_retention(
 }
 
 /// For how many microseconds graphs keep their history, for those that do not keep it for ever.
-pub(crate) fn retentions(system: &Arc<Graph>) -> Result<Vec<(GroupId, i64)>, RegistryError> {
+pub(crate) fn retentions(system: &Arc<Graph>) -> Result<HashMap<GroupId, i64>, RegistryError> {
     let read = system.read_latest();
     let keys = [GROUP, RETENTION].map(|name| key(&read, name));
-    let mut retentions = Vec::new();
+    let mut retentions = HashMap::new();
     if keys[1].is_none() {
         return Ok(retentions);
     }
@@ -585,7 +585,7 @@ pub(crate) fn retentions(system: &Arc<Graph>) -> Result<Vec<(GroupId, i64)>, Reg
             property(&read, node.into(), keys[0])?,
             property(&read, node.into(), keys[1])?,
         ] {
-            retentions.push((GroupId(group.cast_unsigned()), micros));
+            retentions.insert(GroupId(group.cast_unsigned()), micros);
         }
     }
     Ok(retentions)

@@ -28,6 +28,10 @@ const PARTS: i64 = 32;
 /// The shortest time that can be kept.
 const SHORTEST: Duration = Duration::from_secs(60);
 
+/// What the log says of a graph, and of `system`.
+const UNMOVED: &str = "cannot let go of its old history";
+const UNASKED: &str = "cannot be asked what is to be kept";
+
 /// How much of its history a graph keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Retention {
@@ -70,6 +74,29 @@ impl Database {
         Ok(())
     }
 
+    /// Opens the graphs that keep their history for a limited time, as long as `go_on` says so: only open ones let go of it.
+    /// What fails is logged.
+    pub fn resume_retention(&self, go_on: &dyn Fn() -> bool) {
+        let Some(keeper) = &self.keeper else { return };
+        let limited = self.limited_graphs().unwrap_or_else(|error| {
+            report("system", UNASKED, &chain(&error));
+            Vec::new()
+        });
+        for name in limited.iter().take_while(|_| go_on()) {
+            if let Err(error) = self.graph(name) {
+                report(name, UNMOVED, &chain(&error));
+            }
+        }
+        keeper.ring();
+    }
+
+    fn limited_graphs(&self) -> Result<Vec<Arc<str>>, DatabaseError> {
+        let kept = registry::retentions(self.system.graph())?;
+        let graphs = self.held_graphs()?.into_iter();
+        let limited = graphs.filter(|info| kept.contains_key(&GroupId(info.group)));
+        Ok(limited.map(|info| info.name).collect())
+    }
+
     /// How much of their history the graphs keep that are on this member, by name.
     ///
     /// # Errors
@@ -79,13 +106,13 @@ impl Database {
         let graphs = self.held_graphs()?.into_iter();
         let retention = graphs.map(|info| {
             let graph = self.graph(&info.name)?;
-            let micros = kept.iter().find(|(group, _)| group.0 == info.group);
+            let micros = kept.get(&GroupId(info.group));
             let unusable = |source| DatabaseError::Graph {
                 graph: Arc::clone(&info.name),
                 source,
             };
             Ok(Retention {
-                hot: micros.map(|(_, micros)| Duration::from_micros(micros.unsigned_abs())),
+                hot: micros.map(|micros| Duration::from_micros(micros.unsigned_abs())),
                 oldest: graph.horizon(),
                 since: graph.oldest_time().map_err(unusable)?,
                 graph: info.name,
@@ -112,7 +139,7 @@ fn move_horizons(system: &Arc<Graph>, groups: &Groups) -> Result<(), RegistryErr
             moved.transpose().map_err(|error| chain(&error))
         });
         if let Err(cause) = moved {
-            report(&group.name(), "cannot let go of its old history", &cause);
+            report(&group.name(), UNMOVED, &cause);
         }
     }
     Ok(())
@@ -185,11 +212,7 @@ fn run(system: &Arc<Graph>, groups: &Groups, signal: &(Mutex<Signal>, Condvar)) 
             }
         }
         if let Err(error) = move_horizons(system, groups) {
-            report(
-                "system",
-                "cannot be asked what is to be kept",
-                &chain(&error),
-            );
+            report("system", UNASKED, &chain(&error));
         }
         let open: Vec<_> = groups
             .lock()

@@ -15,6 +15,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::value::text::to_text;
 use retrograph_graph::{CommitInfo, Graph, Isolation, Sequence};
+use retrograph_raft::GroupId;
 use retrograph_server::{Database, DatabaseError, OpenOptions};
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -173,4 +174,31 @@ fn the_disk_is_given_back_without_further_writes() {
         bytes() < before / 2
     });
     assert!(has_shrunk, "{} of {before} bytes are left", bytes());
+}
+
+#[test]
+fn a_graph_that_nobody_asks_for_lets_go_of_its_history_too() {
+    let directory = tempfile::tempdir().unwrap();
+    let open = || Database::open(directory.path(), OpenOptions::creating()).unwrap();
+    let database = open();
+    let graph = database.create_graph("g").unwrap();
+    database.create_graph("whole").unwrap();
+    ask(&database, "CALL graph.retain('g', duration('P5DT1H'))").unwrap();
+    drop((graph, database));
+    count_days(&open().graph("g").unwrap(), 20);
+
+    let database = open();
+    let horizons = || -> Vec<_> {
+        let graphs = database.graphs().unwrap().into_iter();
+        let open = graphs.filter_map(|info| database.graph_of(GroupId(info.group)));
+        open.map(|graph| graph.horizon()).collect()
+    };
+    database.resume_retention(&|| false);
+    assert_eq!(horizons(), []);
+    database.resume_retention(&|| true);
+    let has_moved = (0..3_000).any(|_| {
+        std::thread::sleep(Duration::from_millis(20));
+        horizons() == [Version(15)]
+    });
+    assert!(has_moved, "{:?}", horizons());
 }

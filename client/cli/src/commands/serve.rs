@@ -3,6 +3,8 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 
 use retrograph_bolt::limits::{Limits, MessageLimits};
 use retrograph_config::{Bytes, Presence, Settings};
@@ -116,7 +118,17 @@ pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failur
         memory_bytes = machine_bytes(),
         "serving"
     );
-    server.run();
+    let is_serving = AtomicBool::new(true);
+    thread::scope(|scope| {
+        // A member opens all its graphs.
+        if member.is_none() {
+            let resume = || database.resume_retention(&|| is_serving.load(Ordering::Relaxed));
+            thread::Builder::new().spawn_scoped(scope, resume)?;
+        }
+        server.run();
+        is_serving.store(false, Ordering::Relaxed);
+        std::io::Result::Ok(())
+    })?;
     local::withdraw(database.path());
     info!("stopping: making everything durable");
     drop(recorder);
