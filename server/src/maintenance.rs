@@ -19,6 +19,9 @@ use crate::trouble::{UNWRITTEN, report, tell};
 /// A group is flushed once this much of its log is not in its store: what a restart replays.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
 
+/// The same for all groups together. Beyond it those with the most are flushed.
+const ALL_UNFLUSHED_BYTES_MAX: u64 = 4 * UNFLUSHED_BYTES_MAX;
+
 /// How often the groups are looked at.
 const PERIOD: Duration = Duration::from_secs(1);
 
@@ -70,15 +73,26 @@ struct Seen {
 
 impl Seen {
     /// Whether the group is to be flushed now.
-    fn is_due(&mut self, group: &Group) -> bool {
+    fn is_due(&mut self, group: &Group, due_bytes: u64) -> bool {
         if group.flush_failure().is_some() {
             return self.failed.is_none_or(|at| at.elapsed() >= RETRY);
         }
         let statistics = group.graph().store().statistics();
         let errors = statistics.map_or(0, |store| store.background_errors);
         let is_new = errors > std::mem::replace(&mut self.errors, errors);
-        is_new || group.unflushed_bytes() >= UNFLUSHED_BYTES_MAX
+        is_new || group.unflushed_bytes() >= due_bytes
     }
+}
+
+/// From how many unflushed bytes on a group is flushed, by those of all groups.
+fn due_bytes(mut unflushed: Vec<u64>) -> u64 {
+    unflushed.sort_unstable();
+    let mut sum = 0;
+    let first_beyond = unflushed.into_iter().find(|bytes| {
+        sum += bytes;
+        sum > ALL_UNFLUSHED_BYTES_MAX
+    });
+    first_beyond.unwrap_or(u64::MAX).min(UNFLUSHED_BYTES_MAX)
 }
 
 fn run(groups: &Groups, stop: &(Mutex<bool>, Condvar)) {
@@ -93,12 +107,9 @@ fn run(groups: &Groups, stop: &(Mutex<bool>, Condvar)) {
                 return;
             }
         }
-        let open: Vec<_> = groups
-            .lock()
-            .iter()
-            .map(|(&id, group)| (id, Arc::clone(group)))
-            .collect();
-        seen.retain(|id, _| open.iter().any(|(open, _)| open == id));
+        let open = groups.lock().clone();
+        seen.retain(|id, _| open.contains_key(id));
+        let due_bytes = due_bytes(open.values().map(|group| group.unflushed_bytes()).collect());
         for (id, group) in open {
             group.clean();
             group.graph().end_idle_load(LOAD_IDLE);
@@ -114,7 +125,7 @@ fn run(groups: &Groups, stop: &(Mutex<bool>, Condvar)) {
                 }
                 continue;
             }
-            if !seen.is_due(&group) {
+            if !seen.is_due(&group, due_bytes) {
                 continue;
             }
             // Nothing is lost: the log keeps what the store does not have.
@@ -128,5 +139,19 @@ fn run(groups: &Groups, stop: &(Mutex<bool>, Condvar)) {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_largest_are_flushed_until_the_others_fit() {
+        let due = |sizes: &[u64]| due_bytes(sizes.iter().map(|size| size << 20).collect()) >> 20;
+        assert_eq!(due(&[]), 64);
+        assert_eq!(due(&[63, 63, 63, 63, 4]), 64);
+        assert_eq!(due(&[1, 900, 70]), 64);
+        assert_eq!(due(&[61, 0, 50, 52, 60, 51, 53]), 60);
     }
 }
