@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::segments::{Closings, EndingRow};
-use super::{Change, Machine, Stop};
+use super::closings::Closings;
+use super::{Change, Machine, Stop, lookup};
 use crate::blocks::Space;
 use crate::build::Build;
 use crate::catalog::Catalog;
@@ -12,25 +12,24 @@ use crate::commit::CommitHeader;
 use crate::effect::{EffectRef, decode_effect, record_at};
 use crate::encoding::record::RecordRef;
 use crate::encoding::varint::Reader;
-use crate::ids::{
-    Direction, ElementId, IndexId, LabelId, NodeId, RelationshipId, SystemTime, Version,
-};
+use crate::ids::{ElementId, IndexId, LabelId, NodeId, RelationshipId, SystemTime, Version};
 use crate::key_list::KeyList;
 use crate::kv::{Family, WriteBatch};
+use crate::overlay::both_ways;
 use crate::read::place;
 use crate::replica::Replica;
-use crate::rows::closed::{SetRange, closed_element_key};
+use crate::rows::closed::closed_element_key;
 use crate::rows::entry::{CommitRow, Touched, commit_key, deletion_key, time_key};
 use crate::rows::meta::{
     DELETION_FORMAT, Statistic, TIMELINE_FORMAT, integer_value, job_step_key, job_step_value,
     token_key, token_value,
 };
-use crate::rows::{
-    ADJACENCY_TYPE_PREFIX_BYTES, AdjacencyKey, Key, adjacency_type_prefix, element_key, from_value,
-    label_key, label_prefix,
-};
+use crate::rows::{Key, element_key, from_value, label_key};
 use crate::rule::{IndexSort, RuleDefinition, RuleKind, Target};
 use crate::timeline::Told;
+
+/// The records that so many effects replace are read together.
+const EFFECTS_AT_ONCE: usize = 512;
 
 /// What a commit has changed, kept for observers.
 #[derive(Default)]
@@ -60,7 +59,7 @@ pub(super) struct Application<'a> {
     /// The catalog with the commit's changes, if it has any.
     pub(super) changed_catalog: Option<Catalog>,
     counts: BTreeMap<Statistic, i64>,
-    closings: Closings,
+    pub(super) closings: Closings,
     pub(super) touched: Touched,
     effects: u64,
     observed: Option<Changed>,
@@ -68,7 +67,6 @@ pub(super) struct Application<'a> {
     time: SystemTime,
     /// Elements whose times it states.
     told: Vec<(Space, u64, Told)>,
-    old: Vec<u8>,
     new: Vec<u8>,
 }
 
@@ -96,13 +94,16 @@ impl Replica {
             observed: (!observers.is_empty()).then(Changed::default),
             time: header.1.time,
             told: Vec::new(),
-            old: Vec::new(),
             new: Vec::new(),
             machine,
         };
         let mut reader = Reader::new(effects);
+        let mut decoded = Vec::new();
         while reader.remaining() > 0 {
-            application.effect(decode_effect(&mut reader)?)?;
+            decoded.push(decode_effect(&mut reader)?);
+            if decoded.len() == EFFECTS_AT_ONCE || reader.remaining() == 0 {
+                application.take_effects(&mut decoded)?;
+            }
         }
         if application.effects != header.1.effect_count {
             return Err(Stop::Diverged(format!(
@@ -208,12 +209,41 @@ impl Replica {
     }
 }
 
+/// The element whose record an effect replaces or deletes.
+const fn replaced(effect: &EffectRef<'_>) -> Option<ElementId> {
+    match effect {
+        EffectRef::Element {
+            element,
+            previous: Some(_),
+            ..
+        }
+        | EffectRef::Deletion { element, .. } => Some(*element),
+        _ => None,
+    }
+}
+
 impl Application<'_> {
     pub(super) fn count(&mut self, statistic: Statistic, change: i64) {
         *self.counts.entry(statistic).or_default() += change;
     }
 
-    fn effect(&mut self, effect: EffectRef<'_>) -> Result<(), Stop> {
+    fn take_effects(&mut self, effects: &mut Vec<EffectRef<'_>>) -> Result<(), Stop> {
+        let keys: Vec<_> = effects
+            .iter()
+            .filter_map(replaced)
+            .map(element_key)
+            .collect();
+        let records = lookup::values(self.replica.store.as_ref(), Family::Element, &keys)?;
+        let mut records = (0..keys.len()).map(|at| records.get(at));
+        for effect in effects.drain(..) {
+            let old = replaced(&effect).and_then(|_| records.next());
+            self.effect(effect, old.unwrap_or_default())?;
+        }
+        Ok(())
+    }
+
+    /// Applies an effect; `old` is the record that it replaces, or empty.
+    fn effect(&mut self, effect: EffectRef<'_>, old: &[u8]) -> Result<(), Stop> {
         self.effects += 1;
         match effect {
             EffectRef::Token { kind, id, name } => {
@@ -271,7 +301,7 @@ impl Application<'_> {
                 element,
                 previous,
                 record,
-            } => self.element(element, previous, record),
+            } => self.element(element, previous, old, record),
             EffectRef::Deletion {
                 element,
                 previous,
@@ -282,7 +312,7 @@ impl Application<'_> {
                 let key = deletion_key(self.version, element);
                 self.batch.put(Family::Entry, &key, &row);
                 self.replica.raise_format(DELETION_FORMAT, &mut self.batch);
-                self.element(element, Some(previous), None)
+                self.element(element, Some(previous), old, None)
             }
         }
     }
@@ -291,25 +321,19 @@ impl Application<'_> {
         &mut self,
         element: ElementId,
         previous: Option<Version>,
+        old_bytes: &[u8],
         record: Option<&[u8]>,
     ) -> Result<(), Stop> {
-        let mut old_bytes = std::mem::take(&mut self.old);
         let mut new_bytes = std::mem::take(&mut self.new);
-        old_bytes.clear();
         new_bytes.clear();
         let key = element_key(element);
         let old = match previous {
             None => None,
             Some(previous) => {
-                self.replica
-                    .store
-                    .get_with(Family::Element, &key, &mut |bytes| {
-                        old_bytes.extend_from_slice(bytes);
-                    })?;
                 if old_bytes.is_empty() {
                     return Err(Stop::Diverged(format!("{element:?} does not exist")));
                 }
-                let old = RecordRef::parse(&old_bytes)?;
+                let old = RecordRef::parse(old_bytes)?;
                 if old.from() != previous {
                     return Err(Stop::Diverged(format!(
                         "{element:?} is of version {}, not {previous}",
@@ -319,7 +343,7 @@ impl Application<'_> {
                 self.batch.put(
                     Family::Closed,
                     &closed_element_key(element, self.version),
-                    &old_bytes,
+                    old_bytes,
                 );
                 Some(old)
             }
@@ -355,9 +379,8 @@ impl Application<'_> {
         }
         if let Some(observed) = &mut self.observed {
             observed.elements.push(element);
-            observed.records.extend([&old_bytes, &new_bytes]);
+            observed.records.extend([old_bytes, &new_bytes]);
         }
-        self.old = old_bytes;
         self.new = new_bytes;
         Ok(())
     }
@@ -388,8 +411,7 @@ impl Application<'_> {
             self.count(Statistic::Label(label), 1);
         }
         for &label in before.iter().filter(|label| !after.contains(label)) {
-            let set = SetRange::new(Family::Index, label_prefix(label));
-            self.close_row(&set, &id.0.to_be_bytes())?;
+            self.closings.index_row(&label_key(label, id));
             self.count(Statistic::Label(label), -1);
         }
         Ok(())
@@ -408,34 +430,18 @@ impl Application<'_> {
         };
         let before = old.map(ends_of).transpose()?;
         let after = new.map(ends_of).transpose()?;
-        let both_ways = |(type_id, start, end): (crate::ids::TypeId, NodeId, NodeId)| {
-            [
-                (start, Direction::Outgoing, end),
-                (end, Direction::Incoming, start),
-            ]
-            .map(|(node, direction, neighbour)| AdjacencyKey {
-                node,
-                direction,
-                type_id,
-                neighbour,
-                relationship: id,
-            })
-        };
+        let rows = |(type_id, start, end)| both_ways(id, type_id, start, end);
         match (before, after) {
             (None, Some(ends)) => {
                 let from = from_value(self.version);
-                for key in both_ways(ends) {
+                for key in rows(ends) {
                     self.batch.put(Family::Adjacency, &key.bytes(), &from);
                 }
                 self.count(Statistic::Relationships, 1);
                 self.count(Statistic::Type(ends.0), 1);
             }
             (Some(ends), None) => {
-                for key in both_ways(ends) {
-                    let prefix = adjacency_type_prefix(key.node, key.direction, key.type_id);
-                    let set = SetRange::new(Family::Adjacency, prefix);
-                    self.close_row(&set, &key.bytes()[ADJACENCY_TYPE_PREFIX_BYTES..])?;
-                }
+                self.closings.relationship(rows(ends));
                 self.count(Statistic::Relationships, -1);
                 self.count(Statistic::Type(ends.0), -1);
             }
@@ -447,30 +453,6 @@ impl Application<'_> {
             _ => {}
         }
         Ok(())
-    }
-
-    /// Ends a row of a set with this commit.
-    pub(super) fn close_row(&mut self, set: &SetRange, rest: &[u8]) -> Result<(), Stop> {
-        let mut from = Key::new();
-        let key = set.current_key(rest);
-        let store = self.replica.store.as_ref();
-        let found = store.get_with(set.family, &key, &mut |value| {
-            from.extend_from_slice(value);
-        })?;
-        if !found {
-            return Err(Stop::Diverged(format!(
-                "a row of the {} family that ends does not exist",
-                set.family.name()
-            )));
-        }
-        let row = EndingRow {
-            set,
-            rest,
-            from: &from,
-            to: self.version,
-        };
-        let segments = &mut self.machine.segments;
-        segments.close(store, &row, &mut self.closings, &mut self.batch)
     }
 
     /// Removes a row of an index that is populating, if it is there; returns whether it was. No
@@ -507,13 +489,9 @@ impl Application<'_> {
             .as_ref()
             .map_or(0, |identity| identity.segment_rows_min);
         let store = self.replica.store.as_ref();
-        self.machine.segments.seal(
-            store,
-            self.version,
-            rows_min,
-            &self.closings,
-            &mut self.batch,
-        )?;
+        let segments = &mut self.machine.segments;
+        self.closings
+            .close(store, segments, self.version, rows_min, &mut self.batch)?;
         self.replica
             .note_stated(self.version, &self.told, &mut self.batch);
         self.replica.finish_commit(

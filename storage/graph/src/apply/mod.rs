@@ -12,7 +12,9 @@
 //! than this one. Every member passes it over, and whoever proposed it learns that it is not committed.
 
 mod build;
+mod closings;
 mod commit;
+mod lookup;
 mod new_rows;
 mod rules;
 mod segments;

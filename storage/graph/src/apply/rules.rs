@@ -81,8 +81,7 @@ impl Application<'_> {
                     }
                     continue;
                 }
-                let set = rule.set();
-                self.close_row(&set, &row[set.prefix.len()..])?;
+                self.closings.index_row(row);
                 self.count_row(rule, row, -1);
             }
         }

@@ -17,12 +17,11 @@
 //! value or term finds its rows there by key, one that walks the whole set passes all that ended since.
 
 use foldhash::fast::RandomState;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
-use super::Stop;
 use crate::error::GraphError;
 use crate::ids::Version;
-use crate::kv::{Family, OrderedStore, WriteBatch};
+use crate::kv::{Family, OrderedStore, RowCursor, WriteBatch};
 use crate::rows::closed::SetRange;
 use crate::rows::{Key, VERSION_BYTES, prefix_end};
 use crate::stored::segment_at;
@@ -32,6 +31,9 @@ const SEALED_ROWS_MAX: u64 = 1 << 21;
 
 /// How many open segments are remembered; when there are more, all are forgotten and read again.
 const REMEMBERED_MAX: usize = 1 << 20;
+
+/// From so many rows on, the sets of a commit are counted by one cursor. It may pass what was removed between them.
+const SHARED_CURSOR_ROWS: usize = 256;
 
 /// The open segments of the sets that were touched lately.
 #[derive(Default)]
@@ -46,95 +48,66 @@ struct Open {
     rows: u64,
 }
 
-/// The rows of sets that end with one commit.
-#[derive(Default)]
-pub(super) struct Closings {
-    sets: HashMap<SetRange, HashSet<Key>, RandomState>,
-}
-
 /// A row of a set that ends with a commit.
 pub(super) struct EndingRow<'a> {
-    pub set: &'a SetRange,
-    pub rest: &'a [u8],
+    pub key: &'a [u8],
+    /// How much of the key names the set.
+    pub prefix_bytes: usize,
     /// Its value.
     pub from: &'a [u8],
-    pub to: Version,
+}
+
+impl EndingRow<'_> {
+    fn prefix(&self) -> &[u8] {
+        &self.key[..self.prefix_bytes]
+    }
 }
 
 impl Segments {
-    /// Moves a row to the closed twin of its set.
+    /// Moves all rows of a family that a commit ends, ascending, to the closed twins of their sets, and seals the
+    /// segments that this makes too large.
     pub fn close(
         &mut self,
         store: &dyn OrderedStore,
-        row: &EndingRow<'_>,
-        closings: &mut Closings,
-        batch: &mut WriteBatch,
-    ) -> Result<(), Stop> {
-        let EndingRow {
-            set,
-            rest,
-            from,
-            to,
-        } = *row;
-        if self.open.len() >= REMEMBERED_MAX && closings.sets.is_empty() {
-            self.open.clear();
-        }
-        let open = match self.open.get_mut(set) {
-            Some(open) => open,
-            None => self.open.entry(set.clone()).or_insert(count(store, set)?),
-        };
-        open.rows += 1;
-        batch.delete(set.family, &set.current_key(rest));
-        batch.put(Family::Closed, &set.closed_key(open.start, rest, to), from);
-        let rest = Key::from_slice(rest);
-        match closings.sets.get_mut(set) {
-            Some(rests) => {
-                rests.insert(rest);
-            }
-            None => {
-                closings.sets.insert(set.clone(), HashSet::from([rest]));
-            }
-        }
-        Ok(())
-    }
-
-    /// Seals the segments that the commit has made too large.
-    pub fn seal(
-        &mut self,
-        store: &dyn OrderedStore,
+        family: Family,
+        rows: &[EndingRow<'_>],
         version: Version,
         rows_min: u32,
-        closings: &Closings,
         batch: &mut WriteBatch,
-    ) -> Result<(), Stop> {
-        for (set, rests) in &closings.sets {
-            let Some(open) = self.open.get_mut(set) else {
-                continue;
+    ) -> Result<(), GraphError> {
+        if self.open.len() >= REMEMBERED_MAX {
+            self.open.clear();
+        }
+        let set_of = |row: &EndingRow<'_>| SetRange::new(family, Key::from_slice(row.prefix()));
+        let mut shared = None;
+        for ending in rows.chunk_by(|one, next| one.prefix() == next.prefix()) {
+            let set = set_of(&ending[0]);
+            let open = match self.open.get_mut(&set) {
+                Some(open) => open,
+                None => {
+                    let open = match &mut shared {
+                        _ if rows.len() < SHARED_CURSOR_ROWS => {
+                            count(store, &set, &mut closed_rows(store, &set, &set)?)
+                        }
+                        Some(cursor) => count(store, &set, cursor),
+                        None => {
+                            let cursor = closed_rows(store, &set, &set_of(&rows[rows.len() - 1]))?;
+                            count(store, &set, shared.insert(cursor))
+                        }
+                    };
+                    self.open.entry(set.clone()).or_insert(open?)
+                }
             };
-            let before = open.rows.saturating_sub(rests.len() as u64);
-            if doublings(before, rows_min) == doublings(open.rows, rows_min)
-                || open.rows > SEALED_ROWS_MAX
-            {
-                continue;
+            for row in ending {
+                let closed = set.closed_key(open.start, &row.key[row.prefix_bytes..], version);
+                batch.delete(family, row.key);
+                batch.put(Family::Closed, &closed, row.from);
             }
-            let mut alive = 0;
-            visit_alive(store, set, rests, &mut |_, _| {
-                alive += 1;
-                alive < open.rows
-            })?;
-            if alive >= open.rows {
-                continue;
+            let before = doublings(open.rows, rows_min);
+            open.rows += ending.len() as u64;
+            if doublings(open.rows, rows_min) > before && open.rows <= SEALED_ROWS_MAX {
+                open.seal_if_larger(store, &set, ending, version, batch)?;
             }
-            visit_alive(store, set, rests, &mut |rest, from| {
-                let key = set.closed_key(open.start, rest, Version::MAX);
-                batch.put(Family::Closed, &key, from);
-                true
-            })?;
-            batch.put(Family::Closed, &set.segment_prefix(version), &[]);
-            *open = Open {
-                start: version,
-                rows: 0,
-            };
         }
         Ok(())
     }
@@ -145,18 +118,50 @@ impl Segments {
     }
 }
 
+impl Open {
+    /// Seals the segment if it has more rows than a commit leaves of its set.
+    fn seal_if_larger(
+        &mut self,
+        store: &dyn OrderedStore,
+        set: &SetRange,
+        ending: &[EndingRow<'_>],
+        version: Version,
+        batch: &mut WriteBatch,
+    ) -> Result<(), GraphError> {
+        let mut alive = 0;
+        visit_alive(store, set, ending, &mut |_, _| {
+            alive += 1;
+            alive < self.rows
+        })?;
+        if alive >= self.rows {
+            return Ok(());
+        }
+        visit_alive(store, set, ending, &mut |rest, from| {
+            let key = set.closed_key(self.start, rest, Version::MAX);
+            batch.put(Family::Closed, &key, from);
+            true
+        })?;
+        batch.put(Family::Closed, &set.segment_prefix(version), &[]);
+        (self.start, self.rows) = (version, 0);
+        Ok(())
+    }
+}
+
 /// Visits the rows of a set that a commit leaves, with their values, as long as `visit` says so.
 fn visit_alive(
     store: &dyn OrderedStore,
     set: &SetRange,
-    ending: &HashSet<Key>,
+    ending: &[EndingRow<'_>],
     visit: &mut dyn FnMut(&[u8], &[u8]) -> bool,
 ) -> Result<(), GraphError> {
     let end = prefix_end(&set.prefix);
     let mut cursor = store.scan(set.family, &set.prefix, &end, false)?;
+    let mut ending = ending.iter().peekable();
     while cursor.valid() {
-        let rest = &cursor.key()[set.prefix.len()..];
-        if !ending.contains(rest) && !visit(rest, cursor.value()) {
+        let key = cursor.key();
+        while ending.next_if(|row| row.key < key).is_some() {}
+        let is_ending = ending.peek().is_some_and(|row| row.key == key);
+        if !is_ending && !visit(&key[set.prefix.len()..], cursor.value()) {
             break;
         }
         cursor.next();
@@ -177,27 +182,49 @@ const fn doublings(rows: u64, rows_min: u32) -> u32 {
 /// A set with at most this many closed rows is counted from its beginning, in one walk.
 const WALKED_MAX: u64 = 256;
 
-/// Finds the open segment of a set and counts its rows.
-fn count(store: &dyn OrderedStore, set: &SetRange) -> Result<Open, GraphError> {
-    let (first, end) = set.closed_bounds();
+type Cursor<'s> = Box<dyn RowCursor + 's>;
+
+/// The closed rows of the sets from one to another.
+fn closed_rows<'s>(
+    store: &'s dyn OrderedStore,
+    first: &SetRange,
+    last: &SetRange,
+) -> Result<Cursor<'s>, GraphError> {
+    Ok(store.scan(
+        Family::Closed,
+        &first.closed_prefix(),
+        &last.closed_bounds().1,
+        false,
+    )?)
+}
+
+/// Finds the open segment of a set and counts its rows, with a cursor that has passed none of them.
+fn count(
+    store: &dyn OrderedStore,
+    set: &SetRange,
+    cursor: &mut Cursor<'_>,
+) -> Result<Open, GraphError> {
+    let first = set.closed_prefix();
     let mut open = Open {
         start: Version(0),
         rows: 0,
     };
-    let mut cursor = store.scan(Family::Closed, &first, &end, false)?;
+    cursor.skip_to(&first);
     let mut walked = 0;
-    while let Some(start) = segment_at(cursor.as_ref(), first.len())? {
+    while cursor.key().starts_with(&first)
+        && let Some(start) = segment_at(cursor.as_ref(), first.len())?
+    {
         if start != open.start {
             open = Open { start, rows: 0 };
         }
         open.rows += u64::from(cursor.key().len() > first.len() + VERSION_BYTES);
         walked += 1;
         if walked > WALKED_MAX {
-            drop(cursor);
             return count_last(store, set, SEALED_ROWS_MAX);
         }
         cursor.next();
     }
+    cursor.status()?;
     Ok(open)
 }
 
@@ -246,7 +273,7 @@ mod tests {
         assert_eq!(counted(1_000), (Version(4), 200));
         assert_eq!(counted(200), (Version(4), 200));
         assert_eq!(counted(50), (Version(4), 51));
-        let open = count(&store, &set).unwrap();
+        let open = count(&store, &set, &mut closed_rows(&store, &set, &set).unwrap()).unwrap();
         assert_eq!((open.start, open.rows), (Version(4), 200));
     }
 
