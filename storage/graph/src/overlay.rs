@@ -67,6 +67,11 @@ impl Written {
         }
     }
 
+    /// Whether no check has seen it in another state than the one of the view and the latest.
+    pub fn is_written_once(&self) -> bool {
+        self.states.len() == 1
+    }
+
     /// Whether the next commit changes it.
     pub fn is_changed(&self) -> bool {
         match (self.before(), self.latest()) {

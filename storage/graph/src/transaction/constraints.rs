@@ -45,18 +45,22 @@ impl Transaction {
         let elements = self.state.overlay.read().unchecked(is_end);
         let read = self.read();
         for element in elements {
-            let (state, before) = {
+            let (state, before, is_once) = {
                 let overlay = self.state.overlay.read();
                 match overlay.written(element) {
                     Some(written) => (
                         written.latest().cloned(),
                         written.before().map(|(_, state)| Arc::clone(state)),
+                        written.is_written_once(),
                     ),
                     None => continue,
                 }
             };
             if let Some(state) = &state {
-                settle(element, self.check_rules(element, before.as_deref(), state))?;
+                settle(
+                    element,
+                    self.check_rules(element, before.as_deref(), state, is_once),
+                )?;
             }
             settle(element, self.check_times(element))?;
             let ElementId::Node(id) = element else {

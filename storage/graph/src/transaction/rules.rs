@@ -189,19 +189,25 @@ impl Replica {
 }
 
 impl Transaction {
-    /// Checks the rules about an element as the transaction leaves it.
+    /// Checks the rules about an element as the transaction leaves it. If it was written once, only those whose values it
+    /// changes: else it may have got back a unique value that another one has taken meanwhile.
     pub(super) fn check_rules(
         &self,
         element: ElementId,
         before: Option<&ElementState>,
         state: &ElementState,
+        is_written_once: bool,
     ) -> Result<()> {
-        let catalog = self.state.replica.catalog.load_full();
+        let catalog = self.state.replica.catalog.load();
         if catalog.has_no_rule() {
             return Ok(());
         }
         let names = || self.read().catalog();
+        let is_plain = is_written_once && !state.has_timeline() && !self.has_stated_times();
         for rule in catalog.rules_of(state) {
+            if is_plain && !rule.values_differ(before, Some(state)) {
+                continue;
+            }
             match state.has_timeline() {
                 false => check_alone(rule, element, &names, |key| state.property(key).cloned())?,
                 true => {
