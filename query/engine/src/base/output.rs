@@ -31,7 +31,7 @@ pub enum Control {
 #[derive(Clone)]
 pub struct Views {
     pub(crate) reads: Vec<GraphRead>,
-    /// What is still known of the relationships that the statement deleted.
+    /// What is still known of the relationships that the statement deleted, also in transactions that were rolled back.
     pub(crate) deleted: Arc<HashMap<RelationshipId, Ends>>,
 }
 

@@ -357,7 +357,10 @@ impl<'a> Context<'a> {
         'a: 'b,
     {
         let mut inner = Context {
-            views: self.views.clone(),
+            views: Views {
+                reads: self.views.reads.clone(),
+                deleted: std::mem::take(&mut self.views.deleted),
+            },
             past: std::mem::take(&mut self.past),
             probe: self.probe,
             probed: None,

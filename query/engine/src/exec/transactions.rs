@@ -6,7 +6,6 @@
 //! behind it reads the version that the last transaction left, where everything the subquery returned
 //! exists. A transaction that meets a write conflict is run again with the same rows.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use retrograph_cypher::ast::OnError;
@@ -26,8 +25,8 @@ use super::vector::Vector;
 use crate::base::authorizer::RequiredPrivileges;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::summary::Counters;
-use crate::plan::Access;
-use crate::plan::operator::InTransactions;
+use crate::plan::operator::{InTransactions, Operator};
+use crate::plan::{Access, Expression, Pipeline};
 
 /// How many rows go into one transaction if the query does not say.
 const ROWS_DEFAULT: usize = 1000;
@@ -138,7 +137,14 @@ impl TransactionsState {
         let outcome = if self.is_broken {
             None
         } else {
-            Some(self.commit(call, &rows, live, context))
+            // What nobody can ask for is not kept, or memory would grow with all that is deleted.
+            let is_unread = live.is_empty() && only_deletes(&call.inner);
+            let known = is_unread.then(|| std::mem::take(&mut context.views.deleted));
+            let outcome = self.commit(call, &rows, live, context);
+            if let Some(known) = known {
+                context.views.deleted = known;
+            }
+            Some(outcome)
         };
         let before = context.views.reads[0].clone();
         let (mut found, status) = match outcome {
@@ -188,14 +194,11 @@ impl TransactionsState {
             return Err(within_transaction());
         };
         let graph = commits.graph;
-        // What an attempt deleted that is not committed is not deleted.
-        let deleted = Arc::clone(&context.views.deleted);
         let mut attempt: u32 = 0;
         let retry = self.terms(call, context)?.retry;
         let deadline = retry.and_then(|retry| Instant::now().checked_add(retry));
         let mut attempts = graph.attempts(HONOURED_MAX);
         loop {
-            context.views.deleted = Arc::clone(&deleted);
             let transaction = attempts.begin(graph, commits.isolation);
             let reservation = context.reservation();
             let mut inner = context.for_transaction(&transaction, &reservation);
@@ -210,7 +213,6 @@ impl TransactionsState {
                 Ok(found) => found,
                 Err(error) => {
                     transaction.rollback();
-                    context.views.deleted = deleted;
                     return Err(error);
                 }
             };
@@ -218,7 +220,6 @@ impl TransactionsState {
                 && let Err(refusal) = authorizer.authorize(&RequiredPrivileges::only(Access::Write))
             {
                 transaction.rollback();
-                context.views.deleted = deleted;
                 return Err(refusal.into());
             }
             // While it waits for the disk, others run.
@@ -248,7 +249,6 @@ impl TransactionsState {
                     context.check_limits()?;
                 }
                 Err(error) => {
-                    context.views.deleted = deleted;
                     return Err(error);
                 }
             }
@@ -314,6 +314,17 @@ impl TransactionsState {
         }
         Ok(results)
     }
+}
+
+/// Whether a subquery deletes what it is given, and reads nothing of it.
+fn only_deletes(inner: &Pipeline) -> bool {
+    let is_variable = |expression: &Expression| matches!(expression, Expression::Slot(_));
+    inner.steps.iter().all(|step| match &step.operator {
+        Operator::Argument => true,
+        Operator::Project(items) => items.iter().all(|(_, item)| is_variable(item)),
+        Operator::Delete { expressions, .. } => expressions.iter().all(is_variable),
+        _ => false,
+    })
 }
 
 fn rows_of(call: &InTransactions, context: &mut Context<'_>) -> Result<usize, QueryError> {
