@@ -21,6 +21,7 @@ use std::collections::HashMap;
 
 use crate::error::GraphError;
 use crate::ids::Version;
+use crate::key_list::KeyList;
 use crate::kv::{Family, OrderedStore, RowCursor, WriteBatch};
 use crate::rows::closed::SetRange;
 use crate::rows::{Key, VERSION_BYTES, prefix_end};
@@ -41,11 +42,13 @@ pub(super) struct Segments {
     open: HashMap<SetRange, Open, RandomState>,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Open {
     start: Version,
     /// Exact up to [`SEALED_ROWS_MAX`]; beyond it, only that there are more.
     rows: u64,
+    /// The set has at least so many live rows, which saves counting them.
+    alive_min: u64,
 }
 
 /// A row of a set that ends with a commit.
@@ -105,7 +108,10 @@ impl Segments {
             }
             let before = doublings(open.rows, rows_min);
             open.rows += ending.len() as u64;
-            if doublings(open.rows, rows_min) > before && open.rows <= SEALED_ROWS_MAX {
+            open.alive_min = open.alive_min.saturating_sub(ending.len() as u64);
+            if doublings(open.rows, rows_min) > before
+                && (open.alive_min + 1..=SEALED_ROWS_MAX).contains(&open.rows)
+            {
                 open.seal_if_larger(store, &set, ending, version, batch)?;
             }
         }
@@ -128,19 +134,20 @@ impl Open {
         version: Version,
         batch: &mut WriteBatch,
     ) -> Result<(), GraphError> {
-        let mut alive = 0;
-        visit_alive(store, set, ending, &mut |_, _| {
-            alive += 1;
-            alive < self.rows
+        let (mut rests, mut values) = (KeyList::default(), KeyList::default());
+        visit_alive(store, set, ending, &mut |rest, from| {
+            rests.push(rest);
+            values.push(from);
+            (rests.len() as u64) < self.rows
         })?;
-        if alive >= self.rows {
+        self.alive_min = rests.len() as u64;
+        if self.alive_min >= self.rows {
             return Ok(());
         }
-        visit_alive(store, set, ending, &mut |rest, from| {
-            let key = set.closed_key(self.start, rest, Version::MAX);
-            batch.put(Family::Closed, &key, from);
-            true
-        })?;
+        for at in 0..rests.len() {
+            let key = set.closed_key(self.start, rests.get(at), Version::MAX);
+            batch.put(Family::Closed, &key, values.get(at));
+        }
         batch.put(Family::Closed, &set.segment_prefix(version), &[]);
         (self.start, self.rows) = (version, 0);
         Ok(())
@@ -205,17 +212,14 @@ fn count(
     cursor: &mut Cursor<'_>,
 ) -> Result<Open, GraphError> {
     let first = set.closed_prefix();
-    let mut open = Open {
-        start: Version(0),
-        rows: 0,
-    };
+    let mut open = Open::default();
     cursor.skip_to(&first);
     let mut walked = 0;
     while cursor.key().starts_with(&first)
         && let Some(start) = segment_at(cursor.as_ref(), first.len())?
     {
         if start != open.start {
-            open = Open { start, rows: 0 };
+            (open.start, open.rows) = (start, 0);
         }
         open.rows += u64::from(cursor.key().len() > first.len() + VERSION_BYTES);
         walked += 1;
@@ -243,7 +247,11 @@ fn count_last(store: &dyn OrderedStore, set: &SetRange, most: u64) -> Result<Ope
         cursor.next();
     }
     cursor.status()?;
-    Ok(Open { start, rows })
+    Ok(Open {
+        start,
+        rows,
+        alive_min: 0,
+    })
 }
 
 #[cfg(test)]
