@@ -36,6 +36,11 @@ fn sorted_steps(batch: &WriteBatch) -> Vec<Operation> {
 /// One batch that does what some do in their order. It is sorted, so that each row finds its place in a write buffer from the one
 /// before.
 pub(super) fn merge(batches: &[Arc<SortedBatch>]) -> WriteBatch {
+    if let [only] = batches {
+        // Whoever reads it meanwhile needs the same order.
+        let (operations, bytes) = (only.steps().to_vec(), only.batch.bytes.clone());
+        return WriteBatch { operations, bytes };
+    }
     let mut merged = WriteBatch::new();
     for batch in batches.iter().map(|sorted| &sorted.batch) {
         let moved = |step: &Operation| Operation {
