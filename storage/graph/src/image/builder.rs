@@ -110,6 +110,16 @@ impl Shared {
         }
     }
 
+    /// Whether a block has, or ever had, an element. Asking the store may pass so many deleted rows that it flushes.
+    fn is_used(&self, space: Space, block: u64) -> Result<bool> {
+        let is_known = self.used_blocks.lock().contains(&(space, block));
+        let is_used = is_known || self.scanner().is_used(space, block)?;
+        if is_used {
+            self.used_blocks.lock().insert((space, block));
+        }
+        Ok(is_used)
+    }
+
     fn page_bytes_max(&self) -> usize {
         (self.options.memory.bytes_max() / PAGE_PART).clamp(PAGE_BYTES[0], PAGE_BYTES[1])
     }
@@ -278,7 +288,7 @@ impl Shared {
         when: When,
         version: Version,
     ) -> Result<()> {
-        if !self.scanner().is_used(Space::Nodes, block)? {
+        if !self.is_used(Space::Nodes, block)? {
             return Ok(());
         }
         let directory = &self.adjacency[direction as usize];
@@ -313,7 +323,7 @@ impl Shared {
     }
 
     fn build_records(&self, space: Space, block: u64, when: When, version: Version) -> Result<()> {
-        if !self.scanner().is_used(space, block)? {
+        if !self.is_used(space, block)? {
             return Ok(());
         }
         let directory = &self.records[space as usize];
@@ -346,7 +356,7 @@ impl Shared {
     }
 
     fn build_ends(&self, block: u64, when: When, version: Version) -> Result<()> {
-        if !self.scanner().is_used(Space::Relationships, block)? {
+        if !self.is_used(Space::Relationships, block)? {
             return Ok(());
         }
         let directory = &self.ends;
@@ -376,7 +386,7 @@ impl Shared {
         when: When,
         version: Version,
     ) -> Result<()> {
-        if !self.scanner().is_used(space, block)? {
+        if !self.is_used(space, block)? {
             return Ok(());
         }
         if !TIMELINE_COLUMNS.contains(&key)

@@ -60,7 +60,7 @@ mod upkeep;
 mod values;
 pub(crate) mod vector;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -273,6 +273,8 @@ pub(crate) struct Shared {
     vectors: Directory<VectorPage>,
     /// What the vector indexes that have pages are on.
     vector_definitions: Mutex<HashMap<IndexId, VectorsOf>>,
+    /// The blocks that are known to have had an element.
+    used_blocks: Mutex<HashSet<(Space, u64)>>,
     counts: Counts,
     spill: Mutex<Option<Arc<SpillFile>>>,
     /// How many pages were built.
@@ -308,6 +310,7 @@ impl Images {
             sorted: Directory::default(),
             vectors: Directory::default(),
             vector_definitions: Mutex::default(),
+            used_blocks: Mutex::default(),
             counts: Counts::default(),
             spill: Mutex::default(),
             built: AtomicU64::new(0),
