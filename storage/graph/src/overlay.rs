@@ -139,8 +139,9 @@ pub(crate) struct Overlay {
     pub hides_relationships: bool,
     /// Nodes that got a label at some time.
     pub labels: BTreeSet<(LabelId, NodeId)>,
-    /// Property rows that came to be at some time.
-    pub values: BTreeSet<Key>,
+    /// Property rows that came to be at some time: as they came, and in order from when they are first asked for.
+    unsorted_values: Mutex<Vec<Key>>,
+    values: OnceLock<BTreeSet<Key>>,
     /// How often an element was given a state, or had one taken back.
     pub changes: u64,
     /// Those who are told of each write to a node.
@@ -283,11 +284,24 @@ impl Overlay {
         }
     }
 
-    /// Notes a property row that comes to be.
-    pub fn note_value(&mut self, row: Key) {
+    /// Property rows that came to be at some time.
+    pub fn values(&self) -> &BTreeSet<Key> {
+        let sort = || BTreeSet::from_iter(std::mem::take(&mut *self.unsorted_values.lock()));
+        self.values.get_or_init(sort)
+    }
+
+    /// Notes a property row that comes to be. One that may be there already takes no memory again.
+    pub fn note_value(&mut self, row: Key, may_be_there: bool) {
+        if may_be_there {
+            self.values();
+        }
         let bytes = size_of::<Key>() + CANDIDATE_MEMORY + if row.spilled() { row.len() } else { 0 };
-        if self.values.insert(row) {
-            self.memory += bytes;
+        match self.values.get_mut() {
+            Some(values) => self.memory += bytes * usize::from(values.insert(row)),
+            None => {
+                self.unsorted_values.get_mut().push(row);
+                self.memory += bytes;
+            }
         }
     }
 

@@ -169,7 +169,7 @@ impl GraphRead {
         if let Some(own) = self.written() {
             own.with(|overlay, _| {
                 let rows = overlay
-                    .values
+                    .values()
                     .range(Key::from_slice(&set.prefix)..prefix_end(&set.prefix));
                 for row in rows {
                     ids.extend(read_trailing_node(row).ok().map(|id| id.0));

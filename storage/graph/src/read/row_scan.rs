@@ -123,7 +123,7 @@ impl GraphRead {
             let has_own = self.written().is_some_and(|own| {
                 let rows =
                     set.current_key(lower)..set.current_key(last.as_deref().unwrap_or(upper));
-                own.with(|overlay, _| overlay.values.range(rows).next().is_some())
+                own.with(|overlay, _| overlay.values().range(rows).next().is_some())
             });
             if has_own {
                 return Ok(false);
@@ -226,7 +226,7 @@ impl GraphRead {
                 _ => false,
             };
             let rows = overlay
-                .values
+                .values()
                 .range(set.current_key(lower)..set.current_key(upper))
                 .map(|row| &row[set.prefix.len()..]);
             rows.filter(|row| scan.accepts(row) && is_had(row))

@@ -503,29 +503,37 @@ impl Transaction {
             return Err(too_large());
         }
         if let Some(state) = &state {
-            let catalog = self.state.replica.catalog.load();
-            // A search of vectors takes the stored rows too, so one that stays as it is needs no note.
-            let stays = |rule: &RuleDefinition, overlay: &Overlay| {
-                let before = overlay
-                    .written(element)
-                    .and_then(|written| written.latest());
-                !rule.values_differ(before.map(Arc::as_ref), Some(state))
-            };
-            for rule in catalog.rules_of(state) {
-                if rule.kind.is_fulltext()
-                    || rule.vector_settings().is_some() && stays(rule, overlay)
-                {
-                    continue;
-                }
-                for row in rule.rows_of_state(element, state) {
-                    overlay.note_value(row);
-                }
-            }
+            self.note_values(overlay, element, state);
         }
         overlay.put(element, writing, state);
         let first = &self.state.first_writes[place(element).0 as usize];
         first.fetch_min(writing.sequence.0, Ordering::Relaxed);
         Ok(())
+    }
+
+    /// Notes the rows that the next state of an element has in indexes.
+    fn note_values(&self, overlay: &mut Overlay, element: ElementId, state: &ElementState) {
+        let catalog = self.state.replica.catalog.load();
+        let rules = catalog.rules_of(state);
+        if rules.is_empty() {
+            return;
+        }
+        let before = overlay
+            .written(element)
+            .and_then(|written| written.latest().cloned());
+        let is_own = overlay.has_state(element);
+        let is_noted = is_own
+            && !state.has_timeline()
+            && before.as_ref().is_some_and(|before| !before.has_timeline());
+        for rule in rules.into_iter().filter(|rule| !rule.kind.is_fulltext()) {
+            // A search of vectors takes the stored rows too.
+            let needs_change = is_noted || rule.vector_settings().is_some();
+            if !needs_change || rule.values_differ(before.as_deref(), Some(state)) {
+                for row in rule.rows_of_state(element, state) {
+                    overlay.note_value(row, is_own);
+                }
+            }
+        }
     }
 
     /// Changes the state of an element that exists. `change` returns whether it changed anything.

@@ -258,7 +258,7 @@ impl Transaction {
         let is_other = |other| other != element && !overlay.has_state(other);
         let TransactionState { replica, view, .. } = &*self.state;
         let mut existing = replica.having(rule, start, *view, is_other)?;
-        for candidate in overlay.values.range(Key::from_slice(start)..end) {
+        for candidate in overlay.values().range(Key::from_slice(start)..end) {
             let other = rule.element_of(candidate)?;
             let state = overlay.written(other).and_then(|written| written.latest());
             let has_row =
@@ -299,7 +299,7 @@ impl Transaction {
             },
         )?;
         let overlay = self.state.overlay.read();
-        for candidate in overlay.values.range(Key::from_slice(value)..end) {
+        for candidate in overlay.values().range(Key::from_slice(value)..end) {
             others.push(rule.element_of(candidate)?);
         }
         drop(overlay);
