@@ -9,10 +9,11 @@
 //! what it sees of later versions it skips.
 
 use std::ops::Range;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 
 use super::sync::{AtomicU32, OnceLock, Ordering};
 
+/// The least number of buckets; it is always a power of two.
 #[cfg(not(loom))]
 const BUCKETS: usize = 4_096;
 #[cfg(loom)]
@@ -28,6 +29,9 @@ const FIRST: u32 = 1;
 const CHUNKS: usize = 27;
 #[cfg(loom)]
 const CHUNKS: usize = 3;
+
+/// A page is built anew when it has more than one change for so many rows.
+const ROWS_PER_CHANGE: usize = 32;
 
 /// Changes that hold more than this are many, whatever their number.
 const HEAP_BYTES_MAX: usize = 8 << 20;
@@ -46,6 +50,16 @@ struct Inner<T> {
     /// One more than the number of the newest entry of each bucket; 0 if there is none.
     heads: Box<[AtomicU32]>,
     chunks: [OnceLock<Chunk<T>>; CHUNKS],
+    /// The least and the greatest place.
+    least: AtomicU64,
+    greatest: AtomicU64,
+}
+
+impl<T> Inner<T> {
+    #[inline]
+    fn head(&self, place: u64) -> &AtomicU32 {
+        &self.heads[place as usize & (self.heads.len() - 1)]
+    }
 }
 
 /// Changes by place: the number of an element within its block, an id, or a hash.
@@ -54,6 +68,8 @@ pub(crate) struct Delta<T> {
     length: AtomicU32,
     /// The bytes that the changes have elsewhere.
     heap: AtomicUsize,
+    /// How many buckets the first change makes.
+    buckets: AtomicUsize,
 }
 
 impl<T> Default for Delta<T> {
@@ -62,12 +78,9 @@ impl<T> Default for Delta<T> {
             inner: OnceLock::new(),
             length: AtomicU32::new(0),
             heap: AtomicUsize::new(0),
+            buckets: AtomicUsize::new(BUCKETS),
         }
     }
-}
-
-const fn bucket(place: u64) -> usize {
-    (place % BUCKETS as u64) as usize
 }
 
 /// The chunk of an entry and its place within.
@@ -78,14 +91,29 @@ const fn locate(number: u32) -> (usize, usize) {
 }
 
 impl<T> Delta<T> {
+    /// Keeps the chains short beside a page of so many rows, each at a place of its own. Too late after the first change.
+    pub fn size_for(&self, rows: usize) {
+        let buckets = (2 * rows / ROWS_PER_CHANGE).next_power_of_two();
+        self.buckets.store(buckets.max(BUCKETS), Ordering::Relaxed);
+    }
+
     /// Appends a change. Only one thread may append at a time, and only in order of versions.
     pub fn append(&self, place: u64, version: u64, item: T) -> u32 {
         let inner = self.inner.get_or_init(|| {
             Box::new(Inner {
-                heads: (0..BUCKETS).map(|_| AtomicU32::new(0)).collect(),
+                heads: (0..self.buckets.load(Ordering::Relaxed))
+                    .map(|_| AtomicU32::new(0))
+                    .collect(),
                 chunks: std::array::from_fn(|_| OnceLock::new()),
+                least: AtomicU64::new(place),
+                greatest: AtomicU64::new(place),
             })
         });
+        if place < inner.least.load(Ordering::Relaxed) {
+            inner.least.store(place, Ordering::Relaxed);
+        } else if place > inner.greatest.load(Ordering::Relaxed) {
+            inner.greatest.store(place, Ordering::Relaxed);
+        }
         let number = self.length.load(Ordering::Relaxed);
         let (chunk, at) = locate(number);
         let slots = inner.chunks[chunk].get_or_init(|| {
@@ -93,7 +121,7 @@ impl<T> Delta<T> {
                 .map(|_| OnceLock::new())
                 .collect()
         });
-        let head = &inner.heads[bucket(place)];
+        let head = inner.head(place);
         let before = head.load(Ordering::Relaxed);
         let is_free = slots[at]
             .set(Entry {
@@ -121,17 +149,15 @@ impl<T> Delta<T> {
 
     /// Roughly its memory.
     pub fn bytes(&self) -> usize {
-        match self.len() as usize {
-            0 => 0,
-            changes => {
-                20_000 + changes * 2 * (size_of::<T>() + 24) + self.heap.load(Ordering::Relaxed)
-            }
-        }
+        self.inner.get().map_or(0, |inner| {
+            let entries = (FIRST as usize + 2 * self.len() as usize) * (size_of::<T>() + 24);
+            size_of_val(&*inner.heads) + entries + self.heap.load(Ordering::Relaxed)
+        })
     }
 
     /// Whether a page of so many rows is better built anew, which takes more than `least` changes unless they are large.
     pub fn is_long(&self, rows: usize, least: u32) -> bool {
-        self.len() as usize > (rows / 32).max(least as usize)
+        self.len() as usize > (rows / ROWS_PER_CHANGE).max(least as usize)
             || self.heap.load(Ordering::Relaxed) > HEAP_BYTES_MAX
     }
 
@@ -148,27 +174,29 @@ impl<T> Delta<T> {
             && self
                 .inner
                 .get()
-                .is_some_and(|inner| inner.heads[bucket(place)].load(Ordering::Acquire) != 0)
+                .is_some_and(|inner| inner.head(place).load(Ordering::Acquire) != 0)
     }
 
-    /// Whether there is a change of some place of a range.
-    pub fn touches_any(&self, places: Range<u64>) -> bool {
-        let Some(inner) = self.inner.get() else {
-            return false;
-        };
-        if places.end.saturating_sub(places.start) >= BUCKETS as u64 {
-            return self.entries().any(|entry| places.contains(&entry.place));
-        }
-        places.clone().any(|place| {
-            let mut next = inner.heads[bucket(place)].load(Ordering::Acquire);
-            while let Some(entry) = next.checked_sub(1).and_then(|at| self.entry(at)) {
-                if entry.place == place {
-                    return true;
-                }
-                next = entry.before;
-            }
-            false
+    /// The part of a range that lies between the least and the greatest place with a change.
+    pub fn narrow(&self, places: Range<u64>) -> Range<u64> {
+        self.inner.get().map_or(0..0, |inner| {
+            let start = places.start.max(inner.least.load(Ordering::Relaxed));
+            let end = inner.greatest.load(Ordering::Relaxed).saturating_add(1);
+            start..places.end.min(end).max(start)
         })
+    }
+
+    /// The least place of a range that has a change.
+    pub fn first_touched(&self, places: Range<u64>) -> Option<u64> {
+        let mut places = self.narrow(places);
+        // No more buckets are looked at than there are changes.
+        let mut near = places.by_ref().take(self.len() as usize);
+        let found = near.find(|place| self.of_place(*place).next().is_some());
+        if found.is_some() || places.is_empty() {
+            return found;
+        }
+        let all = self.entries().map(|entry| entry.place);
+        all.filter(|place| places.contains(place)).min()
     }
 
     fn entry(&self, number: u32) -> Option<&Entry<T>> {
@@ -197,7 +225,7 @@ impl<T> Delta<T> {
     /// All changes of a place with their versions, the newest first.
     #[inline]
     pub fn of_place(&self, place: u64) -> impl Iterator<Item = (u64, &T)> {
-        let head = self.inner.get().map(|inner| &inner.heads[bucket(place)]);
+        let head = self.inner.get().map(|inner| inner.head(place));
         let mut next = head.map_or(0, |head| head.load(Ordering::Acquire));
         std::iter::from_fn(move || {
             loop {
@@ -243,6 +271,19 @@ mod tests {
     }
 
     #[test]
+    fn most_buckets_stay_empty_beside_a_page_of_any_size() {
+        for rows in [100, 100_000, 3_000_000] {
+            let delta = Delta::default();
+            delta.size_for(rows);
+            while !delta.is_long(rows, 512) {
+                delta.append(delta.len().into(), 1, ());
+            }
+            let touched = (0..1 << 20).filter(|place| delta.touches(*place));
+            assert!(touched.count() <= 1 << 19, "{rows}");
+        }
+    }
+
+    #[test]
     fn a_reader_sees_the_changes_of_its_place_up_to_its_version() {
         let delta = Delta::default();
         assert!(delta.is_empty() && !delta.touches(7));
@@ -258,11 +299,9 @@ mod tests {
         assert_eq!(of(1 + BUCKETS as u64, 2), [1_002, 1_001]);
         assert_eq!(of(0, 1_000).len(), 100);
         assert!(delta.touches(2) && !delta.touches(5));
-        assert!(
-            delta.touches_any(2..9) && delta.touches_any(0..1) && delta.touches_any(4_097..4_098)
-        );
-        assert!(!delta.touches_any(3..4_000) && !delta.touches_any(2..2));
-        assert!(delta.touches_any(3..1 << 40) && !delta.touches_any(4_098..1 << 40));
+        let firsts = [2..9, 0..1, 3..1 << 40, 3..4_000, 2..2, 4_098..1 << 40]
+            .map(|places| delta.first_touched(places));
+        assert_eq!(firsts, [Some(2), Some(0), Some(4_097), None, None, None]);
         assert!(
             delta
                 .versions()

@@ -66,6 +66,9 @@ pub(crate) trait Page: Default + Send + Sync + 'static {
     /// Entries of the base.
     fn rows(&self) -> usize;
 
+    /// Whether the places of its changes grow with its rows, other than those within a block.
+    const HAS_MANY_PLACES: bool = false;
+
     /// Takes what it has in common with the other pages of its directory, before anybody reads it.
     fn share(&mut self, _strings: &mut SharedStrings) {}
 
@@ -338,6 +341,11 @@ impl<P: Page> Directory<P> {
     /// Begins to build a page of the present.
     pub fn begin(&self, at: u64) -> Arc<Delta<P::Change>> {
         let delta = Arc::new(Delta::default());
+        if P::HAS_MANY_PLACES
+            && let Some(found) = self.present(at)
+        {
+            delta.size_for(found.page.rows());
+        }
         self.writing.lock().pending.insert(at, Arc::clone(&delta));
         delta
     }
@@ -350,6 +358,9 @@ impl<P: Page> Directory<P> {
     /// Puts a page of the present in place of the one before, which goes on to answer versions up
     /// to `recorded`. Returns whether it did: everything may have been cleared meanwhile.
     pub fn install(&self, at: u64, from: Version, recorded: Version, mut page: P) -> bool {
+        if P::HAS_MANY_PLACES {
+            page.delta().size_for(page.rows());
+        }
         page.share(&mut self.strings.lock());
         let mut writing = self.writing.lock();
         match writing.pending.remove(&at) {

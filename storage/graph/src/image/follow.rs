@@ -10,6 +10,7 @@ use smallvec::SmallVec;
 use super::adjacency::AdjacencyChange;
 use super::directory::{Directory, Page};
 use super::index::{self, IndexChange};
+use super::label::LabelChange;
 use super::{Shared, ValuesOf, VectorsOf, What, When};
 use crate::apply::{ApplyObserver, Change};
 use crate::blocks::{BLOCK_IDS, Space};
@@ -37,15 +38,16 @@ impl ApplyObserver for Shared {
             // It may have dropped one.
             LazyCell::force(&indexes);
         }
-        let vectors = self.live_vectors();
+        let (vectors, mut labels) = (self.live_vectors(), Relabelled::new());
         for change in changes {
             if let ElementId::Node(id) = change.element {
-                self.node(version, id, change, &indexes);
+                self.node(version, id, change, &indexes, &mut labels);
             }
             for of in &vectors {
                 self.vector(version, of, change);
             }
         }
+        self.relabel(version, labels);
         for rule in self.live(&self.sorted) {
             self.rows(version, &rule, changes);
         }
@@ -57,6 +59,9 @@ impl ApplyObserver for Shared {
         self.recorded.store(version.0, Ordering::Release);
     }
 }
+
+/// Labels, and the nodes that got or lost them.
+type Relabelled = SmallVec<[(LabelId, (NodeId, bool)); 4]>;
 
 /// In the order of their labels.
 type LiveIndexes = SmallVec<[ValuesOf; 4]>;
@@ -170,7 +175,26 @@ impl Shared {
         }
     }
 
-    fn node(&self, version: Version, id: NodeId, change: &Change<'_>, indexes: &LiveIndexes) {
+    fn relabel(&self, version: Version, mut changes: Relabelled) {
+        changes.sort_unstable();
+        for changes in changes.chunk_by(|one, next| one.0 == next.0) {
+            let label = changes[0].0;
+            self.counts.changed(Statistic::Label(label), version);
+            let what = || What::Label(label);
+            self.append(&self.labels, label.0.into(), version, what, || {
+                LabelChange::of(changes.iter().map(|(_, change)| *change))
+            });
+        }
+    }
+
+    fn node(
+        &self,
+        version: Version,
+        id: NodeId,
+        change: &Change<'_>,
+        indexes: &LiveIndexes,
+        relabelled: &mut Relabelled,
+    ) {
         let (before, after) = (change.before.as_ref(), change.after.as_ref());
         let labels = |record: Option<&RecordRef<'_>>| {
             record.map_or_else(SmallVec::<[LabelId; 8]>::new, |record| {
@@ -189,13 +213,7 @@ impl Shared {
         if before.is_none() != after.is_none() {
             self.counts.changed(Statistic::Nodes, version);
         }
-        for (label, has) in gone.chain(come) {
-            self.counts.changed(Statistic::Label(label), version);
-            let what = || What::Label(label);
-            self.append(&self.labels, label.0.into(), version, what, || {
-                [(id.0, has)]
-            });
-        }
+        relabelled.extend(gone.chain(come).map(|(label, has)| (label, (id, has))));
         let on = |label: &LabelId| {
             &indexes[indexes.partition_point(|of| of.label < *label)
                 ..indexes.partition_point(|of| of.label <= *label)]

@@ -51,6 +51,24 @@ impl Mask {
         }
     }
 
+    /// Takes out the numbers below one.
+    pub fn without_first(mut self, count: u64) -> Self {
+        self.set_all(0..count as usize, false);
+        self
+    }
+
+    /// From the least number to behind the greatest, if there is one.
+    pub fn bounds(&self) -> Option<Range<usize>> {
+        let first = self.0.iter().position(|word| *word != 0)?;
+        let last = self.0.iter().rposition(|word| *word != 0)?;
+        let start = first * 64 + self.0[first].trailing_zeros() as usize;
+        Some(start..(last + 1) * 64 - self.0[last].leading_zeros() as usize)
+    }
+
+    pub const fn words_mut(&mut self) -> &mut [u64] {
+        &mut self.0
+    }
+
     pub const fn words(&self) -> &[u64] {
         &self.0
     }
@@ -83,20 +101,25 @@ impl Mask {
         let mut sum = 0;
         for (word, values) in self.0.iter().zip(values.chunks(64)) {
             let wide = |value: &T| -> i64 { (*value).into() };
-            sum += match (*word, size_of::<T>()) {
+            let all = || match size_of::<T>() {
                 // The narrower the sum, the more of them the processor adds at a time.
-                (u64::MAX, 1) => values.iter().map(|it| wide(it) as i16).sum::<i16>().into(),
-                (u64::MAX, 2) => values.iter().map(|it| wide(it) as i32).sum::<i32>().into(),
-                (u64::MAX, 4) => values.iter().map(wide).sum::<i64>().into(),
-                (u64::MAX, _) => values.iter().map(|it| i128::from(wide(it))).sum(),
-                (mut word, _) => {
-                    let mut part = 0;
-                    while word != 0 {
-                        part += i128::from(wide(&values[word.trailing_zeros() as usize]));
-                        word &= word - 1;
-                    }
-                    part
+                1 => values.iter().map(|it| wide(it) as i16).sum::<i16>().into(),
+                2 => values.iter().map(|it| wide(it) as i32).sum::<i32>().into(),
+                4 => values.iter().map(wide).sum::<i64>().into(),
+                _ => values.iter().map(|it| i128::from(wide(it))).sum::<i128>(),
+            };
+            let some = |mut word: u64| {
+                let mut part = 0;
+                while word != 0 {
+                    part += i128::from(wide(&values[word.trailing_zeros() as usize]));
+                    word &= word - 1;
                 }
+                part
+            };
+            sum += match *word {
+                u64::MAX => all(),
+                word if values.len() == 64 && word.count_zeros() < 24 => all() - some(!word),
+                word => some(word),
             };
         }
         sum
@@ -116,6 +139,9 @@ impl Mask {
         out.reserve(left);
         for (at, word) in self.0.iter().enumerate() {
             let count = left.min(word.count_ones() as usize);
+            if left == 0 {
+                return;
+            }
             left -= count;
             if count == 64 {
                 out.extend((at * 64..at * 64 + 64).map(&make));

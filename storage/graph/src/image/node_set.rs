@@ -1,194 +1,196 @@
-//! Sets of nodes that do not change: runs of consecutive ids, or a compressed bitmap.
+//! Sets of nodes that do not change, block by block.
 //!
-//! Ids are granted in order, so the nodes of a label mostly form few runs, from which whole ranges
-//! are handed out without looking at single ids. A set with many gaps is a bitmap.
+//! Ids are granted in order, so the nodes of a label mostly follow one another, and whole ranges are handed out without a look
+//! at single ids. A gap concerns its own block alone, and a changed copy of a set shares the blocks that stay.
 
 use std::ops::Range;
+use std::sync::Arc;
 
-use roaring::RoaringTreemap;
+use super::mask::Mask;
+use crate::blocks::BLOCK_IDS;
+use crate::ids::NodeId;
 
-/// A set of up to so many runs is always kept as runs.
-const RUNS_MIN: usize = 64;
+/// So many nodes of a block are listed; more have bits.
+const LISTED_MAX: usize = 64;
 
-/// A set of node ids.
-pub(super) enum NodeSet {
-    /// Ascending, with gaps between them.
-    Runs(Box<[Range<u64>]>),
-    /// Never run-optimised: `next_many` of roaring 0.12 passes over a run that fills a container,
-    /// 65,536 consecutive nodes, because their number does not fit into 16 bits.
-    Bitmap(RoaringTreemap),
+/// The nodes of a set in one block, one at least.
+#[derive(Clone)]
+pub(super) struct Block {
+    pub number: u64,
+    count: u16,
+    members: Members,
 }
 
-impl Default for NodeSet {
-    fn default() -> Self {
-        Self::Runs(Box::default())
+#[derive(Clone)]
+enum Members {
+    /// Ids that follow one another. The range goes on through the next blocks as far as these continue it.
+    Run(Range<u64>),
+    Listed(Arc<[u16]>),
+    Bits(Arc<Mask>),
+}
+
+impl Block {
+    /// `None` if there are no nodes.
+    pub fn new(number: u64, mask: Mask) -> Option<Self> {
+        let (locals, count, base) = (mask.bounds()?, mask.count(), number * BLOCK_IDS);
+        let members = if locals.len() == count {
+            Members::Run(base + locals.start as u64..base + locals.end as u64)
+        } else if count <= LISTED_MAX {
+            let mut listed = Vec::new();
+            mask.extend(count, |local| local as u16, &mut listed);
+            Members::Listed(listed.into())
+        } else {
+            Members::Bits(Arc::new(mask))
+        };
+        Some(Self {
+            number,
+            count: count as u16,
+            members,
+        })
+    }
+
+    pub fn mask(&self) -> Mask {
+        let mut mask = Mask::default();
+        match &self.members {
+            Members::Run(run) => {
+                let start = (run.start % BLOCK_IDS) as usize;
+                mask.set_all(start..start + usize::from(self.count), true);
+            }
+            Members::Listed(locals) => locals
+                .iter()
+                .for_each(|local| mask.set((*local).into(), true)),
+            Members::Bits(bits) => mask.clone_from(bits),
+        }
+        mask
+    }
+
+    /// Appends at most `limit` nodes from `first` on, ascending.
+    pub fn fill(&self, first: u64, limit: usize, out: &mut Vec<NodeId>) {
+        let base = self.number * BLOCK_IDS;
+        match &self.members {
+            Members::Run(run) => {
+                let start = run.start.max(first);
+                let end = run
+                    .end
+                    .min(base + BLOCK_IDS)
+                    .min(start.saturating_add(limit as u64));
+                out.extend((start..end).map(NodeId));
+            }
+            Members::Listed(locals) => {
+                let ids = locals.iter().map(|local| base + u64::from(*local));
+                out.extend(ids.filter(|id| *id >= first).take(limit).map(NodeId));
+            }
+            Members::Bits(_) => {
+                let mask = self.mask().without_first(first.saturating_sub(base));
+                mask.extend(limit, |local| NodeId(base + local as u64), out);
+            }
+        }
+    }
+}
+
+/// A set of node ids.
+#[derive(Default)]
+pub(super) struct NodeSet {
+    /// Ascending.
+    blocks: Box<[Block]>,
+    count: usize,
+    bytes: usize,
+}
+
+/// Of ascending blocks.
+impl FromIterator<Block> for NodeSet {
+    fn from_iter<I: IntoIterator<Item = Block>>(blocks: I) -> Self {
+        let mut blocks: Box<[Block]> = blocks.into_iter().collect();
+        let (mut count, mut bytes, mut next) = (0, size_of_val(&*blocks), 0..0);
+        for block in blocks.iter_mut().rev() {
+            count += usize::from(block.count);
+            match &mut block.members {
+                Members::Run(run) => {
+                    let end = run.start + u64::from(block.count);
+                    run.end = if end == next.start { next.end } else { end };
+                    next = run.clone();
+                }
+                Members::Listed(locals) => bytes += size_of_val(&**locals),
+                Members::Bits(_) => bytes += size_of::<Mask>(),
+            }
+        }
+        Self {
+            blocks,
+            count,
+            bytes,
+        }
     }
 }
 
 impl NodeSet {
-    pub fn new(nodes: RoaringTreemap) -> Self {
-        let most = RUNS_MIN.max(nodes.serialized_size() / size_of::<Range<u64>>());
-        let mut runs: Vec<Range<u64>> = Vec::new();
-        for id in &nodes {
-            let count = runs.len();
-            match runs.last_mut() {
-                Some(last) if last.end == id => last.end += 1,
-                _ if count == most => return Self::Bitmap(nodes),
-                _ => runs.push(id..id + 1),
-            }
-        }
-        Self::Runs(runs.into())
+    /// The set of some ascending ranges of ids.
+    pub fn of_runs(runs: impl Iterator<Item = Range<u64>>) -> Self {
+        let blocks = masks(runs).filter_map(|(number, mask)| Block::new(number, mask));
+        blocks.collect()
     }
 
-    pub fn bytes(&self) -> usize {
-        match self {
-            Self::Runs(runs) => size_of_val::<[Range<u64>]>(runs),
-            Self::Bitmap(nodes) => nodes.serialized_size(),
+    pub const fn count(&self) -> usize {
+        self.count
+    }
+
+    pub const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// The blocks from one on.
+    #[inline]
+    pub fn blocks_from(&self, number: u64) -> &[Block] {
+        // Where no block before it is missing, its number tells its place.
+        let first = self.blocks.first().map_or(0, |first| first.number);
+        let at = number.saturating_sub(first) as usize;
+        match self.blocks.get(at) {
+            Some(block) if at == 0 || block.number == number => &self.blocks[at..],
+            _ => &self.blocks[self.blocks.partition_point(|block| block.number < number)..],
         }
     }
 
+    #[inline]
     pub fn contains(&self, id: u64) -> bool {
-        match self {
-            Self::Runs(runs) => {
-                let after = runs.partition_point(|run| run.start <= id);
-                after > 0 && id < runs[after - 1].end
-            }
-            Self::Bitmap(nodes) => nodes.contains(id),
-        }
+        let (number, local) = (id / BLOCK_IDS, (id % BLOCK_IDS) as u16);
+        let block = self.blocks_from(number).first();
+        block.is_some_and(|block| match &block.members {
+            Members::Run(run) => run.contains(&id),
+            _ if block.number != number => false,
+            Members::Listed(locals) => locals.binary_search(&local).is_ok(),
+            Members::Bits(mask) => mask.contains(local.into()),
+        })
     }
 
-    /// The run that holds `first`, or the next one after it, without what lies before `first`, and
-    /// whether it is the last one. `None` if there is none, or if the set is a bitmap.
+    /// The next ids from `first` on that follow one another, and whether they are the last ones. `None` if there are none, or
+    /// their block has gaps.
     pub fn run_from(&self, first: u64) -> Option<(Range<u64>, bool)> {
-        let Self::Runs(runs) = self else { return None };
-        let at = runs.partition_point(|run| run.end <= first);
-        let run = runs.get(at)?;
-        Some((run.start.max(first)..run.end, at + 1 == runs.len()))
-    }
-
-    /// Visits the ids from `first` on, ascending, until `visit` returns false. Returns whether it
-    /// came to the end.
-    pub fn each_from(&self, first: u64, mut visit: impl FnMut(u64) -> bool) -> bool {
-        match self {
-            Self::Runs(runs) => {
-                let at = runs.partition_point(|run| run.end <= first);
-                runs[at..]
-                    .iter()
-                    .all(|run| (run.start.max(first)..run.end).all(&mut visit))
-            }
-            Self::Bitmap(nodes) => {
-                let mut nodes = nodes.iter();
-                nodes.advance_to(first);
-                nodes.all(visit)
-            }
-        }
-    }
-
-    /// Appends at most `limit` ids from `first` on, ascending. Returns whether there are more.
-    pub fn fill<T>(
-        &self,
-        first: u64,
-        limit: usize,
-        make: impl Fn(u64) -> T,
-        out: &mut Vec<T>,
-    ) -> bool {
-        let before = out.len();
-        match self {
-            Self::Runs(runs) => {
-                let at = runs.partition_point(|run| run.end <= first);
-                for run in &runs[at..] {
-                    let start = run.start.max(first);
-                    let room = (limit - (out.len() - before)) as u64;
-                    let end = run.end.min(start.saturating_add(room));
-                    out.extend((start..end).map(&make));
-                    if end < run.end {
-                        return true;
-                    }
-                }
-                false
-            }
-            Self::Bitmap(nodes) => {
-                let mut some = [0_u32; 256];
-                for (high, nodes) in nodes.bitmaps() {
-                    let base = u64::from(high) << 32;
-                    let mut nodes = nodes.iter();
-                    if let Some(low) = first.checked_sub(base) {
-                        // All of it lies before the first one wanted, or a part of it does.
-                        match u32::try_from(low) {
-                            Ok(low) => nodes.advance_to(low),
-                            Err(_) => continue,
-                        }
-                    }
-                    loop {
-                        // One more than wanted tells whether there is one.
-                        let wanted = (limit + 1 - (out.len() - before)).min(some.len());
-                        let found = nodes.next_many(&mut some[..wanted]);
-                        if found.is_empty() {
-                            break;
-                        }
-                        out.extend(found.iter().map(|low| make(base | u64::from(*low))));
-                        if out.len() - before > limit {
-                            out.truncate(before + limit);
-                            return true;
-                        }
-                    }
-                }
-                false
-            }
-        }
+        let blocks = self.blocks_from(first / BLOCK_IDS);
+        let mut runs = blocks.iter().map_while(|block| match &block.members {
+            Members::Run(run) => Some(run),
+            _ => None,
+        });
+        let run = runs.find(|run| first < run.end)?;
+        Some((
+            run.start.max(first)..run.end,
+            blocks.last()?.number * BLOCK_IDS < run.end,
+        ))
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn set(ids: &[u64]) -> NodeSet {
-        NodeSet::new(ids.iter().copied().collect())
-    }
-
-    fn check(ids: &[u64], set: &NodeSet) {
-        let edges = ids
-            .iter()
-            .flat_map(|id| [id.saturating_sub(1), *id, id + 1]);
-        for first in edges.chain([0]).collect::<std::collections::BTreeSet<_>>() {
-            assert_eq!(set.contains(first), ids.contains(&first));
-            let expected: Vec<u64> = ids.iter().copied().filter(|id| *id >= first).collect();
-            let mut found = Vec::new();
-            assert!(set.each_from(first, |id| {
-                found.push(id);
-                true
-            }));
-            assert_eq!(found, expected, "from {first}");
-            for limit in [1, 2, 5, 300] {
-                let mut filled = Vec::new();
-                let is_cut = set.fill(first, limit, |id| id, &mut filled);
-                assert_eq!(is_cut, expected.len() > limit);
-                assert!(filled.iter().eq(expected.iter().take(limit)));
-            }
-            if let Some((run, is_last)) = set.run_from(first) {
-                let count = (run.end - run.start) as usize;
-                assert!(run.clone().eq(expected.iter().copied().take(count)));
-                assert_eq!(is_last, expected.len() == count);
-                assert_ne!(expected.get(count), Some(&run.end), "the run ends early");
-            } else {
-                assert!(expected.is_empty() || matches!(set, NodeSet::Bitmap(_)));
-            }
+/// Ascending ranges of ids, none of them empty, by the blocks that have any.
+pub(super) fn masks(runs: impl Iterator<Item = Range<u64>>) -> impl Iterator<Item = (u64, Mask)> {
+    let mut runs = runs.peekable();
+    std::iter::from_fn(move || {
+        let (number, mut mask) = (runs.peek()?.start / BLOCK_IDS, Mask::default());
+        let (base, end) = (number * BLOCK_IDS, (number + 1) * BLOCK_IDS);
+        while let Some(run) = runs.peek_mut().filter(|run| run.start < end) {
+            mask.set_all(
+                (run.start - base) as usize..(run.end.min(end) - base) as usize,
+                true,
+            );
+            run.start = end;
+            runs.next_if(Range::is_empty);
         }
-    }
-
-    #[test]
-    fn runs_and_bitmaps_are_the_same_sets() {
-        let high = 5 << 32;
-        let dense: Vec<u64> = (10..50).chain(52..53).chain(high..high + 70).collect();
-        let sparse: Vec<u64> = (0..400).map(|at| 3 * at + high).collect();
-        for ids in [dense, sparse, vec![], vec![7]] {
-            let runs = set(&ids);
-            check(&ids, &runs);
-            check(&ids, &NodeSet::Bitmap(ids.iter().copied().collect()));
-        }
-        assert!(matches!(set(&[1, 2, 3, 9]), NodeSet::Runs(runs) if *runs == [1..4, 9..10]));
-        let scattered: Vec<u64> = (0..10_000).map(|at| 2 * at).collect();
-        assert!(matches!(set(&scattered), NodeSet::Bitmap(_)));
-    }
+        Some((number, mask))
+    })
 }

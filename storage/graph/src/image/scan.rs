@@ -23,7 +23,7 @@ use super::ends::{EndsChange, EndsPage, EndsRows};
 use super::gather::{Bounds, Gathering, Outside};
 use super::ids::Life;
 use super::index::{IndexChange, IndexPage, IndexRows};
-use super::label::LabelPage;
+use super::label::{LabelChange, LabelPage};
 use super::record::{RecordPage, Records};
 use super::vector::{VectorChange, VectorPage};
 use crate::blocks::{BLOCK_IDS, Space};
@@ -468,7 +468,11 @@ impl Scanner<'_> {
         Ok(Interval { page, from, to })
     }
 
-    pub fn label(&self, set: &SetRange, delta: Arc<Delta<bool>>) -> Result<(Version, LabelPage)> {
+    pub fn label(
+        &self,
+        set: &SetRange,
+        delta: Arc<Delta<LabelChange>>,
+    ) -> Result<(Version, LabelPage)> {
         let mut nodes = RoaringTreemap::new();
         let end = prefix_end(&set.prefix);
         let from = self.current(set.family, &set.prefix, &end, |key, value, version| {
