@@ -1,6 +1,5 @@
 //! Index pages: which nodes have a value, found by the hash of its key bytes.
 
-use std::collections::BTreeSet;
 use std::hash::BuildHasher;
 use std::hint::black_box;
 use std::ops::Range;
@@ -32,6 +31,7 @@ const SHORT_KEY_BYTES: usize = 14;
 const CHANGES_MAX: usize = 1_024;
 
 /// A value and its nodes.
+#[derive(Clone)]
 enum Entry {
     /// A short key with its length, and the one node that has it: a look-up waits for memory once.
     Single([u8; SHORT_KEY_BYTES], u8, NodeId),
@@ -85,6 +85,8 @@ pub(super) fn hash(key: &[u8]) -> u64 {
 impl Page for IndexPage {
     type Change = IndexChange;
 
+    const HAS_MANY_PLACES: bool = true;
+
     fn delta(&self) -> &Arc<Delta<IndexChange>> {
         &self.delta
     }
@@ -106,19 +108,92 @@ impl Page for IndexPage {
 
 impl Absorb for IndexPage {
     fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
-        let changed = self.delta.all(version).map(|(_, change)| &change.key[..]);
-        let new: BTreeSet<&[u8]> = changed
-            .filter(|key| self.entry(key, hash(key)).is_none())
-            .collect();
-        let known = self.values.iter().map(|entry| entry.key(&self.keys));
-        let mut rows = IndexRows::default();
-        for key in known.chain(new) {
-            self.find(key, version, |node| {
-                rows.push(key, node, Life::ALWAYS);
+        let mut changes: Vec<_> = self.delta.all(version).collect();
+        changes.sort_by_key(|(hash, change)| (*hash, &change.key));
+        let by_value = || changes.chunk_by(|one, next| one.1.key == next.1.key);
+        // What has not changed is not hashed again.
+        let mut values = self.values.clone();
+        for (hash, change) in by_value().map(|changes| changes[0]) {
+            if let Ok(found) =
+                values.find_entry(hash, |entry| *entry.key(&self.keys) == *change.key)
+            {
+                found.remove();
+            }
+        }
+        let mut lists = Lists::default();
+        for entry in &mut values {
+            match entry {
+                Entry::Single(..) => lists.rows += 1,
+                Entry::Listed { key, nodes } => {
+                    let nodes = wide(nodes).map(|at| self.nodes.get(at));
+                    *entry = lists.entry(&self.keys[wide(key)], nodes, false)?;
+                }
+            }
+        }
+        let mut nodes = Vec::new();
+        for changes in by_value() {
+            let (hash, key) = (changes[0].0, &changes[0].1.key);
+            let changes = changes.iter().rev().map(|(_, change)| *change);
+            merge(self.base(key, hash, NodeId(0), version), changes, |node| {
+                nodes.push(node.0);
                 true
             });
+            if !nodes.is_empty() {
+                let entry = lists.entry(key, nodes.drain(..), false)?;
+                values.insert_unique(hash, entry, |entry| lists.hash(entry));
+            }
         }
-        rows.into_page(false, delta)
+        values.shrink_to_fit(|entry| lists.hash(entry));
+        Some(lists.into_page(values, delta))
+    }
+}
+
+/// What the entries of a page to be point to.
+#[derive(Default)]
+struct Lists {
+    keys: Vec<u8>,
+    nodes: Vec<u64>,
+    /// The nodes of all entries, the single ones too.
+    rows: usize,
+}
+
+impl Lists {
+    /// The entry of a value with some nodes; `None` if there is too much for the offsets.
+    fn entry(
+        &mut self,
+        key: &[u8],
+        mut nodes: impl ExactSizeIterator<Item = u64>,
+        is_interval: bool,
+    ) -> Option<Entry> {
+        self.rows += nodes.len();
+        if nodes.len() == 1
+            && !is_interval
+            && let Some((key, length)) = short_key(key)
+        {
+            return Some(Entry::Single(key, length, NodeId(nodes.next()?)));
+        }
+        let entry = Entry::Listed {
+            key: narrow(self.keys.len(), key.len())?,
+            nodes: narrow(self.nodes.len(), nodes.len())?,
+        };
+        self.keys.extend_from_slice(key);
+        self.nodes.extend(nodes);
+        Some(entry)
+    }
+
+    fn hash(&self, entry: &Entry) -> u64 {
+        hash(entry.key(&self.keys))
+    }
+
+    fn into_page(self, values: HashTable<Entry>, delta: Arc<Delta<IndexChange>>) -> IndexPage {
+        IndexPage {
+            values,
+            keys: self.keys.into(),
+            nodes: Ids::new(&self.nodes),
+            lives: None,
+            rows: self.rows,
+            delta,
+        }
     }
 }
 
@@ -144,38 +219,17 @@ impl IndexRows {
         self.rows.dedup_by(|next, before| {
             next.0 == before.0 && next.1 == before.1 && next.2.from == before.2.from
         });
-        self.into_page(is_interval, delta)
-    }
-
-    /// The same where the rows of each value are together, ascending and distinct.
-    fn into_page(self, is_interval: bool, delta: Arc<Delta<IndexChange>>) -> Option<IndexPage> {
         let of_values = || self.rows.chunk_by(|one, next| one.0 == next.0);
         let mut values = HashTable::with_capacity(of_values().count());
-        let (mut keys, mut nodes) = (Vec::new(), Vec::new());
+        let mut lists = Lists::default();
         for rows in of_values() {
-            let key = &rows[0].0;
-            let entry = if let (Some((key, length)), [(_, node, _)], false) =
-                (short_key(key), rows, is_interval)
-            {
-                Entry::Single(key, length, NodeId(*node))
-            } else {
-                let entry = Entry::Listed {
-                    key: narrow(keys.len(), key.len())?,
-                    nodes: narrow(nodes.len(), rows.len())?,
-                };
-                keys.extend_from_slice(key);
-                nodes.extend(rows.iter().map(|(_, node, _)| *node));
-                entry
-            };
-            values.insert_unique(hash(key), entry, |entry| hash(entry.key(&keys)));
+            let (key, nodes) = (&rows[0].0, rows.iter().map(|(_, node, _)| *node));
+            let entry = lists.entry(key, nodes, is_interval)?;
+            values.insert_unique(hash(key), entry, |entry| lists.hash(entry));
         }
         Some(IndexPage {
-            values,
-            keys: keys.into(),
-            nodes: Ids::new(&nodes),
             lives: is_interval.then(|| self.rows.iter().map(|(_, _, life)| *life).collect()),
-            rows: self.rows.len(),
-            delta,
+            ..lists.into_page(values, delta)
         })
     }
 }
@@ -218,6 +272,28 @@ impl IndexPage {
         mut visit: impl FnMut(NodeId) -> bool,
     ) {
         let hash = hash(key);
+        let mut base = self.base(key, hash, first, version);
+        if !self.delta.touches(hash) {
+            base.all(&mut visit);
+            return;
+        }
+        let changes = self.delta.changes(hash, version);
+        merge(
+            base,
+            changes.filter(|change| change.node >= first && change.key.as_slice() == key),
+            visit,
+        );
+    }
+
+    /// The nodes of a value from one on, without the changes.
+    #[inline]
+    fn base(
+        &self,
+        key: &[u8],
+        hash: u64,
+        first: NodeId,
+        version: u64,
+    ) -> impl Iterator<Item = NodeId> {
         let (range, single) = match self.entry(key, hash) {
             Some(Entry::Single(_, _, node)) => (0..0, Some(*node).filter(|node| *node >= first)),
             Some(Entry::Listed { nodes, .. }) => (wide(nodes), None),
@@ -227,42 +303,43 @@ impl IndexPage {
             NodeId(0) => 0,
             NodeId(first) => partition(range.len(), |at| self.nodes.get(range.start + at) < first),
         };
-        let mut base = (range.start + before..range.end)
-            .filter(|at| {
+        (range.start + before..range.end)
+            .filter(move |at| {
                 self.lives
                     .as_ref()
                     .is_none_or(|lives| lives[*at].holds(version))
             })
             .map(|at| NodeId(self.nodes.get(at)))
-            .chain(single);
-        if !self.delta.touches(hash) {
-            base.all(&mut visit);
+            .chain(single)
+    }
+}
+
+/// Visits what some changes, the newest first, make of ascending nodes, until `visit` returns false.
+fn merge<'c>(
+    base: impl Iterator<Item = NodeId>,
+    changes: impl Iterator<Item = &'c IndexChange>,
+    mut visit: impl FnMut(NodeId) -> bool,
+) {
+    let mut changed: SmallVec<[(NodeId, bool); 8]> = changes
+        .map(|change| (change.node, change.is_there))
+        .collect();
+    changed.sort_by_key(|(node, _)| *node);
+    changed.dedup_by_key(|(node, _)| *node);
+    let mut changed = changed.into_iter().peekable();
+    for node in base {
+        while let Some((before, is_there)) = changed.next_if(|(before, _)| *before < node) {
+            if is_there && !visit(before) {
+                return;
+            }
+        }
+        let now = changed.next_if(|(same, _)| *same == node);
+        if now.is_none_or(|(_, is_there)| is_there) && !visit(node) {
             return;
         }
-        let mut changed: SmallVec<[(NodeId, bool); 8]> = self
-            .delta
-            .changes(hash, version)
-            .filter(|change| change.node >= first && change.key.as_slice() == key)
-            .map(|change| (change.node, change.is_there))
-            .collect();
-        changed.sort_by_key(|(node, _)| *node);
-        changed.dedup_by_key(|(node, _)| *node);
-        let mut changed = changed.into_iter().peekable();
-        for node in base {
-            while let Some((before, is_there)) = changed.next_if(|(before, _)| *before < node) {
-                if is_there && !visit(before) {
-                    return;
-                }
-            }
-            let now = changed.next_if(|(same, _)| *same == node);
-            if now.is_none_or(|(_, is_there)| is_there) && !visit(node) {
-                return;
-            }
-        }
-        for (node, is_there) in changed {
-            if is_there && !visit(node) {
-                return;
-            }
+    }
+    for (node, is_there) in changed {
+        if is_there && !visit(node) {
+            return;
         }
     }
 }
