@@ -48,10 +48,10 @@ impl Pushdown {
         }
     }
 
-    /// Pushes on the nodes of the next block of a label that pass the filters; none if they have to be drawn as usual.
+    /// Pushes on the nodes of the next block of a label, or of all, that pass the filters; none if they have to be drawn as usual.
     pub(super) fn nodes(
         &mut self,
-        label: LabelId,
+        label: Option<LabelId>,
         (expander, row): (&RowExpander<'_>, u32),
         part: &mut Part<'_>,
         context: &mut Context<'_>,

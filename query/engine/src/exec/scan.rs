@@ -134,11 +134,11 @@ fn draw_part(
     let mut pushdown = Pushdown::on(node);
     let mut flow = Flow::More;
     while flow == Flow::More && part.goes_on() {
+        if let Some(pushed) = pushdown.nodes(label, (expander, row), part, context, rest)? {
+            flow = pushed;
+            continue;
+        }
         if let Some(label) = label {
-            if let Some(pushed) = pushdown.nodes(label, (expander, row), part, context, rest)? {
-                flow = pushed;
-                continue;
-            }
             let (read, wanted) = (context.read(), expander.wanted());
             if expander.origins.is_empty()
                 && let Some(run) = read.scan_label_run(label, &mut part.cursor, wanted)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
 use super::ids::{Intervals, Life, entry_at};
+use super::mask::{Mask, bits};
 use super::spill::Span;
 use crate::blocks::BLOCK_IDS;
 
@@ -181,6 +182,27 @@ impl RecordPage {
         changed.dedup();
         (first..entries).filter(is_there).all(&mut visit)
             && changed.into_iter().filter(is_there).all(visit)
+    }
+
+    /// The elements that exist.
+    pub fn mask(&self, version: u64) -> Mask {
+        let mut mask = Mask::default();
+        if self.intervals.is_some() {
+            self.scan(0, version, |local| {
+                mask.set(local as usize, true);
+                true
+            });
+        } else if self.gapless as usize + 1 >= self.starts.len() {
+            mask.set_all(0..self.gapless as usize, true);
+        } else {
+            let entries = self.starts.iter().zip(&self.starts[1..]);
+            let are_there: Vec<bool> = entries.map(|(start, end)| start < end).collect();
+            mask = Mask::of(&bits(&are_there, |is_there| *is_there), are_there.len());
+        }
+        for (local, record) in self.delta.all(version) {
+            mask.set(local as usize, record.is_some());
+        }
+        mask
     }
 
     /// Whether an element exists. Mostly that takes no look at the arrays.

@@ -67,23 +67,32 @@ impl Selection {
 }
 
 impl GraphRead {
-    /// The nodes of a label in the next block that has any, as far as they meet all conditions.
+    /// The nodes of a label, or all, in the next block that may have any, as far as they meet all conditions.
     pub fn select_label(
         &self,
-        label: LabelId,
+        label: impl Into<Option<LabelId>>,
         conditions: &[Filter],
         cursor: &mut ScanCursor,
     ) -> Option<Selection> {
         if !self.reads_whole_blocks(cursor) {
             return None;
         }
-        let found = self.replica.images.label(label, self.rows)?;
-        let first = NodeId(cursor.next_id());
-        let (block, mask) = found.page.block_from(first, self.rows.0)?;
+        let (label, first) = (label.into(), NodeId(cursor.next_id()));
+        let (block, mask) = match label {
+            Some(label) => self
+                .images()
+                .label(label, self.rows)?
+                .page
+                .block_from(first, self.rows.0)?,
+            None => self.nodes_of_next_block(first)?,
+        };
         if self.is_written_within(Space::Nodes, first.0 / BLOCK_IDS, block) {
             return None;
         }
-        let row = |id| fact::index(&label_key(label, id));
+        let row = |id| match label {
+            Some(label) => fact::index(&label_key(label, id)),
+            None => fact::node(id),
+        };
         self.note_range(|| (row(first), row(NodeId((block + 1) * BLOCK_IDS))));
         let all = Selection {
             block,
@@ -92,6 +101,13 @@ impl GraphRead {
             ends: None,
         };
         self.select(Space::Nodes, all, conditions, cursor)
+    }
+
+    fn nodes_of_next_block(&self, first: NodeId) -> Option<(u64, Mask)> {
+        let block = self.replica.blocks.read().nodes_from(first.0 / BLOCK_IDS)?;
+        let found = self.images().records(Space::Nodes, block, self.rows)?;
+        let passed = first.0.saturating_sub(block * BLOCK_IDS);
+        Some((block, found.page.mask(self.rows.0).without_first(passed)))
     }
 
     /// The relationships of some types, of all if none is given, in the next block, as far as they meet all conditions.
