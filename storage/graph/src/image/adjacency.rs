@@ -5,6 +5,7 @@
 //! nodes, and the lists themselves one after another, sorted by neighbour and relationship. Where the types are many, a node
 //! has one list for all of them.
 
+mod hubs;
 mod lists;
 mod rows;
 
@@ -21,6 +22,7 @@ use super::ids::{Ids, Life, PAIR_BYTES, Types, calm, joined_pairs, split_pairs};
 use super::spill::Span;
 use crate::blocks::BLOCK_IDS;
 use crate::ids::{NodeId, RelationshipId, TypeId};
+use hubs::Hubs;
 use lists::{Lists, Past};
 pub(super) use rows::{AdjacencyRows, starts};
 
@@ -50,6 +52,7 @@ pub(crate) struct AdjacencyPage {
     /// The number of the node of the first list: 0, but for [a page of one node](Self::of_node).
     first: u64,
     delta: Arc<Delta<AdjacencyChange>>,
+    hubs: Arc<Hubs>,
 }
 
 impl Page for AdjacencyPage {
@@ -105,12 +108,24 @@ impl Absorb for AdjacencyPage {
         Some(Self {
             lists,
             first: 0,
+            hubs: Arc::default(),
             delta,
         })
     }
 }
 
 type Row = (TypeId, NodeId, RelationshipId);
+
+/// A part of the relationships of a node that has changes.
+enum Piece<'p> {
+    Base(&'p Lists, TypeId, Range<usize>),
+    New(Row),
+}
+
+/// Whether a type is among some, or none is given.
+fn is_wanted(types: &[TypeId], type_id: TypeId) -> bool {
+    types.is_empty() || types.contains(&type_id)
+}
 
 impl AdjacencyPage {
     /// The lists at a version, if each type has its own, before and after.
@@ -164,6 +179,7 @@ impl AdjacencyPage {
             lists: lists.collect::<Option<_>>()?,
             first,
             delta: Arc::clone(&self.delta),
+            hubs: Arc::clone(&self.hubs),
         })
     }
 
@@ -200,7 +216,12 @@ impl AdjacencyPage {
         mut f: impl FnMut(TypeId, NodeId, RelationshipId),
     ) {
         if self.delta.touches(local) {
-            return self.visit_changed(local, types, other, version, &mut f);
+            return self.pieces(local, types, other, version, |piece| match piece {
+                Piece::Base(lists, type_id, run) => {
+                    lists.each(run, version, |neighbour, id| f(type_id, neighbour, id))
+                }
+                Piece::New((type_id, neighbour, id)) => f(type_id, neighbour, id),
+            });
         }
         self.visit_base(local, types, other, version, f);
     }
@@ -229,10 +250,7 @@ impl AdjacencyPage {
             }
         }
         for (version, change) in self.delta.of_place(local) {
-            if change.is_there
-                && later.contains(&version)
-                && (types.is_empty() || types.contains(&change.type_id))
-            {
+            if change.is_there && later.contains(&version) && is_wanted(types, change.type_id) {
                 f(change.neighbour, change.relationship);
             }
         }
@@ -257,66 +275,38 @@ impl AdjacencyPage {
         }
     }
 
-    /// What the delta says of the relationships of a node, in order.
-    #[inline]
-    fn changed(
+    /// Visits what [`visit`](Self::visit) does of a node with changes. What lies between two of them is one piece.
+    fn pieces(
         &self,
         local: u64,
         types: &[TypeId],
         other: Option<NodeId>,
         version: u64,
-    ) -> SmallVec<[(Row, bool); 16]> {
-        // The newest change of a relationship counts; a stable sort keeps it before older ones.
-        let mut changed: SmallVec<[(Row, bool); 16]> = self
-            .delta
-            .changes(local, version)
-            .filter(|change| {
-                (types.is_empty() || types.contains(&change.type_id))
-                    && other.is_none_or(|other| other == change.neighbour)
-            })
-            .map(|change| {
-                (
-                    (change.type_id, change.neighbour, change.relationship),
-                    change.is_there,
-                )
-            })
-            .collect();
-        changed.sort_by_key(|(row, _)| *row);
-        changed.dedup_by_key(|(row, _)| *row);
-        changed
-    }
-
-    fn visit_changed(
-        &self,
-        local: u64,
-        types: &[TypeId],
-        other: Option<NodeId>,
-        version: u64,
-        f: &mut impl FnMut(TypeId, NodeId, RelationshipId),
+        mut f: impl FnMut(Piece<'_>),
     ) {
-        let mut changed = self
-            .changed(local, types, other, version)
-            .into_iter()
-            .peekable();
-        self.visit_base(local, types, other, version, |type_id, neighbour, id| {
-            let row = (type_id, neighbour, id);
-            while let Some(((type_id, neighbour, id), is_there)) =
-                changed.next_if(|(before, _)| *before < row)
-            {
-                if is_there {
-                    f(type_id, neighbour, id);
+        let changed = self.changed(local, types, other, version);
+        let mut changed = changed.iter().peekable();
+        for lists in self.of(types) {
+            for (type_id, mut run) in lists.runs((local - self.first) as usize, types) {
+                if let Some(other) = other {
+                    run = lists.narrow(run, other);
                 }
-            }
-            let now = changed.next_if(|(same, _)| *same == row);
-            if now.is_none_or(|(_, is_there)| is_there) {
-                f(row.0, row.1, row.2);
-            }
-        });
-        for ((type_id, neighbour, id), is_there) in changed {
-            if is_there {
-                f(type_id, neighbour, id);
+                while let Some(&(row, is_there)) = changed.next_if(|(row, _)| row.0 <= type_id) {
+                    if row.0 == type_id && !run.is_empty() {
+                        let place = lists.place(run.clone(), row.1, row.2);
+                        f(Piece::Base(lists, type_id, run.start..place.start));
+                        run.start = place.end;
+                    }
+                    if is_there {
+                        f(Piece::New(row));
+                    }
+                }
+                f(Piece::Base(lists, type_id, run));
             }
         }
+        changed
+            .filter(|(_, is_there)| *is_there)
+            .for_each(|(row, _)| f(Piece::New(*row)));
     }
 
     /// Reads both ends of the lists of some nodes, to no end but that the processor has them afterwards. It waits for as much memory
@@ -361,13 +351,22 @@ impl AdjacencyPage {
     ) -> usize {
         let before = neighbours.len();
         if self.delta.touches(local) {
-            let mut push = |_, neighbour, id| {
-                neighbours.push(neighbour);
-                if let Some(relationships) = &mut relationships {
-                    relationships.push(id);
+            self.pieces(local, types, None, version, |piece| match piece {
+                Piece::Base(lists, _, run) => {
+                    lists.neighbours.extend(run.clone(), NodeId, neighbours);
+                    if let Some(relationships) = &mut relationships {
+                        lists
+                            .relationships
+                            .extend(run, RelationshipId, relationships);
+                    }
                 }
-            };
-            self.visit_changed(local, types, None, version, &mut push);
+                Piece::New((_, neighbour, id)) => {
+                    neighbours.push(neighbour);
+                    if let Some(relationships) = &mut relationships {
+                        relationships.push(id);
+                    }
+                }
+            });
             return neighbours.len() - before;
         }
         for lists in self.of(types) {
@@ -412,10 +411,7 @@ impl AdjacencyPage {
             self.of(types).for_each(|lists| {
                 lists.add_degrees(at, types, version, std::slice::from_mut(count))
             });
-            for (row, is_there) in self.changed(local, types, None, version) {
-                *count += u64::from(is_there);
-                *count -= u64::from(self.of(&[row.0]).any(|lists| lists.contains(at, row)));
-            }
+            *count = count.wrapping_add_signed(self.growth(local, types, version));
         };
         if counts.len() * CHANGES_PER_LIST < self.delta.len() as usize {
             for (local, count) in (first..).zip(counts) {
@@ -431,13 +427,10 @@ impl AdjacencyPage {
             let count = local
                 .checked_sub(first)
                 .and_then(|at| counts.get_mut(at as usize));
-            let is_wanted = types.is_empty() || types.contains(&change.type_id);
-            match count.filter(|_| is_wanted) {
+            match count.filter(|_| is_wanted(types, change.type_id)) {
                 None => {}
                 Some(_) if changed <= from => unsure.push(local),
-                Some(count) => {
-                    *count = count.wrapping_add_signed(if change.is_there { 1 } else { -1 })
-                }
+                Some(count) => *count = count.wrapping_add_signed(change.step()),
             }
         }
         unsure.sort_unstable();

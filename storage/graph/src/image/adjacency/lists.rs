@@ -154,7 +154,6 @@ impl Lists {
     /// Lists of one type and of the present after changes, which are in the order of the lists and each of another relationship. What lies
     /// between two of them is copied at once.
     pub fn changed(&self, type_id: TypeId, changes: &[(u64, AdjacencyChange)]) -> Self {
-        let row = |at: usize| self.ids().map(|ids| ids.get(at));
         let copy = |range: Range<usize>, columns: &mut [Vec<u64>; 2]| {
             for (ids, column) in self.ids().into_iter().zip(columns) {
                 ids.extend(range.clone(), |id| id, column);
@@ -168,16 +167,14 @@ impl Lists {
         let (mut copied, mut growth) = (0, vec![0; starts.len()]);
         for (local, change) in changes {
             let list = starts[*local as usize] as usize..starts[*local as usize + 1] as usize;
-            let ids = [change.neighbour.0, change.relationship.0];
-            let at = list.start + partition(list.len(), |at| row(list.start + at) < ids);
-            let was_there = at < list.end && row(at) == ids;
-            copy(copied..at, &mut columns);
-            copied = at + usize::from(was_there);
+            let place = self.place(list, change.neighbour, change.relationship);
+            copy(copied..place.start, &mut columns);
+            copied = place.end;
             if change.is_there {
-                columns[0].push(ids[0]);
-                columns[1].push(ids[1]);
+                columns[0].push(change.neighbour.0);
+                columns[1].push(change.relationship.0);
             }
-            growth[*local as usize + 1] += i32::from(change.is_there) - i32::from(was_there);
+            growth[*local as usize + 1] += i32::from(change.is_there) - place.len() as i32;
         }
         copy(copied..rows, &mut columns);
         let starts = starts.iter().zip(growth).scan(0, |grown, (start, growth)| {
@@ -196,14 +193,19 @@ impl Lists {
 
     /// Whether the list of a node has a relationship, of a type that they [may have](Self::may_have).
     pub fn contains(&self, local: usize, (type_id, neighbour, id): Row) -> bool {
-        let (row, ids) = (
-            |at: usize| self.ids().map(|ids| ids.get(at)),
-            [neighbour.0, id.0],
-        );
-        self.runs(local, &[type_id]).any(|(_, run)| {
-            let at = run.start + partition(run.len(), |at| row(run.start + at) < ids);
-            at < run.end && row(at) == ids
-        })
+        self.runs(local, &[type_id])
+            .any(|(_, run)| !self.place(run, neighbour, id).is_empty())
+    }
+
+    /// Where a run of one type has a relationship; if that is empty, where it would have it.
+    #[inline]
+    pub fn place(&self, run: Range<usize>, neighbour: NodeId, id: RelationshipId) -> Range<usize> {
+        let order = |at: usize| {
+            let by_neighbour = self.neighbours.get(at).cmp(&neighbour.0);
+            by_neighbour.then_with(|| self.relationships.get(at).cmp(&id.0))
+        };
+        let at = run.start + partition(run.len(), |at| order(run.start + at).is_lt());
+        at..at + usize::from(at < run.end && order(at).is_eq())
     }
 
     /// The part of a list that leads to one neighbour.

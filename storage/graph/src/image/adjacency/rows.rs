@@ -66,6 +66,7 @@ impl AdjacencyRows {
         AdjacencyPage {
             lists,
             first: 0,
+            hubs: Arc::default(),
             delta,
         }
     }
