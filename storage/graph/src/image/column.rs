@@ -127,8 +127,8 @@ impl<T: Copy + Into<ElementId>> Locals for Scattered<'_, T> {
 
     fn are_below(&self, end: usize) -> bool {
         // Looking at all is quicker than stopping early.
-        let last = self.0.iter().map(local_of).fold(0, u64::max);
-        self.0.is_empty() || last < end as u64
+        let last = || self.0.iter().map(local_of).fold(0, u64::max);
+        end as u64 >= BLOCK_IDS || self.0.is_empty() || last() < end as u64
     }
 
     fn for_each(self, f: impl FnMut(u64)) {
@@ -241,38 +241,45 @@ impl ColumnPage {
     /// The sum of the values of some elements; `None` if the page has others than integers.
     pub fn sum(&self, mut elements: Mask, version: u64) -> Option<IntegerSum> {
         let stage = self.stages.at(version)?;
-        let mut changed = Vec::new();
-        let mut take = |local: usize| {
-            if elements.contains(local) {
-                elements.set(local, false);
-                changed.push(local as u64);
-            }
+        let mut is_open = |local: usize| {
+            let is_open = elements.contains(local);
+            elements.set(local, false);
+            is_open
         };
-        stage.each_change(0..usize::MAX, |local, _| take(local));
-        for (local, _) in self.delta.all(version) {
-            take(local as usize);
+        let mut changed = IntegerSum { count: 0, sum: 0 };
+        let mut are_integers = true;
+        let mut add = |value: &Value| match value {
+            Value::Int(value) => {
+                changed.sum += i128::from(*value);
+                changed.count += 1;
+            }
+            other => are_integers &= other.is_null(),
+        };
+        // The newest change of an element counts.
+        for (local, value) in Vec::from_iter(self.delta.all(version)).into_iter().rev() {
+            if is_open(local as usize) {
+                add(value);
+            }
         }
+        stage.each_change(0..usize::MAX, |local, _| {
+            if is_open(local) {
+                add(&stage.value(local as u64));
+            }
+        });
         elements.set_all(stage.width..BLOCK_IDS as usize, false);
         elements.remove(stage.entries.nulls.as_deref().unwrap_or_default());
-        let mut total = IntegerSum {
-            count: elements.count() as u64,
-            sum: match &stage.entries.values {
-                Values::Int8(values) => elements.sum(values),
-                Values::Int16(values) => elements.sum(values),
-                Values::Int32(values) => elements.sum(values),
-                Values::Int64(values) => elements.sum(values),
-                _ => return None,
-            },
+        let total = IntegerSum {
+            count: changed.count + elements.count() as u64,
+            sum: changed.sum
+                + match &stage.entries.values {
+                    Values::Int8(values) => elements.sum(values),
+                    Values::Int16(values) => elements.sum(values),
+                    Values::Int32(values) => elements.sum(values),
+                    Values::Int64(values) => elements.sum(values),
+                    _ => return None,
+                },
         };
-        for local in changed {
-            match self.value(local, version) {
-                Value::Null => continue,
-                Value::Int(value) => total.sum += i128::from(value),
-                _ => return None,
-            }
-            total.count += 1;
-        }
-        Some(total)
+        are_integers.then_some(total)
     }
 
     /// Appends the values of some elements of the block to a column, which will have about `rows`
@@ -297,9 +304,11 @@ impl ColumnPage {
                 changes.extend(within.map(|(local, value)| (first + local - range.start, value)));
             }
             _ => {
-                let mut row = first;
+                let (mut row, touched) = (first, self.delta.touched());
                 locals.for_each(|local| {
-                    if let Some(value) = self.changed(local, version) {
+                    if is_set(&touched, local as usize)
+                        && let Some(value) = self.changed(local, version)
+                    {
                         changes.push((row, value));
                     }
                     row += 1;

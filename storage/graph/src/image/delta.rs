@@ -50,12 +50,23 @@ struct Inner<T> {
     /// One more than the number of the newest entry of each bucket; 0 if there is none.
     heads: Box<[AtomicU32]>,
     chunks: [OnceLock<Chunk<T>>; CHUNKS],
+    /// A bit for each of the least number of buckets that has a change. Other than the heads, those of many pages fit into
+    /// the cache of a processor.
+    touched: [AtomicU64; BUCKETS.div_ceil(64)],
     /// The least and the greatest place.
     least: AtomicU64,
     greatest: AtomicU64,
 }
 
 impl<T> Inner<T> {
+    #[inline]
+    const fn touched(&self, place: u64) -> (&AtomicU64, u64) {
+        (
+            &self.touched[place as usize % BUCKETS / 64],
+            1 << (place % 64),
+        )
+    }
+
     #[inline]
     fn head(&self, place: u64) -> &AtomicU32 {
         &self.heads[place as usize & (self.heads.len() - 1)]
@@ -105,10 +116,13 @@ impl<T> Delta<T> {
                     .map(|_| AtomicU32::new(0))
                     .collect(),
                 chunks: std::array::from_fn(|_| OnceLock::new()),
+                touched: std::array::from_fn(|_| AtomicU64::new(0)),
                 least: AtomicU64::new(place),
                 greatest: AtomicU64::new(place),
             })
         });
+        let (word, bit) = inner.touched(place);
+        word.store(word.load(Ordering::Relaxed) | bit, Ordering::Relaxed);
         if place < inner.least.load(Ordering::Relaxed) {
             inner.least.store(place, Ordering::Relaxed);
         } else if place > inner.greatest.load(Ordering::Relaxed) {
@@ -151,7 +165,10 @@ impl<T> Delta<T> {
     pub fn bytes(&self) -> usize {
         self.inner.get().map_or(0, |inner| {
             let entries = (FIRST as usize + 2 * self.len() as usize) * (size_of::<T>() + 24);
-            size_of_val(&*inner.heads) + entries + self.heap.load(Ordering::Relaxed)
+            size_of::<Inner<T>>()
+                + size_of_val(&*inner.heads)
+                + entries
+                + self.heap.load(Ordering::Relaxed)
         })
     }
 
@@ -171,10 +188,22 @@ impl<T> Delta<T> {
     #[inline]
     pub fn touches(&self, place: u64) -> bool {
         !self.is_empty()
-            && self
-                .inner
-                .get()
-                .is_some_and(|inner| inner.head(place).load(Ordering::Acquire) != 0)
+            && self.inner.get().is_some_and(|inner| {
+                let (word, bit) = inner.touched(place);
+                word.load(Ordering::Relaxed) & bit != 0
+                    && inner.head(place).load(Ordering::Acquire) != 0
+            })
+    }
+
+    /// For the page of a block: a bit for each element that has a change.
+    pub fn touched(&self) -> [u64; BUCKETS.div_ceil(64)] {
+        let words = |inner: &Inner<T>| {
+            inner
+                .touched
+                .each_ref()
+                .map(|word| word.load(Ordering::Relaxed))
+        };
+        self.inner.get().map_or([0; _], |inner| words(inner))
     }
 
     /// The part of a range that lies between the least and the greatest place with a change.
