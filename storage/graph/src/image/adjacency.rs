@@ -411,7 +411,7 @@ impl AdjacencyPage {
             self.of(types).for_each(|lists| {
                 lists.add_degrees(at, types, version, std::slice::from_mut(count))
             });
-            *count = count.wrapping_add_signed(self.growth(local, types, version));
+            *count = count.wrapping_add_signed(self.growth(local, types, from, version));
         };
         if counts.len() * CHANGES_PER_LIST < self.delta.len() as usize {
             for (local, count) in (first..).zip(counts) {

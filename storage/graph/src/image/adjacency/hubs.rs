@@ -78,17 +78,24 @@ impl AdjacencyPage {
         )
     }
 
-    /// By how much a node has more relationships of some types than in the base.
-    pub(super) fn growth(&self, local: u64, types: &[TypeId], version: u64) -> i64 {
-        let Some(summary) = self.summary(local, version) else {
+    /// By how much a node has more relationships of some types than in the base, which may have changes up to `from`.
+    pub(super) fn growth(&self, local: u64, types: &[TypeId], from: u64, version: u64) -> i64 {
+        let summary = self.summary(local, version);
+        if summary.is_none()
+            && self
+                .delta
+                .of_place(local)
+                .any(|(changed, _)| changed <= from)
+        {
             let changed = self.changed_with(None, local, types, None, version);
             return changed
                 .iter()
                 .map(|row| self.against_base(local, *row))
                 .sum();
-        };
-        let known = summary.growth.iter().map(|(type_id, by)| (*type_id, *by));
-        let since = self.since(Some(&summary), local, version);
+        }
+        let known = summary.iter().flat_map(|summary| &summary.growth);
+        let known = known.map(|(type_id, by)| (*type_id, *by));
+        let since = self.since(summary.as_deref(), local, version);
         let all = known.chain(since.map(|change| (change.type_id, change.step())));
         all.filter_map(|(type_id, by)| is_wanted(types, type_id).then_some(by))
             .sum()
