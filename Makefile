@@ -160,6 +160,11 @@ peers-reports: bench-programs ## Sums, groups and distinct values beside Neo4j a
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/reports.py \
 		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
 
+.PHONY: peers-changes
+peers-changes: bench-programs ## Updates and deletions of much of a graph beside Neo4j, which it installs (takes a JDK and Maven)
+	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/changes.py \
+		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
+
 .PHONY: peers-jobs
 peers-jobs: bench-programs ## Imports, exports, builds of indexes and the check of a store beside DuckDB, which it installs
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/jobs.py \

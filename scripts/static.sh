@@ -28,6 +28,8 @@ train() {
     --packages "$place" --only retrograph --people 1000 --seed 7 --seconds 0.3 --compared 1
   REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/reports.py --binary "$programs/retrograph" \
     --packages "$place" --alone --payments 50000
+  REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/changes.py --binary "$programs/retrograph" \
+    --packages "$place" --alone --accounts 10000
 }
 
 if [ "${PGO:-}" = 1 ]; then

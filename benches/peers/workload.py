@@ -14,6 +14,7 @@ from statistics import median
 from time import perf_counter, sleep
 
 from bolt_servers import Server, neo4j, retrograph
+from neo4j import Session
 from past import figure
 from present import row
 
@@ -56,13 +57,15 @@ class Workload:
 
     def ask(self, server: Server, count: int, path: Path) -> Found:
         with tempfile.TemporaryDirectory(dir=path.parent) as home, server([f"--nodes={self.label}={path}"], self.schema, Path(home) / "data") as asked:
+            return self.measure(asked, count)
 
-            def meanwhile() -> None:
-                sleep(self.pause * count / self.count)
-                for change in self.changes:
-                    asked.run(change).consume()
+    def measure(self, asked: Session, count: int) -> Found:
+        def meanwhile() -> None:
+            sleep(self.pause * count / self.count)
+            for change in self.changes:
+                asked.run(change).consume()
 
-            return measure(lambda text: float(asked.run(text).value()[0]), self.questions, meanwhile)
+        return measure(lambda text: float(asked.run(text).value()[0]), self.questions, meanwhile)
 
     def options(self, description: str) -> argparse.Namespace:
         parser = argparse.ArgumentParser(description=description.split("\n\n")[0])
