@@ -25,13 +25,16 @@ const HISTORY: [&str; 8] = [
     "MATCH (n:N) WHERE n.i > 8000 AND n.i % 5 = 0 SET n.x = 'text'",
     "MATCH (n:N) WHERE n.i % 17 = 0 REMOVE n:N",
     "MATCH (n:N)-[r:R]->() WHERE n.i % 500 = 1 SET n.x = -5, n.s = 'v3', n.small = 1000 DELETE r",
-    "MATCH (n:N)-[:R]->(m) WHERE n.i % 700 = 2 SET m:N, m.x = 777 CREATE (n)-[:R {x: 900}]->(n)",
+    "MATCH (n:N)-[:R]->(m) WHERE n.i % 700 = 2 SET m:N, m.x = 777 CREATE (n)-[:R {x: 900}]->(n), (:N {i: n.i + 9000, x: 777})
+        WITH n MATCH (gone:M {i: n.i + 1}) DETACH DELETE gone",
 ];
 
 /// From this step of the history on, the present has its pages.
 const WARM_FROM: usize = 6;
 
-const QUERIES: [&str; 27] = [
+const QUERIES: [&str; 29] = [
+    "MATCH (n) WHERE 400 < n.i < 8500 RETURN sum(n.small), count(*)",
+    "MATCH (n {x: 777}) RETURN n.i",
     "MATCH (n:N) WHERE n.f = 0.25 AND (n.mixed IN ['u1', 'u5051'] OR n.x < 0) RETURN n.i",
     "MATCH (n:N) WHERE n.mixed CONTAINS '77' OR n.x STARTS WITH 'te' RETURN n.i",
     "MATCH (n:N) WHERE n.i > 900 AND n.s ENDS WITH '3' RETURN sum(n.i)",

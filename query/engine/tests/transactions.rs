@@ -916,3 +916,74 @@ fn a_date_stands_for_its_beginning() {
         assert!(error.contains("before the graph existed"), "{error}");
     }
 }
+
+#[test]
+fn a_scan_by_blocks_is_certified_against_new_nodes() {
+    for scan in ["(n)", "(n:N)"] {
+        let fixture = Fixture::new(&[
+            "UNWIND range(0, 999) AS x CREATE (:N {x: x})",
+            "CREATE (:Later {x: 0})",
+        ]);
+        fixture.graph.warm().unwrap();
+        let (engine, options) = (&fixture.engine, RunOptions::default());
+        let transaction = engine.begin(&fixture.graph, options.clone()).unwrap();
+        let text =
+            format!("MATCH {scan} WHERE n.x < 0 WITH count(*) AS x CREATE (:Later {{x: x}})");
+        let found = &mut Collected::default();
+        engine
+            .run_in(&transaction, &text, &Parameters::new(), &options, found)
+            .unwrap();
+        fixture.run("CREATE (:N {x: -1})").unwrap();
+        assert!(transaction.commit().is_err(), "{scan}");
+    }
+}
+
+#[test]
+fn a_unique_value_stays_with_one_node_however_often_they_are_written() {
+    let fixture = Fixture::new(&[
+        "CREATE CONSTRAINT FOR (n:N) REQUIRE n.id IS UNIQUE",
+        "CREATE (:N:A {id: 1}), (:N:B {id: 2})",
+    ]);
+    // The last statement of each is refused.
+    for statements in [
+        &["SET a.x = 1, b.id = 1"][..],
+        &["SET a.x = 1, a.y = 1", "SET b.x = 1, b.id = 1"],
+        &["SET a.id = 3", "SET b.id = 1", "SET a.id = 1"],
+        &["REMOVE a:N", "SET b.id = 1", "SET a:N"],
+        &["SET a.x = 1, a.id = 3", "SET b.id = 3"],
+    ] {
+        let (engine, options) = (&fixture.engine, RunOptions::default());
+        let transaction = engine.begin(&fixture.graph, options.clone()).unwrap();
+        let refused = statements.iter().position(|statement| {
+            let (text, found) = (
+                format!("MATCH (a:A), (b:B) {statement}"),
+                &mut Collected::default(),
+            );
+            engine
+                .run_in(&transaction, &text, &Parameters::new(), &options, found)
+                .is_err()
+        });
+        assert_eq!(refused, Some(statements.len() - 1), "{statements:?}");
+    }
+}
+
+#[test]
+fn relationships_are_shown_whichever_transaction_deleted_them() {
+    // The second fails for the first relationship, which stays.
+    for (inner, left) in [("DELETE r", 0), ("DELETE r CREATE ({x: 1 / i})", 1)] {
+        let fixture = Fixture::new(&["UNWIND range(0, 3) AS i CREATE ()-[:T {i: i}]->()"]);
+        let text = format!(
+            "MATCH ()-[r]->() WITH r, r.i AS i CALL (r, i) {{ {inner} }} IN TRANSACTIONS OF 1 ROW ON ERROR CONTINUE
+            RETURN r ORDER BY i"
+        );
+        let rows = fixture.run(&text).unwrap().1.rows;
+        let shown = rows.iter().map(|row| match &row[0] {
+            Output::Relationship(found) => (&*found.type_name, found.properties.len()),
+            other => panic!("no relationship: {other:?}"),
+        });
+        assert_eq!(
+            Vec::from_iter(shown),
+            [left, 0, 0, 0].map(|properties| ("T", properties))
+        );
+    }
+}

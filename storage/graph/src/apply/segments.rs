@@ -286,6 +286,57 @@ mod tests {
     }
 
     #[test]
+    fn the_same_rows_are_written_whatever_is_remembered_or_closed_together() {
+        let key = |set: u8, row: u64| [&[1, 0, 0, 0, set][..], &row.to_be_bytes()].concat();
+        let closed = |remembers: bool, is_together: bool| {
+            let (store, mut segments) = (MemoryStore::new(), Segments::default());
+            for version in 0..40 {
+                let (mut batch, mut keys) = (WriteBatch::default(), Vec::new());
+                // A set loses as many rows as its number in most commits, and the even ones get new rows.
+                for (set, step) in (0..36).zip(0..) {
+                    let new = match version {
+                        0 => 0..40 * step,
+                        _ => version << 16..(version << 16) + (1 - step % 2) * step / 2,
+                    };
+                    new.for_each(|row| batch.put(Family::Index, &key(set, row), &[1]));
+                    if version > 0 && (version + step) % 5 > 0 {
+                        keys.extend(
+                            (version * step..(version + 1) * step).map(|row| key(set, row)),
+                        );
+                    }
+                }
+                let rows = keys.iter().map(|key| EndingRow {
+                    key,
+                    prefix_bytes: 5,
+                    from: &[1],
+                });
+                for rows in Vec::from_iter(rows)
+                    .chunk_by(|one, next| is_together || one.prefix() == next.prefix())
+                {
+                    segments
+                        .close(&store, Family::Index, rows, Version(version), 4, &mut batch)
+                        .unwrap();
+                }
+                store.write(batch).unwrap();
+                segments.open.retain(|_, _| remembers);
+            }
+            let (mut rows, mut keys) = (
+                store.scan(Family::Closed, &[], &[0xff], false).unwrap(),
+                Vec::new(),
+            );
+            while rows.valid() {
+                keys.push(rows.key().to_vec());
+                rows.next();
+            }
+            keys
+        };
+        let expected = closed(false, false);
+        let markers = expected.iter().filter(|key| key.len() == 6 + VERSION_BYTES);
+        assert!(markers.count() > 5);
+        assert!(closed(false, true) == expected && closed(true, true) == expected);
+    }
+
+    #[test]
     fn the_question_is_asked_when_the_least_number_is_passed_and_doubled() {
         assert_eq!(doublings(0, 64), 0);
         assert_eq!(doublings(64, 64), 0);
