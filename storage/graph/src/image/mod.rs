@@ -8,7 +8,7 @@
 //! | [`column`] | one property of a block of elements | properties of many elements |
 //! | [`record`] | whole records of a block of elements | an element, its labels, its ends |
 //! | [`ends`] | type, start and end of a block of relationships | scans of relationships, ends |
-//! | [`label`] | the nodes of a label, as runs or a bitmap | label scans and tests |
+//! | [`label`] | the nodes of a label, block by block | label scans and tests |
 //! | [`index`] | nodes by the hash of a value | equality seeks |
 //! | [`sorted`] | the rows of an index in their order | all other seeks, searches of texts |
 //! | [`vector`] | the vectors of an index, and a graph of neighbours | searches for the nearest |

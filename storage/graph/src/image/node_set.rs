@@ -13,6 +13,9 @@ use crate::ids::NodeId;
 /// So many nodes of a block are listed; more have bits.
 const LISTED_MAX: usize = 64;
 
+/// A set that has one in so many of the blocks between its first and its last finds them without a search.
+const SPREAD_MAX: u64 = 32;
+
 /// The nodes of a set in one block, one at least.
 #[derive(Clone)]
 pub(super) struct Block {
@@ -93,6 +96,8 @@ impl Block {
 pub(super) struct NodeSet {
     /// Ascending.
     blocks: Box<[Block]>,
+    /// For each number from the first on, how many blocks are before it; empty if they are spread too far.
+    places: Box<[u32]>,
     count: usize,
     bytes: usize,
 }
@@ -114,12 +119,27 @@ impl FromIterator<Block> for NodeSet {
                 Members::Bits(_) => bytes += size_of::<Mask>(),
             }
         }
+        let places = places(&blocks);
+        bytes += size_of_val(&*places);
         Self {
             blocks,
+            places,
             count,
             bytes,
         }
     }
+}
+
+fn places(blocks: &[Block]) -> Box<[u32]> {
+    let mut places = Vec::new();
+    if let Some((first, last)) = blocks.first().zip(blocks.last())
+        && last.number - first.number < SPREAD_MAX * blocks.len() as u64
+    {
+        for (at, block) in (0..).zip(blocks) {
+            places.resize((block.number - first.number) as usize + 1, at);
+        }
+    }
+    places.into()
 }
 
 impl NodeSet {
@@ -140,13 +160,15 @@ impl NodeSet {
     /// The blocks from one on.
     #[inline]
     pub fn blocks_from(&self, number: u64) -> &[Block] {
-        // Where no block before it is missing, its number tells its place.
         let first = self.blocks.first().map_or(0, |first| first.number);
-        let at = number.saturating_sub(first) as usize;
-        match self.blocks.get(at) {
-            Some(block) if at == 0 || block.number == number => &self.blocks[at..],
-            _ => &self.blocks[self.blocks.partition_point(|block| block.number < number)..],
-        }
+        let at = match self.places.get(number.saturating_sub(first) as usize) {
+            Some(at) => *at as usize,
+            None if self.places.is_empty() => {
+                self.blocks.partition_point(|block| block.number < number)
+            }
+            None => self.blocks.len(),
+        };
+        &self.blocks[at..]
     }
 
     #[inline]
