@@ -65,7 +65,7 @@ fn an_answer_is_known_the_second_time_and_no_other_is_given_for_it() {
     assert_ne!(run(&engine, &graph, QUERY, 7, None), first);
     assert_eq!(hits(), 1);
     // Elements are read at the version of the answer.
-    let nodes = "MATCH (n:N) WHERE n.x > 49990 + 0 * $by RETURN n";
+    let nodes = "MATCH (n:N) WHERE toInteger(toString(n.x)) > 49990 * $by RETURN n";
     let first = run(&engine, &graph, nodes, 1, Some(1));
     assert!(matches!(&first[0][0], Output::Node(node) if node.properties.len() == 1));
     assert_eq!(
