@@ -14,7 +14,14 @@ const MESSAGES_MIN: usize = 4;
 const MESSAGE_BYTES_MAX: usize = 247;
 
 /// Whether the kernel that the library chooses for this processor agrees with [`sha256`].
-static IS_KERNEL_RIGHT: LazyLock<bool> = LazyLock::new(|| agrees(tape_sha256::hash_many));
+static IS_KERNEL_RIGHT: LazyLock<bool> = LazyLock::new(|| agrees(side_by_side));
+
+fn side_by_side(messages: &[&[u8]], hashes: &mut [[u8; 32]]) {
+    // The library compares the prefixes of its messages. That of `hash_many` is empty and points nowhere, and glibc's `memcmp` for
+    // AVX-512 then takes longer than a hash: its masked load has to suppress a fault. This one points to memory.
+    static MEMORY: [u8; 64] = [0; 64];
+    tape_sha256::hash_many_prefixed(std::hint::black_box(&MEMORY[..0]), messages, hashes);
+}
 
 /// Whether a function has the right hashes for messages of all lengths, beside others and beside their like: kernels tell these apart.
 fn agrees(hash_many: impl Fn(&[&[u8]], &mut [[u8; 32]])) -> bool {
@@ -50,7 +57,7 @@ pub fn sha256_each<'m>(messages: impl Iterator<Item = &'m [u8]>) -> Vec<[u8; 32]
         .map(|(at, message)| (at, std::mem::take(message)))
         .collect();
     let mut hashes = vec![[0; 32]; messages.len()];
-    tape_sha256::hash_many(&messages, &mut hashes);
+    side_by_side(&messages, &mut hashes);
     for (at, message) in long {
         hashes[at] = sha256(message).0;
     }
