@@ -20,6 +20,8 @@ mod rocks;
 #[cfg(feature = "rocks")]
 mod sorted_batch;
 #[cfg(feature = "rocks")]
+mod table;
+#[cfg(feature = "rocks")]
 mod write_behind;
 
 pub use memory::MemoryStore;

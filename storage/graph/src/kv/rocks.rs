@@ -5,17 +5,18 @@
 //! batch, and its applied index says where replay begins.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, BottommostLevelCompaction, Cache, ColumnFamily,
     ColumnFamilyDescriptor, CompactOptions, DB, DBCompressionType, DBRawIterator, ErrorKind,
-    FlushOptions, IngestExternalFileOptions, LogLevel, Options, Range, ReadOptions, SstFileWriter,
+    FlushOptions, IngestExternalFileOptions, LogLevel, Options, Range, ReadOptions,
     WriteBufferManager, WriteOptions, properties,
 };
 
 use super::sorted_batch;
+use super::table::{Compression, Refusal, TableWriter};
 use super::write_behind::WriteBehind;
 use super::{
     BatchStep, Family, OrderedStore, RowCursor, SortedFile, SortedFileWriter, StoreError,
@@ -213,31 +214,25 @@ fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb:
     }
 }
 
-/// The options of a sorted file of a bulk batch.
-fn file_options(family: Family) -> Options {
-    let mut options = family_base_options();
-    if OVERLAPPING.contains(&family) {
-        // Packed for good when it is merged.
-        options.set_bottommost_compression_type(DBCompressionType::Lz4);
-    }
-    options.set_block_based_table_factory(&block_options(family));
-    options
-}
-
 /// How the files of a family are laid out.
 fn block_options(family: Family) -> BlockBasedOptions {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_format_version(6);
     // In pieces, so that a read whose index or filter is not in the cache does not fetch a megabyte.
     blocks.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
-    if is_history(family) {
-        blocks.set_block_size(HISTORY_BLOCK_BYTES);
-    } else {
-        blocks.set_block_size(BLOCK_BYTES);
+    blocks.set_block_size(block_bytes(family));
+    if !is_history(family) {
         blocks.set_bloom_filter(10.0, false);
         blocks.set_partition_filters(true);
     }
     blocks
+}
+
+fn block_bytes(family: Family) -> usize {
+    match is_history(family) {
+        true => HISTORY_BLOCK_BYTES,
+        false => BLOCK_BYTES,
+    }
 }
 
 /// Whether the rows of a family are written once and asked for seldom, so that their size counts for
@@ -246,7 +241,7 @@ fn is_history(family: Family) -> bool {
     matches!(family, Family::Closed | Family::Entry)
 }
 
-/// What the rows of a family and the sorted files written for it have in common.
+/// What all families have in common.
 fn family_base_options() -> Options {
     let mut options = Options::default();
     options.set_write_buffer_size(WRITE_BUFFER_BYTES);
@@ -344,10 +339,13 @@ impl OrderedStore for RocksStore {
         family: Family,
         path: &Path,
     ) -> Result<Box<dyn SortedFileWriter + '_>, StoreError> {
-        // A writer borrows its options.
-        static OPTIONS: LazyLock<[Options; 6]> = LazyLock::new(|| Family::ALL.map(file_options));
-        let writer = SstFileWriter::create(&OPTIONS[family as usize]);
-        writer.open(path).map_err(|error| self.error(error))?;
+        let compression = match OVERLAPPING.contains(&family) {
+            // Packed for good when it is merged.
+            true => Compression::Lz4,
+            false => Compression::Zstd,
+        };
+        let writer = TableWriter::create(path, block_bytes(family), compression)
+            .map_err(|error| self.io_error(path, &error))?;
         let path = path.to_owned();
         Ok(Box::new(RocksFileWriter {
             writer,
@@ -545,25 +543,24 @@ impl RowCursor for RocksCursor<'_> {
 
 /// A sorted file in RocksDB's table format.
 struct RocksFileWriter<'s> {
-    writer: SstFileWriter<'static>,
+    writer: TableWriter,
     file: SortedFile,
     store: &'s RocksStore,
 }
 
 impl SortedFileWriter for RocksFileWriter<'_> {
     fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
+        let path = &self.file.path;
         let put = self.writer.put(key, value);
-        put.map_err(|error| match error.kind() {
-            ErrorKind::InvalidArgument => StoreError::Unsorted {
-                path: self.file.path.clone(),
-            },
-            _ => self.store.error(error),
+        put.map_err(|refusal| match refusal {
+            Refusal::Unsorted => StoreError::Unsorted { path: path.clone() },
+            Refusal::Io(error) => self.store.io_error(path, &error),
         })
     }
 
-    fn finish(mut self: Box<Self>) -> Result<SortedFile, StoreError> {
+    fn finish(self: Box<Self>) -> Result<SortedFile, StoreError> {
         let finished = self.writer.finish();
-        finished.map_err(|error| self.store.error(error))?;
+        finished.map_err(|error| self.store.io_error(&self.file.path, &error))?;
         Ok(self.file)
     }
 }
