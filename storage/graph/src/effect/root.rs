@@ -99,7 +99,7 @@ pub(crate) struct Leaves {
     salt_key: [u8; 32],
     commit_salt: Option<[u8; 32]>,
     /// For each property: what its salt is the hash of.
-    salts: Vec<SaltMessage>,
+    salts: Vec<u8>,
     /// For each property: a gap for its salt, and its value.
     values: Messages,
     /// For each effect: its leaf behind the prefix, with a gap for the hash of each property.
@@ -129,15 +129,9 @@ impl Leaves {
                 previous,
                 record,
             } => self.push_element(element, previous, record)?,
-            _ => self.begin_leaf().extend_from_slice(own),
+            _ => self.leaves.begin_leaf().extend_from_slice(own),
         }
         Ok(rest)
-    }
-
-    fn begin_leaf(&mut self) -> &mut Vec<u8> {
-        self.leaves.begin();
-        self.leaves.bytes.push(LEAF_PREFIX);
-        &mut self.leaves.bytes
     }
 
     fn push_element(
@@ -147,8 +141,8 @@ impl Leaves {
         record: Option<&[u8]>,
     ) -> Result<(), DecodeError> {
         let first = || commit_salt(&self.salt_key, element, previous);
-        let commit_salt = *self.commit_salt.get_or_insert_with(first);
-        let leaf = self.begin_leaf();
+        let commit_salt = self.commit_salt.get_or_insert_with(first);
+        let leaf = self.leaves.begin_leaf();
         put_element_head(element, previous, record.is_some(), leaf);
         let Some(record) = record else {
             return Ok(());
@@ -165,21 +159,19 @@ impl Leaves {
             }
         }
         put_u64(record.property_count() as u64, leaf);
-        for property in record.properties() {
-            let (key, value) = property?;
-            self.salts.push(salt_message(&commit_salt, element, key));
+        record.visit_properties(|key, value| {
+            put_salt_message(commit_salt, element, key, &mut self.salts);
             self.values.begin();
             self.values.leave_gap();
-            canonical(&value, &mut self.values.bytes);
+            canonical(value, &mut self.values.bytes);
             put_u64(u64::from(key.0), &mut self.leaves.bytes);
             self.leaves.leave_gap();
-        }
-        Ok(())
+        })
     }
 
     /// Fills the gaps, and gives the hash of each leaf.
     pub fn hashes(&mut self) -> Vec<[u8; 32]> {
-        let salts = sha256_each(self.salts.iter().map(|message| &message[..]));
+        let salts = sha256_each(self.salts.chunks(SALT_MESSAGE_BYTES));
         self.leaves.hash_with(&self.values.hash_with(&salts))
     }
 
@@ -197,7 +189,9 @@ impl Leaves {
 
     /// The salt of a property in this commit; `None` before its first effect on an element.
     pub fn salt(&self, element: ElementId, key: KeyId) -> Option<[u8; 32]> {
-        Some(sha256(&salt_message(self.commit_salt.as_ref()?, element, key)).0)
+        let mut message = Vec::new();
+        put_salt_message(self.commit_salt.as_ref()?, element, key, &mut message);
+        Some(sha256(&message).0)
     }
 }
 
@@ -213,6 +207,12 @@ impl Messages {
     fn begin(&mut self) {
         self.bytes.reserve(256);
         self.starts.push(self.bytes.len());
+    }
+
+    fn begin_leaf(&mut self) -> &mut Vec<u8> {
+        self.begin();
+        self.bytes.push(LEAF_PREFIX);
+        &mut self.bytes
     }
 
     fn leave_gap(&mut self) {
@@ -249,12 +249,11 @@ fn commit_salt(key: &[u8; 32], first: ElementId, previous: Option<Version>) -> [
 }
 
 /// Commit salt, element and key.
-type SaltMessage = [u8; 32 + 9 + 4];
+const SALT_MESSAGE_BYTES: usize = 32 + 9 + 4;
 
-fn salt_message(commit_salt: &[u8; 32], element: ElementId, key: KeyId) -> SaltMessage {
-    let mut message = [0; _];
-    message[..32].copy_from_slice(commit_salt);
-    message[32..41].copy_from_slice(&element_key(element));
-    message[41..].copy_from_slice(&key.0.to_be_bytes());
-    message
+#[inline]
+fn put_salt_message(commit_salt: &[u8; 32], element: ElementId, key: KeyId, out: &mut Vec<u8>) {
+    out.extend_from_slice(commit_salt);
+    out.extend_from_slice(&element_key(element));
+    out.extend_from_slice(&key.0.to_be_bytes());
 }

@@ -281,6 +281,7 @@ struct Table {
 
 impl Table {
     /// Reads the head of a section that ends at `end`.
+    #[inline(always)]
     fn parse(reader: &mut Reader<'_>, flags: u8, end: usize) -> Result<Self, DecodeError> {
         let (key_width, offset_width) = widths(flags);
         let count = reader.count(key_width, "properties")?;
@@ -330,17 +331,19 @@ impl Table {
         Ok((start, end))
     }
 
+    #[inline]
     fn value(&self, bytes: &[u8], i: usize) -> Result<Value, DecodeError> {
         let (start, end) = self.span(bytes, i)?;
         let mut reader = Reader::at(&bytes[..end], start);
-        let value = decode_value(&mut reader)?;
-        if reader.remaining() != 0 {
-            return Err(DecodeError::Invalid {
+        // Not unpacked and packed again: a copy of what was just written in pieces has to wait for all of them.
+        let mut value = decode_value(&mut reader);
+        if value.is_ok() && reader.remaining() != 0 {
+            value = Err(DecodeError::Invalid {
                 what: "length of a property",
                 offset: start,
             });
         }
-        Ok(value)
+        value
     }
 
     /// Whether keys and offsets have the least widths that hold them, as the encoder chooses.
@@ -386,6 +389,7 @@ fn fixed(bytes: &[u8], at: usize, width: usize) -> u32 {
 }
 
 impl Layout {
+    #[inline(always)]
     fn parse(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let found = reader.u8("record")?;
@@ -538,6 +542,22 @@ impl<'a> RecordRef<'a> {
         &self,
     ) -> impl ExactSizeIterator<Item = Result<(KeyId, Value), DecodeError>> + use<'a> {
         table_properties(self.bytes, self.layout.section)
+    }
+
+    /// Visits what [`properties`](Self::properties) gives. A value stays where it was decoded: to move it takes longer.
+    #[inline]
+    pub(crate) fn visit_properties(
+        &self,
+        mut visit: impl FnMut(KeyId, &Value),
+    ) -> Result<(), DecodeError> {
+        let table = &self.layout.section;
+        for i in 0..table.count {
+            match &table.value(self.bytes, i) {
+                Ok(value) => visit(table.key(self.bytes, i), value),
+                Err(error) => return Err(error.clone()),
+            }
+        }
+        Ok(())
     }
 
     /// The keys in ascending order.
