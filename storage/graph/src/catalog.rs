@@ -159,6 +159,18 @@ impl Catalog {
         self.rules_about_any(labels.chain(of_type))
     }
 
+    /// Whether there are [any](Self::rules_of).
+    #[inline]
+    pub fn has_rules_of(&self, state: &ElementState) -> bool {
+        let has_rules = |target| !self.rules_about(target).is_empty();
+        match state {
+            ElementState::Node { labels, .. } => {
+                labels.iter().any(|id| has_rules(Target::Label(*id)))
+            }
+            ElementState::Relationship { type_id, .. } => has_rules(Target::Type(*type_id)),
+        }
+    }
+
     /// Whether something that has rows exists now under a name.
     pub fn has_index_named(&self, name: &str) -> bool {
         let mut rules = self.rules.values();

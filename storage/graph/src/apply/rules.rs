@@ -44,10 +44,14 @@ impl Application<'_> {
         old: Option<&RecordRef<'_>>,
         new: Option<&RecordRef<'_>>,
     ) -> Result<(), Stop> {
-        let catalog = Arc::clone(&self.catalog);
-        if catalog.has_no_rule() {
+        let has_rules = |record: &RecordRef<'_>| match record.ends() {
+            Some((type_id, ..)) => !self.catalog.rules_about(Target::Type(type_id)).is_empty(),
+            None => !self.catalog.has_no_rule(),
+        };
+        if !new.or(old).is_some_and(has_rules) {
             return Ok(());
         }
+        let catalog = Arc::clone(&self.catalog);
         // Rows depend on the properties of the rule alone, and texts take long to analyse.
         let is_unchanged = |rule: &RuleDefinition| match (old, new) {
             (Some(old), Some(new)) if !may_be_passed_by(rule) => rule.has_same_rows(old, new),

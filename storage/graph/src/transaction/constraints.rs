@@ -11,6 +11,7 @@ use super::{Result, Transaction};
 use crate::error::GraphError;
 use crate::footprint::fact;
 use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId};
+use crate::overlay::Written;
 use crate::read::GraphRead;
 use crate::rule::{IndexSort, RuleKind, Target};
 
@@ -42,9 +43,8 @@ impl Transaction {
             }
             checked => checked,
         };
-        let elements = self.state.overlay.read().unchecked(is_end);
         let read = self.read();
-        for element in elements {
+        for element in self.to_be_checked(is_end) {
             let (state, before, is_once) = {
                 let overlay = self.state.overlay.read();
                 match overlay.written(element) {
@@ -77,6 +77,18 @@ impl Transaction {
         overlay.unfinished.extend(unfinished);
         overlay.all_checked();
         Ok(())
+    }
+
+    /// The elements that are unchecked, without those of which nothing is demanded: they exist, and have neither rules nor times.
+    fn to_be_checked(&self, is_end: bool) -> Vec<ElementId> {
+        let has_times = self.has_stated_times();
+        let (overlay, catalog) = (self.state.overlay.read(), self.state.replica.catalog.load());
+        let mut elements = overlay.unchecked(is_end);
+        elements.retain(|element| {
+            let state = overlay.written(*element).and_then(Written::latest);
+            has_times || state.is_none_or(|state| catalog.has_rules_of(state))
+        });
+        elements
     }
 
     fn check_disconnected(&self, read: &GraphRead, id: NodeId, is_new: bool) -> Result<()> {

@@ -514,10 +514,10 @@ impl Transaction {
     /// Notes the rows that the next state of an element has in indexes.
     fn note_values(&self, overlay: &mut Overlay, element: ElementId, state: &ElementState) {
         let catalog = self.state.replica.catalog.load();
-        let rules = catalog.rules_of(state);
-        if rules.is_empty() {
+        if !catalog.has_rules_of(state) {
             return;
         }
+        let rules = catalog.rules_of(state);
         let before = overlay
             .written(element)
             .and_then(|written| written.latest().cloned());
