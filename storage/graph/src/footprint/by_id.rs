@@ -46,41 +46,66 @@ impl IdFact {
     }
 }
 
+/// So many words are only listed. Most transactions read fewer, and are certified against nobody.
+const LISTED_MAX: usize = 8_192;
+
+/// A kind of fact, the id over 64, and the bits of these ids, which are not zero.
+type Word = ((IdFact, u64), u64);
+
 /// See the module.
 #[derive(Clone, Debug, Default)]
 pub(super) struct IdFacts {
-    /// By the id over 64. None is zero.
+    /// The latest as they came, and the earlier ones each once.
+    listed: Vec<Word>,
     words: HashMap<(IdFact, u64), u64, foldhash::fast::RandomState>,
 }
 
 impl IdFacts {
     pub fn insert(&mut self, fact: IdFact, word: u64, bits: u64) {
-        if bits != 0 {
-            *self.words.entry((fact, word)).or_default() |= bits;
+        if bits == 0 {
+            return;
         }
+        if self.listed.len() == LISTED_MAX {
+            for (key, bits) in self.listed.drain(..) {
+                *self.words.entry(key).or_default() |= bits;
+            }
+        }
+        self.listed.push(((fact, word), bits));
     }
 
+    /// All words, some of them in pieces.
+    fn all(&self) -> impl Iterator<Item = Word> {
+        let earlier = self.words.iter().map(|(key, bits)| (*key, *bits));
+        earlier.chain(self.listed.iter().copied())
+    }
+
+    /// How many words it has at most.
     pub fn word_count(&self) -> usize {
-        self.words.len()
+        self.words.len() + self.listed.len()
     }
 
     /// How many ranges it makes at most.
     pub fn range_count(&self) -> usize {
-        self.words.iter().map(range_count).sum()
+        self.all().map(range_count).sum()
     }
 
     /// Bytes of memory.
     pub fn size(&self) -> usize {
-        self.words.capacity() * size_of::<((IdFact, u64), u64)>()
+        (self.words.capacity() + self.listed.capacity()) * size_of::<Word>()
     }
 
     /// Visits the ranges, in no particular order. A kind that has more than a footprint holds gets one for each word.
     pub fn ranges(&self, mut visit: impl FnMut(&[u8], &[u8])) {
-        let mut words = Vec::from_iter(&self.words);
-        words.sort_unstable_by_key(|((fact, _), _)| *fact);
+        let mut words = Vec::from_iter(self.all());
+        words.sort_unstable_by_key(|(key, _)| *key);
+        words.dedup_by(|next, before| {
+            let is_same = next.0 == before.0;
+            before.1 |= if is_same { next.1 } else { 0 };
+            is_same
+        });
         for alike in words.chunk_by(|(one, _), (next, _)| one.0 == next.0) {
             let is_exact = alike.iter().copied().map(range_count).sum::<usize>() <= RANGES_MAX;
-            for &(&(fact, word), &bits) in alike {
+            for &((fact, word), bits) in alike {
                 let (mut firsts, mut lasts) = match is_exact {
                     true => fact.runs(bits),
                     false => (1 << bits.trailing_zeros(), 1 << bits.ilog2()),
@@ -96,8 +121,8 @@ impl IdFacts {
     }
 }
 
-const fn range_count(((fact, _), bits): (&(IdFact, u64), &u64)) -> usize {
-    fact.runs(*bits).0.count_ones() as usize
+const fn range_count(((fact, _), bits): Word) -> usize {
+    fact.runs(bits).0.count_ones() as usize
 }
 
 #[cfg(test)]
@@ -147,6 +172,18 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn what_is_read_again_and_again_stays_exact() {
+        let (fact, mut footprint) = (FACTS[5], Footprint::default());
+        let ids = || (0..640).filter(|id| id % 2 == 0);
+        for round in 0..LISTED_MAX as u64 / 4 {
+            footprint.ids(fact, ids().chain([1_000 + 2 * round]));
+        }
+        footprint.coalesce();
+        assert_eq!(footprint.len(), ids().count() + LISTED_MAX / 4);
+        assert!((0..640).all(|id| has(&footprint, fact, id) == (id % 2 == 0)));
     }
 
     #[test]
