@@ -58,6 +58,8 @@ pub(crate) struct AdjacencyPage {
 impl Page for AdjacencyPage {
     type Change = AdjacencyChange;
 
+    const CHANGES_ARE_SCATTERED: bool = true;
+
     fn delta(&self) -> &Arc<Delta<AdjacencyChange>> {
         &self.delta
     }

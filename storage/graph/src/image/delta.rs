@@ -151,6 +151,15 @@ impl<T> Delta<T> {
         number + 1
     }
 
+    /// Reads where changes of some places are to be hung, to no end but that the processor has it afterwards. To append, it waits
+    /// for each by itself.
+    pub fn fetch(&self, places: impl Iterator<Item = u64>) {
+        if let Some(inner) = self.inner.get() {
+            let heads = places.map(|place| inner.head(place).load(Ordering::Relaxed));
+            std::hint::black_box(heads.max());
+        }
+    }
+
     /// The number of changes.
     pub fn len(&self) -> u32 {
         self.length.load(Ordering::Acquire)

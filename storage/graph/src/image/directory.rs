@@ -69,6 +69,9 @@ pub(crate) trait Page: Default + Send + Sync + 'static {
     /// Whether the places of its changes grow with its rows, other than those within a block.
     const HAS_MANY_PLACES: bool = false;
 
+    /// Whether the changes of one commit are at places far apart, and cost nothing to list twice.
+    const CHANGES_ARE_SCATTERED: bool = false;
+
     /// Takes what it has in common with the other pages of its directory, before anybody reads it.
     fn share(&mut self, _strings: &mut SharedStrings) {}
 

@@ -163,6 +163,9 @@ impl Shared {
         changes: impl Fn() -> C,
     ) {
         let is_long = directory.record(at, self.options.delta_rows, |delta| {
+            if P::CHANGES_ARE_SCATTERED {
+                delta.fetch(changes().into_iter().map(|(place, _)| place));
+            }
             let mut heap = 0;
             for (place, change) in changes() {
                 heap += P::heap_of(&change);
