@@ -2,18 +2,18 @@
 
 use std::collections::hash_map::Entry;
 use std::ops::Range;
-use std::sync::Arc;
 
 use compact_str::CompactString;
 use foldhash::HashMap;
 use retrograph_graph::ids::NodeId;
 
+use crate::by_name::ByName;
 use crate::change::ExternalId;
 
 /// The nodes of external ids. Ids that are decimal numbers, the usual case, are kept as numbers.
 #[derive(Default)]
 pub(crate) struct IdMap {
-    spaces: HashMap<Arc<str>, Space>,
+    spaces: ByName<Space>,
 }
 
 #[derive(Default)]
@@ -124,10 +124,7 @@ impl IdMap {
 
     /// Adds an id; false if it has a node already, which it keeps.
     pub(crate) fn insert(&mut self, key: &ExternalId, node: NodeId) -> bool {
-        let space = match self.spaces.entry(key.space.clone()) {
-            Entry::Occupied(space) => space.into_mut(),
-            Entry::Vacant(space) => space.insert(Space::default()),
-        };
+        let space = self.spaces.entry(&key.space, Space::default);
         match as_number(&key.id) {
             Some(number) => space.numbers.insert(number, node),
             None => match space.texts.entry(key.id.clone()) {

@@ -3,6 +3,7 @@
 //! A [`Source`] yields changes; [`load`] puts them into a graph, batch by batch, so that an import
 //! killed at any point resumes without repeating or losing anything.
 
+mod by_name;
 pub mod change;
 pub mod csv;
 mod digest;
