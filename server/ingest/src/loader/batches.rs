@@ -8,6 +8,10 @@ use crate::source::{Event, Source, SourceError};
 /// A batch ends when its texts have this many bytes: half of what one transaction can write.
 pub(super) const BATCH_BYTES_MAX: usize = 32 << 20;
 
+/// A batch that has more than a few events gets room for all that may follow, up to a bound.
+const EVENTS_FEW: usize = 4_096;
+const EVENTS_RESERVED_MAX: usize = 1 << 17;
+
 /// Cuts the events of a source into batches.
 pub(super) struct Batches<'o> {
     options: &'o LoadOptions,
@@ -50,6 +54,10 @@ impl<'o> Batches<'o> {
                 break;
             }
             bytes += size_of(event);
+            if count == EVENTS_FEW && batch.len() == count {
+                // Each time that it grew, it would be copied to fresh memory.
+                batch.reserve_exact(self.options.batch_events.min(EVENTS_RESERVED_MAX) - count);
+            }
             // An old event gives its memory back just before a new one needs the same.
             match (batch.get_mut(count), self.ahead.take()) {
                 (Some(old), Some(new)) => *old = new,
