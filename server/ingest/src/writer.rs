@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use foldhash::HashMap;
 use retrograph_graph::bulk::BulkLoader;
 use retrograph_graph::commit::{CommitInfo, Committed};
 use retrograph_graph::ids::{Direction, ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
@@ -12,6 +11,7 @@ use retrograph_graph::{
     CommitError, Graph, GraphError, Isolation, PipelinedCommit, Sequence, Transaction,
 };
 
+use crate::by_name::ByName;
 use crate::change::Properties;
 use crate::watermark::{Runs, Watermark};
 
@@ -88,9 +88,9 @@ pub(crate) struct Batch<'a> {
     pub(crate) relationships: Runs,
     /// What is stated of the change that is being made.
     pub(crate) writing: Writing,
-    keys: HashMap<Arc<str>, KeyId>,
-    labels: HashMap<Arc<str>, LabelId>,
-    types: HashMap<Arc<str>, TypeId>,
+    keys: ByName<KeyId>,
+    labels: ByName<LabelId>,
+    types: ByName<TypeId>,
     /// Whether each element that a transaction makes has to be as constraints and indexes demand at once, as in bulk.
     pub(crate) checks_each: bool,
 }
@@ -126,7 +126,8 @@ impl Writer<'_> {
         Ok(ahead.map(|ahead| (transaction, ahead)))
     }
 
-    /// Commits the batch; an empty one too, for the watermark that its commit carries.
+    /// Commits the batch; an empty one too, for the watermark that its commit carries. Gives the commit, unless a bulk loader
+    /// tells of it.
     pub(crate) fn commit(
         self,
         graph: &Arc<Graph>,
@@ -136,9 +137,10 @@ impl Writer<'_> {
             Self::Replay(_) => Ok(None),
             Self::Transaction(transaction) => transaction.commit(info).map(Some),
             Self::Bulk(loader) if loader.is_empty() => {
+                loader.settle()?;
                 graph.begin(Isolation::Snapshot).commit(info).map(Some)
             }
-            Self::Bulk(loader) => loader.commit(info).map(Some),
+            Self::Bulk(loader) => loader.commit_pipelined(info).map(|()| None),
         }
     }
 }
@@ -150,9 +152,9 @@ impl<'a> Batch<'a> {
             nodes: Runs::default(),
             relationships: Runs::default(),
             writing: Sequence::default().into(),
-            keys: HashMap::default(),
-            labels: HashMap::default(),
-            types: HashMap::default(),
+            keys: ByName::default(),
+            labels: ByName::default(),
+            types: ByName::default(),
             checks_each: false,
         }
     }
@@ -368,7 +370,7 @@ fn checked<T>(
 }
 
 fn label_ids(
-    known: &mut HashMap<Arc<str>, LabelId>,
+    known: &mut ByName<LabelId>,
     names: &[Arc<str>],
     mut id_of: impl FnMut(&str) -> Result<LabelId, GraphError>,
 ) -> Result<Vec<LabelId>, GraphError> {
@@ -382,7 +384,7 @@ fn label_ids(
 }
 
 fn key_ids(
-    known: &mut HashMap<Arc<str>, KeyId>,
+    known: &mut ByName<KeyId>,
     properties: &Properties,
     mut id_of: impl FnMut(&str) -> Result<KeyId, GraphError>,
 ) -> Result<Vec<(KeyId, Value)>, GraphError> {
@@ -398,7 +400,7 @@ fn key_ids(
 
 /// The token of a name, asked for once in a batch.
 fn token<T: Copy>(
-    known: &mut HashMap<Arc<str>, T>,
+    known: &mut ByName<T>,
     name: &Arc<str>,
     id_of: &mut impl FnMut(&str) -> Result<T, GraphError>,
 ) -> Result<T, GraphError> {
@@ -406,14 +408,13 @@ fn token<T: Copy>(
         return Ok(id);
     }
     let id = id_of(name)?;
-    known.insert(name.clone(), id);
-    Ok(id)
+    Ok(*known.entry(name, || id))
 }
 
 fn set_properties(
     transaction: &Transaction,
     writing: &Writing,
-    known: &mut HashMap<Arc<str>, KeyId>,
+    known: &mut ByName<KeyId>,
     element: ElementId,
     properties: &Properties,
 ) -> Result<(), BatchError> {

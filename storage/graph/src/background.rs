@@ -11,7 +11,10 @@ use std::thread::{self, Builder, JoinHandle};
 ///
 /// # Errors
 /// The system starts no more threads.
-pub fn start(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+pub fn start<T: Send + 'static>(
+    name: &str,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> io::Result<JoinHandle<T>> {
     Builder::new().name(name.to_owned()).spawn(work)
 }
 

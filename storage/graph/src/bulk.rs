@@ -3,6 +3,7 @@
 //! A batch sorts its rows itself, writes them as files that the store can take over whole, hashes
 //! its effects, on three threads, and commits by one small *ingest* entry that names the files with their
 //! checksums. Nothing goes through write buffers, and files are merged seldom while the load lasts.
+//! The next batch may be filled meanwhile; it is committed only if that one was.
 //!
 //! ```text
 //! plan := tokens(length before) counts files touched
@@ -24,44 +25,40 @@
 //! before the entry and perhaps some of its rows, and replaying the entry writes the same rows. The
 //! files are removed once all of that is durable.
 
+mod batch;
 mod conflicts;
 mod files;
 mod ingest;
 
-use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::thread::JoinHandle;
 use std::time::Duration;
 
-use roaring::RoaringTreemap;
 use smallvec::SmallVec;
 
+use crate::background;
 use crate::blocks::Space;
 use crate::catalog::Catalog;
+use crate::column::Bitmap;
 use crate::commit::{CommitInfo, Committed};
-use crate::effect::{Effect, encode_effect};
-use crate::encoding::record::{ElementState, encode_record, normalize_properties};
+use crate::encoding::record::{ElementState, normalize_properties};
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::leader::Leader;
 use crate::overlay::both_ways;
-use crate::own_tokens::OwnTokens;
-use crate::read::elements::bounds;
+use crate::rows::label_key;
 use crate::rows::meta::{Statistic, TokenKind};
-use crate::rows::{AdjacencyKey, Key, label_key};
 use crate::rule::RuleDefinition;
 use crate::rule::fulltext::text_fact;
 use crate::rule::rows::Rows;
-use crate::sequencer::{Body, Proposal};
 use crate::transaction::rules::{check_alone, check_length, not_unique};
 use crate::value::Value;
-use ingest::{contents, remove_files};
+use batch::Batch;
+use conflicts::View;
 
 /// The most bytes of records in one batch.
 pub const BATCH_BYTES_MAX: usize = 512 << 20;
-
-/// A record of a batch: which element, and where in the batch's bytes.
-type Entry = (ElementId, u32, u32);
 
 /// Loads new nodes and relationships, batch after batch.
 ///
@@ -71,28 +68,28 @@ pub struct BulkLoader {
     graph: Arc<Graph>,
     /// The leadership under which it was begun.
     leader: Arc<Leader>,
-    view: Version,
-    records: Vec<Entry>,
-    bytes: Vec<u8>,
-    /// Keys of adjacency, label and property rows to come.
-    adjacency: Vec<AdjacencyKey>,
-    index: Vec<Key>,
-    /// The [facts](text_fact) of the texts that the batch brings into full-text indexes.
-    texts: Vec<Key>,
-    /// Who in the batch has which values that are to be unique, as their rows begin.
-    unique: HashMap<Key, ElementId, foldhash::fast::RandomState>,
-    counts: BTreeMap<Statistic, i64>,
-    tokens: OwnTokens,
+    /// The one that is being filled, and what it relies on.
+    batch: Batch,
+    view: View,
+    /// The one before it, if that was on its way when this began: the view lacks its names and unique values.
+    before: Option<Arc<Batch>>,
+    /// The commit of that one, until it is waited for.
+    sent: Option<JoinHandle<Result<Committed, CommitError>>>,
+    /// Commits that were waited for, and not asked for yet.
+    done: Vec<Committed>,
+    /// Whether a batch is lost, whose nodes and names later ones may use.
+    has_failed: bool,
     catalog: Arc<Catalog>,
-    /// Nodes that are known to exist in the view, or are of the batch.
-    known: RoaringTreemap,
+    /// Nodes that are known to exist in the view, or are of these batches.
+    known: Bitmap,
     /// Whether it has sent a batch, so that the store expects more.
     is_loading: bool,
 }
 
 impl Drop for BulkLoader {
     fn drop(&mut self) {
-        self.leader.leave(self.view);
+        // Whoever wants to know what became of it has asked.
+        let _ = self.settle();
         if self.is_loading {
             self.leader.replica.end_load(Duration::ZERO);
         }
@@ -113,19 +110,16 @@ impl Graph {
     pub fn bulk(self: &Arc<Self>) -> Result<BulkLoader, GraphError> {
         let leader = self.leader()?;
         Ok(BulkLoader {
-            view: leader.enter(),
+            batch: Batch::new(leader.identity.salt_key),
+            view: View::latest(&leader),
             catalog: leader.replica.catalog.load_full(),
             leader,
             graph: Arc::clone(self),
-            records: Vec::new(),
-            bytes: Vec::new(),
-            adjacency: Vec::new(),
-            index: Vec::new(),
-            unique: HashMap::default(),
-            texts: Vec::new(),
-            counts: BTreeMap::new(),
-            tokens: OwnTokens::default(),
-            known: RoaringTreemap::new(),
+            before: None,
+            sent: None,
+            done: Vec::new(),
+            has_failed: false,
+            known: Bitmap::default(),
             is_loading: false,
         })
     }
@@ -135,31 +129,36 @@ impl BulkLoader {
     /// The number of elements in the batch so far.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.records.len()
+        self.batch.records.len()
     }
 
     /// Whether the batch has no elements yet.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.records.is_empty()
+        self.batch.records.is_empty()
     }
 
     /// The bytes of the batch's records so far.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        self.bytes.len()
+        self.batch.bytes.len()
+    }
+
+    /// Those that the view does not have.
+    fn batches(&self) -> impl Iterator<Item = &Batch> {
+        std::iter::once(&self.batch).chain(self.before.as_deref())
     }
 
     fn token(&mut self, kind: TokenKind, name: &str) -> u32 {
         if let Some((id, _)) = self.catalog.token(kind, name) {
             return id;
         }
-        if let Some(id) = self.tokens.id(kind, name) {
+        if let Some(id) = self.batches().find_map(|batch| batch.tokens.id(kind, name)) {
             return id;
         }
         let name: Arc<str> = name.into();
         let id = self.leader.token(kind, &name);
-        self.tokens.insert(kind, id, name);
+        self.batch.tokens.insert(kind, id, name);
         id
     }
 
@@ -179,15 +178,18 @@ impl BulkLoader {
     }
 
     fn count(&mut self, statistic: Statistic) {
-        *self.counts.entry(statistic).or_default() += 1;
+        *self.batch.counts.entry(statistic).or_default() += 1;
     }
 
     /// Takes in an element with its rows under the rules, unless it breaks one.
     fn push(&mut self, element: ElementId, state: &ElementState) -> Result<(), GraphError> {
-        if self.bytes.len() > BATCH_BYTES_MAX {
+        if self.batch.bytes.len() > BATCH_BYTES_MAX {
             return Err(GraphError::TransactionTooLarge {
                 limit: BATCH_BYTES_MAX,
             });
+        }
+        if !self.catalog.has_rules_of(state) {
+            return self.batch.push_record(element, state);
         }
         let mut rows = SmallVec::<[_; 2]>::new();
         let rules = self.catalog.rules_of(state);
@@ -195,21 +197,21 @@ impl BulkLoader {
             let of_rule = self.checked_rows(rule, element, state)?;
             rows.extend(of_rule.into_iter().map(|row| (rule, row)));
         }
-        let start = self.bytes.len();
-        encode_record(Version(0), state, &mut self.bytes)?;
-        let length = self.bytes.len() - start;
-        self.records.push((element, start as u32, length as u32));
+        self.batch.push_record(element, state)?;
         for (rule, row) in rows {
             for (statistic, by) in rule.counts_of_row(&row) {
-                *self.counts.entry(statistic).or_default() += by;
+                *self.batch.counts.entry(statistic).or_default() += by;
             }
             if rule.kind.is_unique() {
-                self.unique.insert(row[..row.len() - 8].into(), element);
+                self.batch
+                    .unique
+                    .insert(row[..row.len() - 8].into(), element);
             }
-            self.index.push(row);
+            self.batch.index.push(row);
         }
         let texts = rules.iter().filter(|rule| rule.kind.is_fulltext());
-        self.texts
+        self.batch
+            .texts
             .extend(texts.map(|rule| text_fact(rule.id, element)));
         Ok(())
     }
@@ -237,12 +239,12 @@ impl BulkLoader {
         Ok(rows)
     }
 
-    /// The element of the batch or of the view that has a row with this start.
+    /// The element of a batch or of the view that has a row with this start.
     fn having(&self, rule: &RuleDefinition, start: &[u8]) -> Result<Option<ElementId>, GraphError> {
         let replica = &self.leader.replica;
         let has_rows = replica.counts.read().get(&Statistic::Index(rule.id)) > Some(&0);
-        match self.unique.get(start) {
-            None if has_rows => replica.having(rule, start, self.view, |_| true),
+        match self.batches().find_map(|batch| batch.unique.get(start)) {
+            None if has_rows => replica.having(rule, start, self.view.version, |_| true),
             of_batch => Ok(of_batch.copied()),
         }
     }
@@ -263,11 +265,11 @@ impl BulkLoader {
         let state = ElementState::Node { labels, properties };
         self.push(id.into(), &state)?;
         for label in state.labels() {
-            self.index.push(label_key(*label, id));
+            self.batch.index.push(label_key(*label, id));
             self.count(Statistic::Label(*label));
         }
         self.count(Statistic::Nodes);
-        self.known.insert(id.0);
+        self.known.set(id.0 as usize);
         Ok(id)
     }
 
@@ -281,12 +283,12 @@ impl BulkLoader {
     ) -> Result<RelationshipId, GraphError> {
         normalize_properties(&mut properties);
         for node in [start, end] {
-            if !self.known.contains(node.0) {
-                let stored = self.leader.replica.stored(self.view);
+            if !self.known.contains(node.0 as usize) {
+                let stored = self.leader.replica.stored(self.view.version);
                 if stored.element(node.into(), |_| Ok(()))?.is_none() {
                     return Err(GraphError::NoSuchEnd(node));
                 }
-                self.known.insert(node.0);
+                self.known.set(node.0 as usize);
             }
         }
         let id = self.leader.allocate(Space::Relationships, &[type_id.0])?;
@@ -298,7 +300,9 @@ impl BulkLoader {
             properties,
         };
         self.push(id.into(), &state)?;
-        self.adjacency.extend(both_ways(id, type_id, start, end));
+        self.batch
+            .adjacency
+            .extend(both_ways(id, type_id, start, end));
         self.count(Statistic::Relationships);
         self.count(Statistic::Type(type_id));
         Ok(id)
@@ -307,123 +311,89 @@ impl BulkLoader {
     /// Commits the batch as one version and begins the next one. After an error the loader is of no
     /// use any more.
     pub fn commit(&mut self, info: CommitInfo) -> Result<Committed, CommitError> {
-        if self.records.is_empty() {
-            let time = self.leader.replica.version_time(self.view)?;
-            return Ok(Committed {
-                version: self.view,
-                time,
-            });
+        if self.is_empty() {
+            self.settle()?;
+            let version = self.view.ahead.unwrap_or(self.view.version);
+            let time = self.leader.replica.version_time(version)?;
+            return Ok(Committed { version, time });
         }
+        let batch = self.close()?;
+        self.commit_closed(&batch, info)
+    }
+
+    /// The same, but a thread commits the batch while the next one is filled, unless it is very large. An error may be that of the
+    /// batch before. What was committed is told by [`take_commits`](Self::take_commits); an empty batch is not.
+    pub fn commit_pipelined(&mut self, info: CommitInfo) -> Result<(), CommitError> {
+        if self.is_empty() {
+            return Ok(());
+        }
+        let batch = self.close()?;
+        if batch.is_large() {
+            let committed = self.commit_closed(&batch, info)?;
+            self.done.push(committed);
+            return Ok(());
+        }
+        let (view, graph) = (Arc::new(self.renew_view(None)), Arc::clone(&self.graph));
+        self.before = Some(Arc::clone(&batch));
+        let commit = move || batch.commit(&graph, &view, info);
+        self.sent = background::start("bulk-commit", commit.clone()).ok();
+        match self.sent {
+            Some(_) => Ok(()),
+            None => self.follow(commit()),
+        }
+    }
+
+    /// Waits for the commit that is on its way, if there is one.
+    pub fn settle(&mut self) -> Result<(), CommitError> {
+        let panicked = |_| Err(files::panicked().into());
+        match self.sent.take() {
+            Some(sent) => self.follow(sent.join().unwrap_or_else(panicked)),
+            None if self.has_failed => Err(CommitError::ViewTooOld {
+                view: self.view.version,
+            }),
+            None => Ok(()),
+        }
+    }
+
+    /// The pipelined commits that have become known since it was last asked, in their order.
+    pub fn take_commits(&mut self) -> Vec<Committed> {
+        std::mem::take(&mut self.done)
+    }
+
+    /// Ends the batch, and waits for the one before while this is hashed.
+    fn close(&mut self) -> Result<Arc<Batch>, CommitError> {
         self.is_loading = true;
-        self.records.sort_unstable_by_key(|(element, ..)| *element);
-        let adjacency = Arc::new(sorted(&self.adjacency));
-        self.index.sort_unstable();
-        let tokens = self.token_effects()?;
-        let keys = Arc::new(self.write_keys(Arc::clone(&adjacency)));
-        let mut files = Vec::new();
-        let committed = self.leader.commit_as_next(&self.graph, |version| {
-            let (written, (effect_count, effects_root)) =
-                self.write_and_hash(version, &tokens, &adjacency)?;
-            let plan = self.plan(&tokens, &written)?;
-            files.extend(written.into_iter().map(|(file, _)| file));
-            let contents = match self.leader.log.is_shared() {
-                true => contents(&files)?,
-                false => Vec::new(),
-            };
-            Ok(Proposal {
-                leader: Arc::clone(&self.leader),
-                view: self.view,
-                ahead: Vec::new(),
-                info,
-                footprint: Arc::new(self.footprint(&adjacency)),
-                keys,
-                body: Body::Ingest { plan, contents },
-                effect_count,
-                effects_root,
-            })
-        });
-        if let Err(CommitError::Conflict { .. } | CommitError::ViewTooOld { .. }) = committed {
-            remove_files(&files);
-        }
-        committed.inspect(|committed| self.begin_next(committed.version))
+        let next = self.batch.empty_alike();
+        let batch = std::mem::replace(&mut self.batch, next).close();
+        self.settle().map(|()| batch)
     }
 
-    /// The effects that give the batch's own names their numbers.
-    fn token_effects(&self) -> Result<Vec<u8>, GraphError> {
-        let mut effects = Vec::new();
-        for (kind, id, name) in self.tokens.all() {
-            encode_effect(&Effect::Token { kind, id, name }, &mut effects)?;
-        }
-        Ok(effects)
+    fn commit_closed(&mut self, batch: &Batch, info: CommitInfo) -> Result<Committed, CommitError> {
+        let committed = batch.commit(&self.graph, &self.view, info);
+        self.has_failed = committed.is_err();
+        committed.inspect(|committed| drop(self.renew_view(Some(committed.version))))
     }
 
-    /// Begins the batch behind that of a version.
-    fn begin_next(&mut self, committed: Version) {
-        let view = self.leader.enter();
-        self.forget_changed_nodes(committed);
-        self.leader.leave(std::mem::replace(&mut self.view, view));
+    /// Notes what came of the batch before.
+    fn follow(&mut self, committed: Result<Committed, CommitError>) -> Result<(), CommitError> {
+        self.has_failed = committed.is_err();
+        let committed = committed?;
+        self.view.ahead = Some(committed.version);
+        self.done.push(committed);
+        Ok(())
+    }
+
+    /// Takes the view of the next batch. Gives that of the closed one, whose version is known if it is committed.
+    fn renew_view(&mut self, committed: Option<Version>) -> View {
+        let view = std::mem::replace(&mut self.view, View::latest(&self.leader));
+        match view.nodes_changed_by_others(committed) {
+            Some(nodes) => nodes.iter().for_each(|id| self.known.unset(id.0 as usize)),
+            None if committed.is_some() => self.known = Bitmap::default(),
+            // Its view is too old, so neither it nor the next will be committed.
+            None => {}
+        }
         self.catalog = self.leader.replica.catalog.load_full();
-        self.records.clear();
-        self.bytes.clear();
-        self.adjacency.clear();
-        self.index.clear();
-        self.unique.clear();
-        self.texts.clear();
-        self.counts.clear();
-        self.tokens = OwnTokens::default();
-    }
-}
-
-/// Adjacency rows in their order. They are first spread by their nodes, which leaves few to be compared with each other.
-fn sorted(rows: &[AdjacencyKey]) -> Vec<AdjacencyKey> {
-    let Some(first) = rows.first() else {
-        return Vec::new();
-    };
-    let (least, most) = bounds(rows.iter().map(|row| row.node.0));
-    let shift = u64::BITS - ((most - least) / (rows.len() as u64 + 1)).leading_zeros();
-    let bucket = |node: u64| ((node - least) >> shift) as usize;
-    // How many rows each bucket has; then where its next one goes; at last where it ends.
-    let mut places = vec![0_u32; bucket(most) + 1];
-    rows.iter().for_each(|row| places[bucket(row.node.0)] += 1);
-    places
-        .iter_mut()
-        .fold(0, |start, place| start + std::mem::replace(place, start));
-    let mut sorted = vec![*first; rows.len()];
-    for row in rows {
-        let place = &mut places[bucket(row.node.0)];
-        sorted[*place as usize] = *row;
-        *place += 1;
-    }
-    let mut start = 0;
-    for end in places {
-        sorted[start..end as usize].sort_unstable();
-        start = end as usize;
-    }
-    sorted
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn rows_are_sorted_however_their_nodes_are_spread() {
-        for count in [0, 1, 2, 7, 1_000_u64] {
-            for span in [1, 3, 1_000, 1 << 40, u64::MAX] {
-                let node = |at: u64| NodeId(at.wrapping_mul(0x9e37_79b9_7f4a_7c15) % span);
-                let ways = |at| {
-                    both_ways(
-                        RelationshipId(at),
-                        TypeId(at as u32 % 3),
-                        node(at),
-                        node(at % 5 + 1),
-                    )
-                };
-                let mut rows: Vec<_> = (0..count).flat_map(ways).collect();
-                let found = sorted(&rows);
-                rows.sort_unstable();
-                assert_eq!(found, rows);
-            }
-        }
+        self.before = None;
+        view
     }
 }

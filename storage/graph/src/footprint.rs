@@ -338,7 +338,7 @@ impl WriteKeys {
     ) -> Self {
         keys.shrink();
         Self {
-            size: keys.size() + more * KEY_BYTES + size_of::<usize>() * (keys.len() + more),
+            size: keys.size() + size_of::<usize>() * keys.len() + Self::size_of(more),
             keys: LazyLock::new(Box::new(move || {
                 append(&mut keys);
                 keys.shrink();
@@ -346,6 +346,11 @@ impl WriteKeys {
             })),
             order: OnceLock::new(),
         }
+    }
+
+    /// About how many bytes so many keys take.
+    pub const fn size_of(keys: usize) -> usize {
+        keys * (KEY_BYTES + size_of::<usize>())
     }
 
     /// Bytes of memory, once they are listed and sorted.

@@ -31,7 +31,7 @@ const AHEAD_MICROSECONDS_MAX: i64 = 500_000;
 
 /// The most memory that the keys of recent commits may take; older ones are forgotten first, and
 /// transactions that would have to be certified against them are refused.
-const RECENT_BYTES_MAX: usize = 128 << 20;
+pub(crate) const RECENT_BYTES_MAX: usize = 128 << 20;
 
 /// The room that an entry has for what is not counted: formats, lengths, numbers.
 pub(crate) const ENTRY_OVERHEAD_BYTES: usize = 64;

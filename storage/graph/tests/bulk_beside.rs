@@ -242,3 +242,98 @@ fn pages_follow_a_batch_if_they_are_read_and_go_if_not() {
         assert_eq!(ask(), (5, 2, 3));
     }
 }
+
+/// A loader whose batch, [`People::batch`] with a person of a new label, is on its way. Gives that person.
+fn with_batch_on_its_way(people: &People) -> (BulkLoader, NodeId) {
+    let mut loader = people.batch();
+    let labels = [people.label, loader.label_id("Guest")];
+    let guest = loader.create_node(&labels, people.id(101)).unwrap();
+    loader.commit_pipelined(CommitInfo::default()).unwrap();
+    (loader, guest)
+}
+
+#[test]
+fn a_batch_builds_on_the_one_that_is_on_its_way() {
+    let people = People::new();
+    let before = people.graph.latest().0;
+    let (mut loader, mut last) = with_batch_on_its_way(&people);
+    for id in 102..110 {
+        let labels = [people.label, loader.label_id("Guest")];
+        for taken in [0, 100, id - 1] {
+            let refused = loader.create_node(&labels, people.id(taken));
+            assert!(matches!(refused, Err(GraphError::NotUnique { .. })));
+        }
+        let new = loader.create_node(&labels, people.id(id)).unwrap();
+        let follows = loader.type_id("FOLLOWS");
+        loader
+            .create_relationship(follows, new, last, vec![])
+            .unwrap();
+        loader.commit_pipelined(CommitInfo::default()).unwrap();
+        last = new;
+    }
+    loader.settle().unwrap();
+    let versions = loader.take_commits().into_iter().map(|it| it.version.0);
+    assert!(versions.eq(before + 1..=before + 9));
+    let read = people.graph.read_latest();
+    assert_eq!(read.count_nodes(Some(loader.label_id("Guest"))).unwrap(), 9);
+    assert_eq!(read.count_relationships(None).unwrap(), 11);
+    people.graph.verify().unwrap();
+}
+
+#[test]
+fn a_batch_is_certified_against_those_who_come_behind_the_one_before() {
+    for (number, conflicts) in [true, true, false].into_iter().enumerate() {
+        let people = People::new();
+        let (mut loader, guest) = with_batch_on_its_way(&people);
+        let new = loader.create_node(&[people.label], people.id(102)).unwrap();
+        loader
+            .create_relationship(people.knows, new, guest, vec![])
+            .unwrap();
+        loader.settle().unwrap();
+        people.commit(|transaction| match number {
+            0 => transaction.delete_node(SEQ, guest).unwrap(),
+            1 => people.create(transaction, 102),
+            _ => people.create(transaction, 103),
+        });
+        loader.commit_pipelined(CommitInfo::default()).unwrap();
+        assert_eq!(is_conflict(loader.settle()), conflicts, "{number}");
+        assert_eq!(loader.take_commits().len(), 2 - usize::from(conflicts));
+        people.graph.verify().unwrap();
+    }
+}
+
+#[test]
+fn nothing_is_committed_behind_a_batch_that_failed() {
+    let people = People::new();
+    let mut loader = people.batch();
+    let lost = loader.create_node(&[], vec![]).unwrap();
+    people.commit(|transaction| people.create(transaction, 100));
+    let latest = people.graph.latest();
+    loader.commit_pipelined(CommitInfo::default()).unwrap();
+    for is_first in [true, false] {
+        loader
+            .create_relationship(people.knows, lost, lost, vec![])
+            .unwrap();
+        let error = loader.commit_pipelined(CommitInfo::default()).unwrap_err();
+        assert_eq!(matches!(error, CommitError::Conflict { .. }), is_first);
+    }
+    assert!(loader.take_commits().is_empty());
+    drop(loader);
+    assert_eq!(people.graph.latest(), latest);
+    people.graph.verify().unwrap();
+}
+
+#[test]
+fn a_very_large_batch_is_committed_at_once() {
+    let people = People::new();
+    let (mut loader, _) = with_batch_on_its_way(&people);
+    // Each takes 8,000 bytes in the index, and so among the keys that the leader remembers.
+    for number in 0..4_400 {
+        let id = vec![(people.key, Value::string(format!("{number:7900}")))];
+        loader.create_node(&[people.label], id).unwrap();
+    }
+    loader.commit_pipelined(CommitInfo::default()).unwrap();
+    let commits = loader.take_commits();
+    assert_eq!(commits.len(), 2);
+    assert_eq!(commits[1].version, people.graph.latest());
+}

@@ -9,6 +9,7 @@
 //! A history has many small commits, and each builds on the one before. They are made *ahead*: in one
 //! transaction that goes on, in order, with a wait for the log only now and then, so that a sync serves
 //! many. A crash loses the last ones, all behind some point, which is what resuming copes with.
+//! A bulk batch is committed while the next one is filled; the observer is told of it once that is done.
 //!
 //! | file | what |
 //! | --- | --- |
@@ -27,7 +28,7 @@ mod removal;
 mod resume;
 mod schema;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -159,6 +160,14 @@ pub struct LoadReport {
     pub is_complete: bool,
 }
 
+impl LoadReport {
+    fn count_commit(&mut self, committed: Committed) {
+        self.commits += 1;
+        self.first_version.get_or_insert(committed.version);
+        self.last_version = Some(committed.version);
+    }
+}
+
 /// Loads a source into a graph, or goes on with it.
 ///
 /// # Errors
@@ -196,6 +205,7 @@ pub fn load(
         late: Late::default(),
         defers: source.refers_ahead() && !options.history,
         bulk: None,
+        untold: VecDeque::new(),
         ahead: Ahead::default(),
         engine: None,
     };
@@ -214,7 +224,7 @@ pub fn load(
     observer.begins(&loader.report);
     let ran = loader.run(source, second, &job, observer, cancelled);
     // The next run is to find all that this one has committed.
-    let settled = loader.ahead.settle();
+    let settled = loader.end_bulk(observer).and(loader.ahead.settle());
     ran?;
     settled?;
     Ok(loader.report)
@@ -244,6 +254,8 @@ struct Loader<'a> {
     /// Whether relationships may wait for their nodes.
     defers: bool,
     bulk: Option<BulkLoader>,
+    /// How far the load had come with each batch whose commit is not known yet.
+    untold: VecDeque<(LoadReport, Progress)>,
     ahead: Ahead,
     /// Makes constraints and indexes.
     engine: Option<Engine>,
@@ -328,11 +340,7 @@ impl Loader<'_> {
         loop {
             let (is_last, progress) = (batches.is_over(), source.progress());
             let is_large = batch.len() >= BULK_EVENTS_MIN;
-            let load = || {
-                self.load_batch(&batch, Part { late: 0, is_last }, observer)?;
-                observer.progress(&self.report, progress);
-                Ok::<_, LoadError>(())
-            };
+            let load = || self.load_batch(&batch, Part { late: 0, is_last }, progress, observer);
             let (loaded, read) = batches.read_during(source, is_large, &mut next, load);
             loaded?;
             let is_cancelled = is_cancelled(cancelled);
@@ -370,18 +378,19 @@ impl Loader<'_> {
                 late: second.passed(),
                 is_last: second.is_done(),
             };
-            self.load_batch(&batch, part, observer)?;
-            observer.progress(&self.report, source.progress());
+            self.load_batch(&batch, part, source.progress(), observer)?;
             if part.is_last || is_cancelled(cancelled) {
                 return Ok(part.is_last);
             }
         }
     }
 
+    /// Loads the events of one commit, behind which the source has come so far.
     fn load_batch(
         &mut self,
         events: &[Event],
         part: Part,
+        progress: Progress,
         observer: &mut dyn Observer,
     ) -> Result<(), LoadError> {
         let mut timed = events.iter().take_while(|_| self.options.history);
@@ -392,7 +401,9 @@ impl Loader<'_> {
         if let [event] = events
             && let Some(statement) = schema::statement(event)
         {
-            return self.load_schema(event, &statement, time, part, observer);
+            let committed = self.load_schema(event, &statement, time, part, observer)?;
+            self.end_batch(committed, progress, observer);
+            return Ok(());
         }
         let only_creates = events.iter().all(|event| match event {
             Event::Item(Item { change, stated, .. }) => {
@@ -409,15 +420,13 @@ impl Loader<'_> {
             && events.len() >= BULK_EVENTS_MIN
             // Where times were stated a value is unique at each of them, which only a transaction can tell.
             && !(has_constraints && latest.valid_instant().is_some());
-        // A loader keeps its view from batch to batch, so it ends where a transaction comes between.
-        let mut bulk = self.bulk.take().filter(|_| in_bulk);
+        let mut bulk = None;
         let writer = if in_bulk {
-            let loader = match bulk.take() {
-                Some(loader) => loader,
-                None => self.graph.bulk()?,
-            };
+            let loader = self.bulk.take().map_or_else(|| self.graph.bulk(), Ok)?;
             Writer::Bulk(bulk.insert(loader))
         } else {
+            // A loader keeps its view from batch to batch, so it ends where a transaction comes between.
+            self.end_bulk(observer)?;
             let going_on = self.ahead.transaction.take();
             going_on.map_or_else(|| Writer::begin(self.graph), Writer::Transaction)
         };
@@ -425,6 +434,21 @@ impl Loader<'_> {
         let mut batch = Batch::new(writer);
         // What is only created no later row of the batch can mend.
         batch.checks_each = only_creates && !rules.is_empty();
+        let filled = self.fill(&mut batch, events, part, observer);
+        let committed = filled.and_then(|waiting| self.commit(batch, time, part, waiting));
+        self.bulk = bulk;
+        self.end_batch(committed?, progress, observer);
+        Ok(())
+    }
+
+    /// Makes the changes of some events. Gives those that wait for the second pass.
+    fn fill(
+        &mut self,
+        batch: &mut Batch<'_>,
+        events: &[Event],
+        part: Part,
+        observer: &mut dyn Observer,
+    ) -> Result<Vec<Range<u64>>, LoadError> {
         let first_event = self.events;
         for event in events {
             if part.late == 0 {
@@ -432,7 +456,7 @@ impl Loader<'_> {
             }
             let reject = match event {
                 Event::Reject(reject) => reject.clone(),
-                Event::Item(item) => match self.change_as(&mut batch, item) {
+                Event::Item(item) => match self.change_as(batch, item) {
                     Ok(()) => {
                         self.digest.add(event);
                         continue;
@@ -449,13 +473,20 @@ impl Loader<'_> {
             self.digest.add(event);
             self.reject(reject, observer)?;
         }
-        let waiting = match part.late {
+        Ok(match part.late {
             0 => self.late.since(first_event),
             _ => Vec::new(),
+        })
+    }
+
+    /// Waits for the bulk batch that is on its way, where no other is to follow.
+    fn end_bulk(&mut self, observer: &mut dyn Observer) -> Result<(), CommitError> {
+        let Some(mut loader) = self.bulk.take() else {
+            return Ok(());
         };
-        self.commit(batch, time, part, waiting)?;
-        self.bulk = bulk;
-        Ok(())
+        let settled = loader.settle();
+        self.tell(loader.take_commits(), observer);
+        settled
     }
 
     fn reject(&mut self, reject: Reject, observer: &mut dyn Observer) -> Result<(), LoadError> {
@@ -521,13 +552,14 @@ impl Loader<'_> {
         }
     }
 
+    /// Gives the commit, unless the bulk loader tells of it.
     fn commit(
         &mut self,
         batch: Batch<'_>,
         time: Option<SystemTime>,
         part: Part,
         waiting: Vec<Range<u64>>,
-    ) -> Result<(), LoadError> {
+    ) -> Result<Option<Committed>, LoadError> {
         let watermark = Watermark {
             waiting,
             late: part.late,
@@ -539,7 +571,7 @@ impl Loader<'_> {
         let info = self.info(time, watermark)?;
         let committed = if self.options.history {
             let Some((transaction, commit)) = batch.writer.commit_pipelined(info)? else {
-                return Ok(());
+                return Ok(None);
             };
             let committed = commit.committed();
             self.ahead.transaction = Some(transaction);
@@ -552,23 +584,46 @@ impl Loader<'_> {
             committed
         } else {
             let Some(committed) = batch.writer.commit(self.graph, info)? else {
-                return Ok(());
+                return Ok(None);
             };
             committed
         };
-        self.committed(committed);
         if time.is_some_and(|time| time != committed.time) {
             self.report.times_moved += 1;
         }
-        Ok(())
+        Ok(Some(committed))
     }
 
-    fn committed(&mut self, committed: Committed) {
+    /// Has the next commit be the next step of the job.
+    fn step_on(&mut self) {
         self.is_first = false;
         self.sequence += 1;
-        self.report.commits += 1;
-        self.report.first_version.get_or_insert(committed.version);
-        self.report.last_version = Some(committed.version);
+    }
+
+    /// Goes on behind a batch that has this commit, or is the bulk loader's.
+    fn end_batch(
+        &mut self,
+        committed: Option<Committed>,
+        progress: Progress,
+        observer: &mut dyn Observer,
+    ) {
+        self.step_on();
+        self.untold.push_back((self.report, progress));
+        let of_bulk = self.bulk.as_mut().map(BulkLoader::take_commits);
+        self.tell(of_bulk.into_iter().flatten().chain(committed), observer);
+    }
+
+    /// Tells of the commits of the first batches that were not told of.
+    fn tell(&mut self, commits: impl IntoIterator<Item = Committed>, observer: &mut dyn Observer) {
+        for committed in commits {
+            self.report.count_commit(committed);
+            for (report, _) in &mut self.untold {
+                report.count_commit(committed);
+            }
+            if let Some((report, progress)) = self.untold.pop_front() {
+                observer.progress(&report, progress);
+            }
+        }
     }
 }
 

@@ -130,7 +130,8 @@ impl Loader<'_> {
             ..Watermark::default()
         };
         let committed = removal.transaction.commit(self.info(None, watermark)?)?;
-        self.committed(committed);
+        self.step_on();
+        self.report.count_commit(committed);
         Ok(self.begin_removal())
     }
 }

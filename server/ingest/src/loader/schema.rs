@@ -36,6 +36,7 @@ enum Made {
 }
 
 impl Loader<'_> {
+    /// Gives the commit.
     pub(super) fn load_schema(
         &mut self,
         event: &Event,
@@ -43,16 +44,15 @@ impl Loader<'_> {
         time: Option<SystemTime>,
         part: Part,
         observer: &mut dyn Observer,
-    ) -> Result<(), LoadError> {
+    ) -> Result<Option<Committed>, LoadError> {
         self.ahead.settle()?;
-        self.bulk = None;
+        self.end_bulk(observer)?;
         self.digest.add(event);
         self.events += 1;
         match self.make(statement, time, part)? {
             Made::New(committed) => {
                 self.report.schema_created += 1;
-                self.committed(committed);
-                return Ok(());
+                return Ok(Some(committed));
             }
             Made::Before => {}
             Made::Refused(reason) => {
@@ -61,12 +61,8 @@ impl Loader<'_> {
                 }
             }
         }
-        self.commit(
-            Batch::new(Writer::begin(self.graph)),
-            time,
-            part,
-            Vec::new(),
-        )
+        let empty = Batch::new(Writer::begin(self.graph));
+        self.commit(empty, time, part, Vec::new())
     }
 
     fn make(

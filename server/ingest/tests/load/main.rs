@@ -6,6 +6,7 @@
     reason = "a test fails by panicking"
 )]
 
+mod bulk;
 mod constraints;
 mod exports;
 mod forms;

@@ -2,13 +2,67 @@
 
 use std::sync::Arc;
 
-use super::BulkLoader;
-use crate::footprint::{Footprint, ReadRanges, WriteKeys, fact};
-use crate::ids::{Direction, ElementId, Version};
+use super::batch::Batch;
+use crate::footprint::{Footprint, ReadRanges, Recent, WriteKeys, fact};
+use crate::ids::{Direction, ElementId, NodeId, Version};
 use crate::key_list::KeyList;
+use crate::leader::Leader;
 use crate::rows::AdjacencyKey;
+use crate::sequencer::RECENT_BYTES_MAX;
 
-impl BulkLoader {
+/// What a batch relies on. The leadership keeps the keys of later commits while it lasts.
+pub(super) struct View {
+    pub leader: Arc<Leader>,
+    pub version: Version,
+    /// The version of the batch before, if that is later.
+    pub ahead: Option<Version>,
+}
+
+impl Drop for View {
+    fn drop(&mut self) {
+        self.leader.leave(self.version);
+    }
+}
+
+impl View {
+    pub fn latest(leader: &Arc<Leader>) -> Self {
+        Self {
+            leader: Arc::clone(leader),
+            version: leader.enter(),
+            ahead: None,
+        }
+    }
+
+    /// The commits after it, but for that of the batch before; `None` if some are forgotten.
+    fn commits_of_others(&self) -> Option<Vec<Recent>> {
+        let mut commits = self.leader.commits_after(self.version)?;
+        commits.retain(|commit| Some(commit.version) != self.ahead);
+        Some(commits)
+    }
+
+    /// The nodes that others than the batch have made or deleted since, unless that is not known.
+    pub fn nodes_changed_by_others(&self, own: Option<Version>) -> Option<Vec<NodeId>> {
+        let commits = self.commits_of_others()?;
+        let others = commits.iter().filter(|commit| Some(commit.version) != own);
+        let keys = others.flat_map(|commit| commit.keys.iter());
+        Some(keys.filter_map(fact::read_node).collect())
+    }
+}
+
+impl Batch {
+    /// Whether its keys take much of the room for those of recent commits. Were they forgotten, a batch with an earlier view
+    /// would be refused.
+    pub(super) fn is_large(&self) -> bool {
+        let rows = self.index.iter().chain(&self.texts);
+        let row_bytes: usize = rows.map(|row| row.len()).sum();
+        row_bytes + WriteKeys::size_of(self.index.len() + self.lazy_keys()) > RECENT_BYTES_MAX / 4
+    }
+
+    /// About how many keys its elements and their adjacency have.
+    const fn lazy_keys(&self) -> usize {
+        self.adjacency.len() + 2 * self.records.len()
+    }
+
     /// The keys that the batch writes, as a transaction of the same elements would have them.
     pub(super) fn write_keys(&self, adjacency: Arc<Vec<AdjacencyKey>>) -> WriteKeys {
         let mut keys = KeyList::default();
@@ -17,8 +71,7 @@ impl BulkLoader {
         let tokens = self.tokens.all();
         keys.extend(tokens.map(|(kind, _, name)| fact::token(kind, &name)));
         let records = self.records.clone();
-        let more = adjacency.len() + 2 * records.len();
-        WriteKeys::with_more(keys, more, move |keys| {
+        WriteKeys::with_more(keys, self.lazy_keys(), move |keys| {
             for row in adjacency.iter() {
                 keys.push(&fact::adjacency(&row.bytes()));
                 if row.direction == Direction::Outgoing {
@@ -37,11 +90,11 @@ impl BulkLoader {
     /// What nobody else must have changed since the view, while nobody can commit.
     ///
     /// The batch relies on more facts than a footprint holds exactly. So this has those that others did write.
-    pub(super) fn footprint(&self, adjacency: &[AdjacencyKey]) -> ReadRanges {
+    pub(super) fn footprint(&self, view: &View, adjacency: &[AdjacencyKey]) -> ReadRanges {
         let mut footprint = Footprint::default();
         footprint.point(&fact::schema());
         // If some are forgotten, the view is refused as too old.
-        for commit in self.leader.commits_after(self.view).unwrap_or_default() {
+        for commit in view.commits_of_others().unwrap_or_default() {
             if let Some(key) = commit
                 .keys
                 .iter()
@@ -63,17 +116,5 @@ impl BulkLoader {
         let values = fact::read_index(key).and_then(|row| row.split_last_chunk::<8>());
         fact::read_node(key).is_some_and(is_end)
             || values.is_some_and(|(values, _element)| self.unique.contains_key(values))
-    }
-
-    /// Takes nothing for known of the nodes that others than its own commit have made or deleted since the view.
-    pub(super) fn forget_changed_nodes(&mut self, own: Version) {
-        let Some(commits) = self.leader.commits_after(self.view) else {
-            return self.known.clear();
-        };
-        for commit in commits.iter().filter(|commit| commit.version != own) {
-            for node in commit.keys.iter().filter_map(fact::read_node) {
-                self.known.remove(node.0);
-            }
-        }
     }
 }

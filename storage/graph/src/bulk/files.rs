@@ -1,4 +1,4 @@
-//! What is made of a bulk batch when it is committed: its files, the root of its effects, and the plan for the log.
+//! What is made of a bulk batch when it is committed: its files, and the plan for the log.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,15 +6,17 @@ use std::thread::Builder;
 
 use retrograph_ledger::Hash;
 
-use super::BulkLoader;
+use super::batch::Batch;
 use super::ingest::{checksum, ingest_directory};
 use crate::background::side_by_side;
-use crate::effect::{EffectHasher, record_at};
+use crate::effect::record_at;
 use crate::encoding::varint::put_u64;
 use crate::entry::ENTRY_BYTES_MAX;
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
 use crate::kv::{Family, SortedFile};
+use crate::leader::Leader;
+use crate::replica::Replica;
 use crate::rows::entry::Touched;
 use crate::rows::{AdjacencyKey, element_key, from_value, put_bytes};
 
@@ -24,90 +26,53 @@ static WRITTEN: AtomicU64 = AtomicU64::new(0);
 /// A file with its checksum.
 type Written = (SortedFile, Hash);
 
-impl BulkLoader {
-    fn records(&self) -> impl Iterator<Item = (ElementId, &[u8])> {
-        let records = self.records.iter();
-        records.map(|&(element, start, length)| {
-            (element, &self.bytes[start as usize..][..length as usize])
-        })
-    }
+pub(super) fn panicked() -> GraphError {
+    GraphError::corrupt("bulk batch", "a thread of it panicked")
+}
 
-    /// Writes the rows, which must be sorted, for a version. Gives the files, and the number and the root of the effects.
-    pub(super) fn write_and_hash(
+impl Batch {
+    /// Writes the rows, which must be sorted, for a version.
+    pub(super) fn write_files(
         &self,
+        leader: &Leader,
         version: Version,
-        tokens: &[u8],
         adjacency: &[AdjacencyKey],
-    ) -> Result<(Vec<Written>, (u64, Hash)), GraphError> {
-        let directory = ingest_directory(&self.leader.replica)?;
-        let (leadership, number) = (self.leader.number, WRITTEN.fetch_add(1, Ordering::Relaxed));
+    ) -> Result<Vec<Written>, GraphError> {
+        let replica = &leader.replica;
+        let directory = ingest_directory(replica)?;
+        let (leadership, number) = (leader.number, WRITTEN.fetch_add(1, Ordering::Relaxed));
         let path = |family: Family| {
             let name = format!("{}-{leadership}-{number}-{}.rows", version.0, family.name());
             (family, directory.join(name))
         };
-        let elements = || self.write_elements(path(Family::Element), version);
+        let elements = || self.write_elements(replica, path(Family::Element), version);
         let sets = || {
             let adjacency = adjacency.iter().map(AdjacencyKey::bytes);
             [
-                self.write_set(path(Family::Adjacency), adjacency, version),
-                self.write_set(path(Family::Index), self.index.iter(), version),
+                write_set(replica, path(Family::Adjacency), adjacency, version),
+                write_set(replica, path(Family::Index), self.index.iter(), version),
             ]
         };
-        let files = || side_by_side(Builder::new(), elements, sets);
-        let (hashed, (elements, [adjacency, index])) =
-            side_by_side(Builder::new(), || self.hash(tokens), files);
-        let panicked = |_| GraphError::corrupt("bulk batch", "a thread of it panicked");
-        let files = [Some(elements.map_err(panicked)??), adjacency?, index?];
-        Ok((
-            files.into_iter().flatten().collect(),
-            hashed.map_err(panicked)??,
-        ))
-    }
-
-    fn hash(&self, tokens: &[u8]) -> Result<(u64, Hash), GraphError> {
-        let mut hasher = EffectHasher::new(&self.leader.identity.salt_key);
-        hasher.push_bytes(tokens)?;
-        for (element, record) in self.records() {
-            hasher.push_element(element, None, Some(record))?;
-        }
-        Ok((hasher.count(), hasher.root()))
+        let (elements, [adjacency, index]) = side_by_side(Builder::new(), elements, sets);
+        let elements = elements.map_err(|_| panicked())??;
+        let files = [Some(elements), adjacency?, index?];
+        Ok(files.into_iter().flatten().collect())
     }
 
     fn write_elements(
         &self,
+        replica: &Replica,
         (family, path): (Family, PathBuf),
         version: Version,
     ) -> Result<Written, GraphError> {
-        let mut writer = self.leader.replica.store.write_sorted(family, &path)?;
+        let mut writer = replica.store.write_sorted(family, &path)?;
         let mut dated = Vec::new();
         for (element, record) in self.records() {
             dated.clear();
             record_at(version, record, &mut dated)?;
             writer.put(&element_key(element), &dated)?;
         }
-        self.with_checksum(writer.finish()?)
-    }
-
-    /// Writes rows that say nothing but since when they are there; no file if there are none.
-    fn write_set(
-        &self,
-        (family, path): (Family, PathBuf),
-        rows: impl ExactSizeIterator<Item = impl AsRef<[u8]>>,
-        version: Version,
-    ) -> Result<Option<Written>, GraphError> {
-        if rows.len() == 0 {
-            return Ok(None);
-        }
-        let mut writer = self.leader.replica.store.write_sorted(family, &path)?;
-        let from = from_value(version);
-        for row in rows {
-            writer.put(row.as_ref(), &from)?;
-        }
-        self.with_checksum(writer.finish()?).map(Some)
-    }
-
-    fn with_checksum(&self, file: SortedFile) -> Result<Written, GraphError> {
-        checksum(&self.leader.replica, &file.path).map(|checksum| (file, checksum))
+        with_checksum(replica, writer.finish()?)
     }
 
     pub(super) fn plan(&self, tokens: &[u8], files: &[Written]) -> Result<Vec<u8>, GraphError> {
@@ -147,6 +112,28 @@ impl BulkLoader {
     }
 }
 
+/// Writes rows that say nothing but since when they are there; no file if there are none.
+fn write_set(
+    replica: &Replica,
+    (family, path): (Family, PathBuf),
+    rows: impl ExactSizeIterator<Item = impl AsRef<[u8]>>,
+    version: Version,
+) -> Result<Option<Written>, GraphError> {
+    if rows.len() == 0 {
+        return Ok(None);
+    }
+    let mut writer = replica.store.write_sorted(family, &path)?;
+    let from = from_value(version);
+    for row in rows {
+        writer.put(row.as_ref(), &from)?;
+    }
+    with_checksum(replica, writer.finish()?).map(Some)
+}
+
+fn with_checksum(replica: &Replica, file: SortedFile) -> Result<Written, GraphError> {
+    checksum(replica, &file.path).map(|checksum| (file, checksum))
+}
+
 /// The rows that a loader would write are those that applying its effects would: see the tests of
 /// the crate, which compare a graph loaded in bulk with one loaded by transactions.
 #[cfg(test)]
@@ -166,8 +153,11 @@ mod tests {
         loader
             .create_node(&[person], vec![(name, Value::String("a".into()))])
             .unwrap();
-        let (files, _) = loader.write_and_hash(Version(1), &[], &[]).unwrap();
-        let bytes = loader.plan(&[], &files).unwrap();
+        let files = loader
+            .batch
+            .write_files(&loader.leader, Version(1), &[])
+            .unwrap();
+        let bytes = loader.batch.plan(&[], &files).unwrap();
         let plan = Plan::decode(&bytes).unwrap();
         assert_eq!(plan.files.len(), 2);
         assert_eq!(plan.counts[&Statistic::Label(person)], 1);

@@ -1,0 +1,212 @@
+//! One batch of a bulk load: what it holds, and its commit.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, OnceLock};
+
+use retrograph_ledger::Hash;
+
+use super::conflicts::View;
+use super::ingest::{contents, remove_files};
+use crate::background;
+use crate::commit::{CommitInfo, Committed};
+use crate::effect::{Effect, EffectHasher, encode_effect};
+use crate::encoding::DecodeError;
+use crate::encoding::record::{ElementState, encode_record};
+use crate::error::{CommitError, GraphError};
+use crate::graph::Graph;
+use crate::ids::{ElementId, Version};
+use crate::own_tokens::OwnTokens;
+use crate::read::elements::bounds;
+use crate::rows::meta::Statistic;
+use crate::rows::{AdjacencyKey, Key};
+use crate::sequencer::{Body, Proposal};
+
+/// A record of a batch: which element, and where in the batch's bytes.
+type Entry = (ElementId, u32, u32);
+
+/// It holds nothing of its graph, so that the thread which hashes it may outlast that.
+pub(super) struct Batch {
+    salt_key: [u8; 32],
+    pub records: Vec<Entry>,
+    pub bytes: Vec<u8>,
+    /// Keys of adjacency, label and property rows to come.
+    pub adjacency: Vec<AdjacencyKey>,
+    pub index: Vec<Key>,
+    /// The [facts](crate::rule::fulltext::text_fact) of the texts that the batch brings into full-text indexes.
+    pub texts: Vec<Key>,
+    /// Who in the batch has which values that are to be unique, as their rows begin.
+    pub unique: HashMap<Key, ElementId, foldhash::fast::RandomState>,
+    pub counts: BTreeMap<Statistic, i64>,
+    pub tokens: OwnTokens,
+    /// The number of its effects and their root.
+    root: OnceLock<Result<(u64, Hash), DecodeError>>,
+}
+
+impl Batch {
+    pub fn new(salt_key: [u8; 32]) -> Self {
+        Self {
+            salt_key,
+            records: Vec::new(),
+            bytes: Vec::new(),
+            adjacency: Vec::new(),
+            index: Vec::new(),
+            texts: Vec::new(),
+            unique: HashMap::default(),
+            counts: BTreeMap::new(),
+            tokens: OwnTokens::default(),
+            root: OnceLock::new(),
+        }
+    }
+
+    /// An empty one with room for what this one has.
+    pub fn empty_alike(&self) -> Self {
+        let mut next = Self::new(self.salt_key);
+        next.records.reserve(self.records.len());
+        next.bytes.reserve(self.bytes.len());
+        next.adjacency.reserve(self.adjacency.len());
+        next.index.reserve(self.index.len());
+        next
+    }
+
+    pub fn push_record(&mut self, id: ElementId, state: &ElementState) -> Result<(), GraphError> {
+        let start = self.bytes.len();
+        encode_record(Version(0), state, &mut self.bytes)?;
+        let length = self.bytes.len() - start;
+        self.records.push((id, start as u32, length as u32));
+        Ok(())
+    }
+
+    pub fn records(&self) -> impl Iterator<Item = (ElementId, &[u8])> {
+        let records = self.records.iter();
+        records.map(|&(element, start, length)| {
+            (element, &self.bytes[start as usize..][..length as usize])
+        })
+    }
+
+    /// Puts records and rows of indexes in order, which they mostly are, and has a thread begin with the root: that needs no
+    /// version. If none starts, the commit does it.
+    pub fn close(mut self) -> Arc<Self> {
+        self.records.sort_unstable_by_key(|(element, ..)| *element);
+        self.index.sort_unstable();
+        let batch = Arc::new(self);
+        let hashed = Arc::clone(&batch);
+        let _ = background::start("bulk-root", move || drop(hashed.root()));
+        batch
+    }
+
+    fn root(&self) -> Result<(u64, Hash), GraphError> {
+        let tokens = self.token_effects()?;
+        let root = self.root.get_or_init(|| {
+            let mut hasher = EffectHasher::new(&self.salt_key);
+            hasher.push_bytes(&tokens)?;
+            for (element, record) in self.records() {
+                hasher.push_element(element, None, Some(record))?;
+            }
+            Ok((hasher.count(), hasher.root()))
+        });
+        Ok(root.clone()?)
+    }
+
+    /// Commits it as one version. It must be [closed](Self::close).
+    pub fn commit(
+        &self,
+        graph: &Graph,
+        view: &View,
+        info: CommitInfo,
+    ) -> Result<Committed, CommitError> {
+        let adjacency = Arc::new(sorted(&self.adjacency));
+        let tokens = self.token_effects()?;
+        let keys = Arc::new(self.write_keys(Arc::clone(&adjacency)));
+        let (leader, mut files) = (&view.leader, Vec::new());
+        let committed = leader.commit_as_next(graph, |version| {
+            let written = self.write_files(leader, version, &adjacency)?;
+            let (effect_count, effects_root) = self.root()?;
+            let plan = self.plan(&tokens, &written)?;
+            files.extend(written.into_iter().map(|(file, _)| file));
+            let contents = match leader.log.is_shared() {
+                true => contents(&files)?,
+                false => Vec::new(),
+            };
+            Ok(Proposal {
+                leader: Arc::clone(leader),
+                view: view.version,
+                ahead: view.ahead.into_iter().collect(),
+                info,
+                footprint: Arc::new(self.footprint(view, &adjacency)),
+                keys,
+                body: Body::Ingest { plan, contents },
+                effect_count,
+                effects_root,
+            })
+        });
+        if let Err(CommitError::Conflict { .. } | CommitError::ViewTooOld { .. }) = committed {
+            remove_files(&files);
+        }
+        committed
+    }
+
+    /// The effects that give the batch's own names their numbers.
+    fn token_effects(&self) -> Result<Vec<u8>, GraphError> {
+        let mut effects = Vec::new();
+        for (kind, id, name) in self.tokens.all() {
+            encode_effect(&Effect::Token { kind, id, name }, &mut effects)?;
+        }
+        Ok(effects)
+    }
+}
+
+/// Adjacency rows in their order. They are first spread by their nodes, which leaves few to be compared with each other.
+fn sorted(rows: &[AdjacencyKey]) -> Vec<AdjacencyKey> {
+    let Some(first) = rows.first() else {
+        return Vec::new();
+    };
+    let (least, most) = bounds(rows.iter().map(|row| row.node.0));
+    let shift = u64::BITS - ((most - least) / (rows.len() as u64 + 1)).leading_zeros();
+    let bucket = |node: u64| ((node - least) >> shift) as usize;
+    // How many rows each bucket has; then where its next one goes; at last where it ends.
+    let mut places = vec![0_u32; bucket(most) + 1];
+    rows.iter().for_each(|row| places[bucket(row.node.0)] += 1);
+    places
+        .iter_mut()
+        .fold(0, |start, place| start + std::mem::replace(place, start));
+    let mut sorted = vec![*first; rows.len()];
+    for row in rows {
+        let place = &mut places[bucket(row.node.0)];
+        sorted[*place as usize] = *row;
+        *place += 1;
+    }
+    let mut start = 0;
+    for end in places {
+        sorted[start..end as usize].sort_unstable();
+        start = end as usize;
+    }
+    sorted
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::{NodeId, RelationshipId, TypeId};
+    use crate::overlay::both_ways;
+
+    #[test]
+    fn rows_are_sorted_however_their_nodes_are_spread() {
+        for count in [0, 1, 2, 7, 1_000_u64] {
+            for span in [1, 3, 1_000, 1 << 40, u64::MAX] {
+                let node = |at: u64| NodeId(at.wrapping_mul(0x9e37_79b9_7f4a_7c15) % span);
+                let ways = |at| {
+                    both_ways(
+                        RelationshipId(at),
+                        TypeId(at as u32 % 3),
+                        node(at),
+                        node(at % 5 + 1),
+                    )
+                };
+                let mut rows: Vec<_> = (0..count).flat_map(ways).collect();
+                let found = sorted(&rows);
+                rows.sort_unstable();
+                assert_eq!(found, rows);
+            }
+        }
+    }
+}
