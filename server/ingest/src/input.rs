@@ -106,10 +106,12 @@ impl Read for Input {
 }
 
 impl BufRead for Input {
+    #[inline]
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
         self.text.fill_buf()
     }
 
+    #[inline]
     fn consume(&mut self, count: usize) {
         self.text.consume(count);
     }

@@ -19,7 +19,7 @@ pub(crate) struct Record {
     fields: Vec<Field>,
     /// Whether `text` is the line as it was read, with its delimiters.
     is_verbatim: bool,
-    /// The lines of the record as read.
+    /// The lines of the record as read, unless it is verbatim.
     raw: Vec<u8>,
     /// The line on which the record begins.
     pub(crate) line: u64,
@@ -38,6 +38,7 @@ impl Record {
         self.fields.len()
     }
 
+    #[inline]
     pub(crate) fn field(&self, index: usize) -> &str {
         &self.text[self.fields[index].text.clone()]
     }
@@ -87,7 +88,11 @@ impl Record {
 
     /// The column, in characters from 1, of an offset of `raw`.
     fn column(&self, line_start: usize, at: usize) -> u64 {
-        let bytes = &self.raw[line_start.min(at)..at];
+        let raw = match self.is_verbatim {
+            true => self.text.as_bytes(),
+            false => &self.raw,
+        };
+        let bytes = &raw[line_start.min(at)..at];
         1 + bytes.iter().filter(|&&b| (b & 0xC0) != 0x80).count() as u64
     }
 
@@ -211,9 +216,12 @@ impl<R: BufRead> Reader<R> {
 
     /// Reads the next record into `record`. Empty lines are skipped.
     pub(crate) fn read(&mut self, record: &mut Record) -> io::Result<Outcome> {
+        record.is_verbatim = self.read_verbatim(record)?;
+        if record.is_verbatim {
+            return Ok(Outcome::Record);
+        }
         loop {
             record.raw.clear();
-            record.is_verbatim = false;
             match self.read_line(&mut record.raw)? {
                 LineRead::End => return Ok(Outcome::End),
                 LineRead::Cut => {
@@ -231,10 +239,6 @@ impl<R: BufRead> Reader<R> {
         }
         record.line = self.line;
         record.text.clear();
-        record.is_verbatim = self.split_verbatim(record);
-        if record.is_verbatim {
-            return Ok(Outcome::Record);
-        }
         record.fields.clear();
 
         let mut line_start = 0;
@@ -280,9 +284,29 @@ impl<R: BufRead> Reader<R> {
         }
     }
 
-    /// Splits a line that is sound and has no quotes, as most are: its fields are parts of it. False for any other.
-    fn split_verbatim(&self, record: &mut Record) -> bool {
-        let line = without_end(&record.raw);
+    /// Reads a line that is sound, has no quotes and lies whole in the buffer, as most do: its fields are parts of it. False for
+    /// any other and the first, of which nothing is consumed.
+    fn read_verbatim(&mut self, record: &mut Record) -> io::Result<bool> {
+        let buffer = match self.input.fill_buf() {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(false),
+            buffer => buffer?,
+        };
+        let Some(end) = memchr::memchr3(b'\n', b'\r', self.quote.unwrap_or(b'\n'), buffer) else {
+            return Ok(false);
+        };
+        let length = match buffer[end..] {
+            [b'\r', b'\n', ..] => end + 2,
+            [b'\n', ..] | [b'\r', _, ..] => end + 1,
+            _ => return Ok(false),
+        };
+        let is_plain = self.line > 0 && end > 0 && length <= self.record_bytes_max;
+        let line = match std::str::from_utf8(&buffer[..end]) {
+            Ok(line) if is_plain && self.delimiter.is_ascii() => line,
+            _ => return Ok(false),
+        };
+        self.line += 1;
+        record.line = self.line;
+        line.clone_into(&mut record.text);
         record.fields.clear();
         let mut start = 0;
         let mut end_field = |end: usize| {
@@ -293,16 +317,14 @@ impl<R: BufRead> Reader<R> {
             });
             start = end + 1;
         };
-        for at in memchr::memchr2_iter(self.delimiter, self.quote.unwrap_or(self.delimiter), line) {
-            if Some(line[at]) == self.quote || !line[at].is_ascii() {
-                return false;
+        for (at, byte) in line.bytes().enumerate() {
+            if byte == self.delimiter {
+                end_field(at);
             }
-            end_field(at);
         }
-        end_field(line.len());
-        std::str::from_utf8(line)
-            .map(|line| record.text.push_str(line))
-            .is_ok()
+        end_field(end);
+        self.input.consume(length);
+        Ok(true)
     }
 
     /// How many blanks a text begins with, unless they stand between fields.
@@ -479,6 +501,7 @@ mod tests {
         let fields = |line: &[u8], last: &[u8]| {
             let (text, mut record) = ([line, last].concat(), Record::default());
             let mut reader = Reader::new(&text[..], b',', Some(b'"'));
+            reader.line = 1;
             if let Outcome::Malformed(bad) = reader.read(&mut record).unwrap() {
                 return Err((bad.column, bad.reason));
             }
@@ -489,6 +512,40 @@ mod tests {
         for number in 0..625 {
             let line = [1, 5, 25, 125].map(|by| pieces[number / by % 5]).concat();
             assert_eq!(fields(&line, b",\r\n"), fields(&line, b",\"\"\r\n"));
+        }
+    }
+
+    #[test]
+    fn records_are_the_same_wherever_the_buffer_ends() {
+        let pieces: [&[u8]; 7] = [b",", b"\r", b"\n", b"ab", b"\"", "é".as_bytes(), b"\xC3"];
+        let read = |text: &[u8], buffer_bytes| {
+            let input = io::BufReader::with_capacity(buffer_bytes, text);
+            let (mut reader, mut record) =
+                (Reader::new(input, b',', Some(b'"')), Record::default());
+            reader.record_bytes_max = 6;
+            Vec::from_iter(std::iter::from_fn(|| {
+                match reader.read(&mut record).unwrap() {
+                    Outcome::Record => {
+                        let places =
+                            (0..record.len()).map(|at| (record.field(at), record.place(at)));
+                        let fields = Vec::from_iter(places);
+                        Some(format!("{} {} {fields:?}", record.line, record.source()))
+                    }
+                    Outcome::Malformed(bad) => Some(format!("{bad:?}")),
+                    Outcome::End => None,
+                }
+            }))
+        };
+        for number in 0..7_usize.pow(5) {
+            let line = [1, 7, 49, 343, 2_401]
+                .map(|by| pieces[number / by % 7])
+                .concat();
+            let text = [b"h\n", &line[..], b"\nz\n"].concat();
+            // No line lies whole in a buffer of one byte.
+            let expected = read(&text, 1);
+            for buffer_bytes in [4, 5, 64] {
+                assert_eq!(read(&text, buffer_bytes), expected);
+            }
         }
     }
 
