@@ -27,10 +27,18 @@ impl<T> ByName<T> {
         self.first.is_empty()
     }
 
+    pub fn clear(&mut self) {
+        self.first.clear();
+        self.others.clear();
+    }
+
     #[inline]
     fn place(&self, name: &str) -> Option<usize> {
         // Names are short, and a call of `memcmp` is not.
-        let is_named = |own: &str| own.len() == name.len() && own.bytes().eq(name.bytes());
+        let is_named = |own: &str| {
+            own.len() == name.len()
+                && (own.as_ptr() == name.as_ptr() || own.bytes().eq(name.bytes()))
+        };
         self.first.iter().position(|(own, _)| is_named(own))
     }
 
@@ -50,15 +58,21 @@ impl<T> ByName<T> {
     }
 
     /// What a name has; if nothing yet, it gets something new.
+    #[inline]
     pub fn entry(&mut self, name: &Arc<str>, new: impl FnOnce() -> T) -> &mut T {
-        let at = match self.place(name) {
-            Some(at) => at,
-            None if self.first.len() < LISTED_MAX => {
-                self.first.push((name.clone(), new()));
-                self.first.len() - 1
-            }
-            None => return self.others.entry(name.clone()).or_insert_with(new),
-        };
+        match self.place(name) {
+            Some(at) => &mut self.first[at].1,
+            None => self.unlisted_entry(name, new),
+        }
+    }
+
+    #[inline(never)]
+    fn unlisted_entry(&mut self, name: &Arc<str>, new: impl FnOnce() -> T) -> &mut T {
+        let at = self.first.len();
+        if at == LISTED_MAX {
+            return self.others.entry(name.clone()).or_insert_with(new);
+        }
+        self.first.push((name.clone(), new()));
         &mut self.first[at].1
     }
 }

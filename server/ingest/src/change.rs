@@ -16,7 +16,38 @@ pub struct ExternalId {
     pub id: CompactString,
 }
 
+impl ExternalId {
+    pub(crate) fn borrowed(&self) -> IdRef<'_> {
+        IdRef {
+            space: &self.space,
+            id: &self.id,
+        }
+    }
+}
+
 impl fmt::Display for ExternalId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.borrowed().fmt(f)
+    }
+}
+
+/// An [`ExternalId`] whose texts are kept elsewhere.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct IdRef<'i> {
+    pub space: &'i Arc<str>,
+    pub id: &'i str,
+}
+
+impl IdRef<'_> {
+    pub fn to_id(self) -> ExternalId {
+        ExternalId {
+            space: self.space.clone(),
+            id: self.id.into(),
+        }
+    }
+}
+
+impl fmt::Display for IdRef<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.space.is_empty() {
             write!(f, "'{}'", self.id)

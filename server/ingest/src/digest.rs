@@ -8,8 +8,8 @@ use retrograph_graph::encoding::value::encode_value;
 use retrograph_graph::encoding::varint::put_u64;
 use sha2::{Digest as _, Sha256};
 
-use crate::change::{Change, ExternalId, Properties};
-use crate::source::{Event, Stated};
+use crate::change::IdRef;
+use crate::events::{EventRef, ItemRef, Kind};
 
 /// What a watermark keeps of a checksum.
 pub type Checksum = [u8; 16];
@@ -27,33 +27,28 @@ pub(crate) struct Digest {
 
 impl Digest {
     /// Takes in an event.
-    pub(crate) fn add(&mut self, event: &Event) {
+    pub(crate) fn add(&mut self, event: EventRef<'_>) {
         if self.bytes.len() >= BUFFER_BYTES {
             self.hasher.update(&self.bytes);
             self.bytes.clear();
         }
         let bytes = &mut self.bytes;
         match event {
-            Event::Reject(reject) => {
+            Err(reject) => {
                 bytes.push(0);
                 put_text(&reject.text, bytes);
             }
-            Event::Item(item) => {
-                put_change(&item.change, bytes);
-                put_u64(item.time.map_or(0, |time| time.0.cast_unsigned()), bytes);
-                if item.stated != Stated::default() {
-                    let Stated {
-                        valid_from,
-                        valid_to,
-                        source,
-                    } = &item.stated;
-                    for time in [valid_from, valid_to] {
+            Ok(item) => {
+                put_change(item, bytes);
+                put_u64(item.time().map_or(0, |time| time.0.cast_unsigned()), bytes);
+                if let Some(stated) = item.stated() {
+                    for time in [stated.valid_from, stated.valid_to] {
                         put_text(
                             &time.map_or_else(String::new, |time| time.0.to_string()),
                             bytes,
                         );
                     }
-                    put_text(source.as_deref().unwrap_or_default(), bytes);
+                    put_text(stated.source.as_deref().unwrap_or_default(), bytes);
                 }
             }
         }
@@ -68,19 +63,44 @@ impl Digest {
     }
 }
 
+#[inline]
 fn put_text(text: &str, bytes: &mut Vec<u8>) {
     put_u64(text.len() as u64, bytes);
-    bytes.extend_from_slice(text.as_bytes());
+    if !text.is_empty() {
+        bytes.extend_from_slice(text.as_bytes());
+    }
 }
 
-fn put_id(id: &ExternalId, bytes: &mut Vec<u8>) {
-    put_text(&id.space, bytes);
-    put_text(&id.id, bytes);
+#[inline]
+fn put_id(id: IdRef<'_>, bytes: &mut Vec<u8>) {
+    put_text(id.space, bytes);
+    put_text(id.id, bytes);
 }
 
-fn put_properties(properties: &Properties, bytes: &mut Vec<u8>) {
-    put_u64(properties.len() as u64, bytes);
-    for (name, value) in properties {
+fn put_change(item: ItemRef<'_>, bytes: &mut Vec<u8>) {
+    match item.kind() {
+        Kind::Node => {
+            bytes.extend([1, item.mode() as u8]);
+            put_u64(item.ids().len() as u64, bytes);
+            item.ids().for_each(|key| put_id(key, bytes));
+            put_u64(item.labels().len() as u64, bytes);
+            item.labels().for_each(|label| put_text(label, bytes));
+        }
+        Kind::Relationship(type_name) => {
+            let (key, [start, end]) = (item.key(), item.ends());
+            bytes.extend([2, item.mode() as u8, u8::from(key.is_some())]);
+            key.into_iter().for_each(|key| put_id(key, bytes));
+            put_text(type_name, bytes);
+            put_id(start, bytes);
+            put_id(end, bytes);
+        }
+        Kind::Schema(statement) => {
+            bytes.push(3);
+            return put_text(statement, bytes);
+        }
+    }
+    put_u64(item.properties().len() as u64, bytes);
+    for (name, value) in item.properties() {
         put_text(name, bytes);
         let start = bytes.len();
         if encode_value(value, bytes).is_err() {
@@ -91,42 +111,21 @@ fn put_properties(properties: &Properties, bytes: &mut Vec<u8>) {
     }
 }
 
-fn put_change(change: &Change, bytes: &mut Vec<u8>) {
-    match change {
-        Change::Node {
-            key,
-            more_keys,
-            labels,
-            properties,
-            mode,
-        } => {
-            bytes.extend([1, *mode as u8]);
-            put_u64((usize::from(key.is_some()) + more_keys.len()) as u64, bytes);
-            key.iter()
-                .chain(more_keys)
-                .for_each(|key| put_id(key, bytes));
-            put_u64(labels.len() as u64, bytes);
-            labels.iter().for_each(|label| put_text(label, bytes));
-            put_properties(properties, bytes);
-        }
-        Change::Relationship {
-            key,
-            type_name,
-            start,
-            end,
-            properties,
-            mode,
-        } => {
-            bytes.extend([2, *mode as u8, u8::from(key.is_some())]);
-            key.iter().for_each(|key| put_id(key, bytes));
-            put_text(type_name, bytes);
-            put_id(start, bytes);
-            put_id(end, bytes);
-            put_properties(properties, bytes);
-        }
-        Change::Schema { statement } => {
-            bytes.push(3);
-            put_text(statement, bytes);
-        }
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::events::Events;
+    use crate::events::tests::samples;
+
+    /// Stored jobs have checksums of releases before, and resume by them.
+    #[test]
+    fn events_of_all_kinds_have_the_checksum_that_releases_gave_them() {
+        let (mut events, mut digest) = (Events::default(), Digest::default());
+        samples().for_each(|event| events.push(event));
+        events.iter().for_each(|event| digest.add(event));
+        assert_eq!(
+            u128::from_be_bytes(digest.checksum()),
+            0x1ae4_fc54_b2cb_0ba7_88a9_3daa_848d_4a3b
+        );
     }
 }

@@ -6,7 +6,7 @@ use retrograph_graph::ids::{ElementId, NodeId, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, GraphError, ScanCursor};
 
-use crate::change::ExternalId;
+use crate::change::IdRef;
 use crate::ids::IdMap;
 
 /// An id space whose ids are a property of nodes that are in the graph already. Ids without a space are
@@ -70,18 +70,13 @@ pub(crate) fn preload(
         read.scan_label(label, &mut cursor, SCAN_BATCH, &mut nodes)?;
         for &node in &nodes {
             let id = match read.property(ElementId::Node(node), key)? {
-                Value::String(id) => (*id).into(),
+                Value::String(id) => id,
                 Value::Int(id) => id.to_string().into(),
                 _ => continue,
             };
             count += 1;
-            ids.insert(
-                &ExternalId {
-                    space: space.space.clone(),
-                    id,
-                },
-                node,
-            );
+            let space = &space.space;
+            ids.insert(IdRef { space, id: &id }, node);
         }
     }
     Ok(count)

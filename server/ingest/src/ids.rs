@@ -8,7 +8,7 @@ use foldhash::HashMap;
 use retrograph_graph::ids::NodeId;
 
 use crate::by_name::ByName;
-use crate::change::ExternalId;
+use crate::change::IdRef;
 
 /// The nodes of external ids. Ids that are decimal numbers, the usual case, are kept as numbers.
 #[derive(Default)]
@@ -37,6 +37,7 @@ struct Numbers {
 const NO_NODE: NodeId = NodeId(u64::MAX);
 
 impl Numbers {
+    #[inline]
     fn get(&self, number: u64) -> Option<NodeId> {
         if self.run.contains(&number) {
             return Some(self.in_run(number));
@@ -102,9 +103,15 @@ fn as_number(id: &str) -> Option<u64> {
     if matches!(id.as_bytes(), [] | [b'0', _, ..]) {
         return None;
     }
-    id.bytes().try_fold(0_u64, |number, byte| {
-        let digit = char::from(byte).to_digit(10)?;
-        number.checked_mul(10)?.checked_add(digit.into())
+    // So many digits cannot overflow. Longer ids are kept as texts.
+    const DIGITS_MAX: usize = 19;
+    let digits = id.as_bytes();
+    if digits.len() > DIGITS_MAX {
+        return None;
+    }
+    digits.iter().try_fold(0, |number, byte| {
+        let digit = byte.wrapping_sub(b'0');
+        (digit < 10).then(|| number * 10 + u64::from(digit))
     })
 }
 
@@ -114,20 +121,21 @@ impl IdMap {
         self.spaces.is_empty()
     }
 
-    pub(crate) fn get(&self, key: &ExternalId) -> Option<NodeId> {
-        let space = self.spaces.get(&key.space)?;
-        match as_number(&key.id) {
+    #[inline]
+    pub(crate) fn get(&self, key: IdRef<'_>) -> Option<NodeId> {
+        let space = self.spaces.get(key.space)?;
+        match as_number(key.id) {
             Some(number) => space.numbers.get(number),
-            None => space.texts.get(&key.id).copied(),
+            None => space.texts.get(key.id).copied(),
         }
     }
 
     /// Adds an id; false if it has a node already, which it keeps.
-    pub(crate) fn insert(&mut self, key: &ExternalId, node: NodeId) -> bool {
-        let space = self.spaces.entry(&key.space, Space::default);
-        match as_number(&key.id) {
+    pub(crate) fn insert(&mut self, key: IdRef<'_>, node: NodeId) -> bool {
+        let space = self.spaces.entry(key.space, Space::default);
+        match as_number(key.id) {
             Some(number) => space.numbers.insert(number, node),
-            None => match space.texts.entry(key.id.clone()) {
+            None => match space.texts.entry(key.id.into()) {
                 Entry::Occupied(_) => false,
                 Entry::Vacant(entry) => {
                     entry.insert(node);
@@ -137,11 +145,11 @@ impl IdMap {
         }
     }
 
-    pub(crate) fn remove(&mut self, key: &ExternalId) {
-        if let Some(space) = self.spaces.get_mut(&key.space) {
-            match as_number(&key.id) {
+    pub(crate) fn remove(&mut self, key: IdRef<'_>) {
+        if let Some(space) = self.spaces.get_mut(key.space) {
+            match as_number(key.id) {
                 Some(number) => space.numbers.remove(number),
-                None => drop(space.texts.remove(&key.id)),
+                None => drop(space.texts.remove(key.id)),
             }
         }
     }
@@ -150,6 +158,7 @@ impl IdMap {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::change::ExternalId;
 
     #[test]
     fn a_run_of_numbers_may_be_broken_anywhere() {
@@ -176,18 +185,20 @@ mod tests {
             id: id.into(),
         };
         let mut map = IdMap::default();
-        let keys = ["7", "07", "+7", "", "99999999999999999999999"].map(|id| key("a", id));
-        for (number, key) in keys.iter().enumerate() {
+        let long = ["9999999999999999999", "18446744073709551623"];
+        let keys = ["7", "07", "+7", "", ":", "10", long[0], long[1]].map(|id| key("a", id));
+        let keys = keys.each_ref().map(ExternalId::borrowed);
+        for (number, key) in keys.into_iter().enumerate() {
             assert!(map.insert(key, NodeId(number as u64)));
             assert!(!map.insert(key, NodeId(100)));
         }
-        for (number, key) in keys.iter().enumerate() {
+        for (number, key) in keys.into_iter().enumerate() {
             assert_eq!(map.get(key), Some(NodeId(number as u64)));
         }
-        assert_eq!(map.get(&key("b", "7")), None);
-        map.remove(&keys[0]);
-        assert_eq!(map.get(&keys[0]), None);
-        assert_eq!(map.get(&keys[1]), Some(NodeId(1)));
+        assert_eq!(map.get(key("b", "7").borrowed()), None);
+        map.remove(keys[0]);
+        assert_eq!(map.get(keys[0]), None);
+        assert_eq!(map.get(keys[1]), Some(NodeId(1)));
     }
 
     #[test]

@@ -10,6 +10,7 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::{Graph, GraphError};
 
 use crate::digest::{Checksum, Digest};
+use crate::events::Events;
 use crate::loader::LoadError;
 use crate::source::Source;
 use crate::watermark::{State, Watermark};
@@ -279,9 +280,9 @@ pub fn origin_of(path: &Path) -> std::path::PathBuf {
 /// # Errors
 /// The source cannot be read.
 pub fn checksum_of(source: &mut dyn Source) -> Result<Checksum, LoadError> {
-    let mut digest = Digest::default();
-    while let Some(event) = source.next()? {
-        digest.add(&event);
+    let (mut digest, mut one) = (Digest::default(), Events::default());
+    while let Some(event) = one.read_one(source)? {
+        digest.add(event);
     }
     Ok(digest.checksum())
 }

@@ -7,6 +7,7 @@ mod by_name;
 pub mod change;
 pub mod csv;
 mod digest;
+mod events;
 mod existing;
 pub mod export;
 mod files;
@@ -27,6 +28,7 @@ mod writer;
 
 pub use change::{Change, ExternalId, Mode};
 pub use digest::Checksum;
+pub use events::Events;
 pub use existing::ExistingSpace;
 pub use folder::ImportFolder;
 pub use jobs::{Consumed, JobName, Loaded, checksum_of, origin_of, other_loads};

@@ -13,6 +13,7 @@ use retrograph_graph::transaction::Writing;
 use retrograph_graph::{Period, Provenance, Sequence};
 
 use crate::change::Change;
+use crate::events::Events;
 
 /// Where something stands in a source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -183,6 +184,11 @@ pub trait Source {
 
     /// The next event, or none at the end.
     fn next(&mut self) -> Result<Option<Event>, SourceError>;
+
+    /// Appends the next event to others; false at the end. A source may do that without making an [`Event`].
+    fn append_next(&mut self, events: &mut Events) -> Result<bool, SourceError> {
+        Ok(self.next()?.map(|event| events.push(event)).is_some())
+    }
 
     /// How far it has been read.
     fn progress(&self) -> Progress;

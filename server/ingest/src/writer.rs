@@ -12,7 +12,7 @@ use retrograph_graph::{
 };
 
 use crate::by_name::ByName;
-use crate::change::Properties;
+use crate::events::ItemRef;
 use crate::watermark::{Runs, Watermark};
 
 /// Why one event of a batch was not loaded.
@@ -164,10 +164,10 @@ impl<'a> Batch<'a> {
     }
 
     /// Makes a node, and remembers which, or that it was rejected.
-    pub(crate) fn create_node(
+    pub(crate) fn create_node<'n>(
         &mut self,
-        labels: &[Arc<str>],
-        properties: &Properties,
+        labels: impl ExactSizeIterator<Item = &'n Arc<str>>,
+        properties: impl ExactSizeIterator<Item = (&'n Arc<str>, &'n Value)>,
     ) -> Result<NodeId, BatchError> {
         let node = match &mut self.writer {
             Writer::Replay(replay) => replay.next(true).map(NodeId),
@@ -200,20 +200,21 @@ impl<'a> Batch<'a> {
     pub(crate) fn update_node(
         &mut self,
         node: NodeId,
-        labels: &[Arc<str>],
-        properties: &Properties,
+        item: ItemRef<'_>,
     ) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
         };
-        let labels = label_ids(&mut self.labels, labels, |name| transaction.label_id(name))?;
+        let labels = label_ids(&mut self.labels, item.labels(), |name| {
+            transaction.label_id(name)
+        })?;
         transaction.add_labels(self.writing.clone(), node, &labels)?;
         set_properties(
             transaction,
             &self.writing,
             &mut self.keys,
             node.into(),
-            properties,
+            item,
         )
     }
 
@@ -221,18 +222,21 @@ impl<'a> Batch<'a> {
     pub(crate) fn replace_node(
         &mut self,
         node: NodeId,
-        labels: &[Arc<str>],
-        properties: &Properties,
+        item: ItemRef<'_>,
     ) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
         };
-        let labels = label_ids(&mut self.labels, labels, |name| transaction.label_id(name))?;
+        let labels = label_ids(&mut self.labels, item.labels(), |name| {
+            transaction.label_id(name)
+        })?;
         let mut gone = transaction.read().labels_of(node)?.unwrap_or_default();
         gone.retain(|label| !labels.contains(label));
         transaction.remove_labels(self.writing.clone(), node, &gone)?;
         transaction.add_labels(self.writing.clone(), node, &labels)?;
-        let properties = key_ids(&mut self.keys, properties, |name| transaction.key_id(name))?;
+        let properties = key_ids(&mut self.keys, item.properties(), |name| {
+            transaction.key_id(name)
+        })?;
         Ok(transaction.replace_properties(self.writing.clone(), node.into(), properties)?)
     }
 
@@ -261,15 +265,16 @@ impl<'a> Batch<'a> {
         &mut self,
         type_name: &Arc<str>,
         [start, end]: [NodeId; 2],
-        properties: &Properties,
+        item: ItemRef<'_>,
         is_named: bool,
     ) -> Result<Option<RelationshipId>, BatchError> {
         let made = match &mut self.writer {
             Writer::Replay(_) if !is_named => return Ok(None),
             Writer::Replay(replay) => replay.next(false).map(RelationshipId),
             Writer::Transaction(transaction) => {
-                let properties =
-                    key_ids(&mut self.keys, properties, |name| transaction.key_id(name))?;
+                let properties = key_ids(&mut self.keys, item.properties(), |name| {
+                    transaction.key_id(name)
+                })?;
                 let type_id = transaction.type_id(type_name)?;
                 let writing = self.writing.clone();
                 checked(transaction, self.checks_each, || {
@@ -277,8 +282,9 @@ impl<'a> Batch<'a> {
                 })
             }
             Writer::Bulk(loader) => {
-                let properties =
-                    key_ids(&mut self.keys, properties, |name| Ok(loader.key_id(name)))?;
+                let properties = key_ids(&mut self.keys, item.properties(), |name| {
+                    Ok(loader.key_id(name))
+                })?;
                 let type_id = token(&mut self.types, type_name, &mut |name| {
                     Ok(loader.type_id(name))
                 })?;
@@ -319,30 +325,26 @@ impl<'a> Batch<'a> {
     pub(crate) fn update_relationship(
         &mut self,
         id: RelationshipId,
-        properties: &Properties,
+        item: ItemRef<'_>,
     ) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
         };
-        set_properties(
-            transaction,
-            &self.writing,
-            &mut self.keys,
-            id.into(),
-            properties,
-        )
+        set_properties(transaction, &self.writing, &mut self.keys, id.into(), item)
     }
 
     /// Gives a relationship exactly these properties.
     pub(crate) fn replace_relationship(
         &mut self,
         id: RelationshipId,
-        properties: &Properties,
+        item: ItemRef<'_>,
     ) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
         };
-        let properties = key_ids(&mut self.keys, properties, |name| transaction.key_id(name))?;
+        let properties = key_ids(&mut self.keys, item.properties(), |name| {
+            transaction.key_id(name)
+        })?;
         Ok(transaction.replace_properties(self.writing.clone(), id.into(), properties)?)
     }
 
@@ -369,9 +371,9 @@ fn checked<T>(
     Ok(made)
 }
 
-fn label_ids(
+fn label_ids<'n>(
     known: &mut ByName<LabelId>,
-    names: &[Arc<str>],
+    names: impl ExactSizeIterator<Item = &'n Arc<str>>,
     mut id_of: impl FnMut(&str) -> Result<LabelId, GraphError>,
 ) -> Result<Vec<LabelId>, GraphError> {
     let mut ids = Vec::with_capacity(names.len());
@@ -383,9 +385,9 @@ fn label_ids(
     Ok(ids)
 }
 
-fn key_ids(
+fn key_ids<'n>(
     known: &mut ByName<KeyId>,
-    properties: &Properties,
+    properties: impl ExactSizeIterator<Item = (&'n Arc<str>, &'n Value)>,
     mut id_of: impl FnMut(&str) -> Result<KeyId, GraphError>,
 ) -> Result<Vec<(KeyId, Value)>, GraphError> {
     let mut ids = Vec::with_capacity(properties.len());
@@ -416,9 +418,9 @@ fn set_properties(
     writing: &Writing,
     known: &mut ByName<KeyId>,
     element: ElementId,
-    properties: &Properties,
+    item: ItemRef<'_>,
 ) -> Result<(), BatchError> {
-    for (name, value) in properties {
+    for (name, value) in item.properties() {
         let id = token(known, name, &mut |name| transaction.key_id(name))?;
         transaction.set_property(writing.clone(), element, id, value.clone())?;
     }

@@ -200,6 +200,8 @@ pub(crate) enum Field {
 #[derive(Clone, Debug)]
 pub(crate) struct Header {
     pub(crate) fields: Vec<Field>,
+    /// The ids of a row, each with its space and the columns that make it together: those of a node, or start and end.
+    pub(crate) ids: Vec<(Arc<str>, Vec<usize>)>,
     /// The line as it was read.
     pub(crate) text: String,
     /// Whether blanks stand behind its delimiters, and so behind those of the rows.
@@ -221,17 +223,6 @@ pub(crate) struct BadHeader {
 }
 
 impl Header {
-    /// The names of properties and id spaces.
-    pub(crate) fn names_mut(&mut self) -> impl Iterator<Item = &mut Arc<str>> {
-        let names = self.fields.iter_mut().map(|field| match field {
-            Field::Id { space, property } => [Some(space), property.as_mut().map(|it| &mut it.0)],
-            Field::Start { space } | Field::End { space } => [Some(space), None],
-            Field::Property { name, .. } => [Some(name), None],
-            _ => [None, None],
-        });
-        names.flatten().flatten()
-    }
-
     /// Reads a header line.
     pub(crate) fn parse<'a>(
         columns: impl Iterator<Item = &'a str>,
@@ -280,11 +271,30 @@ impl Header {
             }
         }
         Ok(Self {
+            ids: ids_of(&fields),
             fields,
             text: String::new(),
             is_spaced: false,
         })
     }
+}
+
+/// See [`Header::ids`].
+fn ids_of(fields: &[Field]) -> Vec<(Arc<str>, Vec<usize>)> {
+    let [mut ids, mut starts, mut ends] = [(); 3].map(|()| Vec::<(Arc<str>, Vec<usize>)>::new());
+    for (index, field) in fields.iter().enumerate() {
+        let (of_kind, space) = match field {
+            Field::Id { space, .. } => (&mut ids, space),
+            Field::Start { space } => (&mut starts, space),
+            Field::End { space } => (&mut ends, space),
+            _ => continue,
+        };
+        match of_kind.iter_mut().find(|(known, _)| known == space) {
+            Some((_, columns)) => columns.push(index),
+            None => of_kind.push((space.clone(), vec![index])),
+        }
+    }
+    [ids, starts, ends].concat()
 }
 
 impl Header {

@@ -11,6 +11,7 @@ mod value;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::events::Events;
 use crate::files;
 use crate::input::Input;
 use crate::source::{Event, Place, Progress, Reject, Source, SourceError};
@@ -108,10 +109,6 @@ impl Default for CsvOptions {
     }
 }
 
-/// Every so many lines, rows get new copies of the names of their file. A name lies beside its count of references, which the
-/// thread that reads changes for each row; the thread that loads earlier rows would wait for that memory each time.
-const LINES_SHARING_NAMES: u64 = 4_096;
-
 /// CSV files as a source.
 pub struct CsvSource {
     options: CsvOptions,
@@ -130,6 +127,8 @@ pub struct CsvSource {
     row_number: u64,
     bytes_of_earlier_files: u64,
     sorted: Option<std::vec::IntoIter<Event>>,
+    /// Where an event is put together that is asked for by itself.
+    single: Events,
 }
 
 impl CsvSource {
@@ -175,6 +174,7 @@ impl CsvSource {
             row_number: 0,
             bytes_of_earlier_files: 0,
             sorted: None,
+            single: Events::default(),
         };
         source.check_headers()?;
         if source.options.sort_by_time {
@@ -250,17 +250,25 @@ impl CsvSource {
     }
 
     fn read_event(&mut self) -> Result<Option<Event>, SourceError> {
+        let mut single = std::mem::take(&mut self.single);
+        self.append_event(&mut single)?;
+        self.single = single;
+        Ok(self.single.pop())
+    }
+
+    /// Appends the event of the next row; false behind the last file.
+    fn append_event(&mut self, events: &mut Events) -> Result<bool, SourceError> {
         loop {
             if self.group >= self.groups.len() {
-                return Ok(None);
+                return Ok(false);
             }
             if self.reader.is_none() {
                 self.open_file()?;
             }
-            let (Some(reader), Some(header)) = (&mut self.reader, &mut self.header) else {
-                return Ok(None);
+            let (Some(reader), Some(header)) = (&mut self.reader, &self.header) else {
+                return Ok(false);
             };
-            let (kind, group) = &mut self.groups[self.group];
+            let (kind, group) = &self.groups[self.group];
             let outcome = reader
                 .read(&mut self.record)
                 .map_err(|source| SourceError::Read {
@@ -275,12 +283,6 @@ impl CsvSource {
                         && self.record.line == 1
                         && self.record.source() == header.text => {}
                 Outcome::Record => {
-                    if self.record.line.is_multiple_of(LINES_SHARING_NAMES) {
-                        header
-                            .names_mut()
-                            .chain(&mut group.names)
-                            .for_each(|name| *name = Arc::from(&**name));
-                    }
                     let row = Row {
                         record: &self.record,
                         header,
@@ -289,11 +291,12 @@ impl CsvSource {
                         delimiter: reader.delimiter(),
                         file: &self.file_name,
                     };
-                    return Ok(Some(row.event(*kind, &mut self.row_number)));
+                    row.append(*kind, &mut self.row_number, events);
+                    return Ok(true);
                 }
                 Outcome::Malformed(bad) => {
                     let remedy = bad.remedy.map(|remedy| format!("; {remedy}"));
-                    return Ok(Some(Event::Reject(Reject {
+                    events.push_reject(Reject {
                         place: Place {
                             file: self.file_name.clone(),
                             line: bad.line,
@@ -301,7 +304,8 @@ impl CsvSource {
                         },
                         reason: bad.reason + &remedy.unwrap_or_default(),
                         text: bad.text,
-                    })));
+                    });
+                    return Ok(true);
                 }
                 Outcome::End => {
                     self.bytes_of_earlier_files += reader.input().position();
@@ -440,6 +444,13 @@ impl Source for CsvSource {
         match &mut self.sorted {
             Some(events) => Ok(events.next()),
             None => self.read_event(),
+        }
+    }
+
+    fn append_next(&mut self, events: &mut Events) -> Result<bool, SourceError> {
+        match &mut self.sorted {
+            Some(sorted) => Ok(sorted.next().map(|event| events.push(event)).is_some()),
+            None => self.append_event(events),
         }
     }
 

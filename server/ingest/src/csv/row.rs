@@ -8,8 +8,9 @@ use retrograph_graph::value::Value;
 use super::header::{Column, ColumnType, Field, FileKind, Header};
 use super::reader::Record;
 use super::{CsvOptions, other_delimiter, value};
-use crate::change::{Change, ExternalId, Mode, Properties};
-use crate::source::{Event, Item, Place, Reject, Stated};
+use crate::change::Mode;
+use crate::events::{Details, Events, Head, Kind};
+use crate::source::{Place, Reject};
 
 /// What databases write for "no value" where they write tables.
 const NULL: &str = "\\N";
@@ -24,68 +25,37 @@ pub(super) struct Row<'a> {
     pub(super) file: &'a Arc<str>,
 }
 
-/// The ids of an element, one for each space. The end of a relationship has one.
-#[derive(Default)]
-struct Ids {
-    first: Option<ExternalId>,
-    more: Vec<ExternalId>,
-}
-
-impl Ids {
-    /// Several columns of one space make one id together.
-    #[inline]
-    fn add(&mut self, space: &Arc<str>, id: &str) {
-        let new = || ExternalId {
-            space: space.clone(),
-            id: id.into(),
-        };
-        let Some(first) = &mut self.first else {
-            self.first = Some(new());
-            return;
-        };
-        match std::iter::once(first)
-            .chain(&mut self.more)
-            .find(|known| known.space == *space)
-        {
-            Some(known) => known.id.push_str(id),
-            None => self.more.push(new()),
-        }
-    }
-}
-
 /// Which field is wrong, and why.
 type Wrong = (usize, String);
 
 impl Row<'_> {
-    /// The change, or the reject that the row is. `row_number` is that of the row before, in files
+    /// Appends the change, or the reject that the row is. `row_number` is that of the row before, in files
     /// whose first column numbers them.
-    pub(super) fn event(&self, kind: FileKind, row_number: &mut u64) -> Event {
-        match self.item(kind, row_number) {
-            Ok(item) => Event::Item(item),
-            Err((index, reason)) => {
-                let last = self.record.len().saturating_sub(1);
-                let (line, column) = self.record.place(index.min(last));
-                Event::Reject(Reject {
-                    place: Place {
-                        file: self.file.clone(),
-                        line,
-                        column,
-                    },
-                    reason,
-                    text: self.record.source().into_owned(),
-                })
-            }
+    pub(super) fn append(&self, kind: FileKind, row_number: &mut u64, events: &mut Events) {
+        if let Err((index, reason)) = self.append_item(kind, row_number, events) {
+            let last = self.record.len().saturating_sub(1);
+            let (line, column) = self.record.place(index.min(last));
+            events.push_reject(Reject {
+                place: Place {
+                    file: self.file.clone(),
+                    line,
+                    column,
+                },
+                reason,
+                text: self.record.source().into_owned(),
+            });
         }
     }
 
-    fn item(&self, kind: FileKind, row_number: &mut u64) -> Result<Item, Wrong> {
+    fn append_item(
+        &self,
+        kind: FileKind,
+        row_number: &mut u64,
+        events: &mut Events,
+    ) -> Result<(), Wrong> {
         self.check_count()?;
-        let mut keys = Ids::default();
-        let (mut start, mut end) = (Ids::default(), Ids::default());
-        let (mut labels, mut type_name) = (Vec::new(), None);
-        let mut properties = Properties::new();
-        let mut time = None;
-        let mut stated = Stated::default();
+        let (mut labels, mut type_name) = (None, None);
+        let mut details: Option<Box<Details>> = None;
         for (index, field) in self.header.fields.iter().enumerate() {
             let text = self.text(index);
             let is_null = self.is_null(index, text);
@@ -94,88 +64,64 @@ impl Row<'_> {
                 true => Err(wrong(format!("no {what}"))),
                 false => Ok(text),
             };
+            let time = |unit| value::parse_time(unit, text).map(SystemTime).map_err(wrong);
             match field {
                 Field::Ignore => {}
                 Field::Nameless => self.check_nameless(index, row_number).map_err(wrong)?,
-                Field::Id { space, property } => {
+                Field::Id { property, .. } => {
                     let id = required("id")?;
-                    keys.add(space, id);
                     if let Some((name, column)) = property {
                         let value = value::parse(column, id, self.options.decimal);
-                        properties.push((name.clone(), value.map_err(wrong)?));
+                        events.push_property(name, value.map_err(wrong)?);
                     }
                 }
-                Field::Start { space } => {
-                    start.add(space, required("start id")?);
-                }
-                Field::End { space } => end.add(space, required("end id")?),
+                Field::Start { .. } => _ = required("start id")?,
+                Field::End { .. } => _ = required("end id")?,
                 Field::Labels | Field::Property { .. } if is_null => {}
-                Field::Labels => labels = self.labels(text),
+                Field::Labels => labels = Some(text),
                 Field::RelationshipType => {
-                    let name = required("relationship type")?;
-                    type_name = Some(name.into());
+                    type_name = Some(events.name_of(required("relationship type")?));
                 }
-                Field::Time(_) if text.is_empty() || is_null => {}
-                Field::Time(unit) => {
-                    time = Some(value::parse_time(*unit, text).map_err(wrong)?);
-                }
-                Field::ValidFrom(_) | Field::ValidTo(_) | Field::Source
+                Field::Time(_) | Field::ValidFrom(_) | Field::ValidTo(_) | Field::Source
                     if text.is_empty() || is_null => {}
+                Field::Time(unit) => details.get_or_insert_default().time = Some(time(*unit)?),
                 Field::ValidFrom(unit) => {
-                    let from = value::parse_time(*unit, text).map_err(wrong)?;
-                    stated.valid_from = Some(SystemTime(from));
+                    details.get_or_insert_default().stated.valid_from = Some(time(*unit)?);
                 }
                 Field::ValidTo(unit) => {
-                    let to = value::parse_time(*unit, text).map_err(wrong)?;
-                    stated.valid_to = Some(SystemTime(to));
+                    details.get_or_insert_default().stated.valid_to = Some(time(*unit)?);
                 }
-                Field::Source => stated.source = Some(text.into()),
+                Field::Source => details.get_or_insert_default().stated.source = Some(text.into()),
                 Field::Property { name, column } => {
                     if let Some(value) = self.value(index, text, column).map_err(wrong)? {
-                        // Room for as many as may follow: a batch holds many rows.
-                        if properties.len() == properties.capacity() {
-                            properties.reserve_exact(
-                                (self.header.fields.len() - index).min(properties.len() + 8),
-                            );
-                        }
-                        properties.push((name.clone(), value));
+                        events.push_property(name, value);
                     }
                 }
             }
         }
-        let change = match kind {
-            FileKind::Nodes => Change::Node {
-                key: keys.first,
-                more_keys: keys.more,
-                labels: self.names.iter().cloned().chain(labels).collect(),
-                properties,
-                mode: Mode::Create,
-            },
+        for (space, columns) in &self.header.ids {
+            events.push_id(space, columns.iter().map(|index| self.text(*index)));
+        }
+        let kind = match kind {
+            FileKind::Nodes => {
+                self.push_labels(labels.unwrap_or_default(), events);
+                Kind::Node
+            }
             FileKind::Relationships => {
-                let type_name = type_name.or_else(|| self.names.last().cloned());
-                let type_name = type_name.ok_or_else(|| {
-                    (
-                        0,
-                        "no relationship type: add a `:TYPE` column or TYPE=file".to_owned(),
-                    )
-                })?;
-                let (Some(start), Some(end)) = (start.first, end.first) else {
-                    return Err((0, "no start or end id".to_owned()));
-                };
-                Change::relationship(type_name, start, end, properties)
+                let type_name = type_name.or_else(|| Some(events.name(self.names.last()?)));
+                let missing = "no relationship type: add a `:TYPE` column or TYPE=file";
+                Kind::Relationship(type_name.ok_or_else(|| (0, missing.to_owned()))?)
             }
         };
-        Ok(Item {
-            change,
-            time: time.map(SystemTime),
-            stated,
-            place: Place {
-                file: self.file.clone(),
-                line: self.record.line,
-                column: 0,
-            },
-            text: Some(self.record.source().into()),
-        })
+        let head = Head {
+            kind,
+            mode: Mode::Create,
+            file: events.name(self.file),
+            line: self.record.line,
+            details,
+        };
+        events.end_item(head, &self.record.source());
+        Ok(())
     }
 
     /// Fields beyond the header may only be the empty ones that a delimiter at the end of a line makes.
@@ -201,6 +147,7 @@ impl Row<'_> {
     }
 
     /// The text of a field, without the blanks that follow delimiters in some files.
+    #[inline(always)]
     fn text(&self, index: usize) -> &str {
         let text = self.record.field(index);
         match self.header.is_spaced && !self.record.is_quoted(index) {
@@ -210,27 +157,37 @@ impl Row<'_> {
     }
 
     /// Whether a field holds one of the texts that stand for no value.
+    #[inline]
     fn is_null(&self, index: usize, text: &str) -> bool {
         (text == NULL && !self.record.is_quoted(index))
             || self.options.nulls.iter().any(|null| **null == *text.trim())
     }
 
-    /// Labels between delimiters, or each behind a colon, as APOC writes them.
-    fn labels(&self, text: &str) -> Vec<Arc<str>> {
+    /// Adds the labels of the file, and those of a field: between delimiters, or each behind a colon, as APOC writes them.
+    fn push_labels(&self, text: &str, events: &mut Events) {
+        for name in self.names {
+            let label = events.name(name);
+            events.push_label(label);
+        }
         let delimiter = match text.trim_start().starts_with(':') {
             true => ':',
             false => self.options.array_delimiter,
         };
-        let labels = text.split(delimiter).map(str::trim);
-        labels
-            .filter(|label| !label.is_empty())
-            .map(Arc::from)
-            .collect()
+        let names = text.split(delimiter).map(str::trim);
+        for name in names.filter(|name| !name.is_empty()) {
+            let label = events.name_of(name);
+            events.push_label(label);
+        }
     }
 
     /// The value of a field, if it holds one. `""` is an empty text, and an empty list unless the file
     /// quotes every field; for other types it is no value.
     fn value(&self, index: usize, text: &str, column: &Column) -> Result<Option<Value>, String> {
+        if let (ColumnType::Integer, false) = (column.column_type, column.is_list)
+            && let Ok(number) = text.parse()
+        {
+            return Ok(Some(Value::Int(number)));
+        }
         let is_text = column.column_type == ColumnType::String;
         let is_absent = match text.is_empty() {
             true if column.is_list => !self.record.is_quoted(index) || self.record.is_all_quoted(),

@@ -2,15 +2,17 @@
 
 use std::panic::resume_unwind;
 
-use super::{LoadOptions, schema};
+use super::LoadOptions;
+use crate::events::{Events, Kind};
 use crate::source::{Event, Source, SourceError};
 
 /// A batch ends when its texts have this many bytes: half of what one transaction can write.
-pub(super) const BATCH_BYTES_MAX: usize = 32 << 20;
+const BATCH_BYTES_MAX: usize = 32 << 20;
 
-/// A batch that has more than a few events gets room for all that may follow, up to a bound.
-const EVENTS_FEW: usize = 4_096;
-const EVENTS_RESERVED_MAX: usize = 1 << 17;
+/// Whether a batch takes no more events.
+pub(super) const fn is_full(batch: &Events, options: &LoadOptions) -> bool {
+    batch.len() >= options.batch_events || batch.text_bytes() >= BATCH_BYTES_MAX
+}
 
 /// Cuts the events of a source into batches.
 pub(super) struct Batches<'o> {
@@ -31,46 +33,32 @@ impl<'o> Batches<'o> {
     }
 
     /// Replaces a batch by the events of the next commit. A constraint or an index has a commit of its own.
-    pub fn read(
-        &mut self,
-        source: &mut dyn Source,
-        batch: &mut Vec<Event>,
-    ) -> Result<(), SourceError> {
-        let (mut count, mut bytes) = (0, 0);
+    pub fn read(&mut self, source: &mut dyn Source, batch: &mut Events) -> Result<(), SourceError> {
+        batch.clear();
+        let Some(first) = self.ahead.take() else {
+            return Ok(());
+        };
+        batch.push(first);
         let mut time = None;
-        while let Some(event) = &self.ahead {
-            let is_alone = schema::statement(event).is_some();
-            if is_alone && count > 0 {
-                break;
+        loop {
+            let item = batch.last().and_then(Result::ok);
+            let is_alone = item.is_some_and(|item| matches!(item.kind(), Kind::Schema(_)));
+            let is_later = item.filter(|_| self.options.history).is_some_and(|item| {
+                let own = item.time().or(self.options.default_time);
+                *time.get_or_insert(own) != own
+            });
+            if is_later || (is_alone && batch.len() > 1) {
+                self.ahead = batch.pop();
+                return Ok(());
             }
-            if let (true, Event::Item(item)) = (self.options.history, event) {
-                let item_time = item.time.or(self.options.default_time);
-                if time.is_some_and(|time| time != item_time) {
-                    break;
-                }
-                time = Some(item_time);
+            if is_alone || is_full(batch, self.options) {
+                self.ahead = source.next()?;
+                return Ok(());
             }
-            if count == self.options.batch_events || bytes >= BATCH_BYTES_MAX {
-                break;
-            }
-            bytes += size_of(event);
-            if count == EVENTS_FEW && batch.len() == count {
-                // Each time that it grew, it would be copied to fresh memory.
-                batch.reserve_exact(self.options.batch_events.min(EVENTS_RESERVED_MAX) - count);
-            }
-            // An old event gives its memory back just before a new one needs the same.
-            match (batch.get_mut(count), self.ahead.take()) {
-                (Some(old), Some(new)) => *old = new,
-                (_, new) => batch.extend(new),
-            }
-            count += 1;
-            self.ahead = source.next()?;
-            if is_alone {
-                break;
+            if !source.append_next(batch)? {
+                return Ok(());
             }
         }
-        batch.truncate(count);
-        Ok(())
     }
 
     /// Does some work. If that is long and the source allows it, another thread [reads](Self::read) meanwhile.
@@ -78,7 +66,7 @@ impl<'o> Batches<'o> {
         &mut self,
         source: &mut dyn Source,
         is_long: bool,
-        batch: &mut Vec<Event>,
+        batch: &mut Events,
         work: impl FnOnce() -> T,
     ) -> (T, Option<Result<(), SourceError>>) {
         let Some(source) = source.for_reading_ahead().filter(|_| is_long) else {
@@ -93,13 +81,5 @@ impl<'o> Batches<'o> {
                 reader.map(|reader| reader.join().unwrap_or_else(|panic| resume_unwind(panic))),
             )
         })
-    }
-}
-
-/// How much an event adds to a batch, as far as its text tells.
-pub(super) fn size_of(event: &Event) -> usize {
-    match event {
-        Event::Item(item) => item.text.as_ref().map_or(0, |text| text.len()),
-        Event::Reject(_) => 0,
     }
 }

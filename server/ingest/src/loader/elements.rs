@@ -1,38 +1,44 @@
 //! What a change does with its nodes and relationships.
 
+use std::iter::once;
 use std::sync::Arc;
 
 use retrograph_graph::ids::{NodeId, RelationshipId};
 use retrograph_graph::value::Value;
 
 use super::Loader;
-use crate::change::{Change, ExternalId, Mode, Properties};
-use crate::source::Item;
+use crate::change::{IdRef, Mode};
+use crate::events::{ItemRef, Kind};
 use crate::writer::{Batch, BatchError, Writer};
-
-/// How a relationship is found and what it becomes.
-struct Link<'c> {
-    key: Option<&'c ExternalId>,
-    type_name: &'c Arc<str>,
-    ends: [&'c ExternalId; 2],
-    properties: &'c Properties,
-    mode: Mode,
-}
 
 impl Loader<'_> {
     /// Makes a change, with what is stated of it.
     pub(super) fn change_as(
         &mut self,
         batch: &mut Batch<'_>,
-        item: &Item,
+        item: ItemRef<'_>,
     ) -> Result<(), BatchError> {
-        batch.writing = item.stated.writing().map_err(BatchError::Rejected)?;
+        let Some(stated) = item.stated() else {
+            return self.change(batch, item);
+        };
+        let writing = stated.writing().map_err(BatchError::Rejected)?;
+        let usual = std::mem::replace(&mut batch.writing, writing);
+        let changed = self.change_stated(batch, item);
+        batch.writing = usual;
+        changed
+    }
+
+    fn change_stated(
+        &mut self,
+        batch: &mut Batch<'_>,
+        item: ItemRef<'_>,
+    ) -> Result<(), BatchError> {
         let mark = match &batch.writer {
             Writer::Transaction(transaction) if batch.writing.valid.is_some() => transaction.mark(),
-            _ => return self.change(batch, &item.change),
+            _ => return self.change(batch, item),
         };
         let before = self.report;
-        self.change(batch, &item.change)?;
+        self.change(batch, item)?;
         // Whether times fit each other is found out behind the write, and else only for the batch as a whole.
         if let Writer::Transaction(transaction) = &batch.writer
             && let Err(error) = transaction.check_so_far()
@@ -44,78 +50,46 @@ impl Loader<'_> {
         Ok(())
     }
 
-    fn change(&mut self, batch: &mut Batch<'_>, change: &Change) -> Result<(), BatchError> {
-        match change {
-            Change::Node {
-                key,
-                more_keys,
-                labels,
-                properties,
-                mode,
-            } => {
-                let keys: Vec<&ExternalId> = key.iter().chain(more_keys.iter()).collect();
-                self.change_node(batch, &keys, labels, properties, *mode)
-            }
-            Change::Relationship {
-                key,
-                type_name,
-                start,
-                end,
-                properties,
-                mode,
-            } => {
-                let link = Link {
-                    key: key.as_ref(),
-                    type_name,
-                    ends: [start, end],
-                    properties,
-                    mode: *mode,
-                };
-                self.change_relationship(batch, link)
-            }
+    fn change(&mut self, batch: &mut Batch<'_>, item: ItemRef<'_>) -> Result<(), BatchError> {
+        match item.kind() {
+            Kind::Node => self.change_node(batch, item),
+            Kind::Relationship(type_name) => self.change_relationship(batch, type_name, item),
             // Those have commits of their own; while a job resumes they stand already.
-            Change::Schema { .. } => Ok(()),
+            Kind::Schema(_) => Ok(()),
         }
     }
 
-    fn change_node(
-        &mut self,
-        batch: &mut Batch<'_>,
-        keys: &[&ExternalId],
-        labels: &[Arc<str>],
-        properties: &Properties,
-        mode: Mode,
-    ) -> Result<(), BatchError> {
-        let known = keys.iter().find_map(|key| Some((*key, self.ids.get(key)?)));
-        match (mode, known) {
+    fn change_node(&mut self, batch: &mut Batch<'_>, item: ItemRef<'_>) -> Result<(), BatchError> {
+        let known = item.ids().find_map(|key| Some((key, self.ids.get(key)?)));
+        match (item.mode(), known) {
             (Mode::Create, Some((key, _))) => {
                 Err(BatchError::Rejected(format!("node {key} exists already")))
             }
             (Mode::Create | Mode::Merge, None) => {
-                let node = batch.create_node(labels, properties)?;
+                let node = batch.create_node(item.labels(), item.properties())?;
                 self.report.nodes_created += 1;
-                for key in keys {
+                for key in item.ids() {
                     self.ids.insert(key, node);
                 }
                 Ok(())
             }
             (Mode::Merge | Mode::Update, Some((_, node))) => {
                 self.report.updated += 1;
-                batch.update_node(node, labels, properties)
+                batch.update_node(node, item)
             }
             (Mode::Replace, Some((_, node))) => {
                 self.report.updated += 1;
-                batch.replace_node(node, labels, properties)
+                batch.replace_node(node, item)
             }
             (Mode::Delete, Some((_, node))) => {
                 self.report.deleted += 1;
                 // What ends at a stated time is known before it.
                 if batch.writing.valid.is_none() {
-                    keys.iter().for_each(|key| self.ids.remove(key));
+                    item.ids().for_each(|key| self.ids.remove(key));
                 }
                 batch.delete_node(node)
             }
-            (_, None) => Err(BatchError::Rejected(match keys.first() {
+            (_, None) => Err(BatchError::Rejected(match item.ids().next() {
                 Some(key) => format!("there is no node {key}"),
                 None => "a node without an id".to_owned(),
             })),
@@ -125,56 +99,48 @@ impl Loader<'_> {
     fn change_relationship(
         &mut self,
         batch: &mut Batch<'_>,
-        link: Link<'_>,
+        type_name: &Arc<str>,
+        item: ItemRef<'_>,
     ) -> Result<(), BatchError> {
-        let known = link
-            .key
-            .and_then(|key| self.relationships.get(key).copied());
-        if let (Some(known), false) = (known, link.mode == Mode::Create) {
-            if let (Mode::Delete, Some(key), None) = (link.mode, link.key, batch.writing.valid) {
-                self.relationships.remove(key);
+        let (key, mode) = (item.key(), item.mode());
+        if let Some(key) = key.filter(|_| mode != Mode::Create).map(IdRef::to_id)
+            && let Some(&known) = self.relationships.get(&key)
+        {
+            if mode == Mode::Delete && batch.writing.valid.is_none() {
+                self.relationships.remove(&key);
             }
-            return self.change_found(batch, vec![known], link.properties, link.mode);
+            return self.change_found(batch, vec![known], item);
         }
-        let may_wait = matches!(link.mode, Mode::Create | Mode::Merge);
-        let [start, end] = link.ends;
+        let may_wait = matches!(mode, Mode::Create | Mode::Merge);
+        let [start, end] = item.ends();
         let start = self.end(batch, start, may_wait)?;
         let end = self.end(batch, end, may_wait)?;
-        let found = match link.mode {
-            Mode::Create => Vec::new(),
-            _ => batch.relationships(link.type_name, start, end)?,
-        };
-        if may_wait && found.is_empty() {
-            let is_named = link.key.is_some();
-            let made = batch.create_relationship(
-                link.type_name,
-                [start, end],
-                link.properties,
-                is_named,
-            )?;
-            self.report.relationships_created += 1;
-            if let (Some(key), Some(made)) = (link.key, made) {
-                self.relationships.insert(key.clone(), made);
+        if mode != Mode::Create {
+            let found = batch.relationships(type_name, start, end)?;
+            if !found.is_empty() || (!may_wait && batch.is_replay()) {
+                return self.change_found(batch, found, item);
             }
-            return Ok(());
         }
-        if found.is_empty() && !batch.is_replay() {
+        if !may_wait {
             return Err(BatchError::Rejected(format!(
-                "there is no relationship {} between these nodes",
-                link.type_name
+                "there is no relationship {type_name} between these nodes"
             )));
         }
-        self.change_found(batch, found, link.properties, link.mode)
+        let made = batch.create_relationship(type_name, [start, end], item, key.is_some())?;
+        self.report.relationships_created += 1;
+        if let (Some(key), Some(made)) = (key, made) {
+            self.relationships.insert(key.to_id(), made);
+        }
+        Ok(())
     }
 
     fn change_found(
         &mut self,
         batch: &mut Batch<'_>,
         found: Vec<RelationshipId>,
-        properties: &Properties,
-        mode: Mode,
+        item: ItemRef<'_>,
     ) -> Result<(), BatchError> {
-        let count = found.len() as u64;
+        let (count, mode) = (found.len() as u64, item.mode());
         if mode == Mode::Delete {
             self.report.deleted += count;
         } else {
@@ -182,16 +148,31 @@ impl Loader<'_> {
         }
         found.into_iter().try_for_each(|found| match mode {
             Mode::Delete => batch.delete_relationship(found),
-            Mode::Replace => batch.replace_relationship(found, properties),
-            _ => batch.update_relationship(found, properties),
+            Mode::Replace => batch.replace_relationship(found, item),
+            _ => batch.update_relationship(found, item),
         })
     }
 
     /// The node of an end of a relationship.
+    #[inline]
     fn end(
         &mut self,
         batch: &mut Batch<'_>,
-        key: &ExternalId,
+        key: IdRef<'_>,
+        may_wait: bool,
+    ) -> Result<NodeId, BatchError> {
+        match self.ids.get(key) {
+            Some(node) => Ok(node),
+            None => self.other_end(batch, key, may_wait),
+        }
+    }
+
+    /// The same where its id is not known in its own space.
+    #[cold]
+    fn other_end(
+        &mut self,
+        batch: &mut Batch<'_>,
+        key: IdRef<'_>,
         may_wait: bool,
     ) -> Result<NodeId, BatchError> {
         if let Some(node) = self.find(key)? {
@@ -206,15 +187,15 @@ impl Loader<'_> {
             Some(_) => "Node".into(),
             None => return Err(BatchError::Rejected(self.dangling(key))),
         };
-        let id = Value::string(key.id.as_str());
-        let node = batch.create_node(&[label], &vec![("id".into(), id)])?;
+        let (name, id) = ("id".into(), Value::string(key.id));
+        let node = batch.create_node(once(&label), once((&name, &id)))?;
         self.report.nodes_created += 1;
         self.ids.insert(key, node);
         Ok(node)
     }
 
     /// The node of an id. One without an id space may be of any that the graph's own nodes have.
-    fn find(&self, key: &ExternalId) -> Result<Option<NodeId>, BatchError> {
+    fn find(&self, key: IdRef<'_>) -> Result<Option<NodeId>, BatchError> {
         if let Some(node) = self.ids.get(key) {
             return Ok(Some(node));
         }
@@ -222,12 +203,7 @@ impl Loader<'_> {
             return Ok(None);
         }
         let spaces = self.options.existing.iter().map(|of| &of.space);
-        let found = spaces.filter_map(|space| {
-            self.ids.get(&ExternalId {
-                space: space.clone(),
-                id: key.id.clone(),
-            })
-        });
+        let found = spaces.filter_map(|space| self.ids.get(IdRef { space, ..key }));
         let mut found: Vec<NodeId> = found.collect();
         found.sort_unstable();
         found.dedup();
@@ -241,13 +217,11 @@ impl Loader<'_> {
     }
 
     /// Why a relationship lacks an end, and what may help.
-    fn dangling(&self, key: &ExternalId) -> String {
+    fn dangling(&self, key: IdRef<'_>) -> String {
         let plain = format!("dangling relationship: there is no node {key}");
-        let other = ExternalId {
-            space: key.space.clone(),
-            id: key.id.trim().trim_end_matches(".0").into(),
-        };
-        if other != *key && matches!(self.find(&other), Ok(Some(_))) {
+        let id = key.id.trim().trim_end_matches(".0");
+        let other = IdRef { id, ..key };
+        if other != key && matches!(self.find(other), Ok(Some(_))) {
             return format!("{plain}, but there is {other}");
         }
         let found = self.options.existing.iter().zip(&self.existing_found);
@@ -264,7 +238,7 @@ impl Loader<'_> {
         }
         let (space, label) = match key.space.is_empty() {
             true => (String::new(), "LABEL"),
-            false => (format!("{}=", key.space), &*key.space),
+            false => (format!("{}=", key.space), &**key.space),
         };
         format!(
             "{plain}; if it is in the graph already, say by which property: --existing {space}{label}.KEY"

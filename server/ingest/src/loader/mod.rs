@@ -39,15 +39,16 @@ use retrograph_graph::commit::{CommitInfo, Committed, JobStep};
 use retrograph_graph::ids::{RelationshipId, SystemTime, Version};
 use retrograph_graph::{CommitError, Graph, PipelinedCommit, Transaction};
 
-use crate::change::{Change, ExternalId, Mode};
+use crate::change::ExternalId;
 use crate::digest::Digest;
+use crate::events::{Events, ItemRef, Kind};
 use crate::existing::{ExistingSpace, preload};
 use crate::ids::IdMap;
 use crate::jobs::{self, Job, is_cancelled};
-use crate::source::{Event, Item, Progress, Reject, Source, Stated};
+use crate::source::{Progress, Reject, Source};
 use crate::watermark::{State, Watermark};
 use crate::writer::{Batch, BatchError, Writer};
-use batches::{BATCH_BYTES_MAX, Batches, size_of};
+use batches::{Batches, is_full};
 use late::{Late, SecondPass};
 
 pub use error::LoadError;
@@ -335,7 +336,7 @@ impl Loader<'_> {
             // An earlier run had come to the end of this pass.
             return Ok(true);
         }
-        let (mut batch, mut next) = (Vec::new(), Vec::new());
+        let (mut batch, mut next) = (Events::default(), Events::default());
         batches.read(source, &mut batch)?;
         loop {
             let (is_last, progress) = (batches.is_over(), source.progress());
@@ -364,14 +365,12 @@ impl Loader<'_> {
         cancelled: &AtomicBool,
     ) -> Result<bool, LoadError> {
         self.defers = false;
+        let mut batch = Events::default();
         loop {
-            let mut batch = Vec::new();
-            let mut bytes = 0;
-            while batch.len() < self.options.batch_events && bytes < BATCH_BYTES_MAX {
-                let Some(event) = second.next(source)? else {
-                    break;
-                };
-                bytes += size_of(&event);
+            batch.clear();
+            while !is_full(&batch, self.options)
+                && let Some(event) = second.next(source)?
+            {
                 batch.push(event);
             }
             let part = Part {
@@ -388,29 +387,21 @@ impl Loader<'_> {
     /// Loads the events of one commit, behind which the source has come so far.
     fn load_batch(
         &mut self,
-        events: &[Event],
+        events: &Events,
         part: Part,
         progress: Progress,
         observer: &mut dyn Observer,
     ) -> Result<(), LoadError> {
         let mut timed = events.iter().take_while(|_| self.options.history);
-        let time = timed.find_map(|event| match event {
-            Event::Item(item) => item.time.or(self.options.default_time),
-            Event::Reject(_) => None,
-        });
-        if let [event] = events
-            && let Some(statement) = schema::statement(event)
+        let time = timed.find_map(|event| event.ok()?.time().or(self.options.default_time));
+        if let (1, Some(Ok(item))) = (events.len(), events.last())
+            && let Kind::Schema(statement) = item.kind()
         {
-            let committed = self.load_schema(event, &statement, time, part, observer)?;
+            let committed = self.load_schema(item, statement, time, part, observer)?;
             self.end_batch(committed, progress, observer);
             return Ok(());
         }
-        let only_creates = events.iter().all(|event| match event {
-            Event::Item(Item { change, stated, .. }) => {
-                change.mode() == Mode::Create && *stated == Stated::default()
-            }
-            Event::Reject(_) => true,
-        });
+        let only_creates = events.only_creates();
         let latest = self.graph.read_latest();
         let rules = latest.catalog().rules();
         let has_constraints = rules.iter().any(|rule| rule.kind.is_constraint());
@@ -445,18 +436,18 @@ impl Loader<'_> {
     fn fill(
         &mut self,
         batch: &mut Batch<'_>,
-        events: &[Event],
+        events: &Events,
         part: Part,
         observer: &mut dyn Observer,
     ) -> Result<Vec<Range<u64>>, LoadError> {
         let first_event = self.events;
-        for event in events {
+        for event in events.iter() {
             if part.late == 0 {
                 self.events += 1;
             }
             let reject = match event {
-                Event::Reject(reject) => reject.clone(),
-                Event::Item(item) => match self.change_as(batch, item) {
+                Err(reject) => reject.clone(),
+                Ok(item) => match self.change_as(batch, item) {
                     Ok(()) => {
                         self.digest.add(event);
                         continue;
@@ -628,30 +619,22 @@ impl Loader<'_> {
 }
 
 /// A change that was not loaded, as the rejects file shows it.
-fn rejected(item: &Item, reason: String) -> Reject {
-    let text = match &item.text {
-        Some(text) => text.to_string(),
-        None => describe(&item.change),
-    };
+fn rejected(item: ItemRef<'_>, reason: String) -> Reject {
     Reject {
-        place: item.place.clone(),
+        place: item.place(),
         reason,
-        text,
+        text: item.text().map_or_else(|| describe(item), str::to_owned),
     }
 }
 
-fn describe(change: &Change) -> String {
-    match change {
-        Change::Node { key: Some(key), .. } => format!("node {key}"),
-        Change::Node { key: None, .. } => "node".to_owned(),
-        Change::Relationship {
-            type_name,
-            start,
-            end,
-            ..
-        } => {
+fn describe(item: ItemRef<'_>) -> String {
+    match (item.kind(), item.ids().next()) {
+        (Kind::Node, Some(key)) => format!("node {key}"),
+        (Kind::Node, None) => "node".to_owned(),
+        (Kind::Relationship(type_name), _) => {
+            let [start, end] = item.ends();
             format!("relationship {type_name} from {start} to {end}")
         }
-        Change::Schema { statement } => statement.to_string(),
+        (Kind::Schema(statement), _) => statement.to_string(),
     }
 }

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use super::late::SecondPass;
 use super::{LoadError, LoadReport, Loader};
 use crate::change::Mode;
+use crate::events::{Events, ItemRef};
 use crate::jobs::{Job, Step};
-use crate::source::{Event, Place, Source};
+use crate::source::{Place, Source};
 use crate::watermark::State;
 use crate::writer::{Batch, BatchError, Replay, Writer};
 
@@ -71,9 +72,9 @@ impl Loader<'_> {
         let watermark = &step.watermark;
         let mut batch = Batch::new(Writer::Replay(Replay::new(watermark)));
         let mut places: Option<(Place, Place)> = None;
-        let mut only_creates = true;
+        let (mut only_creates, mut one) = (true, Events::default());
         while self.events < watermark.events {
-            let Some(event) = source.next()? else {
+            let Some(event) = one.read_one(source)? else {
                 let (count, wanted) = (self.events, watermark.events);
                 let how = format!("and ends after {count} rows, of which {wanted} were loaded");
                 return Err(self.changed(job, how));
@@ -88,21 +89,15 @@ impl Loader<'_> {
                 self.late.push(number);
                 continue;
             }
-            self.digest.add(&event);
-            let place = match &event {
-                Event::Item(item) => &item.place,
-                Event::Reject(reject) => &reject.place,
-            };
-            match &mut places {
-                Some((_, last)) => last.clone_from(place),
-                None => places = Some((place.clone(), place.clone())),
-            }
-            let Event::Item(item) = event else {
+            self.digest.add(event);
+            let place = event.map_or_else(|reject| reject.place.clone(), ItemRef::place);
+            widen(&mut places, place);
+            let Ok(item) = event else {
                 self.report.rejects += 1;
                 continue;
             };
-            only_creates &= item.change.mode() == Mode::Create;
-            match self.change_as(&mut batch, &item) {
+            only_creates &= item.mode() == Mode::Create;
+            match self.change_as(&mut batch, item) {
                 Ok(()) => {}
                 // What was rejected then is rejected again, and was reported then.
                 Err(BatchError::Rejected(_) | BatchError::Late) => self.report.rejects += 1,
@@ -130,20 +125,19 @@ impl Loader<'_> {
     ) -> Result<(), LoadError> {
         let mut batch = Batch::new(Writer::Replay(Replay::new(&step.watermark)));
         let mut places: Option<(Place, Place)> = None;
+        let mut one = Events::default();
         while second.passed() < step.watermark.late {
-            let Some(event) = second.next(source)? else {
+            one.clear();
+            second.next(source)?.into_iter().for_each(|it| one.push(it));
+            let Some(event) = one.last() else {
                 break;
             };
-            self.digest.add(&event);
-            let Event::Item(item) = event else {
+            self.digest.add(event);
+            let Ok(item) = event else {
                 continue;
             };
-            let place = item.place.clone();
-            let first = places
-                .take()
-                .map_or_else(|| place.clone(), |(first, _)| first);
-            places = Some((first, place));
-            if let Err(BatchError::Graph(error)) = self.change_as(&mut batch, &item) {
+            widen(&mut places, item.place());
+            if let Err(BatchError::Graph(error)) = self.change_as(&mut batch, item) {
                 return Err(error.into());
             }
         }
@@ -160,6 +154,14 @@ impl Loader<'_> {
             between,
             loaded: job.summary(),
         }
+    }
+}
+
+/// Makes a place the last of some, and the first if there was none.
+fn widen(places: &mut Option<(Place, Place)>, place: Place) {
+    match places {
+        Some((_, last)) => *last = place,
+        None => *places = Some((place.clone(), place)),
     }
 }
 

@@ -1,7 +1,5 @@
 //! Constraints and indexes: statements that the engine runs, each in a commit that is a step of the job.
 
-use std::sync::Arc;
-
 use retrograph_cypher::ast::{SchemaCommand, StatementBody};
 use retrograph_engine::{
     Collected, Engine, EngineSettings, Parameters, QueryError, RunOptions, schema_statements,
@@ -11,21 +9,9 @@ use retrograph_graph::commit::Committed;
 use retrograph_graph::ids::SystemTime;
 
 use super::{LoadError, Loader, Observer, Part, rejected};
-use crate::change::Change;
-use crate::source::{Event, Item};
+use crate::events::ItemRef;
 use crate::watermark::Watermark;
 use crate::writer::{Batch, Writer};
-
-/// The statement of an event that makes a constraint or an index.
-pub(super) fn statement(event: &Event) -> Option<Arc<str>> {
-    match event {
-        Event::Item(Item {
-            change: Change::Schema { statement },
-            ..
-        }) => Some(statement.clone()),
-        _ => None,
-    }
-}
 
 /// What came of a statement.
 enum Made {
@@ -39,15 +25,15 @@ impl Loader<'_> {
     /// Gives the commit.
     pub(super) fn load_schema(
         &mut self,
-        event: &Event,
-        statement: &Arc<str>,
+        item: ItemRef<'_>,
+        statement: &str,
         time: Option<SystemTime>,
         part: Part,
         observer: &mut dyn Observer,
     ) -> Result<Option<Committed>, LoadError> {
         self.ahead.settle()?;
         self.end_bulk(observer)?;
-        self.digest.add(event);
+        self.digest.add(Ok(item));
         self.events += 1;
         match self.make(statement, time, part)? {
             Made::New(committed) => {
@@ -55,11 +41,7 @@ impl Loader<'_> {
                 return Ok(Some(committed));
             }
             Made::Before => {}
-            Made::Refused(reason) => {
-                if let Event::Item(item) = event {
-                    self.reject(rejected(item, reason), observer)?;
-                }
-            }
+            Made::Refused(reason) => self.reject(rejected(item, reason), observer)?,
         }
         let empty = Batch::new(Writer::begin(self.graph));
         self.commit(empty, time, part, Vec::new())

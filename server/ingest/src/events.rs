@@ -1,0 +1,439 @@
+//! The events of a batch, side by side in a few arrays.
+//!
+//! An [`Event`] by itself takes some 300 bytes, an allocation for each of its lists and a count of references for each of its
+//! names. Here a name is kept once, and the next batch has the memory of the one before.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use retrograph_graph::ids::SystemTime;
+use retrograph_graph::value::Value;
+
+use crate::by_name::ByName;
+use crate::change::{Change, IdRef, Mode};
+use crate::source::{Event, Item, Place, Reject, Source, SourceError, Stated};
+
+/// The number of a name among those of some events.
+#[derive(Clone, Copy)]
+pub(crate) struct Name(usize);
+
+/// Events in their order. Ids, labels and properties are pushed first, and belong to the item that is ended next.
+#[derive(Default)]
+pub struct Events {
+    entries: Vec<Entry>,
+    /// Each with its space, and where it ends in `id_text`.
+    ids: Vec<(Name, usize)>,
+    id_text: String,
+    labels: Vec<Name>,
+    properties: Vec<(Name, Value)>,
+    /// What the items were read from.
+    text: String,
+    names: Vec<Arc<str>>,
+    numbers: ByName<Name>,
+    /// The place of the first item that does more than to create, or states something.
+    first_other: Option<usize>,
+}
+
+struct Entry {
+    body: Result<Head, Box<Reject>>,
+    ends: Ends,
+}
+
+/// Where the parts of an event end in their arrays, and those of the next one begin.
+#[derive(Clone, Copy, Default)]
+struct Ends {
+    ids: usize,
+    labels: usize,
+    properties: usize,
+    text: usize,
+}
+
+/// What an item has beside its ids, labels, properties and text.
+pub(crate) struct Head {
+    pub kind: Kind<Name>,
+    pub mode: Mode,
+    pub file: Name,
+    pub line: u64,
+    pub details: Option<Box<Details>>,
+}
+
+/// What an item changes, with names of some type.
+#[derive(Clone, Copy)]
+pub(crate) enum Kind<N> {
+    /// A node, which has all the ids of the item.
+    Node,
+    /// A relationship of this type. The ids are its own, if it has one, and those of its start and end.
+    Relationship(N),
+    /// A constraint or an index, which this statement makes.
+    Schema(N),
+}
+
+/// What most items do not have.
+#[derive(Default, PartialEq)]
+pub(crate) struct Details {
+    pub time: Option<SystemTime>,
+    pub stated: Stated,
+    pub column: u64,
+    pub has_no_text: bool,
+}
+
+impl Details {
+    /// Nothing, if it says nothing.
+    #[inline]
+    pub fn if_any(self) -> Option<Box<Self>> {
+        (self != Self::default()).then(|| Box::new(self))
+    }
+}
+
+impl Events {
+    /// Appends an event.
+    pub fn push(&mut self, event: Event) {
+        match event {
+            Event::Item(item) => self.push_item(item),
+            Event::Reject(reject) => self.push_reject(reject),
+        }
+    }
+
+    fn push_item(&mut self, item: Item) {
+        let mode = item.change.mode();
+        let (kind, properties) = match item.change {
+            Change::Node {
+                key,
+                more_keys,
+                labels,
+                properties,
+                ..
+            } => {
+                for key in key.iter().chain(&more_keys) {
+                    self.push_id(&key.space, [&*key.id]);
+                }
+                for label in &labels {
+                    let label = self.name(label);
+                    self.push_label(label);
+                }
+                (Kind::Node, properties)
+            }
+            Change::Relationship {
+                key,
+                type_name,
+                start,
+                end,
+                properties,
+                ..
+            } => {
+                for key in key.iter().chain([&start, &end]) {
+                    self.push_id(&key.space, [&*key.id]);
+                }
+                (Kind::Relationship(self.name(&type_name)), properties)
+            }
+            Change::Schema { statement } => (Kind::Schema(self.name(&statement)), Vec::new()),
+        };
+        for (name, value) in properties {
+            self.push_property(&name, value);
+        }
+        let details = Details {
+            time: item.time,
+            stated: item.stated,
+            column: item.place.column,
+            has_no_text: item.text.is_none(),
+        };
+        let head = Head {
+            kind,
+            mode,
+            file: self.name(&item.place.file),
+            line: item.place.line,
+            details: details.if_any(),
+        };
+        self.end_item(head, item.text.as_deref().unwrap_or_default());
+    }
+
+    /// Appends a reject, in place of the item that may have been begun.
+    pub(crate) fn push_reject(&mut self, reject: Reject) {
+        let ends = self.drop_unended();
+        let body = Err(Box::new(reject));
+        self.entries.push(Entry { body, ends });
+    }
+
+    #[inline]
+    pub(crate) fn name(&mut self, name: &Arc<str>) -> Name {
+        *self.numbers.entry(name, || {
+            self.names.push(name.clone());
+            Name(self.names.len() - 1)
+        })
+    }
+
+    /// The same for a name that is only copied if it is new.
+    pub(crate) fn name_of(&mut self, text: &str) -> Name {
+        let known = self.numbers.get(text).copied();
+        known.unwrap_or_else(|| self.name(&text.into()))
+    }
+
+    /// Adds the id that some texts make together.
+    #[inline]
+    pub(crate) fn push_id<'t>(
+        &mut self,
+        space: &Arc<str>,
+        texts: impl IntoIterator<Item = &'t str>,
+    ) {
+        let space = self.name(space);
+        self.id_text.extend(texts);
+        self.ids.push((space, self.id_text.len()));
+    }
+
+    pub(crate) fn push_label(&mut self, label: Name) {
+        self.labels.push(label);
+    }
+
+    #[inline]
+    pub(crate) fn push_property(&mut self, name: &Arc<str>, value: Value) {
+        let name = self.name(name);
+        self.properties.push((name, value));
+    }
+
+    /// Appends an item, with the text that it was read from.
+    #[inline]
+    pub(crate) fn end_item(&mut self, head: Head, text: &str) {
+        let is_stated = |details: &Details| details.stated != Stated::default();
+        if head.mode != Mode::Create || head.details.as_deref().is_some_and(is_stated) {
+            self.first_other.get_or_insert(self.entries.len());
+        }
+        self.text.push_str(text);
+        let ends = Ends {
+            ids: self.ids.len(),
+            labels: self.labels.len(),
+            properties: self.properties.len(),
+            text: self.text.len(),
+        };
+        let body = Ok(head);
+        self.entries.push(Entry { body, ends });
+    }
+
+    /// Drops the parts that follow those of the last event, and tells where these end.
+    fn drop_unended(&mut self) -> Ends {
+        let ends = self.entries.last().map(|last| last.ends);
+        let ends = ends.unwrap_or_default();
+        self.ids.truncate(ends.ids);
+        self.id_text.truncate(self.id_start(ends.ids));
+        self.labels.truncate(ends.labels);
+        self.properties.truncate(ends.properties);
+        self.text.truncate(ends.text);
+        ends
+    }
+
+    #[inline]
+    fn id_start(&self, at: usize) -> usize {
+        at.checked_sub(1).map_or(0, |before| self.ids[before].1)
+    }
+
+    /// Replaces all by the next event of a source, and gives that.
+    pub(crate) fn read_one(
+        &mut self,
+        source: &mut dyn Source,
+    ) -> Result<Option<EventRef<'_>>, SourceError> {
+        self.clear();
+        source.append_next(self)?;
+        Ok(self.last())
+    }
+
+    /// Takes the last event out.
+    pub(crate) fn pop(&mut self) -> Option<Event> {
+        let event = match self.last()? {
+            Ok(item) => Event::Item(item.to_item()),
+            Err(reject) => Event::Reject(reject.clone()),
+        };
+        self.entries.pop();
+        self.first_other.take_if(|at| *at == self.entries.len());
+        self.drop_unended();
+        Some(event)
+    }
+
+    /// Forgets all, and keeps the memory.
+    pub(crate) fn clear(&mut self) {
+        self.entries.clear();
+        self.drop_unended();
+        self.names.clear();
+        self.numbers.clear();
+        self.first_other = None;
+    }
+
+    pub(crate) const fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// The bytes of the texts that the items were read from.
+    pub(crate) const fn text_bytes(&self) -> usize {
+        self.text.len()
+    }
+
+    /// Whether all items create something, and state nothing of it.
+    pub(crate) const fn only_creates(&self) -> bool {
+        self.first_other.is_none()
+    }
+
+    #[inline]
+    fn get(&self, at: usize) -> EventRef<'_> {
+        let entry = &self.entries[at];
+        let starts = at.checked_sub(1).map(|before| &self.entries[before].ends);
+        Ok(ItemRef {
+            events: self,
+            head: entry.body.as_ref().map_err(|reject| &**reject)?,
+            starts: starts.unwrap_or(&FIRST_STARTS),
+            ends: &entry.ends,
+        })
+    }
+
+    #[inline]
+    pub(crate) fn last(&self) -> Option<EventRef<'_>> {
+        Some(self.get(self.len().checked_sub(1)?))
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = EventRef<'_>> {
+        (0..self.len()).map(|at| self.get(at))
+    }
+}
+
+static FIRST_STARTS: Ends = Ends {
+    ids: 0,
+    labels: 0,
+    properties: 0,
+    text: 0,
+};
+
+/// One of some [`Events`].
+pub(crate) type EventRef<'e> = Result<ItemRef<'e>, &'e Reject>;
+
+/// An [`Item`] among some [`Events`].
+#[derive(Clone, Copy)]
+pub(crate) struct ItemRef<'e> {
+    events: &'e Events,
+    head: &'e Head,
+    starts: &'e Ends,
+    ends: &'e Ends,
+}
+
+impl<'e> ItemRef<'e> {
+    #[inline]
+    fn name(self, name: Name) -> &'e Arc<str> {
+        &self.events.names[name.0]
+    }
+
+    #[inline]
+    pub fn kind(self) -> Kind<&'e Arc<str>> {
+        match self.head.kind {
+            Kind::Node => Kind::Node,
+            Kind::Relationship(type_name) => Kind::Relationship(self.name(type_name)),
+            Kind::Schema(statement) => Kind::Schema(self.name(statement)),
+        }
+    }
+
+    pub const fn mode(self) -> Mode {
+        self.head.mode
+    }
+
+    #[inline]
+    fn id(self, at: usize) -> IdRef<'e> {
+        let (space, end) = self.events.ids[at];
+        IdRef {
+            space: self.name(space),
+            id: &self.events.id_text[self.events.id_start(at)..end],
+        }
+    }
+
+    const fn id_places(self) -> Range<usize> {
+        self.starts.ids..self.ends.ids
+    }
+
+    #[inline]
+    pub fn ids(self) -> impl ExactSizeIterator<Item = IdRef<'e>> {
+        self.id_places().map(move |at| self.id(at))
+    }
+
+    /// Of a relationship: its own id, if it has one.
+    #[inline]
+    pub fn key(self) -> Option<IdRef<'e>> {
+        (self.id_places().len() > 2).then(|| self.id(self.starts.ids))
+    }
+
+    /// Of a relationship: the ids of its start and end.
+    #[inline]
+    pub fn ends(self) -> [IdRef<'e>; 2] {
+        [self.id(self.ends.ids - 2), self.id(self.ends.ids - 1)]
+    }
+
+    pub fn labels(self) -> impl ExactSizeIterator<Item = &'e Arc<str>> {
+        let labels = &self.events.labels[self.starts.labels..self.ends.labels];
+        labels.iter().map(move |label| self.name(*label))
+    }
+
+    #[inline]
+    pub fn properties(self) -> impl ExactSizeIterator<Item = (&'e Arc<str>, &'e Value)> {
+        let all = self.events.properties[self.starts.properties..self.ends.properties].iter();
+        all.map(move |(name, value)| (self.name(*name), value))
+    }
+
+    #[inline]
+    pub fn time(self) -> Option<SystemTime> {
+        self.head.details.as_ref()?.time
+    }
+
+    /// What is stated of it, if anything is.
+    #[inline]
+    pub fn stated(self) -> Option<&'e Stated> {
+        Some(&self.head.details.as_ref()?.stated).filter(|stated| **stated != Stated::default())
+    }
+
+    pub fn place(self) -> Place {
+        Place {
+            file: self.name(self.head.file).clone(),
+            line: self.head.line,
+            column: self.head.details.as_ref().map_or(0, |it| it.column),
+        }
+    }
+
+    pub fn text(self) -> Option<&'e str> {
+        let has_none = self.head.details.as_ref().is_some_and(|it| it.has_no_text);
+        (!has_none).then(|| &self.events.text[self.starts.text..self.ends.text])
+    }
+
+    fn to_item(self) -> Item {
+        let properties = self.properties();
+        let properties = properties.map(|(name, value)| (name.clone(), value.clone()));
+        let (properties, mode) = (properties.collect(), self.mode());
+        let change = match self.kind() {
+            Kind::Node => {
+                let mut keys = self.ids().map(IdRef::to_id);
+                Change::Node {
+                    key: keys.next(),
+                    more_keys: keys.collect(),
+                    labels: self.labels().cloned().collect(),
+                    properties,
+                    mode,
+                }
+            }
+            Kind::Relationship(type_name) => {
+                let [start, end] = self.ends().map(IdRef::to_id);
+                Change::Relationship {
+                    key: self.key().map(IdRef::to_id),
+                    type_name: type_name.clone(),
+                    start,
+                    end,
+                    properties,
+                    mode,
+                }
+            }
+            Kind::Schema(statement) => Change::Schema {
+                statement: statement.clone(),
+            },
+        };
+        Item {
+            change,
+            time: self.time(),
+            stated: self.stated().cloned().unwrap_or_default(),
+            place: self.place(),
+            text: self.text().map(Into::into),
+        }
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests;
