@@ -158,13 +158,14 @@ impl Replica {
         let mut files = Vec::with_capacity(planned.len());
         for (family, name, expected) in planned {
             let path = directory.join(name);
+            let is_right = path.exists() && checksum(self, &path)? == expected;
             if let Some(contents) = &mut contents {
                 let bytes = read_bytes(contents, "sorted file")?;
-                if !path.exists() || checksum(self, &path)? != expected {
+                if !is_right {
                     write_durably(&path, bytes).map_err(|error| io_error(&path, &error))?;
                 }
             }
-            if checksum(self, &path)? != expected {
+            if !is_right && checksum(self, &path)? != expected {
                 return Err(Stop::Graph(GraphError::corrupt(
                     format!("sorted file {}", path.display()),
                     "its checksum is not that of its log entry",
