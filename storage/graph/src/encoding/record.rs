@@ -208,7 +208,10 @@ fn put_properties(properties: &[(KeyId, Value)], out: &mut Vec<u8>) -> Result<u8
         }
         encode_value(value, out)?;
     }
-    flags |= width_code(offsets.last().copied().unwrap_or(0)) << OFFSET_WIDTH_SHIFT;
+    let Some(&last) = offsets.last() else {
+        return Ok(flags);
+    };
+    flags |= width_code(last) << OFFSET_WIDTH_SHIFT;
     // The offsets go before the values, but their width is known only now.
     let value_bytes = out.len() - start;
     for offset in &offsets {

@@ -60,7 +60,28 @@ const SMALL: u8 = 64;
 
 /// Appends a value. Fails for values that live in queries only, and for those that could not be read
 /// back ([`Value::is_well_formed`]), without appending all of it.
+#[inline]
 pub fn encode_value(value: &Value, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    // The call for all kinds takes longer than an integer.
+    let Value::Int(number) = value else {
+        return encode_any(value, out);
+    };
+    put_int(*number, out);
+    Ok(())
+}
+
+#[inline]
+fn put_int(number: i64, out: &mut Vec<u8>) {
+    match u8::try_from(number) {
+        Ok(small) if small < SMALL => out.push(tag::SMALL_INT + small),
+        _ => {
+            out.push(tag::INT);
+            put_i64(number, out);
+        }
+    }
+}
+
+fn encode_any(value: &Value, out: &mut Vec<u8>) -> Result<(), EncodeError> {
     if !value.is_well_formed() {
         return Err(EncodeError::Malformed {
             type_name: value.type_name(),
@@ -69,13 +90,7 @@ pub fn encode_value(value: &Value, out: &mut Vec<u8>) -> Result<(), EncodeError>
     match value {
         Value::Null => out.push(tag::NULL),
         Value::Bool(b) => out.push(if *b { tag::TRUE } else { tag::FALSE }),
-        Value::Int(i) => match u8::try_from(*i) {
-            Ok(small) if small < SMALL => out.push(tag::SMALL_INT + small),
-            _ => {
-                out.push(tag::INT);
-                put_i64(*i, out);
-            }
-        },
+        Value::Int(i) => put_int(*i, out),
         Value::Float(f) => {
             out.push(tag::FLOAT);
             out.extend_from_slice(&f.to_le_bytes());
