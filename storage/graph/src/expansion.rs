@@ -6,7 +6,7 @@
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
-use crate::image::adjacency::{AdjacencyPage, FETCHED_TOGETHER};
+use crate::image::adjacency::{FETCHED_TOGETHER, Fetched};
 use crate::image::at_hand::AtHand;
 use crate::image::directory::Pages;
 use crate::read::{GraphRead, keep_taken};
@@ -114,11 +114,12 @@ impl GraphRead {
             }
             let pages = nodes.iter().zip(numbers);
             let pages = pages.map(|(node, number)| (*node, at_hand.page(number)));
-            let found = pages
-                .clone()
-                .filter_map(|(node, page)| Some((page?, node.0 % BLOCK_IDS)));
-            AdjacencyPage::fetch(found, types, with_relationships);
-            for (node, page) in pages {
+            let found = pages.clone().enumerate();
+            let found =
+                found.filter_map(|(row, (node, page))| Some((row, page?, node.0 % BLOCK_IDS)));
+            let mut fetched = Fetched::default();
+            fetched.fetch(found, types, with_relationships);
+            for (row, (node, page)) in pages.enumerate() {
                 match page.zip(plain) {
                     Some((page, direction))
                         if !self.has_created_at(node, direction, types, None) =>
@@ -126,7 +127,12 @@ impl GraphRead {
                         self.note_adjacency(node, direction, types, None);
                         let ids = with_relationships.then_some(&mut out.relationships);
                         let (local, version) = (node.0 % BLOCK_IDS, self.rows.0);
-                        page.append(local, types, version, &mut out.neighbours, ids);
+                        match page.is_plain(local) {
+                            true => fetched.append(row, &mut out.neighbours, ids),
+                            false => {
+                                _ = page.append(local, types, version, &mut out.neighbours, ids)
+                            }
+                        }
                     }
                     _ => self.expand(node, direction, types, |neighbour, id, _| {
                         out.neighbours.push(neighbour);

@@ -5,16 +5,14 @@
 //! nodes, and the lists themselves one after another, sorted by neighbour and relationship. Where the types are many, a node
 //! has one list for all of them.
 
+mod fetched;
 mod hubs;
 mod lists;
 mod rows;
 
 use std::collections::BTreeMap;
-use std::hint::black_box;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
-
-use smallvec::SmallVec;
 
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
@@ -22,6 +20,7 @@ use super::ids::{Ids, Life, PAIR_BYTES, Types, calm, joined_pairs, split_pairs};
 use super::spill::Span;
 use crate::blocks::BLOCK_IDS;
 use crate::ids::{NodeId, RelationshipId, TypeId};
+pub(crate) use fetched::{FETCHED_TOGETHER, Fetched};
 use hubs::Hubs;
 use lists::{Lists, Past};
 pub(super) use rows::{AdjacencyRows, starts};
@@ -31,9 +30,6 @@ const TYPES_APART_MAX: usize = 16;
 
 /// Going through so many changes of a page takes about as long as counting a list that has some.
 const CHANGES_PER_LIST: usize = 32;
-
-/// For the lists of so many nodes the processor waits at once.
-pub(crate) const FETCHED_TOGETHER: usize = 16;
 
 /// A relationship that came or went, as seen from one of its ends.
 #[derive(Clone, Copy, Debug)]
@@ -311,33 +307,11 @@ impl AdjacencyPage {
             .for_each(|(row, _)| f(Piece::New(*row)));
     }
 
-    /// Reads both ends of the lists of some nodes, to no end but that the processor has them afterwards. It waits for as much memory
-    /// at once as it can see ahead, so the loops that read do nothing else.
+    /// Whether a node has no changes, and all that [`Fetched`] has of it is wanted.
     #[inline]
-    pub fn fetch<'p>(
-        nodes: impl Iterator<Item = (&'p Self, u64)>,
-        types: &'p [TypeId],
-        with_relationships: bool,
-    ) {
-        let mut lists = SmallVec::<[(&Lists, usize); FETCHED_TOGETHER]>::new();
-        for (page, local) in nodes {
-            page.of(types)
-                .for_each(|of| lists.push((of, local as usize)));
-        }
-        black_box(lists.iter().fold(0, |all, (of, local)| {
-            all ^ of.starts.get(*local).unwrap_or(&0)
-        }));
-        let mut ends = SmallVec::<[[&u32; 2]; 2 * FETCHED_TOGETHER]>::new();
-        for (of, local) in &lists {
-            for ids in &of.ids()[..=usize::from(with_relationships)] {
-                if let Ids::Narrow { values, .. } = ids
-                    && let list @ [first, ..] = &values[of.range(*local)]
-                {
-                    ends.push([first, &list[list.len() - 1]]);
-                }
-            }
-        }
-        black_box(ends.as_flattened().iter().fold(0, |all, end| all ^ *end));
+    pub fn is_plain(&self, local: u64) -> bool {
+        let is_plain = |lists: &Lists| lists.past.is_none() && matches!(lists.types, Types::One(_));
+        self.lists.first().is_none_or(is_plain) && !self.delta.touches(local)
     }
 
     /// Appends the neighbours of a node, and the relationships if there is a place

@@ -56,6 +56,7 @@ impl Ids {
     #[inline]
     pub fn extend<T>(&self, range: Range<usize>, make: impl Fn(u64) -> T, out: &mut Vec<T>) {
         match self {
+            _ if range.len() == 1 => out.push(make(self.get(range.start))),
             Self::Narrow { base, values } => {
                 out.extend(values[range].iter().map(|id| make(base + u64::from(*id))));
             }
