@@ -8,6 +8,7 @@ mod accumulators;
 mod call;
 mod counted;
 mod extremes;
+mod firsts;
 mod lists;
 mod rows;
 mod sums;

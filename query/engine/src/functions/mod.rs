@@ -210,6 +210,8 @@ pub enum Aggregator {
     Min,
     Max,
     Collect,
+    /// The value of the first row, be it null. Only plans have it.
+    First,
     StDev,
     StDevP,
     PercentileCont,

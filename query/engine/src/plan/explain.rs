@@ -732,6 +732,9 @@ fn stored(count: &StoredCount) -> String {
 
 fn aggregate_name(aggregator: Aggregator) -> &'static str {
     let mut all = functions::aggregates().iter();
-    all.find(|function| function.aggregator == aggregator)
-        .map_or("count", |function| function.name)
+    match all.find(|function| function.aggregator == aggregator) {
+        Some(function) => function.name,
+        None if aggregator == Aggregator::First => "first",
+        None => "count",
+    }
 }

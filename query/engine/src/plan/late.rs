@@ -1,9 +1,13 @@
 //! What is computed of the first rows of an order only: of a hundred thousand rows of which twenty are wanted, the others
 //! need no more than what they are ordered by.
 
-use super::expression::{Expression, Slot};
+use retrograph_graph::value::Value;
+
+use super::expression::{Expression, Slot, SubqueryResult};
 use super::operator::{Operator, Pipeline, Step};
 use super::slots::{SlotSet, expression_reads, may_raise};
+use super::visit;
+use crate::functions::Aggregator;
 
 /// Moves what a projection computes behind the ORDER BY with a LIMIT that follows it, as far as its first key does not need it
 /// and nothing can fail.
@@ -57,7 +61,7 @@ fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
     let is_late = |(slot, expression): &mut (Slot, Expression)| {
         !wanted.contains(slot)
             && !matches!(expression, Expression::Literal(_) | Expression::Slot(_))
-            && !may_raise(expression, elements)
+            && !may_fail(expression, elements)
     };
     let late: Vec<_> = items.extract_if(.., is_late).collect();
     (!late.is_empty()).then(|| Step {
@@ -65,6 +69,36 @@ fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
         clause,
         id: 0,
         rows_estimated: sort.rows_estimated,
+    })
+}
+
+/// As [`may_raise`], but `EXISTS` and `COUNT` over single relationships are known not to.
+fn may_fail(expression: &Expression, elements: &SlotSet) -> bool {
+    let mut rest = expression.clone();
+    visit::parts_first(&mut rest, &mut |part| {
+        if let Expression::Subquery(inner, SubqueryResult::Exists | SubqueryResult::Count) = part
+            && only_walks(inner, elements)
+        {
+            *part = Expression::Literal(Value::Null);
+        }
+    });
+    may_raise(&rest, elements)
+}
+
+/// Whether a pipeline only goes from elements along relationships, with tests that cannot fail.
+fn only_walks(pipeline: &Pipeline, elements: &SlotSet) -> bool {
+    let mut elements = elements.clone();
+    pipeline.steps.iter().all(|step| {
+        let is_safe = match &step.operator {
+            Operator::Argument => true,
+            Operator::Filter(test) => !may_raise(test, &elements),
+            Operator::Expand { walk, .. } => {
+                elements.contains(&walk.from) && (!walk.into || elements.contains(&walk.to))
+            }
+            _ => false,
+        };
+        note_elements(&step.operator, &mut elements);
+        is_safe
     })
 }
 
@@ -83,6 +117,16 @@ fn note_elements(operator: &Operator, elements: &mut SlotSet) {
         }
         Operator::ExpandVariable { walk, .. } => {
             elements.insert(walk.to);
+        }
+        Operator::Aggregate { aggregates, .. } => {
+            for call in aggregates {
+                if let (Aggregator::First, [Expression::Slot(of)]) =
+                    (call.aggregator, &call.arguments[..])
+                    && elements.contains(of)
+                {
+                    elements.insert(call.slot);
+                }
+            }
         }
         Operator::Optional { inner, .. } => {
             for step in &inner.steps {

@@ -12,6 +12,7 @@ pub(crate) mod cost;
 mod distinct_ends;
 pub mod explain;
 pub mod expression;
+mod first_entries;
 mod first_items;
 mod fold;
 pub(crate) mod graph;

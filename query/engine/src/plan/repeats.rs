@@ -91,7 +91,9 @@ fn of_operator(operator: &Operator) -> Repeats {
         }
         Operator::Aggregate { aggregates, .. } => {
             let mut aggregates = aggregates.iter();
-            match aggregates.any(|call| matches!(call.aggregator, Aggregator::Collect)) {
+            match aggregates
+                .any(|call| matches!(call.aggregator, Aggregator::Collect | Aggregator::First))
+            {
                 true => Repeats::WithSamePlan,
                 false => Repeats::Always,
             }

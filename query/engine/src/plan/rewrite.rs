@@ -10,7 +10,10 @@ use super::expression::{Expression, Slot};
 use super::liveness;
 use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
 use super::slots::{SlotSet, Uses, expression_reads};
-use super::{Plan, distinct_ends, first_items, fold, late, lengths, nesting, single_rows, visit};
+use super::{
+    Plan, distinct_ends, first_entries, first_items, fold, late, lengths, nesting, single_rows,
+    visit,
+};
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
 
@@ -85,13 +88,17 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| degrees(pipeline, names));
         plan.width = plan.slot_names.len();
     }
+    let mut columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
+    if rewrites.drop_unused {
+        first_entries::pipeline(&mut plan.pipeline, &columns, &mut plan.slot_names);
+        plan.width = plan.slot_names.len();
+    }
     if rewrites.late_columns {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| late::pipeline(pipeline));
     }
     if rewrites.stored_counts {
         each_pipeline(&mut plan.pipeline, &mut count_rows);
     }
-    let mut columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
     if rewrites.drop_unused && edition >= Edition::Large {
         lengths::pipeline(&mut plan.pipeline, &columns);
     }

@@ -36,7 +36,8 @@ pub fn all_expressions(pipeline: &mut Pipeline, f: &mut dyn FnMut(&mut Expressio
     }
 }
 
-fn parts_first(expression: &mut Expression, f: &mut dyn FnMut(&mut Expression)) {
+/// Calls `f` for an expression and every part of it, parts first.
+pub fn parts_first(expression: &mut Expression, f: &mut dyn FnMut(&mut Expression)) {
     children_mut(expression, &mut |part| parts_first(part, f));
     f(expression);
 }

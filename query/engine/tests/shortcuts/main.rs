@@ -8,6 +8,7 @@ mod blocks;
 mod first_items;
 mod index_pages;
 mod joins;
+mod late_columns;
 mod lists;
 mod long;
 mod reports;

@@ -1,12 +1,13 @@
 //! What one aggregating function has seen for all groups, in arrays by group.
 //!
-//! But for `collect`, the result does not depend on the order of the rows. DISTINCT is left to the caller.
+//! But for `collect` and first values, the result does not depend on the order of the rows. DISTINCT is left to the caller.
 
 use std::cmp::Ordering;
 
 use retrograph_graph::value::Value;
 
 use super::extremes::Extremes;
+use super::firsts::Firsts;
 use super::lists::Lists;
 use super::rows::{Rows, without_nulls};
 use super::sums::Sums;
@@ -23,6 +24,7 @@ pub(super) enum Accumulators {
     Sums(Sums),
     Extremes(Extremes),
     Lists(Lists),
+    Firsts(Firsts),
     Deviations {
         groups: Vec<Deviation>,
         of_population: bool,
@@ -44,6 +46,7 @@ impl Accumulators {
             Aggregator::Min => Self::Extremes(Extremes::new(Ordering::Less)),
             Aggregator::Max => Self::Extremes(Extremes::new(Ordering::Greater)),
             Aggregator::Collect => Self::Lists(Lists::default()),
+            Aggregator::First => Self::Firsts(Firsts::default()),
             Aggregator::StDev | Aggregator::StDevP => Self::Deviations {
                 groups: Vec::new(),
                 of_population: aggregator == Aggregator::StDevP,
@@ -62,6 +65,7 @@ impl Accumulators {
             Self::Sums(sums) => sums.resize(count),
             Self::Extremes(extremes) => extremes.best.resize_with(count, Value::default),
             Self::Lists(lists) => lists.resize(count),
+            Self::Firsts(firsts) => firsts.resize(count),
             Self::Deviations { groups, .. } => groups.resize_with(count, Deviation::default),
             Self::Percentiles {
                 groups,
@@ -88,6 +92,10 @@ impl Accumulators {
             Self::Sums(sums) => sums.add(rows)?,
             Self::Extremes(extremes) => extremes.add(rows),
             Self::Lists(lists) => return Ok(lists.add(rows, usize::MAX)),
+            Self::Firsts(firsts) => {
+                let new = firsts.new_rows((0..rows.count).map(|row| rows.group(row)));
+                return Ok(firsts.add(rows.argument, &new));
+            }
             Self::Deviations {
                 groups,
                 of_population,
@@ -110,6 +118,7 @@ impl Accumulators {
                 .zip(&more.best)
                 .for_each(|(group, best)| extremes.add_value(group, best)),
             (Self::Lists(lists), Self::Lists(more)) => lists.merge(more, numbers),
+            (Self::Firsts(firsts), Self::Firsts(more)) => firsts.merge(&more, here),
             (Self::Deviations { groups, .. }, Self::Deviations { groups: more, .. }) => here
                 .zip(&more)
                 .for_each(|(group, more)| groups[group].merge(more)),
@@ -130,6 +139,7 @@ impl Accumulators {
             Self::Sums(sums) => sums.results().collect::<Result<_, _>>()?,
             Self::Extremes(extremes) => extremes.best.drain(..).collect(),
             Self::Lists(lists) => lists.finish(),
+            Self::Firsts(firsts) => firsts.finish(),
             Self::Deviations {
                 groups,
                 of_population,

@@ -90,6 +90,17 @@ impl Aggregate {
         {
             return collect_first(wanted, first, lists, groups, batch, context);
         }
+        if let Accumulators::Firsts(firsts) = &mut self.accumulators
+            && !matches!(first, Expression::Slot(_))
+            && cannot_fail(first, batch, context)
+        {
+            // It is read for no other rows.
+            let group = |row: usize| groups.map_or(0, |groups| groups[row] as usize);
+            return Ok(match &firsts.new_rows((0..batch.rows).map(group))[..] {
+                [] => 0,
+                new => firsts.add(&eval_on(first, batch, new, context)?, &all_rows(new.len())),
+            });
+        }
         let argument = eval(first, batch, context)?;
         let second = call
             .arguments
