@@ -91,11 +91,12 @@ impl RowSink for Collected {
     }
 
     fn row(&mut self, row: &[Value], views: &Views) -> Result<Control, QueryError> {
-        let row = row
-            .iter()
-            .map(|value| Output::of(value, views))
-            .collect::<Result<_, _>>()?;
-        self.rows.push(row);
+        // With `collect` it would begin small, and be moved as it grows.
+        let mut outputs = Vec::with_capacity(row.len());
+        for value in row {
+            outputs.push(Output::of(value, views)?);
+        }
+        self.rows.push(outputs);
         Ok(Control::Continue)
     }
 }

@@ -91,6 +91,10 @@ impl KeyTable {
     /// for the memory of many rows at once. What is left is new, but for a few.
     fn look_up(&mut self, columns: &[&Vector], rows: usize) -> Numbered {
         let hashes = self.hasher.of_rows(columns, rows);
+        if self.count == 0 {
+            // It would grow several times within a small query.
+            self.table.reserve(rows, |(hash, _)| widened(*hash));
+        }
         let first_with = |hash: &u32| {
             let found = self.table.find(widened(*hash), |(own, _)| own == hash);
             found.map_or(NO_KEY, |(_, number)| *number)
@@ -109,11 +113,13 @@ impl KeyTable {
             // The keys that are new in this batch are still in its rows.
             let is_same = |number: u32| {
                 columns.iter().enumerate().all(|(place, column)| {
-                    let key = match number.checked_sub(self.count) {
-                        Some(at) => column.value(new[at as usize] as usize),
-                        None => self.columns[place].vector().value(number as usize),
-                    };
-                    are_equivalent(&key, &column.value(row))
+                    match number.checked_sub(self.count) {
+                        Some(at) => are_alike(column, new[at as usize] as usize, row),
+                        None => {
+                            let key = self.columns[place].vector().value(number as usize);
+                            are_equivalent(&key, &column.value(row))
+                        }
+                    }
                 })
             };
             let (found, is_new) = find_or_add(
@@ -247,6 +253,21 @@ fn check_by(
         {
             *number = NO_KEY;
         }
+    }
+}
+
+/// Whether two rows of a column have equivalent values.
+#[inline]
+fn are_alike(column: &Vector, one: usize, other: usize) -> bool {
+    match column {
+        Vector::Absent | Vector::Constant(_) => true,
+        Vector::Nodes { ids, .. } => ids[one] == ids[other],
+        Vector::Relationships { ids, .. } => ids[one] == ids[other],
+        Vector::Int {
+            values,
+            nulls: None,
+        } => values[one] == values[other],
+        _ => are_equivalent(&column.value(one), &column.value(other)),
     }
 }
 

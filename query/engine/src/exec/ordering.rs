@@ -48,6 +48,7 @@ pub(super) fn first_rows<'c>(
                 && run.iter().all(|row| key.compare(run[0], *row).is_eq())
             {
                 true => runs.push((run, &keys[1..])),
+                false if run.len() == 1 => {}
                 false => run.sort_unstable_by(|left, right| compare(keys, *left, *right)),
             }
         }
