@@ -477,12 +477,14 @@ pub(crate) fn degree(
     if degrees.contains(&0) {
         // Which rows stay cannot be foreseen, so nothing branches on it.
         let (mut rows, mut kept) = (vec![0; batch.rows], 0);
-        for (row, degree) in (0..).zip(&degrees) {
-            rows[kept] = row;
-            kept += usize::from(*degree > 0);
+        let (places, numbers) = (&mut rows[..degrees.len()], &mut degrees[..]);
+        for row in 0..numbers.len() {
+            let degree = numbers[row];
+            (places[kept], numbers[kept]) = (row as u32, degree);
+            kept += usize::from(degree > 0);
         }
         rows.truncate(kept);
-        degrees = rows.iter().map(|row| degrees[*row as usize]).collect();
+        degrees.truncate(kept);
         batch = batch.gather(&rows, live);
     }
     batch.retain(live);

@@ -295,15 +295,15 @@ impl Groups {
     /// The same where rows are only counted: the groups that have any, each with how many.
     pub(super) fn count_codes(&mut self, codes: &[u32], values: &Arc<[Value]>) -> Vec<(u32, u64)> {
         self.take_dictionary(values);
-        // Null has the last place.
-        let mut counts = vec![0_u32; values.len() + 1];
-        let (of_values, of_null) = counts.split_at_mut(values.len());
+        // With a power of two of places, the low bits of a code tell its place without a test. Null comes to the last.
+        let mut counts = vec![0_u32; (values.len() + 1).next_power_of_two()];
+        let last = counts.len() - 1;
+        let places = &mut counts[..=last];
         for &code in codes {
-            match of_values.get_mut(code as usize) {
-                Some(count) => *count += 1,
-                None => of_null[0] += 1,
-            }
+            places[code as usize & last] += 1;
         }
+        counts.swap(values.len(), last);
+        counts.truncate(values.len() + 1);
         let mut counted = Vec::with_capacity(counts.len());
         for (group, count) in self.by_code.iter().zip(&mut counts) {
             if *group != NO_GROUP {

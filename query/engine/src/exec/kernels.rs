@@ -481,6 +481,9 @@ pub(super) fn truths(predicate: &Vector, rows: usize) -> Result<Cow<'_, [bool]>,
     }
 }
 
+/// Where few rows are kept, so many are passed over at once.
+const SKIPPED_TOGETHER: usize = 32;
+
 /// The rows for which a predicate is true.
 pub(crate) fn selected(predicate: &Vector, rows: usize) -> Result<Selected, QueryError> {
     if let Vector::Constant(_) | Vector::Absent = predicate {
@@ -496,11 +499,22 @@ pub(crate) fn selected(predicate: &Vector, rows: usize) -> Result<Selected, Quer
     }
     // Every row is written and only those that are kept move the place on: no branch to mispredict.
     let (mut kept, mut place) = (vec![0u32; count + 1], 0);
-    if count > 0 {
-        for (row, keep) in (0u32..).zip(keep) {
+    let mut note = |first: usize, keep: &[bool]| {
+        for (row, keep) in (first as u32..).zip(keep) {
             kept[place] = row;
             place += usize::from(*keep);
         }
+    };
+    if count * SKIPPED_TOGETHER < keep.len() {
+        let (chunks, rest) = keep.as_chunks::<SKIPPED_TOGETHER>();
+        for (at, chunk) in chunks.iter().enumerate() {
+            if chunk.iter().fold(false, |any, keep| any | keep) {
+                note(at * SKIPPED_TOGETHER, chunk);
+            }
+        }
+        note(keep.len() - rest.len(), rest);
+    } else {
+        note(0, keep);
     }
     kept.truncate(count);
     Ok(Selected::Some(kept))
@@ -544,6 +558,27 @@ mod tests {
         Comparison::Greater,
         Comparison::GreaterOrEqual,
     ];
+
+    #[test]
+    fn the_rows_that_are_kept_are_found_however_few() {
+        for rows in [1, 31, 32, 33, 64, 200, 2_047] {
+            for (first, step) in [
+                (0, 2),
+                (1, 33),
+                (31, 64),
+                (32, 500),
+                (rows - 1, 7),
+                (rows, 1),
+            ] {
+                let kept = Vec::from_iter((first..rows).step_by(step));
+                let predicate = Vector::bools((0..rows).map(|row| kept.contains(&row)).collect());
+                match selected(&predicate, rows as usize).unwrap() {
+                    Selected::All => assert_eq!(kept.len(), rows as usize),
+                    Selected::Some(found) => assert_eq!(found, kept),
+                }
+            }
+        }
+    }
 
     #[test]
     fn datetimes_compare_as_their_values() {

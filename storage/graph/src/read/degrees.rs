@@ -42,6 +42,29 @@ impl<'t> Counted<'t> {
     }
 }
 
+/// How many of some nodes, from the first on, follow one another in its block.
+fn length_of_row(nodes: &[NodeId]) -> usize {
+    // Looking at so many takes hardly longer than at one.
+    const TOGETHER: usize = 32;
+    let Some(&NodeId(first)) = nodes.first() else {
+        return 0;
+    };
+    let nodes = &nodes[..nodes.len().min((BLOCK_IDS - first % BLOCK_IDS) as usize)];
+    let gap = |at: usize, node: &NodeId| node.0 ^ (first + at as u64);
+    let mut length = 0;
+    while let Some(some) = nodes[length..].first_chunk::<TOGETHER>()
+        && gap(length + TOGETHER - 1, &some[TOGETHER - 1]) == 0
+        && (length..)
+            .zip(some)
+            .fold(0, |gaps, (at, node)| gaps | gap(at, node))
+            == 0
+    {
+        length += TOGETHER;
+    }
+    let rest = (length..).zip(&nodes[length..]);
+    length + rest.take_while(|(at, node)| gap(*at, node) == 0).count()
+}
+
 impl GraphRead {
     /// The number of relationships of a node, counted as [`expand`](GraphRead::expand) would.
     pub fn degree(
@@ -106,11 +129,9 @@ impl GraphRead {
         let (mut page, mut page_block, mut done) = (None, None, 0);
         // Where relationships are passed one by one, a node that has many is counted once.
         let mut hubs = BTreeMap::new();
-        // Nodes that follow one another in a block are counted at once.
-        let follows = |node: &NodeId, next: &NodeId| {
-            node.0.wrapping_add(1) == next.0 && !next.0.is_multiple_of(BLOCK_IDS)
-        };
-        for run in nodes.chunk_by(follows) {
+        while done < nodes.len() {
+            // Nodes that follow one another in a block are counted at once.
+            let run = &nodes[done..][..length_of_row(&nodes[done..])];
             let (block, counts) = (run[0].0 / BLOCK_IDS, &mut counts[done..done + run.len()]);
             done += run.len();
             if are_all_shown && page_block.replace(block) != Some(block) {
@@ -210,5 +231,21 @@ impl GraphRead {
             done += more;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_ends_at_the_first_gap_and_with_its_block() {
+        for first in [0, BLOCK_IDS - 70, u64::MAX - 99] {
+            for gap in 1..=100 {
+                let node = |at: u64| NodeId(if at == gap { 5_000 } else { first + at });
+                let length = length_of_row(&Vec::from_iter((0..100).map(node)));
+                assert_eq!(length as u64, gap.min(BLOCK_IDS - first % BLOCK_IDS));
+            }
+        }
     }
 }
