@@ -19,7 +19,7 @@ from bolt_servers import neo4j, retrograph
 from past import figure
 from present import quantile, row
 from present_asking import client
-from snb_asking import Found, Plan, ask
+from snb_asking import Found, Plan, ask, ask_within
 from snb_files import arguments
 from snb_parameters import Parameters
 
@@ -36,7 +36,7 @@ Results = dict[str, dict[str, Found]]
 LEGEND = (
     "Rows: in an answer, on average; an insert has one, which tells how much it made. "
     "Bound: one read of memory for each row that scans, seeks and expands found, and each relationship that a search passed; "
-    "Retrograph's operators take so many times as long. "
+    "a whole call within a process takes so many times as long, and the operators of the server by PROFILE. "
     "Ratio: how many times Retrograph's median the other one is. *: fewer calls than asked for, as time ran out."
 )
 
@@ -67,13 +67,14 @@ def report(results: Results, memory_read: float) -> None:
     """The table, and below it what went wrong. A read at a random place in memory takes so many nanoseconds."""
     own, *others = results.values()
     measured = [f"{database}, {what}" for database in results for what in ("median, ms", "p99, ms")]
-    titles = ["query", "rows", "× bound", *measured, *["ratio", "answers"] * len(others)]
+    titles = ["query", "rows", "× bound", "× bound, profiled", *measured, *["ratio", "answers"] * len(others)]
     row(*titles)
     row(*["---"] * len(titles))
     remarks = []
     for name, found in own.items():
         cells = [figure(sum(map(len, found.answers)) / max(len(found.answers), 1))]
-        cells += [figure(found.nanoseconds / found.touched / memory_read) if found.touched else ""]
+        bound = found.touched * memory_read
+        cells += [figure(took / bound) if bound else "" for took in (found.nanoseconds_within, found.nanoseconds)]
         cells += [cell for of in results.values() for cell in times(of[name])]
         remarks += [f"{database}, {name}: {of[name].failure}" for database, of in results.items() if of[name].failure]
         for other in others:
@@ -118,11 +119,13 @@ def main() -> None:
         parameters = Parameters(files, options.seed)
         reads = [parameters.read() for _ in range(options.calls)]
         inserts = [parameters.insert() for _ in range(options.calls)]
-        plan = Plan(reads, inserts, options.compared, options.seconds)
+        warming = [parameters.read() for _ in range(options.calls)]
+        plan = Plan(reads, warming, inserts, options.compared, options.seconds)
         for database, server in servers.items():
             print(f"{database} …", file=sys.stderr, flush=True)
             with server(arguments(files), SCHEMA, Path(name) / database) as asked:
                 results[database] = ask(asked, plan, database == "Retrograph")
+        ask_within(client(options.binary), Path(name) / "Retrograph", plan, results["Retrograph"])
     report(results, float(subprocess.check_output([client(options.binary), ".", "memory"])))
 
 

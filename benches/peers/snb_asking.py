@@ -1,5 +1,7 @@
 """How a server is asked the queries of LDBC SNB: reads first to compare answers, then for the time; inserts once."""
+import json
 import re
+import subprocess
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -31,9 +33,11 @@ class Found:
     times: list[float] = field(default_factory=list)
     failure: str = ""
     cut_short: bool = False
-    # By PROFILE, over the compared questions: the rows that were found in the graph, and the nanoseconds of all operators.
+    # Over the timed questions: by PROFILE the rows that were found in the graph and the nanoseconds of all operators, and
+    # those of whole calls within a process.
     touched: int = 0
     nanoseconds: int = 0
+    nanoseconds_within: float = 0
 
 
 def queries() -> dict[str, str]:
@@ -90,6 +94,8 @@ class Plan:
     """What a server is asked: the first reads to compare their answers, all of them while there is time."""
 
     reads: list[Values]
+    # As many others, with which a process warms up.
+    warming: list[Values]
     inserts: list[dict[str, Values]]
     compared: int
     seconds: float
@@ -108,7 +114,20 @@ def ask(asked: Session, plan: Plan, profiled: bool) -> dict[str, Found]:
     for name, text in queries().items():
         if name not in reads:
             found[name] = measure(asked, text, [values[name] for values in plan.inserts])
-        elif profiled and name.startswith("IC") and not found[name].failure:
-            profile(asked, text, plan.reads[: plan.compared], found[name])
+    for name, text in reads.items():
+        if profiled and name.startswith("IC") and not found[name].failure:
+            profile(asked, text, plan.reads[: len(found[name].times)], found[name])
     found["census"] = measure(asked, CENSUS, [{}])
     return found
+
+
+def ask_within(client: Path, data: Path, plan: Plan, found: dict[str, Found]) -> None:
+    """Has the client in Rust open a data directory, and time the questions that were profiled."""
+    reads = {}
+    for name, text in queries().items():
+        if found[name].touched:
+            warming, timed = ([needed(text, values) for values in of[: len(found[name].times)]] for of in (plan.warming, plan.reads))
+            reads[name] = {"text": text, "warming": warming, "timed": timed}
+    (data.parent / "plan.json").write_text(json.dumps(reads, default=lambda time: {"$datetime": time.isoformat()}))
+    for name, took in json.loads(subprocess.check_output([client, data.parent, "once", data, "measured"])).items():
+        found[name].nanoseconds_within = took

@@ -53,6 +53,14 @@ pub enum Asked {
         /// The graph.
         graph: String,
     },
+    /// The same, with all read images built. Each read is asked some questions to warm up, and others once; prints the
+    /// nanoseconds that these took together.
+    Once {
+        /// The directory.
+        data: PathBuf,
+        /// The graph.
+        graph: String,
+    },
     /// Nobody: prints the nanoseconds that a read at a random place in memory takes, where the processor may make many at once.
     Memory,
 }
@@ -66,6 +74,7 @@ pub fn run(Settings { folder, asked }: &Settings) -> anyhow::Result<Json> {
         Asked::Bolt { port, graph } => ask(folder, Bolt::connect(*port, graph)?),
         Asked::Falkordb { port, graph } => ask(folder, Falkor::connect(*port, graph)?),
         Asked::Within { data, graph } => ask(folder, Within::open(data, graph)?),
+        Asked::Once { data, graph } => ask_once(folder, Within::open(data, graph)?),
         Asked::Memory => Ok(memory_read().into()),
     }
 }
@@ -108,6 +117,27 @@ fn ask<W: Way>(folder: &Path, mut way: W) -> anyhow::Result<Json> {
         left.push(W::json(rows)?[0][0].clone());
     }
     Ok(json!({"answers": answers, "times": times, "left": left, "memory": peak_bytes()}))
+}
+
+fn ask_once(folder: &Path, mut way: Within) -> anyhow::Result<Json> {
+    let plan: Json = serde_json::from_slice(&std::fs::read(folder.join("plan.json"))?)?;
+    way.warm()?;
+    let mut nanoseconds = Map::new();
+    for (name, read) in plan.as_object().context("no reads")? {
+        let text = read["text"].as_str().context("no text")?;
+        let mut ask = |kind: &str| -> anyhow::Result<Duration> {
+            let mut took = Duration::ZERO;
+            for values in read[kind].as_array().context("no questions")? {
+                let (request, begun) = (Within::request(text, values)?, Instant::now());
+                way.call(request).with_context(|| name.clone())?;
+                took += begun.elapsed();
+            }
+            Ok(took)
+        };
+        ask("warming")?;
+        nanoseconds.insert(name.clone(), (ask("timed")?.as_secs_f64() * 1e9).into());
+    }
+    Ok(nanoseconds.into())
 }
 
 /// The questions until the time is over, but three of them in any case.

@@ -12,6 +12,7 @@ use retrograph_bolt::message::request::Run;
 use retrograph_engine::{Collected, Output, Parameters, RunOptions};
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
+use retrograph_graph::value::temporal::DateTime;
 use retrograph_server::{Database, OpenOptions};
 use serde_json::{Map, Value as Json};
 
@@ -169,7 +170,15 @@ impl Within {
         Ok(Self(database, graph))
     }
 
+    pub fn warm(&self) -> anyhow::Result<()> {
+        Ok(self.1.warm()?)
+    }
+
+    /// JSON has no times, so one is written `{"$datetime": text}`.
     fn value(of: &Json) -> Value {
+        if let Some(Ok(time)) = of["$datetime"].as_str().map(DateTime::parse) {
+            return time.into();
+        }
         match of {
             Json::String(text) => Value::string(text.as_str()),
             Json::Array(items) => Value::List(items.iter().map(Self::value).collect()),
