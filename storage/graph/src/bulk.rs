@@ -25,6 +25,7 @@
 //! before the entry and perhaps some of its rows, and replaying the entry writes the same rows. The
 //! files are removed once all of that is durable.
 
+mod adjacency;
 mod batch;
 mod conflicts;
 mod files;
@@ -46,7 +47,6 @@ use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::leader::Leader;
-use crate::overlay::both_ways;
 use crate::rows::label_key;
 use crate::rows::meta::{Statistic, TokenKind};
 use crate::rule::RuleDefinition;
@@ -54,6 +54,7 @@ use crate::rule::fulltext::text_fact;
 use crate::rule::rows::Rows;
 use crate::transaction::rules::{check_alone, check_length, not_unique};
 use crate::value::Value;
+use adjacency::Link;
 use batch::Batch;
 use conflicts::View;
 
@@ -300,9 +301,8 @@ impl BulkLoader {
             properties,
         };
         self.push(id.into(), &state)?;
-        self.batch
-            .adjacency
-            .extend(both_ways(id, type_id, start, end));
+        let ends = [start, end];
+        self.batch.links.push(Link { id, type_id, ends });
         self.count(Statistic::Relationships);
         self.count(Statistic::Type(type_id));
         Ok(id)

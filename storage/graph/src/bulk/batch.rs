@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use retrograph_ledger::Hash;
 
+use super::adjacency::{Adjacency, Link};
 use super::conflicts::View;
 use super::ingest::{contents, remove_files};
 use crate::background;
@@ -16,9 +17,8 @@ use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, Version};
 use crate::own_tokens::OwnTokens;
-use crate::read::elements::bounds;
+use crate::rows::Key;
 use crate::rows::meta::Statistic;
-use crate::rows::{AdjacencyKey, Key};
 use crate::sequencer::{Body, Proposal};
 
 /// A record of a batch: which element, and where in the batch's bytes.
@@ -29,8 +29,9 @@ pub(super) struct Batch {
     salt_key: [u8; 32],
     pub records: Vec<Entry>,
     pub bytes: Vec<u8>,
-    /// Keys of adjacency, label and property rows to come.
-    pub adjacency: Vec<AdjacencyKey>,
+    /// Its relationships, for their rows of adjacency.
+    pub links: Vec<Link>,
+    /// Keys of label and property rows to come.
     pub index: Vec<Key>,
     /// The [facts](crate::rule::fulltext::text_fact) of the texts that the batch brings into full-text indexes.
     pub texts: Vec<Key>,
@@ -48,7 +49,7 @@ impl Batch {
             salt_key,
             records: Vec::new(),
             bytes: Vec::new(),
-            adjacency: Vec::new(),
+            links: Vec::new(),
             index: Vec::new(),
             texts: Vec::new(),
             unique: HashMap::default(),
@@ -63,7 +64,7 @@ impl Batch {
         let mut next = Self::new(self.salt_key);
         next.records.reserve(self.records.len());
         next.bytes.reserve(self.bytes.len());
-        next.adjacency.reserve(self.adjacency.len());
+        next.links.reserve(self.links.len());
         next.index.reserve(self.index.len());
         next
     }
@@ -114,9 +115,9 @@ impl Batch {
         view: &View,
         info: CommitInfo,
     ) -> Result<Committed, CommitError> {
-        let adjacency = Arc::new(sorted(&self.adjacency));
+        let adjacency = Adjacency::of(&self.links);
         let tokens = self.token_effects()?;
-        let keys = Arc::new(self.write_keys(Arc::clone(&adjacency)));
+        let keys = Arc::new(self.write_keys());
         let (leader, mut files) = (&view.leader, Vec::new());
         let committed = leader.commit_as_next(graph, |version| {
             let written = self.write_files(leader, version, &adjacency)?;
@@ -132,7 +133,7 @@ impl Batch {
                 view: view.version,
                 ahead: view.ahead.into_iter().collect(),
                 info,
-                footprint: Arc::new(self.footprint(view, &adjacency)),
+                footprint: Arc::new(self.footprint(view)),
                 keys,
                 body: Body::Ingest { plan, contents },
                 effect_count,
@@ -152,61 +153,5 @@ impl Batch {
             encode_effect(&Effect::Token { kind, id, name }, &mut effects)?;
         }
         Ok(effects)
-    }
-}
-
-/// Adjacency rows in their order. They are first spread by their nodes, which leaves few to be compared with each other.
-fn sorted(rows: &[AdjacencyKey]) -> Vec<AdjacencyKey> {
-    let Some(first) = rows.first() else {
-        return Vec::new();
-    };
-    let (least, most) = bounds(rows.iter().map(|row| row.node.0));
-    let shift = u64::BITS - ((most - least) / (rows.len() as u64 + 1)).leading_zeros();
-    let bucket = |node: u64| ((node - least) >> shift) as usize;
-    // How many rows each bucket has; then where its next one goes; at last where it ends.
-    let mut places = vec![0_u32; bucket(most) + 1];
-    rows.iter().for_each(|row| places[bucket(row.node.0)] += 1);
-    places
-        .iter_mut()
-        .fold(0, |start, place| start + std::mem::replace(place, start));
-    let mut sorted = vec![*first; rows.len()];
-    for row in rows {
-        let place = &mut places[bucket(row.node.0)];
-        sorted[*place as usize] = *row;
-        *place += 1;
-    }
-    let mut start = 0;
-    for end in places {
-        sorted[start..end as usize].sort_unstable();
-        start = end as usize;
-    }
-    sorted
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::ids::{NodeId, RelationshipId, TypeId};
-    use crate::overlay::both_ways;
-
-    #[test]
-    fn rows_are_sorted_however_their_nodes_are_spread() {
-        for count in [0, 1, 2, 7, 1_000_u64] {
-            for span in [1, 3, 1_000, 1 << 40, u64::MAX] {
-                let node = |at: u64| NodeId(at.wrapping_mul(0x9e37_79b9_7f4a_7c15) % span);
-                let ways = |at| {
-                    both_ways(
-                        RelationshipId(at),
-                        TypeId(at as u32 % 3),
-                        node(at),
-                        node(at % 5 + 1),
-                    )
-                };
-                let mut rows: Vec<_> = (0..count).flat_map(ways).collect();
-                let found = sorted(&rows);
-                rows.sort_unstable();
-                assert_eq!(found, rows);
-            }
-        }
     }
 }

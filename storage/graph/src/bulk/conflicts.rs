@@ -1,13 +1,13 @@
 //! A bulk batch beside other writers: what they are certified against, and what it is.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 
 use super::batch::Batch;
 use crate::footprint::{Footprint, ReadRanges, Recent, WriteKeys, fact};
-use crate::ids::{Direction, ElementId, NodeId, Version};
+use crate::ids::{ElementId, NodeId, Version};
 use crate::key_list::KeyList;
 use crate::leader::Leader;
-use crate::rows::AdjacencyKey;
 use crate::sequencer::RECENT_BYTES_MAX;
 
 /// What a batch relies on. The leadership keeps the keys of later commits while it lasts.
@@ -60,29 +60,32 @@ impl Batch {
 
     /// About how many keys its elements and their adjacency have.
     const fn lazy_keys(&self) -> usize {
-        self.adjacency.len() + 2 * self.records.len()
+        2 * (self.links.len() + self.records.len())
     }
 
     /// The keys that the batch writes, as a transaction of the same elements would have them.
-    pub(super) fn write_keys(&self, adjacency: Arc<Vec<AdjacencyKey>>) -> WriteKeys {
+    pub(super) fn write_keys(&self) -> WriteKeys {
         let mut keys = KeyList::default();
         let rows = self.index.iter().chain(&self.texts);
         keys.extend(rows.map(|row| fact::index(row)));
         let tokens = self.tokens.all();
         keys.extend(tokens.map(|(kind, _, name)| fact::token(kind, &name)));
-        let records = self.records.clone();
+        let nodes = self.records.iter().filter_map(|record| match record.0 {
+            ElementId::Node(node) => Some(node),
+            ElementId::Relationship(_) => None,
+        });
+        let (nodes, links) = (Vec::from_iter(nodes), self.links.clone());
         WriteKeys::with_more(keys, self.lazy_keys(), move |keys| {
-            for row in adjacency.iter() {
-                keys.push(&fact::adjacency(&row.bytes()));
-                if row.direction == Direction::Outgoing {
-                    keys.push(&fact::relationship(row.type_id, row.relationship));
+            for link in links {
+                keys.push(&fact::element(link.id.into()));
+                keys.push(&fact::relationship(link.type_id, link.id));
+                for row in link.rows() {
+                    keys.push(&fact::adjacency(&row.bytes()));
                 }
             }
-            for (element, ..) in records {
-                keys.push(&fact::element(element));
-                if let ElementId::Node(node) = element {
-                    keys.push(&fact::node(node));
-                }
+            for node in nodes {
+                keys.push(&fact::element(node.into()));
+                keys.push(&fact::node(node));
             }
         })
     }
@@ -90,31 +93,25 @@ impl Batch {
     /// What nobody else must have changed since the view, while nobody can commit.
     ///
     /// The batch relies on more facts than a footprint holds exactly. So this has those that others did write.
-    pub(super) fn footprint(&self, view: &View, adjacency: &[AdjacencyKey]) -> ReadRanges {
+    pub(super) fn footprint(&self, view: &View) -> ReadRanges {
+        let ends = LazyCell::new(|| {
+            let ends = self.links.iter().flat_map(|link| link.ends);
+            foldhash::HashSet::from_iter(ends)
+        });
+        // Whether a fact is of an end of the batch, or of one of its unique values.
+        let is_relied_on = |key: &&[u8]| {
+            let values = fact::read_index(key).and_then(|row| row.split_last_chunk::<8>());
+            fact::read_node(key).is_some_and(|node| ends.contains(&node))
+                || values.is_some_and(|(values, _element)| self.unique.contains_key(values))
+        };
         let mut footprint = Footprint::default();
         footprint.point(&fact::schema());
         // If some are forgotten, the view is refused as too old.
         for commit in view.commits_of_others().unwrap_or_default() {
-            if let Some(key) = commit
-                .keys
-                .iter()
-                .find(|key| self.relies_on(key, adjacency))
-            {
+            if let Some(key) = commit.keys.iter().find(is_relied_on) {
                 footprint.point(key);
             }
         }
         ReadRanges::new(footprint)
-    }
-
-    /// Whether a fact is of an end of the batch, whose rows must be sorted, or of one of its unique values.
-    fn relies_on(&self, key: &[u8], adjacency: &[AdjacencyKey]) -> bool {
-        let is_end = |node| {
-            adjacency
-                .binary_search_by_key(&node, |row| row.node)
-                .is_ok()
-        };
-        let values = fact::read_index(key).and_then(|row| row.split_last_chunk::<8>());
-        fact::read_node(key).is_some_and(is_end)
-            || values.is_some_and(|(values, _element)| self.unique.contains_key(values))
     }
 }

@@ -6,6 +6,7 @@ use std::thread::Builder;
 
 use retrograph_ledger::Hash;
 
+use super::adjacency::Adjacency;
 use super::batch::Batch;
 use super::ingest::{checksum, ingest_directory};
 use crate::background::side_by_side;
@@ -18,7 +19,7 @@ use crate::kv::{Family, SortedFile};
 use crate::leader::Leader;
 use crate::replica::Replica;
 use crate::rows::entry::Touched;
-use crate::rows::{AdjacencyKey, element_key, from_value, put_bytes};
+use crate::rows::{element_key, from_value, put_bytes};
 
 /// How often files were written by this process: those of two batches may be for the same version.
 static WRITTEN: AtomicU64 = AtomicU64::new(0);
@@ -36,7 +37,7 @@ impl Batch {
         &self,
         leader: &Leader,
         version: Version,
-        adjacency: &[AdjacencyKey],
+        adjacency: &Adjacency<'_>,
     ) -> Result<Vec<Written>, GraphError> {
         let replica = &leader.replica;
         let directory = ingest_directory(replica)?;
@@ -47,7 +48,7 @@ impl Batch {
         };
         let elements = || self.write_elements(replica, path(Family::Element), version);
         let sets = || {
-            let adjacency = adjacency.iter().map(AdjacencyKey::bytes);
+            let adjacency = adjacency.rows().map(|row| row.bytes());
             [
                 write_set(replica, path(Family::Adjacency), adjacency, version),
                 write_set(replica, path(Family::Index), self.index.iter(), version),
@@ -116,17 +117,16 @@ impl Batch {
 fn write_set(
     replica: &Replica,
     (family, path): (Family, PathBuf),
-    rows: impl ExactSizeIterator<Item = impl AsRef<[u8]>>,
+    mut rows: impl Iterator<Item = impl AsRef<[u8]>>,
     version: Version,
 ) -> Result<Option<Written>, GraphError> {
-    if rows.len() == 0 {
+    let Some(first) = rows.next() else {
         return Ok(None);
-    }
+    };
     let mut writer = replica.store.write_sorted(family, &path)?;
     let from = from_value(version);
-    for row in rows {
-        writer.put(row.as_ref(), &from)?;
-    }
+    writer.put(first.as_ref(), &from)?;
+    rows.try_for_each(|row| writer.put(row.as_ref(), &from))?;
     with_checksum(replica, writer.finish()?).map(Some)
 }
 
@@ -155,7 +155,7 @@ mod tests {
             .unwrap();
         let files = loader
             .batch
-            .write_files(&loader.leader, Version(1), &[])
+            .write_files(&loader.leader, Version(1), &Adjacency::of(&[]))
             .unwrap();
         let bytes = loader.batch.plan(&[], &files).unwrap();
         let plan = Plan::decode(&bytes).unwrap();
