@@ -1,10 +1,12 @@
 //! Constraints and indexes: statements that the engine runs, each in a commit that is a step of the job.
 
-use retrograph_cypher::ast::{SchemaCommand, StatementBody};
+use std::sync::Arc;
+
+use retrograph_cypher::ast::{IndexKind, SchemaCommand, StatementBody};
 use retrograph_engine::{
     Collected, Engine, EngineSettings, Parameters, QueryError, RunOptions, schema_statements,
 };
-use retrograph_graph::GraphError;
+use retrograph_graph::Graph;
 use retrograph_graph::commit::Committed;
 use retrograph_graph::ids::SystemTime;
 
@@ -15,7 +17,8 @@ use crate::writer::{Batch, Writer};
 
 /// What came of a statement.
 enum Made {
-    New(Committed),
+    /// It has run, and made so many.
+    New(Committed, u64),
     /// It is there already.
     Before,
     Refused(String),
@@ -36,8 +39,8 @@ impl Loader<'_> {
         self.digest.add(Ok(item));
         self.events += 1;
         match self.make(statement, time, part)? {
-            Made::New(committed) => {
-                self.report.schema_created += 1;
+            Made::New(committed, count) => {
+                self.report.schema_created += count;
                 return Ok(Some(committed));
             }
             Made::Before => {}
@@ -59,6 +62,12 @@ impl Loader<'_> {
         };
         // A file of data must not be able to run anything else.
         match parsed.body {
+            // Every graph has its lookup indexes from the start.
+            StatementBody::Schema(SchemaCommand::CreateIndex(index))
+                if index.kind == IndexKind::Lookup =>
+            {
+                return Ok(Made::Before);
+            }
             StatementBody::Schema(
                 SchemaCommand::CreateConstraint(_) | SchemaCommand::CreateIndex(_),
             ) => {}
@@ -80,32 +89,30 @@ impl Loader<'_> {
         let engine = self
             .engine
             .get_or_insert_with(|| Engine::new(EngineSettings::default()));
-        let ran = engine.run(
-            self.graph,
-            statement,
-            &Parameters::default(),
-            &options,
-            &mut Collected::default(),
-        );
-        match ran {
-            Ok(_) => {
+        let run = |graph: &Arc<Graph>, options: &RunOptions| {
+            let (parameters, mut rows) = (Parameters::default(), Collected::default());
+            engine.run(graph, statement, &parameters, options, &mut rows)
+        };
+        let error = match run(self.graph, &options) {
+            Ok(summary) => {
                 let version = self.graph.latest();
                 let time = self.graph.version_time(version)?;
-                Ok(Made::New(Committed { version, time }))
+                let count = summary.counters.constraints_added + summary.counters.indexes_added;
+                return Ok(Made::New(Committed { version, time }, count));
             }
-            Err(QueryError::Commit(error)) => Err(error.into()),
-            Err(QueryError::Graph(GraphError::SchemaExists { existing })) => {
-                let there = schema_statements(&self.graph.read_latest());
-                // Every graph has its lookup indexes from the start.
-                let is_lookup = existing.ends_with("_lookup");
-                match is_lookup || there.iter().any(|there| **there == *statement) {
-                    true => Ok(Made::Before),
-                    false => Ok(Made::Refused(format!(
-                        "`{statement}`: there is `{existing}` already"
-                    ))),
-                }
-            }
-            Err(error) => Ok(Made::Refused(format!("`{statement}`: {error}"))),
-        }
+            Err(QueryError::Commit(error)) => return Err(error.into()),
+            Err(error) => error,
+        };
+        // However it is spelt, what it makes in an empty graph is what a graph has that has it already.
+        let empty = Graph::in_memory()?;
+        let there = schema_statements(&self.graph.read_latest());
+        let is_there = run(&empty, &RunOptions::default()).is_ok()
+            && schema_statements(&empty.read_latest())
+                .iter()
+                .all(|made| there.contains(made));
+        Ok(match is_there {
+            true => Made::Before,
+            false => Made::Refused(format!("`{statement}`: {error}")),
+        })
     }
 }
