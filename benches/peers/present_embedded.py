@@ -13,9 +13,11 @@ from present_bolt import CONSTRAINT, QUERIES, files
 def main() -> None:
     folder, program = Path(sys.argv[1]), sys.argv[2]
     data = folder / "embedded"
+    schema = folder / "schema.cypher"
+    schema.write_text(CONSTRAINT)
+    command = [program, "import", "csv", "--data", str(data), "--graph", "present", f"--schema={schema}", *files(folder)]
     begin = perf_counter()
-    subprocess.run([program, "import", "csv", "--data", data, "--graph", "present", *files(folder)], check=True, stdout=sys.stderr)
-    subprocess.run([program, "query", "--data", data, "present", CONSTRAINT], check=True, stdout=sys.stderr)
+    subprocess.run(command, check=True, stdout=sys.stderr)
     seconds, disk = perf_counter() - begin, size(data)
     print(json.dumps({**ask_from_rust(folder, program, QUERIES, "within", data, "present"), "load": seconds, "disk": disk}))
 

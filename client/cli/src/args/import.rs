@@ -98,6 +98,10 @@ pub struct CsvArguments {
     #[arg(long, value_name = "[TYPE=]FILE,FILE…", required_unless_present = "nodes",
         value_parser = retrograph_ingest::csv::FileGroup::parse)]
     pub relationships: Vec<retrograph_ingest::csv::FileGroup>,
+    /// A file of CREATE CONSTRAINT and CREATE INDEX statements between semicolons. They run first, so
+    /// that a row which breaks a constraint is a reject
+    #[arg(long, value_name = "FILE", conflicts_with = "history")]
+    pub schema: Option<PathBuf>,
     /// Between fields: a character, or tab, comma, semicolon, pipe, space [default: what the header
     /// line has between its columns]
     #[arg(long, value_name = "CHARACTER", value_parser = parse_byte)]

@@ -57,6 +57,7 @@ pub fn run(place: &Place, source: ImportSource) -> Result<(), Failure> {
 
 fn csv_options(arguments: &CsvArguments) -> CsvOptions {
     CsvOptions {
+        schema: arguments.schema.clone(),
         nodes: arguments.nodes.clone(),
         relationships: arguments.relationships.clone(),
         delimiter: arguments.delimiter,

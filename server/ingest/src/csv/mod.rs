@@ -1,4 +1,4 @@
-//! CSV with typed headers: files of nodes first, then files of relationships.
+//! CSV with typed headers: constraints and indexes first, then files of nodes, then files of relationships.
 //!
 //! With history, rows carry times (`:TIME`). They are then read into memory and sorted by time,
 //! because the files of a set are in no common order; rows without a time come first.
@@ -6,6 +6,7 @@
 mod header;
 pub(crate) mod reader;
 mod row;
+mod schema;
 mod value;
 
 use std::path::{Path, PathBuf};
@@ -65,6 +66,8 @@ impl FileGroup {
 /// How CSV files are read.
 #[derive(Clone, Debug)]
 pub struct CsvOptions {
+    /// A file of statements that make constraints and indexes.
+    pub schema: Option<PathBuf>,
     /// Files of nodes.
     pub nodes: Vec<FileGroup>,
     /// Files of relationships.
@@ -94,6 +97,7 @@ pub struct CsvOptions {
 impl Default for CsvOptions {
     fn default() -> Self {
         Self {
+            schema: None,
             nodes: Vec::new(),
             relationships: Vec::new(),
             delimiter: None,
@@ -114,6 +118,8 @@ pub struct CsvSource {
     options: CsvOptions,
     groups: Vec<(FileKind, FileGroup)>,
     sizes: Vec<(PathBuf, u64)>,
+    /// The constraints and indexes that are still to come.
+    schema: std::vec::IntoIter<Event>,
     /// The group and file being read.
     group: usize,
     file: usize,
@@ -142,7 +148,15 @@ impl CsvSource {
         let relationships = options.relationships.iter();
         let relationships = relationships.map(|group| (FileKind::Relationships, group));
         let mut groups = Vec::new();
-        let mut sizes = Vec::new();
+        let (mut sizes, mut schema) = (Vec::new(), Vec::new());
+        if let Some(path) = &options.schema {
+            sizes.push((path.clone(), size_of(path)?));
+            schema = schema::read(path, options.encoding).map_err(|source| SourceError::Read {
+                path: path.clone(),
+                source,
+            })?;
+        }
+        let bytes_of_earlier_files = sizes.first().map_or(0, |(_, size)| *size);
         for (kind, group) in nodes.chain(relationships) {
             let mut found = Vec::new();
             for path in &group.files {
@@ -164,6 +178,7 @@ impl CsvSource {
             options,
             groups,
             sizes,
+            schema: schema.into_iter(),
             group: 0,
             file: 0,
             header: None,
@@ -172,7 +187,7 @@ impl CsvSource {
             file_name: "".into(),
             record: Record::default(),
             row_number: 0,
-            bytes_of_earlier_files: 0,
+            bytes_of_earlier_files,
             sorted: None,
             single: Events::default(),
         };
@@ -256,8 +271,12 @@ impl CsvSource {
         Ok(self.single.pop())
     }
 
-    /// Appends the event of the next row; false behind the last file.
+    /// Appends the event of the next statement or row; false behind the last file.
     fn append_event(&mut self, events: &mut Events) -> Result<bool, SourceError> {
+        if let Some(event) = self.schema.next() {
+            events.push(event);
+            return Ok(true);
+        }
         loop {
             if self.group >= self.groups.len() {
                 return Ok(false);

@@ -11,6 +11,7 @@ mod constraints;
 mod exports;
 mod forms;
 mod resuming;
+mod schema;
 mod support;
 
 use std::fs;
