@@ -3,6 +3,7 @@
 //! Rows are kept in columns next to the columns of their keys; sorting permutes row numbers. With a
 //! limit, whatever cannot be among the first rows any more is dropped now and then; from then on, rows whose first key
 //! is a number, a string or a time behind that of the last row kept are not taken in, nor their other properties read.
+//! Integers and times tell that within the first batch.
 
 use std::borrow::Cow;
 
@@ -29,13 +30,36 @@ pub(crate) struct SortState {
     rows: Batch,
     keys: Vec<Vector>,
     limit: Option<usize>,
-    /// The first key of the last row that was within the limit when rows were dropped.
+    /// The first key of the last row that was within the limit when rows were dropped, or left out of a batch.
     last_kept: Option<Value>,
     charged: usize,
 }
 
 /// With a limit, rows are dropped once there are twice as many, and so many more.
 const SPARE_ROWS: usize = 256;
+
+/// Fewer rows of a batch are not worth leaving out.
+const DROPPED_ROWS_MIN: usize = 16;
+
+/// The last of the first so many values of a column, if they are integers or times. It has more than these.
+fn last_of_first(column: &Vector, count: usize, descends: bool) -> Option<Value> {
+    let (Vector::Int {
+        values,
+        nulls: None,
+    }
+    | Vector::Temporal {
+        values,
+        nulls: None,
+        ..
+    }) = column
+    else {
+        return None;
+    };
+    let last = count.checked_sub(1)?;
+    let place = if descends { values.len() - count } else { last };
+    let number = *values.clone().select_nth_unstable(place).1;
+    Some(column.get(values.iter().position(|own| *own == number)?))
+}
 
 impl SortState {
     /// Forgets everything.
@@ -73,6 +97,11 @@ impl SortState {
             return parts.try_for_each(|part| self.push(keys, limit, &part, live, context));
         }
         let mut values: SmallVec<[_; 4]> = smallvec![eval(&first.expression, batch, context)?];
+        if let (None, Some(limit)) = (&self.last_kept, self.limit)
+            && batch.rows > limit.saturating_add(DROPPED_ROWS_MIN)
+        {
+            self.last_kept = last_of_first(&values[0], limit, first.descending);
+        }
         let batch = match self.within_limit(first, &values[0], batch.rows)? {
             Selected::All => {
                 for key in others {

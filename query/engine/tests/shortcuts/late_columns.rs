@@ -1,4 +1,4 @@
-//! Subqueries are run for the first rows of an order only.
+//! Subqueries are run, and ties are broken, for the first rows of an order only.
 
 use retrograph_engine::RunOptions;
 
@@ -44,5 +44,25 @@ fn one_that_fails_for_a_later_row_still_does() {
         "MATCH (p:P) WITH p.i AS i, [p, 5][p.i / 400] AS a RETURN i, EXISTS { (a)-->() } ORDER BY i LIMIT 1",
     ] {
         assert!(runner.run(text, &RunOptions::default()).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn the_first_rows_are_those_of_the_whole_order_whatever_ties_and_comes_later() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 2999) AS i CREATE (:P {i: i, n: i * 7919 % 101, d: date('2020-01-01') + duration({days: i * 31 % 53})})",
+        "UNWIND [-1, 200, 0.5, 'a', null] AS n CREATE (:P {i: -1, n: n, d: n})",
+    ]);
+    for rows in ["WHERE p.i < 60", "WHERE 0 <= p.i < 3000", ""] {
+        for order in ["p.n", "p.n DESC, p.i DESC", "p.d, p.n", "p.d DESC"] {
+            let all = runner.rows(&format!(
+                "MATCH (p:P) {rows} RETURN p.i, p.n ORDER BY {order}"
+            ));
+            for limit in [0, 1, 7, 30, 43, 44, 500] {
+                let text =
+                    format!("MATCH (p:P) {rows} RETURN p.i, p.n ORDER BY {order} LIMIT {limit}");
+                assert_eq!(runner.rows(&text), all[..limit.min(all.len())], "{text}");
+            }
+        }
     }
 }
