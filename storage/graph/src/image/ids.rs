@@ -53,7 +53,7 @@ impl Ids {
     }
 
     /// Appends some of the ids.
-    #[inline]
+    #[inline(always)]
     pub fn extend<T>(&self, range: Range<usize>, make: impl Fn(u64) -> T, out: &mut Vec<T>) {
         match self {
             _ if range.len() == 1 => out.push(make(self.get(range.start))),
