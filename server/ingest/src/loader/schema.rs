@@ -56,9 +56,10 @@ impl Loader<'_> {
         time: Option<SystemTime>,
         part: Part,
     ) -> Result<Made, LoadError> {
+        let shown = shortened(statement);
         let parsed = match retrograph_cypher::parse(statement) {
             Ok(parsed) => parsed,
-            Err(error) => return Ok(Made::Refused(format!("`{statement}`: {error}"))),
+            Err(error) => return Ok(Made::Refused(format!("`{shown}`: {error}"))),
         };
         // A file of data must not be able to run anything else.
         match parsed.body {
@@ -73,7 +74,7 @@ impl Loader<'_> {
             ) => {}
             _ => {
                 return Ok(Made::Refused(format!(
-                    "`{statement}` makes neither a constraint nor an index"
+                    "`{shown}` makes neither a constraint nor an index"
                 )));
             }
         }
@@ -112,7 +113,16 @@ impl Loader<'_> {
                 .all(|made| there.contains(made));
         Ok(match is_there {
             true => Made::Before,
-            false => Made::Refused(format!("`{statement}`: {error}")),
+            false => Made::Refused(format!("`{shown}`: {error}")),
         })
+    }
+}
+
+/// A statement for a message. It may be a whole file of something else.
+fn shortened(statement: &str) -> String {
+    const CHARACTERS_MAX: usize = 200;
+    match statement.char_indices().nth(CHARACTERS_MAX) {
+        Some((end, _)) => format!("{}…", &statement[..end]),
+        None => statement.to_owned(),
     }
 }

@@ -111,6 +111,19 @@ fn what_is_there_already_is_no_reject_and_what_only_has_its_name_is() {
 }
 
 #[test]
+fn a_file_of_something_else_is_one_reject_with_a_short_reason() {
+    let (graph, mut watch) = (Graph::in_memory().unwrap(), Watch::default());
+    load(
+        &graph,
+        ("1,Zoë\n".repeat(9_000).as_bytes(), 1),
+        &mut watch,
+        false,
+    );
+    assert_eq!(rejected_lines(&watch), [("s.cypher", 1)]);
+    assert!(watch.rejects[0].reason.len() < 1_000);
+}
+
+#[test]
 fn a_file_that_cannot_be_read_is_named_before_anything_is_loaded() {
     let folder = tempfile::tempdir().unwrap();
     let people = write(folder.path(), "p.csv", b":ID\n1\n");
