@@ -134,7 +134,7 @@ pub struct CsvSource {
     bytes_of_earlier_files: u64,
     sorted: Option<std::vec::IntoIter<Event>>,
     /// Where an event is put together that is asked for by itself.
-    single: Events,
+    single: Option<Box<Events>>,
 }
 
 impl CsvSource {
@@ -189,7 +189,7 @@ impl CsvSource {
             row_number: 0,
             bytes_of_earlier_files,
             sorted: None,
-            single: Events::default(),
+            single: None,
         };
         source.check_headers()?;
         if source.options.sort_by_time {
@@ -265,10 +265,12 @@ impl CsvSource {
     }
 
     fn read_event(&mut self) -> Result<Option<Event>, SourceError> {
-        let mut single = std::mem::take(&mut self.single);
+        let (mut single, group) = (self.single.take().unwrap_or_default(), self.group);
         self.append_event(&mut single)?;
-        self.single = single;
-        Ok(self.single.pop())
+        let event = single.pop();
+        // Another group has other names.
+        self.single = (self.group == group).then_some(single);
+        Ok(event)
     }
 
     /// Appends the event of the next statement or row; false behind the last file.

@@ -179,6 +179,10 @@ impl<'r> ImportedSource<'r> {
     }
 
     fn name(&mut self, text: &str) -> Arc<str> {
+        if text.is_empty() {
+            // An empty text points nowhere, and glibc for AVX-512 takes long to compare or copy nothing there.
+            return Arc::default();
+        }
         self.names.get(text).cloned().unwrap_or_else(|| {
             let name = Arc::from(text);
             self.names.insert(Arc::clone(&name));

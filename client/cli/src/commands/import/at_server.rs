@@ -129,7 +129,11 @@ fn change(change: Change) -> Result<Imported, Failure> {
 
 fn id(id: ExternalId) -> ImportId {
     ImportId {
-        space: String::from(&*id.space),
+        // Copying nothing to an empty string takes long with glibc for AVX-512.
+        space: match &*id.space {
+            "" => String::new(),
+            space => space.to_owned(),
+        },
         id: id.id.into(),
     }
 }
