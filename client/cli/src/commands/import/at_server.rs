@@ -129,11 +129,7 @@ fn change(change: Change) -> Result<Imported, Failure> {
 
 fn id(id: ExternalId) -> ImportId {
     ImportId {
-        // Copying nothing to an empty string takes long with glibc for AVX-512.
-        space: match &*id.space {
-            "" => String::new(),
-            space => space.to_owned(),
-        },
+        space: String::from(&*id.space),
         id: id.id.into(),
     }
 }
