@@ -1,14 +1,13 @@
 //! The neighbours of many nodes at once.
 //!
-//! Looking up a page costs more than copying a list from it, and so does waiting for its memory. So a batch looks a
-//! page up once, and has the lists of several nodes fetched together. Where there is a page, no row is read.
+//! Looking up a page costs more than copying a list from it, and so does waiting for its memory. So a batch takes its
+//! pages from one listing, and has the lists of several nodes fetched together. Where there is a page, no row is read.
 
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
-use crate::image::adjacency::{FETCHED_TOGETHER, Fetched};
-use crate::image::at_hand::AtHand;
-use crate::image::directory::Pages;
+use crate::image::adjacency::{AdjacencyPage, FETCHED_TOGETHER, Fetched};
+use crate::image::at_hand::{AtHand, shared_blocks};
 use crate::read::{GraphRead, keep_taken};
 
 /// What [`GraphRead::expand_batch`] finds: one entry for each relationship.
@@ -53,6 +52,15 @@ impl Expansion {
     }
 }
 
+/// The arguments of [`GraphRead::expand_batch`] that hold for all its nodes.
+#[derive(Clone, Copy)]
+struct Wanted<'t> {
+    direction: Option<Direction>,
+    types: &'t [TypeId],
+    with_relationships: bool,
+    limit: usize,
+}
+
 impl GraphRead {
     /// Appends the relationships of some nodes, node after node, each node's in the order of
     /// [`expand`](GraphRead::expand). Stops after the node with which `out` would have `limit` entries or
@@ -66,11 +74,18 @@ impl GraphRead {
         limit: usize,
         out: &mut Expansion,
     ) -> Result<usize, GraphError> {
+        let mut wanted = Wanted {
+            direction,
+            types,
+            with_relationships,
+            limit,
+        };
         if direction.is_none() || self.has_late() || self.hides_no_relationship() {
-            return self.append_lists(nodes, direction, types, with_relationships, limit, out);
+            return self.append_lists(nodes, wanted, out);
         }
+        wanted.with_relationships = true;
         let known = out.relationships.len();
-        let done = self.append_lists(nodes, direction, types, true, limit, out)?;
+        let done = self.append_lists(nodes, wanted, out)?;
         if let Some(taken) =
             self.are_scanned(Space::Relationships, &out.relationships[known..], |_| true)?
         {
@@ -88,66 +103,120 @@ impl GraphRead {
     fn append_lists(
         &self,
         nodes: &[NodeId],
-        direction: Option<Direction>,
-        types: &[TypeId],
-        with_relationships: bool,
-        limit: usize,
+        wanted: Wanted<'_>,
         out: &mut Expansion,
     ) -> Result<usize, GraphError> {
-        let plain = direction.filter(|_| !self.has_late());
-        let listed = plain.map_or_else(Pages::none, |of| {
-            self.images().adjacency_pages(of, self.rows)
-        });
+        let is_full = |out: &Expansion| out.len() >= wanted.limit;
+        let Some(direction) = wanted
+            .direction
+            .filter(|_| !self.has_late() && !is_full(out))
+        else {
+            for (row, node) in nodes.iter().enumerate() {
+                self.append_one(row, *node, None, wanted, out)?;
+                if is_full(out) {
+                    return Ok(row + 1);
+                }
+            }
+            return Ok(nodes.len());
+        };
+        let listed = self.images().adjacency_pages(direction, self.rows);
         let find = |id| {
             let find = || {
                 self.images()
-                    .adjacency_of_block(NodeId(id), plain?, 1, self.rows)
+                    .adjacency_of_block(NodeId(id), direction, 1, self.rows)
             };
             listed.get(id / BLOCK_IDS, find)
         };
-        let (mut at_hand, mut done) = (AtHand::new(nodes.iter().map(|node| node.0)), 0);
-        for nodes in nodes.chunks(FETCHED_TOGETHER) {
-            let mut numbers = [0; FETCHED_TOGETHER];
-            let places = at_hand.places(nodes.iter().map(|node| node.0), find);
-            for (number, place) in numbers.iter_mut().zip(places) {
-                *number = place.0;
+        let all = nodes.iter().map(|node| node.0);
+        let (is_sparse, mut at_hand, mut done) = (shared_blocks(all.clone()).is_none(), None, 0);
+        while done < nodes.len() && !is_full(out) {
+            let some = &nodes[done..nodes.len().min(done + FETCHED_TOGETHER)];
+            let (ids, mut pages) = (some.iter().map(|node| node.0), [None; FETCHED_TOGETHER]);
+            let pages = &mut pages[..some.len()];
+            if is_sparse && listed.fill(ids.clone().map(|id| id / BLOCK_IDS), pages) {
+                pages.iter().flatten().for_each(|page| page.prefetch());
+            } else {
+                at_hand
+                    .get_or_insert_with(|| AtHand::new(all.clone()))
+                    .fill(ids, find, pages);
             }
-            let pages = nodes.iter().zip(numbers);
-            let pages = pages.map(|(node, number)| (*node, at_hand.page(number)));
-            let found = pages.clone().enumerate();
-            let found =
-                found.filter_map(|(row, (node, page))| Some((row, page?, node.0 % BLOCK_IDS)));
-            let mut fetched = Fetched::default();
-            fetched.fetch(found, types, with_relationships);
-            for (row, (node, page)) in pages.enumerate() {
-                match page.zip(plain) {
-                    Some((page, direction))
-                        if !self.has_created_at(node, direction, types, None) =>
-                    {
-                        self.note_adjacency(node, direction, types, None);
-                        let ids = with_relationships.then_some(&mut out.relationships);
-                        let (local, version) = (node.0 % BLOCK_IDS, self.rows.0);
-                        match page.is_plain(local) {
-                            true => fetched.append(row, &mut out.neighbours, ids),
-                            false => {
-                                _ = page.append(local, types, version, &mut out.neighbours, ids)
-                            }
-                        }
-                    }
-                    _ => self.expand(node, direction, types, |neighbour, id, _| {
-                        out.neighbours.push(neighbour);
-                        if with_relationships {
-                            out.relationships.push(id);
-                        }
-                    })?,
-                }
-                out.rows.resize(out.neighbours.len(), done as u32);
-                done += 1;
-                if out.neighbours.len() >= limit {
-                    return Ok(done);
-                }
+            for (node, page) in some.iter().zip(&mut *pages) {
+                page.take_if(|_| self.has_created_at(*node, direction, wanted.types, None));
+            }
+            done = self.append_together(done, some, pages, wanted, out)?;
+        }
+        for node in &nodes[..done] {
+            self.note_adjacency(*node, direction, wanted.types, None);
+        }
+        Ok(done)
+    }
+
+    /// The same for some nodes with their pages, the first of which is in a row of the batch. Returns the row that is next.
+    #[inline]
+    fn append_together(
+        &self,
+        first: usize,
+        nodes: &[NodeId],
+        pages: &[Option<&AdjacencyPage>],
+        wanted: Wanted<'_>,
+        out: &mut Expansion,
+    ) -> Result<usize, GraphError> {
+        // A bit for each node that is not plain.
+        let (mut fetched, mut others) = (Fetched::default(), 0_u64);
+        for (at, (node, page)) in nodes.iter().zip(pages).enumerate() {
+            let local = node.0 % BLOCK_IDS;
+            if let Some(page) = page {
+                fetched.add(first + at, page, local, wanted.types);
+            }
+            others |= u64::from(!page.is_some_and(|page| page.is_plain(local))) << at;
+        }
+        fetched.find(wanted.with_relationships);
+        let mut next = first;
+        loop {
+            let at = nodes.len().min(others.trailing_zeros() as usize);
+            if let Some(last) = fetched.append(next..first + at, wanted.limit, out) {
+                return Ok(last + 1);
+            }
+            let Some(&node) = nodes.get(at) else {
+                return Ok(first + at);
+            };
+            self.append_one(first + at, node, pages[at], wanted, out)?;
+            (next, others) = (first + at + 1, others & (others - 1));
+            if out.len() >= wanted.limit {
+                return Ok(next);
             }
         }
-        Ok(nodes.len())
+    }
+
+    /// The same for one node, from its page if it is given one.
+    #[inline]
+    fn append_one(
+        &self,
+        row: usize,
+        node: NodeId,
+        page: Option<&AdjacencyPage>,
+        wanted: Wanted<'_>,
+        out: &mut Expansion,
+    ) -> Result<(), GraphError> {
+        let mut ids = wanted.with_relationships.then_some(&mut out.relationships);
+        match page {
+            Some(page) => {
+                _ = page.append(
+                    node.0 % BLOCK_IDS,
+                    wanted.types,
+                    self.rows.0,
+                    &mut out.neighbours,
+                    ids,
+                )
+            }
+            None => self.expand(node, wanted.direction, wanted.types, |neighbour, id, _| {
+                out.neighbours.push(neighbour);
+                if let Some(ids) = &mut ids {
+                    ids.push(id);
+                }
+            })?,
+        }
+        out.rows.resize(out.neighbours.len(), row as u32);
+        Ok(())
     }
 }

@@ -49,6 +49,7 @@ mod moments;
 mod outcomes;
 mod overlay;
 mod own_tokens;
+mod prefetch;
 mod provenance;
 pub mod read;
 mod reads;

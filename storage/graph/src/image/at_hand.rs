@@ -1,18 +1,35 @@
 //! Pages kept at hand for ids that jump from block to block, as those of neighbours do.
 
+use std::ops::Range;
+
 use smallvec::{SmallVec, smallvec};
 
 use super::directory::{Found, Held};
 use crate::blocks::BLOCK_IDS;
+use crate::read::elements::bounds;
 
 /// How many pages are found again, at most.
 const SLOTS_MAX: usize = 1_024;
+
+/// With fewer ids for each block between the least and the greatest, few of them share a page.
+const IDS_PER_BLOCK_MIN: u64 = 2;
 
 /// A thread can borrow eight pointers without counting (arc-swap). Were all of them kept here, each look-up would be slow.
 const BORROWED_MAX: usize = 4;
 
 /// The number of the page of an element among some, and its number in the block.
 pub(crate) type Place = (u32, u32);
+
+/// The blocks from the least of some ids to the greatest, unless the ids are too few to share them.
+///
+/// If they are, each had better take its page from the [listing](super::directory::Pages): without a branch on whether that is at
+/// hand, the processor waits for many pages at once.
+pub(crate) fn shared_blocks(ids: impl ExactSizeIterator<Item = u64> + Clone) -> Option<Range<u64>> {
+    let count = ids.len() as u64;
+    let (least, most) = bounds(ids);
+    let blocks = least / BLOCK_IDS..most / BLOCK_IDS + 1;
+    (blocks.end.checked_sub(blocks.start)? <= count / IDS_PER_BLOCK_MIN).then_some(blocks)
+}
 
 /// The pages that were looked up, by their numbers.
 pub(crate) struct AtHand<'p, P> {
@@ -67,13 +84,25 @@ impl<'p, P> AtHand<'p, P> {
         number as u32
     }
 
-    /// The page of a number, if there is one.
+    /// Puts the page of each id into its place, if there is one.
     #[inline]
-    pub fn page(&self, number: u32) -> Option<&P> {
-        self.pages[number as usize].as_deref()
+    pub fn fill<'s>(
+        &'s mut self,
+        ids: impl Iterator<Item = u64>,
+        find: impl FnMut(u64) -> Option<Held<'p, P>>,
+        pages: &mut [Option<&'s P>],
+    ) {
+        let mut numbers: SmallVec<[u32; 64]> = smallvec![0; pages.len()];
+        for (number, place) in numbers.iter_mut().zip(self.places(ids, find)) {
+            *number = place.0;
+        }
+        let known = &self.pages[..];
+        for (page, number) in pages.iter_mut().zip(&numbers) {
+            *page = known[*number as usize].as_deref();
+        }
     }
 
-    /// All of them.
+    /// All pages, by their numbers.
     pub fn pages(&self) -> Vec<Option<&P>> {
         self.pages.iter().map(Option::as_deref).collect()
     }

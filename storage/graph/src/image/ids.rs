@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use crate::ids::TypeId;
+use crate::prefetch::prefetch;
 
 /// Ids, as distances from the least of them where that makes them narrow.
 pub(super) enum Ids {
@@ -49,6 +50,15 @@ impl Ids {
         match self {
             Self::Narrow { values, .. } => values.len() * 4,
             Self::Wide(values) => values.len() * 8,
+        }
+    }
+
+    /// Prefetches those at two places.
+    #[inline]
+    pub fn prefetch(&self, places: [usize; 2]) {
+        match self {
+            Self::Narrow { values, .. } => places.into_iter().for_each(|at| prefetch(values, at)),
+            Self::Wide(values) => places.into_iter().for_each(|at| prefetch(values, at)),
         }
     }
 

@@ -8,12 +8,11 @@ use std::cell::LazyCell;
 use std::iter::Peekable;
 use std::ops::{ControlFlow, Range};
 
-use super::elements::bounds;
 use super::{GraphRead, Result, id_of, place, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
-use crate::image::at_hand::{AtHand, Place};
+use crate::image::at_hand::{AtHand, Place, shared_blocks};
 use crate::image::column::{ColumnPage, Scattered};
 use crate::image::directory::{Found, Held, Pages};
 use crate::image::scattered;
@@ -23,8 +22,8 @@ use crate::value::Value;
 /// Ids with fewer runs within one block are read run by run.
 const RUNS_MAX: usize = 8;
 
-/// With so many ids for each block between the least and the greatest, the pages of all these blocks are taken.
-const IDS_PER_BLOCK_MIN: usize = 2;
+/// Unless the runs are shorter than this on average: the processor would wait for the page of each by itself.
+const RUN_IDS_MIN: usize = 4;
 
 /// Once pages are spilled, a batch has no more than so many at hand that are not listed: each may be a copy from the file, of up
 /// to 32 KiB.
@@ -196,19 +195,20 @@ impl GraphRead {
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
-        if let Some(column) = self.of_listed_blocks(space, ids, key) {
-            *out = column;
-            return Ok(());
-        }
         let (mut rest, mut runs) = (ids, 0);
         while !rest.is_empty() && runs < RUNS_MAX {
             rest = &rest[length_of_run(rest)..];
             runs += 1;
         }
-        if runs < RUNS_MAX {
+        if runs <= 1 || runs < RUNS_MAX && ids.len() >= runs * RUN_IDS_MIN {
             return self.properties(space, ids, key, out);
         }
         let listed = self.replica.images.column_pages(space, key, self.rows);
+        if let Some(column) = self.of_listed(&listed, ids) {
+            self.note_ids(record_in(space), ids.iter().map(|id| id_of(*id)));
+            *out = column;
+            return Ok(());
+        }
         let numbers = ids.iter().map(|id| id_of(*id));
         let mut at_hand = AtHand::new(numbers.clone());
         let is_spilling = LazyCell::new(|| self.replica.images.is_spilling());
@@ -241,43 +241,29 @@ impl GraphRead {
         Ok(())
     }
 
-    /// The same where the ids lie in few blocks for their number, all of which have listed pages: the block then tells the page.
-    fn of_listed_blocks<T: Copy + Into<ElementId>>(
+    /// The same if all pages are listed. Where ids share their blocks, the block tells the page; else each has its own.
+    fn of_listed<T: Copy + Into<ElementId>>(
         &self,
-        space: Space,
+        listed: &Pages<ColumnPage>,
         ids: &[T],
-        key: KeyId,
     ) -> Option<Column> {
-        if ids.len() < IDS_PER_BLOCK_MIN * RUNS_MAX {
-            return None;
-        }
         let numbers = ids.iter().map(|id| id_of(*id));
-        let (least, most) = bounds(numbers.clone());
-        let blocks = least / BLOCK_IDS..most / BLOCK_IDS + 1;
-        let count = usize::try_from(blocks.end - blocks.start).ok()?;
-        if !(RUNS_MAX..=ids.len() / IDS_PER_BLOCK_MIN).contains(&count) {
-            return None;
+        let local = |row: usize| (id_of(ids[row]) % BLOCK_IDS) as u32;
+        let (version, no_page) = (self.rows.0, |_| Value::Null);
+        let blocks = shared_blocks(numbers.clone());
+        let mut pages = vec![None; blocks.clone().map_or(ids.len(), Iterator::count)];
+        match blocks {
+            Some(Range { start, .. }) => listed.fill(start.., &mut pages).then(|| {
+                let place = |row: usize| ((id_of(ids[row]) / BLOCK_IDS - start) as u32, local(row));
+                scattered::gather(&pages, ids.len(), place, version, no_page)
+            }),
+            None => listed
+                .fill(numbers.map(|id| id / BLOCK_IDS), &mut pages)
+                .then(|| {
+                    let place = |row: usize| (row as u32, local(row));
+                    scattered::gather(&pages, ids.len(), place, version, no_page)
+                }),
         }
-        let listed = self.replica.images.column_pages(space, key, self.rows);
-        let mut pages = Vec::with_capacity(count);
-        for block in blocks.clone() {
-            pages.push(Some(listed.listed(block)?));
-        }
-        self.note_ids(record_in(space), numbers);
-        let place = move |row: usize| {
-            let id = id_of(ids[row]);
-            (
-                (id / BLOCK_IDS - blocks.start) as u32,
-                (id % BLOCK_IDS) as u32,
-            )
-        };
-        Some(scattered::gather(
-            &pages,
-            ids.len(),
-            place,
-            self.rows.0,
-            |_| Value::Null,
-        ))
     }
 
     /// A value for each id: the property in some rows, which are read in the order of their ids, and null in the others.

@@ -1,25 +1,29 @@
 //! The lists of some nodes, found together.
 //!
-//! The processor waits for as much memory at once as it can see ahead, so the loops that first read something do nothing else.
+//! A list is three steps away from its page: the arrays of its type, its start, its entries. Each step is
+//! [prefetched](crate::prefetch) for all nodes before it is taken for the first.
 
-use std::hint::black_box;
 use std::ops::Range;
 
 use smallvec::SmallVec;
 
 use super::{AdjacencyPage, Lists};
+use crate::expansion::Expansion;
 use crate::ids::{NodeId, RelationshipId, TypeId};
-use crate::image::ids::Ids;
+use crate::prefetch::prefetch;
 
-/// For the lists of so many nodes the processor waits at once.
-pub(crate) const FETCHED_TOGETHER: usize = 32;
+/// The lists of so many nodes are found together: a word has a bit for each.
+pub(crate) const FETCHED_TOGETHER: usize = 64;
 
 /// The relationships of one type that a node has in the base of its page.
+#[derive(Clone, Copy)]
 struct List<'p> {
-    /// The place of the node among the others.
-    row: usize,
     lists: &'p Lists,
-    range: Range<usize>,
+    /// The place of the node in its batch.
+    row: u32,
+    /// Until the list is [found](Fetched::find), the number of the node in its block.
+    start: u32,
+    end: u32,
 }
 
 /// See the module.
@@ -28,67 +32,82 @@ pub(crate) struct Fetched<'p> {
     lists: SmallVec<[List<'p>; FETCHED_TOGETHER]>,
     /// How many of them were passed.
     passed: usize,
+    with_relationships: bool,
+}
+
+impl AdjacencyPage {
+    /// Prefetches where the arrays of the first types are.
+    #[inline]
+    pub fn prefetch(&self) {
+        (0..4).for_each(|at| prefetch(&self.lists, at));
+    }
 }
 
 impl<'p> Fetched<'p> {
-    /// Finds the lists of some nodes, given by place, page and number in it, and reads both their ends, so that the processor has
-    /// them afterwards.
+    /// Adds the next node, by its place in the batch, its page and its number there.
     #[inline]
-    pub fn fetch(
-        &mut self,
-        nodes: impl Iterator<Item = (usize, &'p AdjacencyPage, u64)>,
-        types: &'p [TypeId],
-        with_relationships: bool,
-    ) {
-        for (row, page, local) in nodes {
-            // Until it is read, the range is that of the node among the starts.
-            let range = local as usize..local as usize + 1;
-            for lists in page.of(types) {
-                let range = range.clone();
-                self.lists.push(List { row, lists, range });
-            }
+    pub fn add(&mut self, row: usize, page: &'p AdjacencyPage, local: u64, types: &'p [TypeId]) {
+        for lists in page.of(types) {
+            prefetch(&lists.starts, local as usize);
+            self.lists.push(List {
+                lists,
+                row: row as u32,
+                start: local as u32,
+                end: 0,
+            });
         }
-        let found = &mut self.lists[..];
-        for list in &mut *found {
-            list.range = list.lists.range(list.range.start);
-        }
-        let mut kept = 0;
-        for at in 0..found.len() {
-            // Which are empty cannot be foreseen, so nothing branches on it.
-            let is_empty = found[at].range.is_empty();
-            found.swap(kept, at);
-            kept += usize::from(!is_empty);
-        }
-        self.lists.truncate(kept);
-        let mut ends = 0;
-        for List { lists, range, .. } in &self.lists {
-            for ids in &lists.ids()[..=usize::from(with_relationships)] {
-                if let Ids::Narrow { values, .. } = ids {
-                    ends ^= values[range.start] ^ values[range.end - 1];
-                }
-            }
-        }
-        black_box(ends);
     }
 
-    /// Appends what the node at a place has, if it is [plain](AdjacencyPage::is_plain) and follows those that were asked for.
+    /// Finds the lists of the nodes that were added.
+    #[inline]
+    pub fn find(&mut self, with_relationships: bool) {
+        self.with_relationships = with_relationships;
+        let (found, mut kept) = (&mut self.lists[..], 0);
+        for at in 0..found.len() {
+            let list = found[at];
+            let range = list.lists.range(list.start as usize);
+            let (start, end) = (range.start as u32, range.end as u32);
+            // Which are empty cannot be foreseen, so nothing branches on it.
+            found[kept] = List { start, end, ..list };
+            kept += usize::from(start < end);
+        }
+        self.lists.truncate(kept);
+        for list in &self.lists {
+            for ids in &list.lists.ids()[..=usize::from(with_relationships)] {
+                ids.prefetch([list.start as usize, list.end as usize - 1]);
+            }
+        }
+    }
+
+    /// Appends what the nodes at some places have, which are [plain](AdjacencyPage::is_plain) and follow those that were asked for.
+    /// Stops after the node with which there are `limit` entries, and returns its place.
     #[inline]
     pub fn append(
         &mut self,
-        row: usize,
-        neighbours: &mut Vec<NodeId>,
-        mut relationships: Option<&mut Vec<RelationshipId>>,
-    ) {
-        while let Some(list) = self.lists.get(self.passed).filter(|list| list.row <= row) {
+        rows: Range<usize>,
+        limit: usize,
+        out: &mut Expansion,
+    ) -> Option<usize> {
+        let (mut end, mut last) = (rows.end, None);
+        for list in &self.lists[self.passed..] {
+            let (row, range) = (list.row as usize, list.start as usize..list.end as usize);
+            if row >= end {
+                break;
+            }
             self.passed += 1;
-            if list.row < row {
+            if row < rows.start {
                 continue;
             }
             let [nodes, ids] = list.lists.ids();
-            nodes.extend(list.range.clone(), NodeId, neighbours);
-            if let Some(relationships) = &mut relationships {
-                ids.extend(list.range.clone(), RelationshipId, relationships);
+            nodes.extend(range.clone(), NodeId, &mut out.neighbours);
+            if self.with_relationships {
+                ids.extend(range, RelationshipId, &mut out.relationships);
+            }
+            out.rows.resize(out.neighbours.len(), list.row);
+            if out.len() >= limit {
+                (end, last) = (row + 1, Some(row));
             }
         }
+        last
     }
 }

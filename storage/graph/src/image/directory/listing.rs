@@ -91,6 +91,19 @@ impl<P: Page> Pages<P> {
         }
     }
 
+    /// Puts the page of each of some slots into its place. False once one is not [listed](Self::listed).
+    #[inline]
+    pub fn fill<'p>(
+        &'p self,
+        slots: impl Iterator<Item = u64>,
+        pages: &mut [Option<&'p P>],
+    ) -> bool {
+        pages.iter_mut().zip(slots).all(|(page, at)| {
+            *page = self.listed(at);
+            page.is_some()
+        })
+    }
+
     /// The listed page of a slot, if there is no more to it.
     #[inline]
     pub fn listed(&self, at: u64) -> Option<&P> {
