@@ -273,6 +273,10 @@ pub struct SortedFile {
 pub trait SortedFileWriter: Send {
     /// Appends a row; keys strictly ascend.
     fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError>;
+    /// Appends rows that have the same value, and keys of one length, which stand one after another.
+    fn put_all(&mut self, keys: &[u8], length: usize, value: &[u8]) -> Result<(), StoreError> {
+        keys.chunks(length).try_for_each(|key| self.put(key, value))
+    }
     /// Completes the file and makes its bytes durable. A file without rows is an error.
     fn finish(self: Box<Self>) -> Result<SortedFile, StoreError>;
 }

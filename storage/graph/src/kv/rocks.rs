@@ -548,14 +548,26 @@ struct RocksFileWriter<'s> {
     store: &'s RocksStore,
 }
 
-impl SortedFileWriter for RocksFileWriter<'_> {
-    fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
+impl RocksFileWriter<'_> {
+    fn error(&self, refusal: Refusal) -> StoreError {
         let path = &self.file.path;
-        let put = self.writer.put(key, value);
-        put.map_err(|refusal| match refusal {
+        match refusal {
             Refusal::Unsorted => StoreError::Unsorted { path: path.clone() },
             Refusal::Io(error) => self.store.io_error(path, &error),
-        })
+        }
+    }
+}
+
+impl SortedFileWriter for RocksFileWriter<'_> {
+    fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
+        self.writer
+            .put(key, value)
+            .map_err(|refusal| self.error(refusal))
+    }
+
+    fn put_all(&mut self, keys: &[u8], length: usize, value: &[u8]) -> Result<(), StoreError> {
+        let put = self.writer.put_all(keys.chunks(length), value);
+        put.map_err(|refusal| self.error(refusal))
     }
 
     fn finish(self: Box<Self>) -> Result<SortedFile, StoreError> {

@@ -86,34 +86,58 @@ impl TableWriter {
 
     #[inline]
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), Refusal> {
-        let shared = shared_length(&self.last_key, key);
-        if self.counts.rows > 0 && key.get(shared) <= self.last_key.get(shared) {
+        self.put_all([key], value)
+    }
+
+    /// Appends rows that have the same value. Only the last key is copied.
+    #[inline]
+    pub fn put_all<'k>(
+        &mut self,
+        keys: impl IntoIterator<Item = &'k [u8]>,
+        value: &[u8],
+    ) -> Result<(), Refusal> {
+        let (mut before, mut last) = (std::mem::take(&mut self.last_key), None);
+        let put = keys.into_iter().try_for_each(|key| {
+            self.put_behind(last.unwrap_or(&before), key, value)?;
+            last = Some(key);
+            Ok(())
+        });
+        if let Some(last) = last {
+            last.clone_into(&mut before);
+        }
+        self.last_key = before;
+        put
+    }
+
+    #[inline(always)]
+    fn put_behind(&mut self, last_key: &[u8], key: &[u8], value: &[u8]) -> Result<(), Refusal> {
+        let shared = shared_length(last_key, key);
+        if self.counts.rows > 0 && key.get(shared) <= last_key.get(shared) {
             return Err(Refusal::Unsorted);
         }
         if self.filter.size() >= PARTITION_BYTES {
-            self.end_filter();
+            self.end_filter(last_key.to_vec());
         }
         if self.block.size() > 0 && self.block.size() + value.len() > self.block_bytes {
             // The start of the next key tells the blocks apart as well, unless it is that key.
             let separator = match &key[..=shared] {
-                start if start.len() < key.len() => start.to_vec(),
-                _ => self.last_key.clone(),
+                start if start.len() < key.len() => start,
+                _ => last_key,
             };
-            self.end_block(separator, false).map_err(Refusal::Io)?;
+            self.end_block(separator.to_vec(), false)
+                .map_err(Refusal::Io)?;
         }
         self.block.push(shared, key, PUT, value);
         self.filter.add(key);
-        self.last_key.clear();
-        self.last_key.extend_from_slice(key);
         self.counts.rows += 1;
         self.counts.key_bytes += (key.len() + PUT.len()) as u64;
         self.counts.value_bytes += value.len() as u64;
         Ok(())
     }
 
-    fn end_filter(&mut self) {
+    fn end_filter(&mut self, last_key: Vec<u8>) {
         let filter = self.filter.finish();
-        self.filters.push((self.last_key.clone(), filter));
+        self.filters.push((last_key, filter));
     }
 
     fn end_block(&mut self, separator: Vec<u8>, is_last: bool) -> io::Result<()> {
@@ -133,7 +157,7 @@ impl TableWriter {
         if self.counts.rows == 0 {
             return Err(io::Error::other("a table must have a row"));
         }
-        self.end_filter();
+        self.end_filter(self.last_key.clone());
         self.end_block(self.last_key.clone(), true)?;
         let data_end = self.file.size;
         let filters = append_partitions(&mut self.file, &self.filters)?;

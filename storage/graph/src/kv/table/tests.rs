@@ -116,6 +116,27 @@ fn rocksdb_finds_every_row_of_tables_of_all_shapes() {
 }
 
 #[test]
+fn rows_may_come_some_at_a_time_but_only_in_order() {
+    let rows = rows(&mut SmallRng::seed_from_u64(2), 10_000, 0, 0);
+    let keys = Vec::from_iter(rows.keys().map(Vec::as_slice));
+    for together in [1, 7, 5_000] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut writer = TableWriter::create(file.path(), 256, Compression::Lz4).unwrap();
+        for some in keys.chunks(together) {
+            let last = some[some.len() - 1];
+            let put = writer.put_all(some.iter().copied().chain([last]), &[]);
+            assert!(matches!(put, Err(Refusal::Unsorted)));
+            writer.put_all([], &[]).unwrap();
+            assert!(matches!(writer.put(last, &[]), Err(Refusal::Unsorted)));
+        }
+        writer.finish().unwrap();
+        let store = Store::new();
+        store.take(&std::fs::read(file.path()).unwrap()).unwrap();
+        store.assert_has(&rows);
+    }
+}
+
+#[test]
 fn later_tables_replace_rows_and_stay_so_when_merged_and_opened_again() {
     let mut random = SmallRng::seed_from_u64(2);
     let (store, mut all) = (Store::new(), Rows::new());
