@@ -30,6 +30,7 @@ mod batch;
 mod conflicts;
 mod files;
 mod ingest;
+mod unique;
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -47,7 +48,6 @@ use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::leader::Leader;
-use crate::rows::label_key;
 use crate::rows::meta::{Statistic, TokenKind};
 use crate::rule::RuleDefinition;
 use crate::rule::fulltext::text_fact;
@@ -178,10 +178,6 @@ impl BulkLoader {
         KeyId(self.token(TokenKind::Key, name))
     }
 
-    fn count(&mut self, statistic: Statistic) {
-        *self.batch.counts.entry(statistic).or_default() += 1;
-    }
-
     /// Takes in an element with its rows under the rules, unless it breaks one.
     fn push(&mut self, element: ElementId, state: &ElementState) -> Result<(), GraphError> {
         if self.batch.bytes.len() > BATCH_BYTES_MAX {
@@ -204,9 +200,7 @@ impl BulkLoader {
                 *self.batch.counts.entry(statistic).or_default() += by;
             }
             if rule.kind.is_unique() {
-                self.batch
-                    .unique
-                    .insert(row[..row.len() - 8].into(), element);
+                self.batch.unique.insert(&row[..row.len() - 8], element);
             }
             self.batch.index.push(row);
         }
@@ -246,7 +240,7 @@ impl BulkLoader {
         let has_rows = replica.counts.read().get(&Statistic::Index(rule.id)) > Some(&0);
         match self.batches().find_map(|batch| batch.unique.get(start)) {
             None if has_rows => replica.having(rule, start, self.view.version, |_| true),
-            of_batch => Ok(of_batch.copied()),
+            of_batch => Ok(of_batch),
         }
     }
 
@@ -265,11 +259,8 @@ impl BulkLoader {
         let id = NodeId(id);
         let state = ElementState::Node { labels, properties };
         self.push(id.into(), &state)?;
-        for label in state.labels() {
-            self.batch.index.push(label_key(*label, id));
-            self.count(Statistic::Label(*label));
-        }
-        self.count(Statistic::Nodes);
+        let labels = state.labels().iter().map(|label| (*label, id));
+        self.batch.labels.extend(labels);
         self.known.set(id.0 as usize);
         Ok(id)
     }
@@ -303,8 +294,6 @@ impl BulkLoader {
         self.push(id.into(), &state)?;
         let ends = [start, end];
         self.batch.links.push(Link { id, type_id, ends });
-        self.count(Statistic::Relationships);
-        self.count(Statistic::Type(type_id));
         Ok(id)
     }
 

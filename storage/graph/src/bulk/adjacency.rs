@@ -4,10 +4,11 @@
 //! and sorted a few at a time.
 
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
+use crate::prefetch::prefetch;
 use crate::read::elements::bounds;
-use crate::rows::AdjacencyKey;
+use crate::rows::{ADJACENCY_KEY_BYTES, AdjacencyKey};
 
-/// The rows of so many buckets are fetched together, so that the processor waits for all at once.
+/// The rows of so many buckets are made together. While they are sorted, the links of the next ones are prefetched.
 const BUCKETS_TOGETHER: usize = 256;
 
 /// A relationship with its ends.
@@ -24,7 +25,11 @@ impl Link {
     const fn row(&self, side: usize) -> AdjacencyKey {
         AdjacencyKey {
             node: self.ends[side],
-            direction: [Direction::Outgoing, Direction::Incoming][side],
+            direction: if side == 0 {
+                Direction::Outgoing
+            } else {
+                Direction::Incoming
+            },
             type_id: self.type_id,
             neighbour: self.ends[1 - side],
             relationship: self.id,
@@ -71,18 +76,23 @@ impl<'l> Adjacency<'l> {
         }
     }
 
-    /// The rows, ascending.
-    pub fn rows(&self) -> impl Iterator<Item = AdjacencyKey> {
-        let mut done = 0;
-        self.ends.chunks(BUCKETS_TOGETHER).flat_map(move |ends| {
+    /// The keys of the rows, ascending, some at a time.
+    pub fn keys(&self) -> impl Iterator<Item = Vec<[u8; ADJACENCY_KEY_BYTES]>> {
+        let (mut done, mut rows) = (0, Vec::new());
+        self.ends.chunks(BUCKETS_TOGETHER).map(move |ends| {
             let (first, end) = (done, ends[ends.len() - 1] as usize);
             let row = |number: &u32| self.links[*number as usize / 2].row(*number as usize % 2);
-            let mut rows = Vec::from_iter(self.numbers[first..end].iter().map(row));
+            rows.clear();
+            rows.extend(self.numbers[first..end].iter().map(row));
+            let mut ahead = self.numbers[end..].iter();
             for end in ends.iter().map(|end| *end as usize) {
+                for number in ahead.by_ref().take(end - done) {
+                    prefetch(self.links, *number as usize / 2);
+                }
                 rows[done - first..end - first].sort_unstable();
                 done = end;
             }
-            rows
+            rows.iter().map(AdjacencyKey::bytes).collect()
         })
     }
 }
@@ -106,7 +116,8 @@ mod tests {
                     |link: &Link| both_ways(link.id, link.type_id, link.ends[0], link.ends[1]);
                 let mut rows = Vec::from_iter(links.iter().flat_map(ways));
                 rows.sort_unstable();
-                assert_eq!(Vec::from_iter(Adjacency::of(&links).rows()), rows);
+                let keys = Vec::from_iter(rows.iter().map(AdjacencyKey::bytes));
+                assert_eq!(Vec::from_iter(Adjacency::of(&links).keys().flatten()), keys);
             }
         }
     }

@@ -1,6 +1,6 @@
 //! One batch of a bulk load: what it holds, and its commit.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use retrograph_ledger::Hash;
@@ -8,6 +8,7 @@ use retrograph_ledger::Hash;
 use super::adjacency::{Adjacency, Link};
 use super::conflicts::View;
 use super::ingest::{contents, remove_files};
+use super::unique::UniqueValues;
 use crate::background;
 use crate::commit::{CommitInfo, Committed};
 use crate::effect::{Effect, EffectHasher, encode_effect};
@@ -15,7 +16,7 @@ use crate::encoding::DecodeError;
 use crate::encoding::record::{ElementState, encode_record};
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
-use crate::ids::{ElementId, Version};
+use crate::ids::{ElementId, LabelId, NodeId, Version};
 use crate::own_tokens::OwnTokens;
 use crate::rows::Key;
 use crate::rows::meta::Statistic;
@@ -31,12 +32,15 @@ pub(super) struct Batch {
     pub bytes: Vec<u8>,
     /// Its relationships, for their rows of adjacency.
     pub links: Vec<Link>,
-    /// Keys of label and property rows to come.
+    /// The labels of its nodes. Their rows come before those of rules.
+    pub labels: Vec<(LabelId, NodeId)>,
+    /// Keys of the rows of rules to come.
     pub index: Vec<Key>,
     /// The [facts](crate::rule::fulltext::text_fact) of the texts that the batch brings into full-text indexes.
     pub texts: Vec<Key>,
     /// Who in the batch has which values that are to be unique, as their rows begin.
-    pub unique: HashMap<Key, ElementId, foldhash::fast::RandomState>,
+    pub unique: UniqueValues,
+    /// What it adds. Elements, labels and types are counted when it is closed.
     pub counts: BTreeMap<Statistic, i64>,
     pub tokens: OwnTokens,
     /// The number of its effects and their root.
@@ -50,9 +54,10 @@ impl Batch {
             records: Vec::new(),
             bytes: Vec::new(),
             links: Vec::new(),
+            labels: Vec::new(),
             index: Vec::new(),
             texts: Vec::new(),
-            unique: HashMap::default(),
+            unique: UniqueValues::default(),
             counts: BTreeMap::new(),
             tokens: OwnTokens::default(),
             root: OnceLock::new(),
@@ -65,6 +70,7 @@ impl Batch {
         next.records.reserve(self.records.len());
         next.bytes.reserve(self.bytes.len());
         next.links.reserve(self.links.len());
+        next.labels.reserve(self.labels.len());
         next.index.reserve(self.index.len());
         next
     }
@@ -88,11 +94,31 @@ impl Batch {
     /// version. If none starts, the commit does it.
     pub fn close(mut self) -> Arc<Self> {
         self.records.sort_unstable_by_key(|(element, ..)| *element);
+        self.labels.sort_unstable();
         self.index.sort_unstable();
+        self.count_elements();
         let batch = Arc::new(self);
         let hashed = Arc::clone(&batch);
         let _ = background::start("bulk-root", move || drop(hashed.root()));
         batch
+    }
+
+    fn count_elements(&mut self) {
+        let labels = self.labels.chunk_by(|one, next| one.0 == next.0);
+        let labels = labels.map(|run| (Statistic::Label(run[0].0), run.len()));
+        let types = self.links.chunk_by(|one, next| one.type_id == next.type_id);
+        let types = types.map(|run| (Statistic::Type(run[0].type_id), run.len()));
+        let all = [
+            (Statistic::Nodes, self.records.len() - self.links.len()),
+            (Statistic::Relationships, self.links.len()),
+        ];
+        for (statistic, count) in labels
+            .chain(types)
+            .chain(all)
+            .filter(|(_, count)| *count > 0)
+        {
+            *self.counts.entry(statistic).or_default() += count as i64;
+        }
     }
 
     fn root(&self) -> Result<(u64, Hash), GraphError> {

@@ -8,6 +8,7 @@ use crate::footprint::{Footprint, ReadRanges, Recent, WriteKeys, fact};
 use crate::ids::{ElementId, NodeId, Version};
 use crate::key_list::KeyList;
 use crate::leader::Leader;
+use crate::rows::label_key;
 use crate::sequencer::RECENT_BYTES_MAX;
 
 /// What a batch relies on. The leadership keeps the keys of later commits while it lasts.
@@ -58,9 +59,9 @@ impl Batch {
         row_bytes + WriteKeys::size_of(self.index.len() + self.lazy_keys()) > RECENT_BYTES_MAX / 4
     }
 
-    /// About how many keys its elements and their adjacency have.
+    /// About how many keys its elements, their labels and their adjacency have.
     const fn lazy_keys(&self) -> usize {
-        2 * (self.links.len() + self.records.len())
+        2 * (self.links.len() + self.records.len()) + self.labels.len()
     }
 
     /// The keys that the batch writes, as a transaction of the same elements would have them.
@@ -74,7 +75,11 @@ impl Batch {
             ElementId::Node(node) => Some(node),
             ElementId::Relationship(_) => None,
         });
-        let (nodes, links) = (Vec::from_iter(nodes), self.links.clone());
+        let (nodes, links, labels) = (
+            Vec::from_iter(nodes),
+            self.links.clone(),
+            self.labels.clone(),
+        );
         WriteKeys::with_more(keys, self.lazy_keys(), move |keys| {
             for link in links {
                 keys.push(&fact::element(link.id.into()));
@@ -83,6 +88,11 @@ impl Batch {
                     keys.push(&fact::adjacency(&row.bytes()));
                 }
             }
+            keys.extend(
+                labels
+                    .into_iter()
+                    .map(|(label, node)| fact::index(&label_key(label, node))),
+            );
             for node in nodes {
                 keys.push(&fact::element(node.into()));
                 keys.push(&fact::node(node));
@@ -102,7 +112,7 @@ impl Batch {
         let is_relied_on = |key: &&[u8]| {
             let values = fact::read_index(key).and_then(|row| row.split_last_chunk::<8>());
             fact::read_node(key).is_some_and(|node| ends.contains(&node))
-                || values.is_some_and(|(values, _element)| self.unique.contains_key(values))
+                || values.is_some_and(|(values, _element)| self.unique.get(values).is_some())
         };
         let mut footprint = Footprint::default();
         footprint.point(&fact::schema());

@@ -15,11 +15,11 @@ use crate::encoding::varint::put_u64;
 use crate::entry::ENTRY_BYTES_MAX;
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
-use crate::kv::{Family, SortedFile};
+use crate::kv::{Family, SortedFile, SortedFileWriter};
 use crate::leader::Leader;
 use crate::replica::Replica;
 use crate::rows::entry::Touched;
-use crate::rows::{element_key, from_value, put_bytes};
+use crate::rows::{ADJACENCY_KEY_BYTES, element_key, from_value, label_key, put_bytes};
 
 /// How often files were written by this process: those of two batches may be for the same version.
 static WRITTEN: AtomicU64 = AtomicU64::new(0);
@@ -46,13 +46,34 @@ impl Batch {
             let name = format!("{}-{leadership}-{number}-{}.rows", version.0, family.name());
             (family, directory.join(name))
         };
-        let elements = || self.write_elements(replica, path(Family::Element), version);
+        let elements = || {
+            write_file(replica, path(Family::Element), |writer| {
+                self.put_elements(writer, version)
+            })
+        };
+        let from = from_value(version);
         let sets = || {
-            let adjacency = adjacency.rows().map(|row| row.bytes());
-            [
-                write_set(replica, path(Family::Adjacency), adjacency, version),
-                write_set(replica, path(Family::Index), self.index.iter(), version),
-            ]
+            let has_index = !self.labels.is_empty() || !self.index.is_empty();
+            let adjacency = (!self.links.is_empty()).then(|| {
+                write_file(replica, path(Family::Adjacency), |writer| {
+                    let mut keys = adjacency.keys();
+                    Ok(keys.try_for_each(|keys| {
+                        writer.put_all(keys.as_flattened(), ADJACENCY_KEY_BYTES, &from)
+                    })?)
+                })
+            });
+            let index = has_index.then(|| {
+                write_file(replica, path(Family::Index), |writer| {
+                    for (label, node) in &self.labels {
+                        writer.put(&label_key(*label, *node), &from)?;
+                    }
+                    Ok(self
+                        .index
+                        .iter()
+                        .try_for_each(|row| writer.put(row, &from))?)
+                })
+            });
+            [adjacency, index].map(Option::transpose)
         };
         let (elements, [adjacency, index]) = side_by_side(Builder::new(), elements, sets);
         let elements = elements.map_err(|_| panicked())??;
@@ -60,20 +81,18 @@ impl Batch {
         Ok(files.into_iter().flatten().collect())
     }
 
-    fn write_elements(
+    fn put_elements(
         &self,
-        replica: &Replica,
-        (family, path): (Family, PathBuf),
+        writer: &mut dyn SortedFileWriter,
         version: Version,
-    ) -> Result<Written, GraphError> {
-        let mut writer = replica.store.write_sorted(family, &path)?;
+    ) -> Result<(), GraphError> {
         let mut dated = Vec::new();
         for (element, record) in self.records() {
             dated.clear();
             record_at(version, record, &mut dated)?;
             writer.put(&element_key(element), &dated)?;
         }
-        with_checksum(replica, writer.finish()?)
+        Ok(())
     }
 
     pub(super) fn plan(&self, tokens: &[u8], files: &[Written]) -> Result<Vec<u8>, GraphError> {
@@ -113,24 +132,15 @@ impl Batch {
     }
 }
 
-/// Writes rows that say nothing but since when they are there; no file if there are none.
-fn write_set(
+/// Writes a file with the rows that `fill` gives it.
+fn write_file(
     replica: &Replica,
     (family, path): (Family, PathBuf),
-    mut rows: impl Iterator<Item = impl AsRef<[u8]>>,
-    version: Version,
-) -> Result<Option<Written>, GraphError> {
-    let Some(first) = rows.next() else {
-        return Ok(None);
-    };
+    fill: impl FnOnce(&mut dyn SortedFileWriter) -> Result<(), GraphError>,
+) -> Result<Written, GraphError> {
     let mut writer = replica.store.write_sorted(family, &path)?;
-    let from = from_value(version);
-    writer.put(first.as_ref(), &from)?;
-    rows.try_for_each(|row| writer.put(row.as_ref(), &from))?;
-    with_checksum(replica, writer.finish()?).map(Some)
-}
-
-fn with_checksum(replica: &Replica, file: SortedFile) -> Result<Written, GraphError> {
+    fill(&mut *writer)?;
+    let file = writer.finish()?;
     checksum(replica, &file.path).map(|checksum| (file, checksum))
 }
 
@@ -153,11 +163,11 @@ mod tests {
         loader
             .create_node(&[person], vec![(name, Value::String("a".into()))])
             .unwrap();
-        let files = loader
-            .batch
+        let batch = loader.close().unwrap();
+        let files = batch
             .write_files(&loader.leader, Version(1), &Adjacency::of(&[]))
             .unwrap();
-        let bytes = loader.batch.plan(&[], &files).unwrap();
+        let bytes = batch.plan(&[], &files).unwrap();
         let plan = Plan::decode(&bytes).unwrap();
         assert_eq!(plan.files.len(), 2);
         assert_eq!(plan.counts[&Statistic::Label(person)], 1);

@@ -452,6 +452,7 @@ pub struct RecordRef<'a> {
 
 impl<'a> RecordRef<'a> {
     /// Checks the head of the record and the bounds of its table; values are checked when read.
+    #[inline]
     pub fn parse(bytes: &'a [u8]) -> Result<Self, DecodeError> {
         Ok(Self {
             bytes,
