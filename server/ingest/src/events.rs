@@ -256,6 +256,17 @@ impl Events {
         self.first_other = None;
     }
 
+    /// Makes room for so many times what it has. Arrays that grow step by step are copied each time, into memory that is new.
+    pub(crate) fn reserve_times(&mut self, times: usize) {
+        let more = |length: usize| length * times - length;
+        self.entries.reserve(more(self.entries.len()));
+        self.ids.reserve(more(self.ids.len()));
+        self.id_text.reserve(more(self.id_text.len()));
+        self.labels.reserve(more(self.labels.len()));
+        self.properties.reserve(more(self.properties.len()));
+        self.text.reserve(more(self.text.len()));
+    }
+
     pub(crate) const fn len(&self) -> usize {
         self.entries.len()
     }

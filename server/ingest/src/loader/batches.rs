@@ -9,6 +9,10 @@ use crate::source::{Event, Source, SourceError};
 /// A batch ends when its texts have this many bytes: half of what one transaction can write.
 const BATCH_BYTES_MAX: usize = 32 << 20;
 
+/// So many events tell how much room their batch will need, up to so many times theirs.
+const SAMPLE_EVENTS: usize = 1_024;
+const SAMPLE_TIMES_MAX: usize = 128;
+
 /// Whether a batch takes no more events.
 pub(super) const fn is_full(batch: &Events, options: &LoadOptions) -> bool {
     batch.len() >= options.batch_events || batch.text_bytes() >= BATCH_BYTES_MAX
@@ -54,6 +58,11 @@ impl<'o> Batches<'o> {
             if is_alone || is_full(batch, self.options) {
                 self.ahead = source.next()?;
                 return Ok(());
+            }
+            if batch.len() == SAMPLE_EVENTS {
+                let by_events = self.options.batch_events / SAMPLE_EVENTS;
+                let by_text = BATCH_BYTES_MAX / batch.text_bytes().max(1);
+                batch.reserve_times(by_events.min(by_text).min(SAMPLE_TIMES_MAX) + 1);
             }
             if !source.append_next(batch)? {
                 return Ok(());
