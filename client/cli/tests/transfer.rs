@@ -175,6 +175,27 @@ fn a_mended_file_goes_on_and_its_rejects_stand_in_the_file_once() {
 }
 
 #[test]
+fn an_import_that_goes_on_ends_with_the_indexes_of_its_earlier_run_built() {
+    let retrograph = Retrograph::empty();
+    let node = |id: u64| {
+        let words = Vec::from_iter((0..40).map(|at| format!("w{}", id * at % 5_003))).join(" ");
+        format!(r#"{{"type":"node","labels":["P"],"properties":{{"text":"{words}"}},"id":"{id}"}}"#)
+    };
+    let index =
+        r#"{"type":"schema","statement":"CREATE FULLTEXT INDEX texts FOR (p:P) ON EACH [p.text]"}"#;
+    let lines = (0..30_000)
+        .map(node)
+        .chain([index, "no JSON"].map(String::from));
+    let file = retrograph.file("texts.jsonl", &Vec::from_iter(lines).join("\n"));
+    let import = ["import", "jsonl", "--graph", "g", &file, "--skip-rejects"];
+    retrograph.run(&import[..5]).failure(1);
+    retrograph.run(&import).success();
+    let state =
+        retrograph.query("SHOW INDEXES YIELD name, state WHERE name = 'texts' RETURN state");
+    assert_eq!(state.success(), "state\nONLINE\n");
+}
+
+#[test]
 fn an_export_holds_the_schema_or_says_what_it_leaves_out() {
     let retrograph = Retrograph::with_graph();
     for statement in [

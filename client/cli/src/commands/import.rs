@@ -146,7 +146,8 @@ fn import_here<S: Source + 'static>(
     if !report.is_complete {
         return Err(interrupted(&job, report.commits, arguments));
     }
-    if report.schema_created > 0 {
+    // An earlier run may have left an index unfinished.
+    if report.schema_created > 0 || report.events_resumed > 0 {
         builds::finish(&database, &graph, &failed_indexes)?;
     }
     database.flush()?;
