@@ -451,6 +451,37 @@ fn a_sink_that_has_enough_ends_the_query() {
 }
 
 #[test]
+fn each_row_of_a_result_has_its_own_values_also_where_columns_repeat() {
+    let fixture = Fixture::new(&[]);
+    for count in [1, 2, 16, 17, 33, 5_000_i64] {
+        let text = format!(
+            "UNWIND range(1, {count}) AS i WITH i, toString(i) AS text, CASE WHEN i % 3 > 0 THEN i END AS some
+             RETURN text, i, text AS again, some, i AS j, 7 AS seven, text AS third"
+        );
+        let mut found = Collected::default();
+        let options = RunOptions::default();
+        fixture
+            .engine
+            .run(
+                &fixture.graph,
+                &text,
+                &Parameters::new(),
+                &options,
+                &mut found,
+            )
+            .unwrap();
+        let row = |i: i64| {
+            let (text, int) = (|| Value::string(i.to_string()), Value::Int);
+            let some = if i % 3 > 0 { int(i) } else { Value::Null };
+            [text(), int(i), text(), some, int(i), int(7), text()]
+                .map(Output::Value)
+                .to_vec()
+        };
+        assert_eq!(found.rows, Vec::from_iter((1..=count).map(row)));
+    }
+}
+
+#[test]
 fn plans_are_cached_until_the_schema_changes() {
     let fixture = Fixture::new(&["CREATE (:A {x: 1})"]);
     let query = "MATCH (n:A {x: 1}) RETURN n.x AS x";

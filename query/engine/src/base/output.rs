@@ -93,8 +93,13 @@ impl RowSink for Collected {
     fn row(&mut self, row: &[Value], views: &Views) -> Result<Control, QueryError> {
         // With `collect` it would begin small, and be moved as it grows.
         let mut outputs = Vec::with_capacity(row.len());
-        for value in row {
-            outputs.push(Output::of(value, views)?);
+        match row.iter().all(Output::is_plain) {
+            true => outputs.extend(row.iter().cloned().map(Output::Value)),
+            false => {
+                for value in row {
+                    outputs.push(Output::of(value, views)?);
+                }
+            }
         }
         self.rows.push(outputs);
         Ok(Control::Continue)
@@ -214,6 +219,18 @@ pub(crate) fn element_named(value: &Value, is_relationship: bool) -> Option<Elem
 }
 
 impl Output {
+    /// Whether there is nothing to spell out.
+    const fn is_plain(value: &Value) -> bool {
+        !matches!(
+            value,
+            Value::List(_)
+                | Value::Map(_)
+                | Value::Node(_)
+                | Value::Relationship(_)
+                | Value::Path(_)
+        )
+    }
+
     /// Spells out a value of a result row.
     ///
     /// # Errors

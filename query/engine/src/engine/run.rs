@@ -25,6 +25,7 @@ use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
 use crate::exec::pipeline::{Flow, Sink, run_nested};
 use crate::exec::resolve_view;
+use crate::exec::result_rows::ResultRows;
 use crate::exec::transactions::{check_commit, within_transaction};
 use crate::exec::vector::value_bytes;
 use crate::plan::{Access, explain};
@@ -374,26 +375,20 @@ impl Run<'_> {
         let rows_max = self.limits.rows_max;
         let mut rows = 0u64;
         let mut wants_more = true;
-        let mut row: Vec<Value> = Vec::with_capacity(prepared.slots.len());
+        let mut result = ResultRows::new(&prepared.slots);
         let mut out = |context: &mut Context<'_>, batch: Batch| {
             if prepared.slots.is_empty() || !wants_more {
                 return Ok(if wants_more { Flow::More } else { Flow::Stop });
             }
             let seen = context.see_all();
-            let mut flow = Flow::More;
-            for at in 0..batch.rows {
-                row.clear();
-                row.extend(prepared.slots.iter().map(|slot| batch.get(*slot, at)));
+            let flow = result.each(batch, |row| {
                 rows += 1;
                 if let Some(limit) = rows_max.filter(|limit| rows > *limit) {
                     return Err(QueryError::TooManyRows { limit });
                 }
-                if consume(&row, &context.views)? == Control::Stop {
-                    wants_more = false;
-                    flow = Flow::Stop;
-                    break;
-                }
-            }
+                consume(row, &context.views)
+            })?;
+            wants_more = flow == Flow::More;
             context.see(seen);
             Ok(flow)
         };

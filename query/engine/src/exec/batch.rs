@@ -100,6 +100,12 @@ impl Batch {
         }
     }
 
+    /// Takes the column of a slot out.
+    pub(crate) fn take(&mut self, slot: Slot) -> Vector {
+        let place = self.place(slot);
+        place.map_or(Vector::Absent, |at| std::mem::take(&mut self.columns[at].1))
+    }
+
     /// The value of a slot in a row.
     pub(crate) fn get(&self, slot: Slot, row: usize) -> Value {
         self.column(slot).get(row)
@@ -155,7 +161,13 @@ impl Batch {
         }
         self.columns.sort_unstable_by_key(|(slot, _)| *slot);
         for (slot, column) in &mut self.columns {
-            column.append(self.rows, other.column(*slot), other.rows);
+            match other.column(*slot) {
+                // Later steps are quicker with it, and mostly no other batch comes.
+                first @ Vector::Constant(Value::Node(_)) if self.rows == 0 => {
+                    *column = first.clone()
+                }
+                more => column.append(self.rows, more, other.rows),
+            }
         }
         if let Some(tags) = &other.tags {
             self.tags.get_or_insert_default().extend_from_slice(tags);

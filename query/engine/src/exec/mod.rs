@@ -2,7 +2,7 @@
 //!
 //! | module | subject |
 //! | --- | --- |
-//! | `vector`, `trail_list`, `batch`, `row_expander` | columns of values, rows in columns, rows that multiply |
+//! | `vector`, `trail_list`, `batch`, `row_expander`, `result_rows` | columns of values, rows in columns, rows that multiply, rows as they leave |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
 //! | `scan`, `scan_relationships`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
@@ -73,6 +73,7 @@ mod pruning;
 mod pushdown;
 mod reduce;
 mod repeated;
+pub(crate) mod result_rows;
 mod row_expander;
 mod scan;
 mod scan_relationships;
