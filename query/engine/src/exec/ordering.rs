@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
+use std::ops::Range;
 
 use retrograph_graph::value::Value;
 
@@ -11,7 +12,10 @@ use super::batch::all_rows;
 use super::vector::{Nulls, Vector};
 
 /// Fewer rows are compared as they are.
-const ABBREVIATED_ROWS_MIN: usize = 32;
+const ABBREVIATED_ROWS_MIN: usize = 16;
+
+/// Up to so many rows are sorted by key and row as one number. More are sorted by the key, which is quick where many are equal.
+const WHOLE_ENTRIES_MAX: usize = 2_048;
 
 /// The first of some rows, by columns that each descend or not.
 pub(super) fn first_rows<'c>(
@@ -33,27 +37,50 @@ pub(super) fn first_rows<'c>(
     // The runs of rows that are equal so far, with the keys that are left to tell them apart.
     let mut runs = vec![(&mut order[..], &keys[..])];
     while let Some((mut rows, keys)) = runs.pop() {
-        let Some((key, abbreviated)) = keys.first().and_then(|key| Some((key, key.sorted(rows)?)))
+        let Some((key, sorted)) = keys.first().and_then(|key| Some((key, key.sorted(rows)?)))
         else {
             rows.sort_unstable_by(|left, right| compare(keys, *left, *right));
             continue;
         };
-        for same in abbreviated.chunk_by(|one, next| one.0 == next.0) {
+        let Abbreviated {
+            entries,
+            row_bits,
+            is_cut,
+        } = sorted;
+        for (place, entry) in rows.iter_mut().zip(&entries) {
+            *place = (entry & ((1 << row_bits) - 1)) as u32;
+        }
+        for same in entries.chunk_by(|one, next| one >> row_bits == next >> row_bits) {
             let run;
             (run, rows) = rows.split_at_mut(same.len());
-            run.iter_mut()
-                .zip(same)
-                .for_each(|(place, (_, row))| *place = *row);
-            match run.len() >= ABBREVIATED_ROWS_MIN
-                && run.iter().all(|row| key.compare(run[0], *row).is_eq())
-            {
-                true => runs.push((run, &keys[1..])),
-                false if run.len() == 1 => {}
-                false => run.sort_unstable_by(|left, right| compare(keys, *left, *right)),
+            match run.len() {
+                1 => {}
+                ABBREVIATED_ROWS_MIN..
+                    if run.iter().all(|row| key.compare(run[0], *row).is_eq()) =>
+                {
+                    runs.push((run, &keys[1..]));
+                }
+                // These lie closer together, so less is cut off.
+                ABBREVIATED_ROWS_MIN.. if is_cut => runs.push((run, keys)),
+                _ => run.sort_unstable_by(|left, right| compare(keys, *left, *right)),
             }
         }
     }
     order
+}
+
+/// The runs of two rows or more that have the same value in a column, by their places in an order of that.
+pub(super) fn ties(column: &Vector, order: &[u32]) -> Vec<Range<usize>> {
+    let key = Key {
+        values: Values::new(column, order.len()),
+        descends: false,
+    };
+    let (mut ties, mut start) = (Vec::new(), 0);
+    for run in order.chunk_by(|one, next| key.compare(*one, *next).is_eq()) {
+        ties.extend((run.len() > 1).then_some(start..start + run.len()));
+        start += run.len();
+    }
+    ties
 }
 
 fn compare(keys: &[Key<'_>], left: u32, right: u32) -> Ordering {
@@ -61,6 +88,15 @@ fn compare(keys: &[Key<'_>], left: u32, right: u32) -> Ordering {
         .map(|key| key.compare(left, right))
         .find(|ordering| ordering.is_ne())
         .unwrap_or(left.cmp(&right))
+}
+
+/// Rows in the order of their abbreviated keys.
+struct Abbreviated {
+    /// For each how far its key is from the least, and in the low bits the row.
+    entries: Vec<u64>,
+    row_bits: u32,
+    /// Whether low bits of the keys had to make room for these.
+    is_cut: bool,
 }
 
 struct Key<'c> {
@@ -126,8 +162,9 @@ impl Key<'_> {
     }
 
     /// Some rows with their abbreviated keys, in the order of these; none if the rows are few, or one has no such key.
-    fn sorted(&self, rows: &[u32]) -> Option<Vec<(i64, u32)>> {
-        let mut sorted =
+    fn sorted(&self, rows: &[u32]) -> Option<Abbreviated> {
+        let (mut least, mut greatest, mut all_rows) = (u64::MAX, 0, 0);
+        let mut entries =
             Vec::with_capacity(Some(rows.len()).filter(|count| *count >= ABBREVIATED_ROWS_MIN)?);
         for &row in rows {
             let key = match &self.values {
@@ -142,10 +179,24 @@ impl Key<'_> {
                     _ => return None,
                 },
             };
-            sorted.push((if self.descends { !key } else { key }, row));
+            let key = (if self.descends { !key } else { key } ^ i64::MIN).cast_unsigned();
+            (least, greatest, all_rows) = (least.min(key), greatest.max(key), all_rows | row);
+            entries.push(key);
         }
-        sorted.sort_by_key(|(key, _)| *key);
-        Some(sorted)
+        let row_bits = u32::BITS - all_rows.leading_zeros();
+        let cut = row_bits.saturating_sub((greatest - least).leading_zeros());
+        for (entry, row) in entries.iter_mut().zip(rows) {
+            *entry = (*entry - least) >> cut << row_bits | u64::from(*row);
+        }
+        match rows.len() <= WHOLE_ENTRIES_MAX {
+            true => entries.sort_unstable(),
+            false => entries.sort_by_key(|entry| entry >> row_bits),
+        }
+        Some(Abbreviated {
+            entries,
+            row_bits,
+            is_cut: cut > 0,
+        })
     }
 }
 
@@ -162,8 +213,9 @@ mod tests {
         let texts = ["", "\0", "a", "12345678b", "12345678a", "é", "\u{10ffff}"].map(Value::string);
         let ints = [i64::MIN, -1, 0, 1, 2, i64::MAX - 1, i64::MAX].map(Value::Int);
         let (all, mut random) = ([floats, ints, texts].concat(), SmallRng::seed_from_u64(1));
-        for _ in 0..200 {
-            let rows = random.random_range(0..800);
+        for round in 0..200 {
+            let most = [40, 800, 800, 3 * WHOLE_ENTRIES_MAX][round % 4];
+            let rows = random.random_range(0..most);
             let columns = [(); 3].map(|()| {
                 let kind = [&all[..7], &all[7..14], &all[14..], &all[15..17], &all]
                     [random.random_range(0..5)];

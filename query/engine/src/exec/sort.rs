@@ -3,20 +3,21 @@
 //! Rows are kept in columns next to the columns of their keys; sorting permutes row numbers. With a
 //! limit, whatever cannot be among the first rows any more is dropped now and then; from then on, rows whose first key
 //! is a number, a string or a time behind that of the last row kept are not taken in, nor their other properties read.
-//! Integers and times tell that within the first batch.
+//! Integers and times tell that within the first batch. Without a limit, properties that only break ties are read for the rows that tie.
 
 use std::borrow::Cow;
+use std::iter::repeat_n;
 
 use retrograph_graph::value::Value;
 use smallvec::{SmallVec, smallvec};
 
 use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
-use super::expression::{cannot_fail, eval, eval_on};
+use super::expression::{cannot_fail, eval, eval_on, used};
 use super::held::bytes_behind;
 use super::kernels::{self, Selected};
 use super::live::Live;
-use super::ordering::first_rows;
+use super::ordering::{first_rows, ties};
 use super::pipeline::{Flow, Rest, row_count};
 use super::vector::Vector;
 use crate::base::error::QueryError;
@@ -61,6 +62,15 @@ fn last_of_first(column: &Vector, count: usize, descends: bool) -> Option<Value>
     Some(column.get(values.iter().position(|own| *own == number)?))
 }
 
+/// How many keys, from the first on, are computed for all rows. The others are properties of what is kept anyway.
+fn eager_keys(keys: &[SortKey], has_limit: bool, live: &Live, context: &Context<'_>) -> usize {
+    let can_wait = |key: &SortKey| matches!(&key.expression, Expression::Property(of, _) if matches!(**of, Expression::Slot(slot) if live.contains(&slot)));
+    match !has_limit && context.writer.is_none() && keys.iter().skip(1).all(can_wait) {
+        true => keys.len().min(1),
+        false => keys.len(),
+    }
+}
+
 impl SortState {
     /// Forgets everything.
     pub(crate) fn begin(&mut self) {
@@ -77,7 +87,7 @@ impl SortState {
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         if self.keys.is_empty() {
-            self.keys = vec![Vector::Absent; keys.len()];
+            self.keys = vec![Vector::Absent; eager_keys(keys, limit.is_some(), live, context)];
             if let Some(limit) = limit {
                 let limit = row_count("LIMIT", limit, context)?;
                 self.limit = Some(usize::try_from(limit).unwrap_or(usize::MAX));
@@ -104,8 +114,10 @@ impl SortState {
         }
         let batch = match self.within_limit(first, &values[0], batch.rows)? {
             Selected::All => {
-                for key in others {
-                    values.push(eval(&key.expression, batch, context)?);
+                for (place, key) in (1..).zip(others) {
+                    if place < self.keys.len() || !cannot_fail(&key.expression, batch, context) {
+                        values.push(eval(&key.expression, batch, context)?);
+                    }
                 }
                 Cow::Borrowed(batch)
             }
@@ -219,6 +231,44 @@ impl SortState {
         first_rows(columns, self.rows.rows, self.limit.unwrap_or(usize::MAX))
     }
 
+    /// Orders the rows that tie in the first key by the others, which are read for that.
+    fn break_ties(
+        &self,
+        order: &mut [u32],
+        keys: &[SortKey],
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        let ties = ties(&self.keys[0], order);
+        let places = ties.iter().flat_map(Clone::clone);
+        let rows = Vec::from_iter(places.clone().map(|place| order[place]));
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let numbers = (0..)
+            .zip(&ties)
+            .flat_map(|(number, tie)| repeat_n(number, tie.len()));
+        let mut columns = vec![(Vector::ints(numbers.collect()), false)];
+        let mut charged = 0;
+        for key in &keys[1..] {
+            let mut column = Vector::Absent;
+            for (at, part) in rows.chunks(BATCH_ROWS_MAX).enumerate() {
+                let batch = self.rows.gather(part, &used(&key.expression));
+                let values = eval(&key.expression, &batch, context)?;
+                let bytes = values.bytes_behind(&column, part.len());
+                context.charge("Sort", bytes)?;
+                charged += bytes;
+                column.append(at * BATCH_ROWS_MAX, &values, part.len());
+            }
+            columns.push((column, key.descending));
+        }
+        let columns = columns.iter().map(|(column, descends)| (column, *descends));
+        for (place, at) in places.zip(first_rows(columns, rows.len(), usize::MAX)) {
+            order[place] = rows[at as usize];
+        }
+        context.release(charged);
+        Ok(())
+    }
+
     fn prune(&mut self, keys: &[SortKey], limit: usize, live: &Live, context: &mut Context<'_>) {
         let mut order = self.order(keys);
         order.truncate(limit);
@@ -250,7 +300,10 @@ impl SortState {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
-        let order = self.order(keys);
+        let mut order = self.order(keys);
+        if (1..keys.len()).contains(&self.keys.len()) {
+            self.break_ties(&mut order, keys, context)?;
+        }
         let rows = std::mem::take(&mut self.rows);
         let charged = self.charged;
         self.begin();
