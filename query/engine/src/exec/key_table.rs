@@ -91,18 +91,19 @@ impl KeyTable {
     /// for the memory of many rows at once. What is left is new, but for a few.
     fn look_up(&mut self, columns: &[&Vector], rows: usize) -> Numbered {
         let hashes = self.hasher.of_rows(columns, rows);
-        if self.count == 0 {
-            // It would grow several times within a small query.
-            self.table.reserve(rows, |(hash, _)| widened(*hash));
-        }
         let first_with = |hash: &u32| {
             let found = self.table.find(widened(*hash), |(own, _)| own == hash);
             found.map_or(NO_KEY, |(_, number)| *number)
         };
-        let (mut numbers, mut new) = (
-            Vec::from_iter(hashes.iter().map(first_with)),
-            Vec::<u32>::with_capacity(rows),
-        );
+        let mut numbers = match self.count {
+            0 => {
+                // It would grow several times within a small query.
+                self.table.reserve(rows, |(hash, _)| widened(*hash));
+                vec![NO_KEY; rows]
+            }
+            _ => hashes.iter().map(first_with).collect(),
+        };
+        let mut new = Vec::<u32>::with_capacity(rows);
         for (own, column) in self.columns.iter().zip(columns) {
             check(own.vector(), column, &mut numbers);
         }

@@ -98,15 +98,15 @@ fn runs_together(pipeline: &Pipeline, result: &SubqueryResult) -> bool {
     };
     is_rowwise(pipeline)
         && match result {
-            SubqueryResult::Exists => !ends_in_walk() && is_one_hop(pipeline),
+            // The neighbours of a node come at once, so that stopping at the first saves little.
+            SubqueryResult::Exists => !ends_in_walk() && matches!(hops(pipeline), Some(0 | 1)),
             SubqueryResult::Count => !ends_in_walk(),
             SubqueryResult::Collect(_) => true,
         }
 }
 
-/// Whether a pipeline looks no farther than the neighbours of a node, and cannot fail. These come at once, so that stopping
-/// at the first saves little.
-fn is_one_hop(pipeline: &Pipeline) -> bool {
+/// How many relationships away from its nodes a pipeline looks, if it only walks and cannot fail.
+fn hops(pipeline: &Pipeline) -> Option<usize> {
     let (mut hops, mut elements) = (0, SlotSet::new());
     for step in &pipeline.steps {
         match &step.operator {
@@ -116,10 +116,10 @@ fn is_one_hop(pipeline: &Pipeline) -> bool {
                 hops += usize::from(!walk.into);
                 elements.extend([walk.from, walk.to].iter().chain(relationship));
             }
-            _ => return false,
+            _ => return None,
         }
     }
-    hops <= 1
+    Some(hops)
 }
 
 fn count_walks(

@@ -23,13 +23,14 @@ impl Firsts {
     }
 
     /// Of some rows that are in these groups, those that are the first of theirs.
-    pub(super) fn new_rows(&self, groups: impl Iterator<Item = usize>) -> Vec<u32> {
-        let (known, mut rows) = (self.values.len(), Vec::new());
+    pub(super) fn new_rows(&self, groups: impl ExactSizeIterator<Item = usize>) -> Vec<u32> {
+        // Which they are cannot be foreseen, so nothing branches on it.
+        let (known, mut rows, mut count) = (self.values.len(), vec![0; groups.len()], 0);
         for (row, group) in (0..).zip(groups) {
-            if group == known + rows.len() {
-                rows.push(row);
-            }
+            rows[count] = row;
+            count += usize::from(group == known + count);
         }
+        rows.truncate(count);
         rows
     }
 
@@ -41,7 +42,7 @@ impl Firsts {
     }
 
     /// Takes the values of later rows, whose groups have these numbers here.
-    pub(super) fn merge(&mut self, other: &Self, numbers: impl Iterator<Item = usize>) {
+    pub(super) fn merge(&mut self, other: &Self, numbers: impl ExactSizeIterator<Item = usize>) {
         let rows = self.new_rows(numbers.take(other.values.len()));
         self.add(other.values.vector(), &rows);
     }

@@ -7,6 +7,7 @@ use retrograph_graph::ids::ElementId;
 use retrograph_graph::value::{Value, ViewNumber};
 use smallvec::SmallVec;
 
+use super::hops;
 use crate::base::error::QueryError;
 use crate::base::repeats::Repeats;
 use crate::exec::batch::Batch;
@@ -59,7 +60,8 @@ type Compute<'c> = dyn FnMut(&Batch, &mut Context<'_>) -> Result<Vector, QueryEr
 /// See the module.
 #[derive(Default)]
 pub(in crate::exec) struct Memoized {
-    is_repeatable: bool,
+    /// Whether it draws no random number and calls no procedure, once that is asked.
+    is_repeatable: Option<bool>,
     view: Option<View>,
     values: ByKey<Value>,
     /// How many rows were looked up, and how many of them were spared a run.
@@ -89,13 +91,16 @@ pub(super) fn values(
         return compute(batch, context);
     }
     let known = context.memo().subqueries.remove(&address(pipeline));
-    let mut known = known.unwrap_or_else(|| Memoized {
-        // It draws no random number, and calls no procedure.
-        is_repeatable: repeats::of(&mut pipeline.clone()) != Repeats::Never
-            && !matches!(result, SubqueryResult::Collect(item) if !is_steady(item)),
-        ..Memoized::default()
-    });
-    let values = if !known.is_repeatable {
+    let mut known = known.unwrap_or_default();
+    let is_repeatable = || {
+        repeats::of(&mut pipeline.clone()) != Repeats::Never
+            && !matches!(result, SubqueryResult::Collect(item) if !is_steady(item))
+    };
+    // A few first rows may be all, as behind a LIMIT. Whether their nodes are connected is told sooner than kept.
+    let are_few = known.computed == 0 && batch.rows as u64 <= ROWS_TRIED;
+    let values = if are_few && !are_alike && hops(pipeline) == Some(0) {
+        known.compute(batch, context, compute)
+    } else if !*known.is_repeatable.get_or_insert_with(is_repeatable) {
         compute(batch, context)
     } else if are_alike {
         let one = known.values(slots, &batch.row(0, slots), context, compute);
