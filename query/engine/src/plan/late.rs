@@ -1,16 +1,15 @@
 //! What is computed of the first rows of an order only: of a hundred thousand rows of which twenty are wanted, the others
 //! need no more than what they are ordered by.
 
-use retrograph_graph::value::Value;
-
-use super::expression::{Expression, Slot, SubqueryResult};
+use super::expression::{Expression, Slot};
 use super::operator::{Operator, Pipeline, Step};
+use super::repeats;
 use super::slots::{SlotSet, expression_reads, may_raise};
-use super::visit;
+use crate::base::repeats::Repeats;
 use crate::functions::Aggregator;
 
-/// Moves what a projection computes behind the ORDER BY with a LIMIT that follows it, as far as its first key does not need it
-/// and nothing can fail.
+/// Moves what a projection computes behind the ORDER BY with a LIMIT that follows it, as far as its keys do not need it.
+/// What would fail in a row that the limit drops then does not, as in Neo4j.
 pub fn pipeline(pipeline: &mut Pipeline) {
     let mut elements = SlotSet::new();
     let mut at = 0;
@@ -58,10 +57,20 @@ fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
         .iter()
         .flat_map(|key| expression_reads(&key.expression))
         .collect();
+    let passed = items.iter().filter_map(|item| match item {
+        (_, Expression::Slot(of)) => Some(*of),
+        _ => None,
+    });
+    // The sort holds what is read later. Other variables may be far larger than what is made of them.
+    let held: SlotSet = passed
+        .chain(wanted.iter().chain(elements).copied())
+        .collect();
     let is_late = |(slot, expression): &mut (Slot, Expression)| {
         !wanted.contains(slot)
             && !matches!(expression, Expression::Literal(_) | Expression::Slot(_))
-            && !may_fail(expression, elements)
+            && (!may_raise(expression, elements)
+                || expression_reads(expression).is_subset(&held)
+                    && repeats::of_expression(expression) != Repeats::Never)
     };
     let late: Vec<_> = items.extract_if(.., is_late).collect();
     (!late.is_empty()).then(|| Step {
@@ -69,36 +78,6 @@ fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
         clause,
         id: 0,
         rows_estimated: sort.rows_estimated,
-    })
-}
-
-/// As [`may_raise`], but `EXISTS` and `COUNT` over single relationships are known not to.
-fn may_fail(expression: &Expression, elements: &SlotSet) -> bool {
-    let mut rest = expression.clone();
-    visit::parts_first(&mut rest, &mut |part| {
-        if let Expression::Subquery(inner, SubqueryResult::Exists | SubqueryResult::Count) = part
-            && only_walks(inner, elements)
-        {
-            *part = Expression::Literal(Value::Null);
-        }
-    });
-    may_raise(&rest, elements)
-}
-
-/// Whether a pipeline only goes from elements along relationships, with tests that cannot fail.
-fn only_walks(pipeline: &Pipeline, elements: &SlotSet) -> bool {
-    let mut elements = elements.clone();
-    pipeline.steps.iter().all(|step| {
-        let is_safe = match &step.operator {
-            Operator::Argument => true,
-            Operator::Filter(test) => !may_raise(test, &elements),
-            Operator::Expand { walk, .. } => {
-                elements.contains(&walk.from) && (!walk.into || elements.contains(&walk.to))
-            }
-            _ => false,
-        };
-        note_elements(&step.operator, &mut elements);
-        is_safe
     })
 }
 

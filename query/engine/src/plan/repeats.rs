@@ -5,7 +5,7 @@ use retrograph_cypher::ast::{Clause, ExpressionKind, ProjectionItem, Statement, 
 use super::expression::{Expression, SubqueryResult};
 use super::operator::{Operator, Pipeline};
 use super::path::Select;
-use super::visit::{expressions, nested};
+use super::visit::{expressions, nested, parts_first};
 use crate::base::repeats::Repeats;
 use crate::functions::Aggregator;
 
@@ -55,30 +55,37 @@ pub fn of(pipeline: &mut Pipeline) -> Repeats {
         nested(&mut step.operator, &mut |inner| {
             found = found.max(of(inner))
         });
-        expressions(&mut step.operator, &mut |expression| {
-            found = found.max(match expression {
-                Expression::Call(function, _) if !function.is_deterministic => {
-                    match OF_TIME.contains(&&*function.name.to_ascii_lowercase()) {
-                        true => Repeats::WithSamePlan,
-                        false => Repeats::Never,
-                    }
-                }
-                Expression::Call(function, _) if OF_LATER_COMMITS.contains(&function.name) => {
-                    Repeats::Never
-                }
-                Expression::Subquery(inner, result) => {
-                    let collects = matches!(result, SubqueryResult::Collect(_));
-                    let result = match collects {
-                        true => Repeats::WithSamePlan,
-                        false => Repeats::Always,
-                    };
-                    result.max(of(inner))
-                }
-                _ => Repeats::Always,
-            });
+        expressions(&mut step.operator, &mut |part| {
+            found = found.max(of_part(part))
         });
     }
     found
+}
+
+/// How far an expression repeats.
+pub fn of_expression(expression: &mut Expression) -> Repeats {
+    let mut found = Repeats::Always;
+    parts_first(expression, &mut |part| found = found.max(of_part(part)));
+    found
+}
+
+fn of_part(part: &mut Expression) -> Repeats {
+    match part {
+        Expression::Call(function, _) if !function.is_deterministic => {
+            match OF_TIME.contains(&&*function.name.to_ascii_lowercase()) {
+                true => Repeats::WithSamePlan,
+                false => Repeats::Never,
+            }
+        }
+        Expression::Call(function, _) if OF_LATER_COMMITS.contains(&function.name) => {
+            Repeats::Never
+        }
+        Expression::Subquery(inner, SubqueryResult::Collect(_)) => {
+            Repeats::WithSamePlan.max(of(inner))
+        }
+        Expression::Subquery(inner, _) => of(inner),
+        _ => Repeats::Always,
+    }
 }
 
 fn of_operator(operator: &Operator) -> Repeats {

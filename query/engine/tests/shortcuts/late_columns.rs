@@ -1,4 +1,4 @@
-//! Subqueries are run, and ties are broken, for the first rows of an order only.
+//! Columns are computed for the first rows of an order only, and further keys for the rows that tie.
 
 use retrograph_engine::RunOptions;
 
@@ -18,6 +18,8 @@ fn they_give_what_they_give_before_the_order() {
         "COUNT { (a)-->()-->(c) WHERE c.i > 3 }",
         "NOT EXISTS { (b)<--()<--(a) }",
         "[EXISTS { (a)-->(c) WHERE c.i > b.i }, COUNT { (b)--(a) }]",
+        "[(a)-[*1..2]->(c) | toString(c.i * b.i)]",
+        "COLLECT { MATCH (a)-->(c) RETURN c.i / 2 AS half ORDER BY half DESC LIMIT 2 }",
     ] {
         let text = |between| {
             format!(
@@ -37,14 +39,89 @@ fn they_give_what_they_give_before_the_order() {
 }
 
 #[test]
-fn one_that_fails_for_a_later_row_still_does() {
+fn a_column_fails_for_the_rows_within_the_limit() {
     let runner = circle();
-    for text in [
-        "MATCH (a:P) RETURN a.i, COUNT { (a)-->(b) WHERE 1 / (b.i - 400) > 0 } ORDER BY a.i LIMIT 1",
-        "MATCH (p:P) WITH p.i AS i, [p, 5][p.i / 400] AS a RETURN i, EXISTS { (a)-->() } ORDER BY i LIMIT 1",
+    for column in [
+        "1 / (a.i - 400)",
+        "COUNT { (a)-->(b) WHERE 1 / (b.i - 400) > 0 }",
+        "[(a)-->(b) | 1 / (b.i - 400)]",
     ] {
-        assert!(runner.run(text, &RunOptions::default()).is_err(), "{text}");
+        for (order, fails) in [
+            ("a.i LIMIT 3", false),
+            ("a.i LIMIT 401", true),
+            ("x LIMIT 3", true),
+            ("a.i", true),
+        ] {
+            let text = format!("MATCH (a:P) RETURN a.i, {column} AS x ORDER BY {order}");
+            assert_eq!(
+                runner.run(&text, &RunOptions::default()).is_err(),
+                fails,
+                "{text}"
+            );
+        }
     }
+}
+
+#[test]
+fn random_numbers_are_drawn_and_lists_are_let_go_before_the_order() {
+    let runner = circle();
+    for (column, is_late) in [
+        ("sqrt(a.i)", true),
+        ("sqrt(rand())", false),
+        ("[(a)-->() | rand()]", false),
+        ("sqrt(size(list))", false),
+    ] {
+        let text = format!(
+            "EXPLAIN MATCH (a:P) WITH a, range(0, a.i) AS list RETURN {column} AS x ORDER BY a.i LIMIT 3"
+        );
+        let plan = runner
+            .run(&text, &RunOptions::default())
+            .unwrap()
+            .1
+            .plan
+            .unwrap();
+        assert_eq!(
+            plan.find("SortTop").unwrap() < plan.find(" AS x").unwrap(),
+            is_late,
+            "{plan}"
+        );
+    }
+}
+
+#[test]
+fn ties_are_broken_as_by_keys_that_all_rows_have() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 4999) AS i CREATE (:P {i: i, few: i % 3, many: i * 7919 % 4001, text: toString(i * 31 % 17)})",
+        "UNWIND [-1, 0.0, 1.0, 'a', null, null] AS n CREATE (:P {i: -1, few: n, many: n, text: n})",
+    ]);
+    for rows in [
+        "WHERE p.i = 7",
+        "WHERE p.i < 40",
+        "WHERE p.i >= 0",
+        "",
+        "WITH properties(p) AS p",
+    ] {
+        for order in [
+            "p.few, p.text DESC",
+            "p.many DESC, p.few, p.i DESC",
+            "p.i, p.text",
+            "p.none, p.many",
+            "p.text, p.none",
+        ] {
+            let text = |order: &str| {
+                format!("MATCH (p:P) {rows} WITH p ORDER BY {order} RETURN p.i, p.many")
+            };
+            let early = order.replace("p.", "[p][0].");
+            assert_eq!(
+                runner.rows(&text(order)),
+                runner.rows(&text(&early)),
+                "{}",
+                text(order)
+            );
+        }
+    }
+    let text = "UNWIND [[1, {a: 1}], [2, 5]] AS row WITH row[0] AS i, row[1] AS map ORDER BY i, map.a RETURN map";
+    assert!(runner.run(text, &RunOptions::default()).is_err());
 }
 
 #[test]
