@@ -19,8 +19,8 @@
 //! contents := (bytes(length before))…               in the order of the plan
 //! ```
 //!
-//! Rows carry the version of their commit, so the files are written for the version that is next,
-//! and other commits wait meanwhile. Applying flushes the store, takes the
+//! Rows carry the version of their commit, so the files are written for the version that is next, and other commits wait
+//! meanwhile; where the loader writes alone, a `Draft` is begun before. Applying flushes the store, takes the
 //! files over, writes the commit's own rows and flushes again: a crash in between leaves the state
 //! before the entry and perhaps some of its rows, and replaying the entry writes the same rows. The
 //! files are removed once all of that is durable.
@@ -28,6 +28,7 @@
 mod adjacency;
 mod batch;
 mod conflicts;
+mod draft;
 mod files;
 mod ingest;
 mod unique;
@@ -57,6 +58,7 @@ use crate::value::Value;
 use adjacency::Link;
 use batch::Batch;
 use conflicts::View;
+use draft::Draft;
 
 /// The most bytes of records in one batch.
 pub const BATCH_BYTES_MAX: usize = 512 << 20;
@@ -76,6 +78,8 @@ pub struct BulkLoader {
     before: Option<Arc<Batch>>,
     /// The commit of that one, until it is waited for.
     sent: Option<JoinHandle<Result<Committed, CommitError>>>,
+    /// The version that it gets unless others commit first.
+    expected: Version,
     /// Commits that were waited for, and not asked for yet.
     done: Vec<Committed>,
     /// Whether a batch is lost, whose nodes and names later ones may use.
@@ -118,6 +122,7 @@ impl Graph {
             graph: Arc::clone(self),
             before: None,
             sent: None,
+            expected: Version(0),
             done: Vec::new(),
             has_failed: false,
             known: Bitmap::default(),
@@ -306,8 +311,8 @@ impl BulkLoader {
             let time = self.leader.replica.version_time(version)?;
             return Ok(Committed { version, time });
         }
-        let batch = self.close()?;
-        self.commit_closed(&batch, info)
+        let (batch, draft) = self.close()?;
+        self.commit_closed(&batch, draft.as_ref(), info)
     }
 
     /// The same, but a thread commits the batch while the next one is filled, unless it is very large. An error may be that of the
@@ -316,15 +321,17 @@ impl BulkLoader {
         if self.is_empty() {
             return Ok(());
         }
-        let batch = self.close()?;
+        let (batch, draft) = self.close()?;
         if batch.is_large() {
-            let committed = self.commit_closed(&batch, info)?;
+            let committed = self.commit_closed(&batch, draft.as_ref(), info)?;
             self.done.push(committed);
             return Ok(());
         }
         let (view, graph) = (Arc::new(self.renew_view(None)), Arc::clone(&self.graph));
         self.before = Some(Arc::clone(&batch));
-        let commit = move || batch.commit(&graph, &view, info);
+        self.expected = self.leader.last_version().next();
+        let draft = draft.map(Arc::new);
+        let commit = move || batch.commit(&graph, &view, draft.as_deref(), info);
         self.sent = background::start("bulk-commit", commit.clone()).ok();
         match self.sent {
             Some(_) => Ok(()),
@@ -349,16 +356,30 @@ impl BulkLoader {
         std::mem::take(&mut self.done)
     }
 
-    /// Ends the batch, and waits for the one before while this is hashed.
-    fn close(&mut self) -> Result<Arc<Batch>, CommitError> {
+    /// Ends the batch, and waits for the one before. Meanwhile this one is hashed and, unless others write too, drafted.
+    fn close(&mut self) -> Result<(Arc<Batch>, Option<Draft>), CommitError> {
         self.is_loading = true;
         let next = self.batch.empty_alike();
         let batch = std::mem::replace(&mut self.batch, next).close();
-        self.settle().map(|()| batch)
+        let is_alone = self.sent.is_some() && self.leader.last_version() <= self.expected;
+        let begin = || {
+            Draft::begin(
+                Arc::clone(&batch),
+                Arc::clone(&self.leader),
+                self.expected.next(),
+            )
+        };
+        let draft = is_alone.then(begin).flatten();
+        self.settle().map(|()| (batch, draft))
     }
 
-    fn commit_closed(&mut self, batch: &Batch, info: CommitInfo) -> Result<Committed, CommitError> {
-        let committed = batch.commit(&self.graph, &self.view, info);
+    fn commit_closed(
+        &mut self,
+        batch: &Batch,
+        draft: Option<&Draft>,
+        info: CommitInfo,
+    ) -> Result<Committed, CommitError> {
+        let committed = batch.commit(&self.graph, &self.view, draft, info);
         self.has_failed = committed.is_err();
         committed.inspect(|committed| drop(self.renew_view(Some(committed.version))))
     }

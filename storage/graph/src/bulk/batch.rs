@@ -1,5 +1,6 @@
 //! One batch of a bulk load: what it holds, and its commit.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
@@ -7,6 +8,7 @@ use retrograph_ledger::Hash;
 
 use super::adjacency::{Adjacency, Link};
 use super::conflicts::View;
+use super::draft::Draft;
 use super::ingest::{contents, remove_files};
 use super::unique::UniqueValues;
 use crate::background;
@@ -139,14 +141,21 @@ impl Batch {
         &self,
         graph: &Graph,
         view: &View,
+        draft: Option<&Draft>,
         info: CommitInfo,
     ) -> Result<Committed, CommitError> {
-        let adjacency = Adjacency::of(&self.links);
+        // Others wait for what is done within the commit.
+        let adjacency = LazyCell::new(|| Adjacency::of(&self.links));
+        if draft.is_none() {
+            LazyCell::force(&adjacency);
+        }
         let tokens = self.token_effects()?;
         let keys = Arc::new(self.write_keys());
         let (leader, mut files) = (&view.leader, Vec::new());
         let committed = leader.commit_as_next(graph, |version| {
-            let written = self.write_files(leader, version, &adjacency)?;
+            let drafted = draft.and_then(|draft| draft.take(version));
+            let written =
+                drafted.unwrap_or_else(|| self.write_files(leader, version, &adjacency))?;
             let (effect_count, effects_root) = self.root()?;
             let plan = self.plan(&tokens, &written)?;
             files.extend(written.into_iter().map(|(file, _)| file));

@@ -25,7 +25,7 @@ use crate::rows::{ADJACENCY_KEY_BYTES, element_key, from_value, label_key, put_b
 static WRITTEN: AtomicU64 = AtomicU64::new(0);
 
 /// A file with its checksum.
-type Written = (SortedFile, Hash);
+pub(super) type Written = (SortedFile, Hash);
 
 pub(super) fn panicked() -> GraphError {
     GraphError::corrupt("bulk batch", "a thread of it panicked")
@@ -163,7 +163,7 @@ mod tests {
         loader
             .create_node(&[person], vec![(name, Value::String("a".into()))])
             .unwrap();
-        let batch = loader.close().unwrap();
+        let (batch, _) = loader.close().unwrap();
         let files = batch
             .write_files(&loader.leader, Version(1), &Adjacency::of(&[]))
             .unwrap();
