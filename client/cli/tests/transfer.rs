@@ -188,7 +188,7 @@ fn an_import_that_goes_on_ends_with_the_indexes_of_its_earlier_run_built() {
         .chain([index, "no JSON"].map(String::from));
     let file = retrograph.file("texts.jsonl", &Vec::from_iter(lines).join("\n"));
     let import = ["import", "jsonl", "--graph", "g", &file, "--skip-rejects"];
-    retrograph.run(&import[..5]).failure(1);
+    retrograph.run(&import[..5]).failure(4);
     retrograph.run(&import).success();
     let state =
         retrograph.query("SHOW INDEXES YIELD name, state WHERE name = 'texts' RETURN state");
