@@ -30,6 +30,9 @@ const ROWS_PER_RESTART: usize = 16;
 /// Filters and the index of blocks come in partitions of this size.
 const PARTITION_BYTES: usize = 4 << 10;
 
+/// A value of up to so many bytes has no room for a sentence.
+const SMALL_VALUE_BYTES: u64 = 48;
+
 /// What stands behind each key: that the row is a put, and sequence number 0. The store gives a file its number when it takes it over.
 const PUT: [u8; 8] = 1_u64.to_le_bytes();
 
@@ -141,6 +144,8 @@ impl TableWriter {
     }
 
     fn end_block(&mut self, separator: Vec<u8>, is_last: bool) -> io::Result<()> {
+        let are_small = self.counts.value_bytes <= self.counts.rows * SMALL_VALUE_BYTES;
+        self.file.expect_small_rows(are_small)?;
         let append = |block: &[u8]| self.file.append(block, self.compression);
         let handle = self.block.finish(append)?;
         self.counts.blocks += 1;

@@ -12,6 +12,8 @@ use std::io::{self, BufWriter, Write};
 use std::num::NonZeroU32;
 use std::path::Path;
 
+use zstd::zstd_safe::CParameter;
+
 use crate::encoding::varint::put_u64;
 
 /// RocksDB's `format_version`.
@@ -22,6 +24,9 @@ const FOOTER_MARK: [u8; 4] = [0x3e, 0, 0x7a, 0];
 const MAGIC: u64 = 0x88e2_41b7_85f4_cff7;
 /// Small records take two thirds of the time of the usual 3 with it, and a twentieth more room.
 const ZSTD_LEVEL: i32 = 1;
+/// What small rows repeat stands shortly before them. With so few bits for the places that it remembers, Zstandard takes four fifths
+/// of the time and a hundredth more room.
+const SMALL_ROWS_HASH_BITS: u32 = 10;
 const BUFFER_BYTES: usize = 256 << 10;
 
 /// How blocks are packed, with RocksDB's numbers.
@@ -73,6 +78,13 @@ impl TableFile {
             zstd: zstd::bulk::Compressor::new(ZSTD_LEVEL)?,
             packed: Vec::new(),
         })
+    }
+
+    /// Says whether the rows of the next blocks are small.
+    pub fn expect_small_rows(&mut self, are_small: bool) -> io::Result<()> {
+        // With 0 the level decides.
+        let bits = if are_small { SMALL_ROWS_HASH_BITS } else { 0 };
+        self.zstd.set_parameter(CParameter::HashLog(bits))
     }
 
     /// Appends a block; as it is, if compression saves less than an eighth.
