@@ -473,11 +473,12 @@ fn the_files_of_a_load_are_merged_when_it_is_over() {
     let graph = Graph::loopback(Arc::clone(&store), options()).unwrap();
     let mut loader = graph.bulk().unwrap();
     let knows = loader.type_id("KNOWS");
-    let nodes = [(); 2].map(|()| loader.create_node(&[], vec![]).unwrap());
+    let nodes = [(); 1_000].map(|()| loader.create_node(&[], vec![]).unwrap());
     for batch in 0..8 {
-        for _ in 0..10_000 {
+        for at in 0..10_000 {
+            let [start, end] = [at / 10, (at * at + batch as usize) % 997].map(|at| nodes[at]);
             loader
-                .create_relationship(knows, nodes[0], nodes[1], vec![])
+                .create_relationship(knows, start, end, vec![])
                 .unwrap();
         }
         loader.commit(info(batch)).unwrap();

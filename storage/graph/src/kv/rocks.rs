@@ -346,6 +346,11 @@ impl OrderedStore for RocksStore {
         };
         let writer = TableWriter::create(path, block_bytes(family), compression)
             .map_err(|error| self.io_error(path, &error))?;
+        let writer = match family {
+            // Its rows are read by ranges, and seldom one by itself. Merging brings the filters.
+            Family::Adjacency => writer.without_filters(),
+            _ => writer,
+        };
         let path = path.to_owned();
         Ok(Box::new(RocksFileWriter {
             writer,

@@ -3,7 +3,7 @@
 //! RocksDB's own writer does much for each row, however small; see docs/decisions/0025-tables-of-bulk-loads.md.
 //!
 //! ```text
-//! table := blocks of rows  filters  their index  indexes of blocks  their index  properties  names of the last three  footer
+//! table := blocks of rows  [filters  their index]  indexes of blocks  their index  properties  where these are  footer
 //! ```
 //!
 //! An index has a row for each block: a key that none in the block is greater than and all in the next are, and where the block is.
@@ -56,7 +56,8 @@ pub(super) struct TableWriter {
     block: Block,
     index: Block,
     indexes: Partitions,
-    filter: Filter,
+    /// None if the table is to have no filters.
+    filter: Option<Filter>,
     filters: Partitions,
     counts: Counts,
 }
@@ -81,10 +82,18 @@ impl TableWriter {
             block: Block::new(ROWS_PER_RESTART),
             index: Block::new(1),
             indexes: Vec::new(),
-            filter: Filter::default(),
+            filter: Some(Filter::default()),
             filters: Vec::new(),
             counts: Counts::default(),
         })
+    }
+
+    /// Leaves the filters out of a table that has no rows yet. To find that it lacks a key then takes the read of a block.
+    pub fn without_filters(self) -> Self {
+        Self {
+            filter: None,
+            ..self
+        }
     }
 
     #[inline]
@@ -118,8 +127,11 @@ impl TableWriter {
         if self.counts.rows > 0 && key.get(shared) <= last_key.get(shared) {
             return Err(Refusal::Unsorted);
         }
-        if self.filter.size() >= PARTITION_BYTES {
-            self.end_filter(last_key.to_vec());
+        if let Some(filter) = &mut self.filter {
+            if filter.size() >= PARTITION_BYTES {
+                self.filters.push((last_key.to_vec(), filter.finish()));
+            }
+            filter.add(key);
         }
         if self.block.size() > 0 && self.block.size() + value.len() > self.block_bytes {
             // The start of the next key tells the blocks apart as well, unless it is that key.
@@ -131,16 +143,10 @@ impl TableWriter {
                 .map_err(Refusal::Io)?;
         }
         self.block.push(shared, key, PUT, value);
-        self.filter.add(key);
         self.counts.rows += 1;
         self.counts.key_bytes += (key.len() + PUT.len()) as u64;
         self.counts.value_bytes += value.len() as u64;
         Ok(())
-    }
-
-    fn end_filter(&mut self, last_key: Vec<u8>) {
-        let filter = self.filter.finish();
-        self.filters.push((last_key, filter));
     }
 
     fn end_block(&mut self, separator: Vec<u8>, is_last: bool) -> io::Result<()> {
@@ -162,22 +168,24 @@ impl TableWriter {
         if self.counts.rows == 0 {
             return Err(io::Error::other("a table must have a row"));
         }
-        self.end_filter(self.last_key.clone());
         self.end_block(self.last_key.clone(), true)?;
         let data_end = self.file.size;
-        let filters = append_partitions(&mut self.file, &self.filters)?;
+        let mut named = Vec::new();
+        if let Some(filter) = &mut self.filter {
+            self.filters.push((self.last_key.clone(), filter.finish()));
+            let filters = append_partitions(&mut self.file, &self.filters)?;
+            named.push((
+                "partitionedfilter.rocksdb.BuiltinBloomFilter",
+                filters.bytes(),
+            ));
+        }
         let filters_end = self.file.size;
         let indexes = append_partitions(&mut self.file, &self.indexes)?;
         let properties = self.properties(data_end, filters_end);
         let properties = self.file.append(&properties, Compression::None)?;
-        self.file.finish(&Block::of([
-            (
-                "partitionedfilter.rocksdb.BuiltinBloomFilter",
-                filters.bytes(),
-            ),
-            ("rocksdb.index", indexes.bytes()),
-            ("rocksdb.properties", properties.bytes()),
-        ]))
+        named.push(("rocksdb.index", indexes.bytes()));
+        named.push(("rocksdb.properties", properties.bytes()));
+        self.file.finish(&Block::of(named))
     }
 
     /// The block that says how the table is laid out, and what it holds.
@@ -185,6 +193,10 @@ impl TableWriter {
         const TWO_LEVEL_INDEX: u32 = 2;
         const EXTERNAL_FILE_VERSION: u32 = 2;
         const ANY_FAMILY: u64 = i32::MAX as u64;
+        let (filtered_rows, policy): (_, &[u8]) = match self.filter {
+            Some(_) => (self.counts.rows, b"bloomfilter"),
+            None => (0, b""),
+        };
         let numbers = [
             ("rocksdb.column.family.id", ANY_FAMILY),
             ("rocksdb.data.size", data_end),
@@ -197,7 +209,7 @@ impl TableWriter {
             ("rocksdb.key.smallest.seqno", 0),
             ("rocksdb.num.data.blocks", self.counts.blocks),
             ("rocksdb.num.entries", self.counts.rows),
-            ("rocksdb.num.filter_entries", self.counts.rows),
+            ("rocksdb.num.filter_entries", filtered_rows),
             ("rocksdb.original.file.number", 1),
             ("rocksdb.raw.key.size", self.counts.key_bytes),
             ("rocksdb.raw.value.size", self.counts.value_bytes),
@@ -225,7 +237,7 @@ impl TableWriter {
                 "rocksdb.external_sst_file.version",
                 &EXTERNAL_FILE_VERSION.to_le_bytes(),
             ),
-            ("rocksdb.filter.policy", b"bloomfilter"),
+            ("rocksdb.filter.policy", policy),
         ];
         let mut all = BTreeMap::from(others.map(|(name, bytes)| (name, bytes.to_vec())));
         for (name, number) in numbers {

@@ -170,6 +170,22 @@ fn filters_spare_the_reads_of_nearly_all_absent_rows() {
 }
 
 #[test]
+fn a_table_without_filters_is_smaller_and_has_every_row() {
+    let rows = rows(&mut SmallRng::seed_from_u64(4), 5_000, 0, 4);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let writer = TableWriter::create(file.path(), 256, Compression::Lz4).unwrap();
+    let mut writer = writer.without_filters();
+    for (key, value) in &rows {
+        writer.put(key, value).unwrap();
+    }
+    writer.finish().unwrap();
+    let (bytes, store) = (std::fs::read(file.path()).unwrap(), Store::new());
+    assert!(bytes.len() + rows.len() < table(&rows, 256, Compression::Lz4).len());
+    store.take(&bytes).unwrap();
+    store.assert_has(&rows);
+}
+
+#[test]
 fn blocks_are_compressed_where_that_saves_room() {
     let rows: Rows = (0..=u8::MAX).map(|key| (vec![key], vec![1; 500])).collect();
     let [plain, lz4, zstd] = COMPRESSIONS.map(|of| table(&rows, 16 << 10, of).len());
