@@ -21,7 +21,6 @@ use sha2::Sha256;
 
 use super::{EffectRef, decode_effect, put_element_head};
 use crate::encoding::DecodeError;
-use crate::encoding::canonical::canonical;
 use crate::encoding::record::RecordRef;
 use crate::encoding::varint::{Reader, put_u64};
 use crate::ids::{ElementId, KeyId, Version};
@@ -159,14 +158,15 @@ impl Leaves {
             }
         }
         put_u64(record.property_count() as u64, leaf);
-        record.visit_properties(|key, value| {
+        for (at, key) in record.keys().enumerate() {
             put_salt_message(commit_salt, element, key, &mut self.salts);
             self.values.begin();
             self.values.leave_gap();
-            canonical(value, &mut self.values.bytes);
+            record.put_canonical(at, &mut self.values.bytes)?;
             put_u64(u64::from(key.0), &mut self.leaves.bytes);
             self.leaves.leave_gap();
-        })
+        }
+        Ok(())
     }
 
     /// Fills the gaps, and gives the hash of each leaf.

@@ -24,6 +24,7 @@
 //! | state of a relationship | \[1, type, start, end, {key: value}\] |
 
 use super::record::ElementState;
+use super::value::Plain;
 use crate::ids::KeyId;
 use crate::value::{Map, Value, Vector};
 
@@ -149,6 +150,15 @@ pub fn canonical(value: &Value, out: &mut Vec<u8>) {
                 }
             }
         }
+    }
+}
+
+/// The same for a value that was not made a [`Value`].
+#[inline]
+pub(crate) fn canonical_plain(value: Plain<'_>, out: &mut Vec<u8>) {
+    match value {
+        Plain::Int(number) => int(number, out),
+        Plain::String(string) => text(string, out),
     }
 }
 

@@ -26,7 +26,8 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 
-use super::value::{decode_value, encode_value};
+use super::canonical::{canonical, canonical_plain};
+use super::value::{decode_plain, decode_value, encode_value};
 use super::varint::{Reader, put_u64};
 use super::{DecodeError, EncodeError};
 use crate::ids::{KeyId, LabelId, NodeId, TypeId, Version};
@@ -313,6 +314,7 @@ impl Table {
     }
 
     /// The bytes of value `i` as offsets into the record.
+    #[inline]
     fn span(&self, bytes: &[u8], i: usize) -> Result<(usize, usize), DecodeError> {
         let offsets = self.keys + self.count * self.key_width;
         let at = |i: usize| match i {
@@ -548,18 +550,14 @@ impl<'a> RecordRef<'a> {
         table_properties(self.bytes, self.layout.section)
     }
 
-    /// Visits what [`properties`](Self::properties) gives. A value stays where it was decoded: to move it takes longer.
+    /// Appends the [canonical] bytes of the value of the key at some place among its [keys](Self::keys).
     #[inline]
-    pub(crate) fn visit_properties(
-        &self,
-        mut visit: impl FnMut(KeyId, &Value),
-    ) -> Result<(), DecodeError> {
+    pub(crate) fn put_canonical(&self, at: usize, out: &mut Vec<u8>) -> Result<(), DecodeError> {
         let table = &self.layout.section;
-        for i in 0..table.count {
-            match &table.value(self.bytes, i) {
-                Ok(value) => visit(table.key(self.bytes, i), value),
-                Err(error) => return Err(error.clone()),
-            }
+        let (start, end) = table.span(self.bytes, at)?;
+        match decode_plain(&self.bytes[start..end]) {
+            Some(plain) => canonical_plain(plain, out),
+            None => canonical(&table.value(self.bytes, at)?, out),
         }
         Ok(())
     }

@@ -265,6 +265,36 @@ fn floats<'a>(
     Some(items.iter().map(|[_, bits @ ..]| f64::from_le_bytes(*bits)))
 }
 
+/// A value of the kinds that most are, which takes no memory of its own.
+#[derive(Clone, Copy)]
+pub(crate) enum Plain<'a> {
+    Int(i64),
+    String(&'a str),
+}
+
+/// The integer or short string that some bytes are, all of them; `None` for other values, and for what is none.
+#[inline(always)]
+pub(crate) fn decode_plain(bytes: &[u8]) -> Option<Plain<'_>> {
+    match *bytes {
+        [found @ tag::SMALL_INT..=tag::SMALL_INT_LAST] => {
+            Some(Plain::Int((found - tag::SMALL_INT).into()))
+        }
+        [tag::INT, ref rest @ ..] => {
+            let mut reader = Reader::new(rest);
+            let number = reader.signed("integer").ok()?;
+            let is_sound = reader.remaining() == 0 && !(0..i64::from(SMALL)).contains(&number);
+            is_sound.then_some(Plain::Int(number))
+        }
+        [
+            found @ tag::SHORT_STRING..=tag::SHORT_STRING_LAST,
+            ref text @ ..,
+        ] if text.len() == usize::from(found - tag::SHORT_STRING) => {
+            str::from_utf8(text).ok().map(Plain::String)
+        }
+        _ => None,
+    }
+}
+
 /// Reads one value and leaves the reader behind it.
 pub fn decode_value(reader: &mut Reader<'_>) -> Result<Value, DecodeError> {
     let offset = reader.offset();

@@ -33,6 +33,7 @@ proptest! {
             let bytes = record.as_ref().property_bytes(*key).unwrap().unwrap();
             prop_assert_eq!(&decode_value(&mut Reader::new(bytes)).unwrap(), value);
         }
+        read_everything(record.as_ref().bytes());
         for key in [0, 7, 19, 255, 65_535] {
             let found = record.property(KeyId(key)).unwrap();
             prop_assert_eq!(found.as_ref(), state.property(KeyId(key)));
@@ -66,11 +67,42 @@ proptest! {
     }
 }
 
+#[test]
+fn all_short_bytes_of_a_value_are_hashed_as_they_are_read() {
+    let mut head = Vec::new();
+    encode_record(
+        Version(1),
+        &relationship(vec![(KeyId(0), Value::Int(0))]),
+        &mut head,
+    )
+    .unwrap();
+    head.pop();
+    for [tag, next] in (0..=u16::MAX).map(u16::to_be_bytes) {
+        for value in [
+            &[tag][..],
+            &[tag, next],
+            &[tag, next, 0],
+            &[tag, next, 0xa4],
+        ] {
+            read_everything(&[&head, value].concat());
+        }
+    }
+}
+
 fn read_everything(bytes: &[u8]) {
     let Ok(record) = RecordRef::parse(bytes) else {
         return;
     };
     let _ = record.state();
+    // What is hashed is the value that is read, and nothing where none is.
+    for (at, property) in record.properties().enumerate().take(100) {
+        let (mut found, mut expected) = (Vec::new(), Vec::new());
+        let read = property.map(|(_, value)| canonical(&value, &mut expected));
+        assert_eq!(
+            (record.put_canonical(at, &mut found), found),
+            (read, expected)
+        );
+    }
     for key in record.keys().take(100) {
         let _ = record.property(key);
         let _ = record.property_bytes(key);
