@@ -10,6 +10,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{
     CommitError, Graph, GraphError, Isolation, PipelinedCommit, Sequence, Transaction,
 };
+use smallvec::SmallVec;
 
 use crate::by_name::ByName;
 use crate::events::ItemRef;
@@ -182,10 +183,10 @@ impl<'a> Batch<'a> {
             }
             Writer::Bulk(loader) => {
                 let labels = label_ids(&mut self.labels, labels, |name| Ok(loader.label_id(name)))?;
-                let properties =
-                    key_ids(&mut self.keys, properties, |name| Ok(loader.key_id(name)))?;
+                let mut values = Values::new();
+                put_values(&mut self.keys, properties, loader, &mut values);
                 loader
-                    .create_node(&labels, properties)
+                    .create_node_from(&labels, &values)
                     .map_err(BatchError::from)
             }
         };
@@ -282,14 +283,11 @@ impl<'a> Batch<'a> {
                 })
             }
             Writer::Bulk(loader) => {
-                let properties = key_ids(&mut self.keys, item.properties(), |name| {
-                    Ok(loader.key_id(name))
-                })?;
-                let type_id = token(&mut self.types, type_name, &mut |name| {
-                    Ok(loader.type_id(name))
-                })?;
+                let mut values = Values::new();
+                put_values(&mut self.keys, item.properties(), loader, &mut values);
+                let type_id = *self.types.entry(type_name, || loader.type_id(type_name));
                 loader
-                    .create_relationship(type_id, start, end, properties)
+                    .create_relationship_from(type_id, start, end, &values)
                     .map_err(BatchError::from)
             }
         };
@@ -375,8 +373,8 @@ fn label_ids<'n>(
     known: &mut ByName<LabelId>,
     names: impl ExactSizeIterator<Item = &'n Arc<str>>,
     mut id_of: impl FnMut(&str) -> Result<LabelId, GraphError>,
-) -> Result<Vec<LabelId>, GraphError> {
-    let mut ids = Vec::with_capacity(names.len());
+) -> Result<SmallVec<[LabelId; 4]>, GraphError> {
+    let mut ids = SmallVec::new();
     for name in names {
         ids.push(token(known, name, &mut id_of)?);
     }
@@ -398,6 +396,23 @@ fn key_ids<'n>(
     }
     ids.sort_by_key(|&(id, _)| id);
     Ok(ids)
+}
+
+/// Properties whose values stay with their events.
+type Values<'v> = SmallVec<[(KeyId, &'v Value); 8]>;
+
+/// What [`key_ids`] gives, for a bulk loader, which needs no copies.
+#[inline]
+fn put_values<'v>(
+    known: &mut ByName<KeyId>,
+    properties: impl Iterator<Item = (&'v Arc<str>, &'v Value)>,
+    loader: &mut BulkLoader,
+    values: &mut Values<'v>,
+) {
+    for (name, value) in properties.filter(|(_, value)| !matches!(value, Value::Null)) {
+        values.push((*known.entry(name, || loader.key_id(name)), value));
+    }
+    values.sort_by_key(|&(id, _)| id);
 }
 
 /// The token of a name, asked for once in a batch.

@@ -1,7 +1,7 @@
 //! Bulk loads: batches of new nodes and relationships whose rows travel in sorted files.
 //!
 //! A batch sorts its rows itself, writes them as files that the store can take over whole, hashes
-//! its effects, on three threads, and commits by one small *ingest* entry that names the files with their
+//! its effects, on up to four threads, and commits by one small *ingest* entry that names the files with their
 //! checksums. Nothing goes through write buffers, and files are merged seldom while the load lasts.
 //! The next batch may be filled meanwhile; it is committed only if that one was.
 //!
@@ -31,6 +31,8 @@ mod conflicts;
 mod draft;
 mod files;
 mod ingest;
+mod room;
+mod root;
 mod unique;
 
 use std::sync::Arc;
@@ -44,15 +46,15 @@ use crate::blocks::Space;
 use crate::catalog::Catalog;
 use crate::column::Bitmap;
 use crate::commit::{CommitInfo, Committed};
-use crate::encoding::record::{ElementState, normalize_properties};
+use crate::encoding::record::{Shape, normalize_properties};
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::leader::Leader;
 use crate::rows::meta::{Statistic, TokenKind};
-use crate::rule::RuleDefinition;
 use crate::rule::fulltext::text_fact;
 use crate::rule::rows::Rows;
+use crate::rule::{RuleDefinition, Target};
 use crate::transaction::rules::{check_alone, check_length, not_unique};
 use crate::value::Value;
 use adjacency::Link;
@@ -71,8 +73,9 @@ pub struct BulkLoader {
     graph: Arc<Graph>,
     /// The leadership under which it was begun.
     leader: Arc<Leader>,
-    /// The one that is being filled, and what it relies on.
+    /// The one that is being filled, its relationships, and what it relies on.
     batch: Batch,
+    links: Vec<Link>,
     view: View,
     /// The one before it, if that was on its way when this began: the view lacks its names and unique values.
     before: Option<Arc<Batch>>,
@@ -116,6 +119,7 @@ impl Graph {
         let leader = self.leader()?;
         Ok(BulkLoader {
             batch: Batch::new(leader.identity.salt_key),
+            links: Vec::new(),
             view: View::latest(&leader),
             catalog: leader.replica.catalog.load_full(),
             leader,
@@ -129,6 +133,13 @@ impl Graph {
             is_loading: false,
         })
     }
+}
+
+fn borrowed(properties: &[(KeyId, Value)]) -> SmallVec<[(KeyId, &Value); 8]> {
+    properties
+        .iter()
+        .map(|(key, value)| (*key, value))
+        .collect()
 }
 
 impl BulkLoader {
@@ -184,22 +195,66 @@ impl BulkLoader {
     }
 
     /// Takes in an element with its rows under the rules, unless it breaks one.
-    fn push(&mut self, element: ElementId, state: &ElementState) -> Result<(), GraphError> {
+    #[inline(always)]
+    fn push(
+        &mut self,
+        element: ElementId,
+        shape: Shape<'_>,
+        properties: &[(KeyId, &Value)],
+    ) -> Result<(), GraphError> {
         if self.batch.bytes.len() > BATCH_BYTES_MAX {
             return Err(GraphError::TransactionTooLarge {
                 limit: BATCH_BYTES_MAX,
             });
         }
-        if !self.catalog.has_rules_of(state) {
-            return self.batch.push_record(element, state);
+        let is_normal = properties.is_sorted_by(|one, next| one.0 < next.0)
+            && properties
+                .iter()
+                .all(|(_, value)| !matches!(value, Value::Null));
+        let has_rules = |target| !self.catalog.rules_about(target).is_empty();
+        match shape {
+            _ if !is_normal => self.push_normalized(element, shape, properties),
+            Shape::Relationship(type_id, ..) if !has_rules(Target::Type(type_id)) => {
+                self.batch.push_record(element, shape, properties)
+            }
+            _ => self.push_with_rows(element, shape, properties),
         }
+    }
+
+    #[cold]
+    fn push_normalized(
+        &mut self,
+        element: ElementId,
+        shape: Shape<'_>,
+        properties: &[(KeyId, &Value)],
+    ) -> Result<(), GraphError> {
+        let mut owned = Vec::from_iter(properties.iter().map(|&(key, value)| (key, value.clone())));
+        normalize_properties(&mut owned);
+        self.push_with_rows(element, shape, &borrowed(&owned))
+    }
+
+    fn push_with_rows(
+        &mut self,
+        element: ElementId,
+        shape: Shape<'_>,
+        properties: &[(KeyId, &Value)],
+    ) -> Result<(), GraphError> {
+        let rules = match shape {
+            Shape::Node(labels) => self
+                .catalog
+                .rules_about_any(labels.iter().copied().map(Target::Label)),
+            Shape::Relationship(type_id, ..) => self
+                .catalog
+                .rules_about(Target::Type(type_id))
+                .iter()
+                .collect(),
+        };
         let mut rows = SmallVec::<[_; 2]>::new();
-        let rules = self.catalog.rules_of(state);
         for rule in rules.iter().copied() {
-            let of_rule = self.checked_rows(rule, element, state)?;
+            let of_rule = self.checked_rows(rule, element, properties)?;
             rows.extend(of_rule.into_iter().map(|row| (rule, row)));
         }
-        self.batch.push_record(element, state)?;
+        self.batch.push_record(element, shape, properties)?;
         for (rule, row) in rows {
             for (statistic, by) in rule.counts_of_row(&row) {
                 *self.batch.counts.entry(statistic).or_default() += by;
@@ -221,13 +276,18 @@ impl BulkLoader {
         &self,
         rule: &RuleDefinition,
         element: ElementId,
-        state: &ElementState,
+        properties: &[(KeyId, &Value)],
     ) -> Result<Rows, GraphError> {
         let replica = &self.leader.replica;
         let names = || replica.catalog_at(Version::MAX);
-        let property = |key| state.property(key).cloned();
+        let property = |key| {
+            let at = properties
+                .binary_search_by_key(&key, |(key, _)| *key)
+                .ok()?;
+            Some(properties[at].1.clone())
+        };
         check_alone(rule, element, &names, property)?;
-        let rows = rule.rows_of_state(element, state);
+        let rows = rule.rows(element, |key| Ok::<_, GraphError>(property(key)))?;
         for row in &rows {
             check_length(rule, element, &names, row)?;
             if rule.kind.is_unique()
@@ -249,23 +309,36 @@ impl BulkLoader {
         }
     }
 
+    /// Makes room for so many times the elements that the batch has, which saves time where they come.
+    pub fn reserve_times(&mut self, times: usize) {
+        self.batch.reserve_times(times);
+        room::reserve_times(&mut self.links, times);
+    }
+
     /// Creates a node.
     pub fn create_node(
         &mut self,
         labels: &[LabelId],
-        mut properties: Vec<(KeyId, Value)>,
+        properties: Vec<(KeyId, Value)>,
     ) -> Result<NodeId, GraphError> {
-        normalize_properties(&mut properties);
-        let mut labels = labels.to_vec();
+        self.create_node_from(labels, &borrowed(&properties))
+    }
+
+    /// The same of values that others keep. It is quickest if their keys ascend.
+    pub fn create_node_from(
+        &mut self,
+        labels: &[LabelId],
+        properties: &[(KeyId, &Value)],
+    ) -> Result<NodeId, GraphError> {
+        let mut labels = SmallVec::<[_; 4]>::from_slice(labels);
         labels.sort_unstable();
         labels.dedup();
         let owner: crate::blocks::Owner = labels.iter().map(|label| label.0).collect();
-        let id = self.leader.allocate(Space::Nodes, &owner)?;
-        let id = NodeId(id);
-        let state = ElementState::Node { labels, properties };
-        self.push(id.into(), &state)?;
-        let labels = state.labels().iter().map(|label| (*label, id));
-        self.batch.labels.extend(labels);
+        let id = NodeId(self.leader.allocate(Space::Nodes, &owner)?);
+        self.push(id.into(), Shape::Node(&labels), properties)?;
+        self.batch
+            .labels
+            .extend(labels.iter().map(|label| (*label, id)));
         self.known.set(id.0 as usize);
         Ok(id)
     }
@@ -276,9 +349,19 @@ impl BulkLoader {
         type_id: TypeId,
         start: NodeId,
         end: NodeId,
-        mut properties: Vec<(KeyId, Value)>,
+        properties: Vec<(KeyId, Value)>,
     ) -> Result<RelationshipId, GraphError> {
-        normalize_properties(&mut properties);
+        self.create_relationship_from(type_id, start, end, &borrowed(&properties))
+    }
+
+    /// The same of values that others keep. It is quickest if their keys ascend.
+    pub fn create_relationship_from(
+        &mut self,
+        type_id: TypeId,
+        start: NodeId,
+        end: NodeId,
+        properties: &[(KeyId, &Value)],
+    ) -> Result<RelationshipId, GraphError> {
         for node in [start, end] {
             if !self.known.contains(node.0 as usize) {
                 let stored = self.leader.replica.stored(self.view.version);
@@ -290,15 +373,13 @@ impl BulkLoader {
         }
         let id = self.leader.allocate(Space::Relationships, &[type_id.0])?;
         let id = RelationshipId(id);
-        let state = ElementState::Relationship {
-            type_id,
-            start,
-            end,
+        self.push(
+            id.into(),
+            Shape::Relationship(type_id, start, end),
             properties,
-        };
-        self.push(id.into(), &state)?;
+        )?;
         let ends = [start, end];
-        self.batch.links.push(Link { id, type_id, ends });
+        self.links.push(Link { id, type_id, ends });
         Ok(id)
     }
 
@@ -359,8 +440,9 @@ impl BulkLoader {
     /// Ends the batch, and waits for the one before. Meanwhile this one is hashed and, unless others write too, drafted.
     fn close(&mut self) -> Result<(Arc<Batch>, Option<Draft>), CommitError> {
         self.is_loading = true;
-        let next = self.batch.empty_alike();
-        let batch = std::mem::replace(&mut self.batch, next).close();
+        let (next, links) = (self.batch.empty_alike(), room::empty_alike(&self.links));
+        let links = std::mem::replace(&mut self.links, links);
+        let batch = std::mem::replace(&mut self.batch, next).close(links);
         let is_alone = self.sent.is_some() && self.leader.last_version() <= self.expected;
         let begin = || {
             Draft::begin(

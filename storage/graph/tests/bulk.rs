@@ -173,6 +173,71 @@ fn a_bulk_load_makes_the_graph_that_transactions_make() {
     }
 }
 
+/// Two threads hash a large batch, each a subtree.
+#[test]
+fn batches_of_all_sizes_have_the_root_of_their_effects() {
+    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options()).unwrap();
+    let mut loader = graph.bulk().unwrap();
+    // New names and nodes: around the least effects for two threads, whole trees, and names up to the right subtree and into it.
+    let sizes = [
+        (0, 8_191),
+        (0, 8_192),
+        (1, 8_192),
+        (3, 12_285),
+        (0, 16_384),
+        (4_096, 4_096),
+        (4_097, 4_095),
+    ];
+    for (batch, (names, nodes)) in sizes.into_iter().enumerate() {
+        for name in 0..names {
+            loader.label_id(&format!("L{batch}_{name}"));
+        }
+        let key = loader.key_id("key");
+        for number in 0..nodes - i64::from(batch == 0) {
+            loader
+                .create_node(&[], vec![(key, Value::Int(number))])
+                .unwrap();
+        }
+        let version = loader.commit(CommitInfo::default()).unwrap().version;
+        let header = graph.commit_header(version).unwrap().unwrap();
+        assert_eq!(header.effect_count, names + nodes as u64);
+        graph.verify_version(version).unwrap();
+    }
+}
+
+#[test]
+fn labels_and_properties_may_come_in_any_order_and_twice() {
+    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options()).unwrap();
+    make_index(&graph);
+    let mut loader = graph.bulk().unwrap();
+    let [person, other] = ["Person", "Other"].map(|name| loader.label_id(name));
+    let [id, age, gone] = ["id", "age", "gone"].map(|name| loader.key_id(name));
+    let (one, two, null) = (&Value::Int(1), &Value::Int(2), &Value::Null);
+    let mixed = [(gone, one), (age, one), (id, one), (gone, null), (id, two)];
+    let node = loader
+        .create_node_from(&[other, person, other], &mixed)
+        .unwrap();
+    let refused = loader.create_node_from(&[person], &[(id, two)]);
+    assert!(matches!(refused, Err(GraphError::NotUnique { .. })));
+    let knows = loader.type_id("KNOWS");
+    let made = loader
+        .create_relationship_from(knows, node, node, &[(age, two), (gone, null)])
+        .unwrap();
+    loader.commit(CommitInfo::default()).unwrap();
+    let read = graph.read_latest();
+    assert_eq!(read.labels_of(node).unwrap().unwrap(), [person, other]);
+    let properties = read.node(node).unwrap().unwrap().properties().unwrap();
+    assert_eq!(properties, [(id, two.clone()), (age, one.clone())]);
+    let properties = read
+        .relationship(made)
+        .unwrap()
+        .unwrap()
+        .properties()
+        .unwrap();
+    assert_eq!(properties, [(age, two.clone())]);
+    graph.verify().unwrap();
+}
+
 /// Whether the latest options that RocksDB has written down are those of a load.
 fn merges_seldom(store: &Path) -> bool {
     let files = std::fs::read_dir(store)

@@ -53,7 +53,8 @@ pub(super) struct Adjacency<'l> {
 impl<'l> Adjacency<'l> {
     pub fn of(links: &'l [Link]) -> Self {
         let nodes = || links.iter().flat_map(|link| link.ends).map(|node| node.0);
-        let (mut numbers, mut ends) = (vec![0; 2 * links.len()], Vec::new());
+        // Not zeros, for which the allocator would give pages back and take new ones.
+        let (mut numbers, mut ends) = (vec![u32::MAX; 2 * links.len()], Vec::new());
         if !links.is_empty() {
             let (least, most) = bounds(nodes());
             let shift = u64::BITS - ((most - least) / (numbers.len() as u64 + 1)).leading_zeros();

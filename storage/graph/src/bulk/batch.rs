@@ -2,6 +2,7 @@
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use retrograph_ledger::Hash;
@@ -10,30 +11,32 @@ use super::adjacency::{Adjacency, Link};
 use super::conflicts::View;
 use super::draft::Draft;
 use super::ingest::{contents, remove_files};
+use super::room::{empty_alike, reserve_times};
 use super::unique::UniqueValues;
 use crate::background;
 use crate::commit::{CommitInfo, Committed};
-use crate::effect::{Effect, EffectHasher, encode_effect};
+use crate::effect::{Effect, encode_effect};
 use crate::encoding::DecodeError;
-use crate::encoding::record::{ElementState, encode_record};
+use crate::encoding::record::{Shape, encode_parts};
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
-use crate::ids::{ElementId, LabelId, NodeId, Version};
+use crate::ids::{ElementId, KeyId, LabelId, NodeId, Version};
 use crate::own_tokens::OwnTokens;
 use crate::rows::Key;
 use crate::rows::meta::Statistic;
 use crate::sequencer::{Body, Proposal};
+use crate::value::Value;
 
 /// A record of a batch: which element, and where in the batch's bytes.
 type Entry = (ElementId, u32, u32);
 
 /// It holds nothing of its graph, so that the thread which hashes it may outlast that.
 pub(super) struct Batch {
-    salt_key: [u8; 32],
+    pub salt_key: [u8; 32],
     pub records: Vec<Entry>,
     pub bytes: Vec<u8>,
-    /// Its relationships, for their rows of adjacency.
-    pub links: Vec<Link>,
+    /// Its relationships once it is closed: for their rows of adjacency, and for the keys that others are certified against.
+    pub links: Arc<Vec<Link>>,
     /// The labels of its nodes. Their rows come before those of rules.
     pub labels: Vec<(LabelId, NodeId)>,
     /// Keys of the rows of rules to come.
@@ -46,7 +49,7 @@ pub(super) struct Batch {
     pub counts: BTreeMap<Statistic, i64>,
     pub tokens: OwnTokens,
     /// The number of its effects and their root.
-    root: OnceLock<Result<(u64, Hash), DecodeError>>,
+    pub root: OnceLock<Result<(u64, Hash), DecodeError>>,
 }
 
 impl Batch {
@@ -55,7 +58,7 @@ impl Batch {
             salt_key,
             records: Vec::new(),
             bytes: Vec::new(),
-            links: Vec::new(),
+            links: Arc::default(),
             labels: Vec::new(),
             index: Vec::new(),
             texts: Vec::new(),
@@ -66,27 +69,43 @@ impl Batch {
         }
     }
 
-    /// An empty one with room for what this one has.
+    /// An empty one with room for about what this one has.
     pub fn empty_alike(&self) -> Self {
-        let mut next = Self::new(self.salt_key);
-        next.records.reserve(self.records.len());
-        next.bytes.reserve(self.bytes.len());
-        next.links.reserve(self.links.len());
-        next.labels.reserve(self.labels.len());
-        next.index.reserve(self.index.len());
-        next
+        Self {
+            records: empty_alike(&self.records),
+            bytes: empty_alike(&self.bytes),
+            labels: empty_alike(&self.labels),
+            index: empty_alike(&self.index),
+            ..Self::new(self.salt_key)
+        }
     }
 
-    pub fn push_record(&mut self, id: ElementId, state: &ElementState) -> Result<(), GraphError> {
+    /// Makes room for so many times what it has.
+    pub fn reserve_times(&mut self, times: usize) {
+        reserve_times(&mut self.records, times);
+        reserve_times(&mut self.bytes, times);
+        reserve_times(&mut self.labels, times);
+        reserve_times(&mut self.index, times);
+        self.unique.reserve_times(times);
+    }
+
+    #[inline(always)]
+    pub fn push_record(
+        &mut self,
+        id: ElementId,
+        shape: Shape<'_>,
+        properties: &[(KeyId, &Value)],
+    ) -> Result<(), GraphError> {
         let start = self.bytes.len();
-        encode_record(Version(0), state, &mut self.bytes)?;
+        encode_parts(Version(0), shape, properties, &mut self.bytes)?;
         let length = self.bytes.len() - start;
         self.records.push((id, start as u32, length as u32));
         Ok(())
     }
 
-    pub fn records(&self) -> impl Iterator<Item = (ElementId, &[u8])> {
-        let records = self.records.iter();
+    /// The records at some places.
+    pub fn records(&self, places: Range<usize>) -> impl Iterator<Item = (ElementId, &[u8])> {
+        let records = self.records[places].iter();
         records.map(|&(element, start, length)| {
             (element, &self.bytes[start as usize..][..length as usize])
         })
@@ -94,7 +113,8 @@ impl Batch {
 
     /// Puts records and rows of indexes in order, which they mostly are, and has a thread begin with the root: that needs no
     /// version. If none starts, the commit does it.
-    pub fn close(mut self) -> Arc<Self> {
+    pub fn close(mut self, links: Vec<Link>) -> Arc<Self> {
+        self.links = Arc::new(links);
         self.records.sort_unstable_by_key(|(element, ..)| *element);
         self.labels.sort_unstable();
         self.index.sort_unstable();
@@ -123,19 +143,6 @@ impl Batch {
         }
     }
 
-    fn root(&self) -> Result<(u64, Hash), GraphError> {
-        let tokens = self.token_effects()?;
-        let root = self.root.get_or_init(|| {
-            let mut hasher = EffectHasher::new(&self.salt_key);
-            hasher.push_bytes(&tokens)?;
-            for (element, record) in self.records() {
-                hasher.push_element(element, None, Some(record))?;
-            }
-            Ok((hasher.count(), hasher.root()))
-        });
-        Ok(root.clone()?)
-    }
-
     /// Commits it as one version. It must be [closed](Self::close).
     pub fn commit(
         &self,
@@ -149,6 +156,7 @@ impl Batch {
         if draft.is_none() {
             LazyCell::force(&adjacency);
         }
+        view.leader.replica.note_batch();
         let tokens = self.token_effects()?;
         let keys = Arc::new(self.write_keys());
         let (leader, mut files) = (&view.leader, Vec::new());
@@ -182,7 +190,7 @@ impl Batch {
     }
 
     /// The effects that give the batch's own names their numbers.
-    fn token_effects(&self) -> Result<Vec<u8>, GraphError> {
+    pub fn token_effects(&self) -> Result<Vec<u8>, GraphError> {
         let mut effects = Vec::new();
         for (kind, id, name) in self.tokens.all() {
             encode_effect(&Effect::Token { kind, id, name }, &mut effects)?;

@@ -60,7 +60,7 @@ impl Batch {
     }
 
     /// About how many keys its elements, their labels and their adjacency have.
-    const fn lazy_keys(&self) -> usize {
+    fn lazy_keys(&self) -> usize {
         2 * (self.links.len() + self.records.len()) + self.labels.len()
     }
 
@@ -77,11 +77,11 @@ impl Batch {
         });
         let (nodes, links, labels) = (
             Vec::from_iter(nodes),
-            self.links.clone(),
+            Arc::clone(&self.links),
             self.labels.clone(),
         );
         WriteKeys::with_more(keys, self.lazy_keys(), move |keys| {
-            for link in links {
+            for link in links.iter() {
                 keys.push(&fact::element(link.id.into()));
                 keys.push(&fact::relationship(link.type_id, link.id));
                 for row in link.rows() {

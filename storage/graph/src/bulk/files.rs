@@ -87,7 +87,7 @@ impl Batch {
         version: Version,
     ) -> Result<(), GraphError> {
         let mut dated = Vec::new();
-        for (element, record) in self.records() {
+        for (element, record) in self.records(0..self.records.len()) {
             dated.clear();
             record_at(version, record, &mut dated)?;
             writer.put(&element_key(element), &dated)?;

@@ -132,7 +132,7 @@ impl<'a> Plan<'a> {
 
 impl Replica {
     /// Tells the store that a load goes on. If this or the end fails, files are only merged at another time.
-    fn note_batch(&self) {
+    pub(super) fn note_batch(&self) {
         let mut last = self.last_batch.lock();
         if last.replace(Instant::now()).is_none() {
             let _ = self.store.set_loading(true);

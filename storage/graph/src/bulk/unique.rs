@@ -6,6 +6,7 @@ use std::hash::BuildHasher;
 
 use hashbrown::HashTable;
 
+use super::room::reserve_times;
 use crate::ids::ElementId;
 use crate::key_list::KeyList;
 
@@ -19,6 +20,14 @@ pub(super) struct UniqueValues {
 }
 
 impl UniqueValues {
+    /// Makes room for so many times the values that it has.
+    pub fn reserve_times(&mut self, times: usize) {
+        reserve_times(&mut self.elements, times);
+        let more = self.elements.len() * times.saturating_sub(1);
+        let hash = |number: &u32| self.hasher.hash_one(self.values.get(*number as usize));
+        self.numbers.reserve(more, hash);
+    }
+
     /// Adds values that it does not have, as their row begins.
     pub fn insert(&mut self, values: &[u8], element: ElementId) {
         let number = self.elements.len() as u32;

@@ -47,6 +47,13 @@ impl EffectHasher {
         }
     }
 
+    /// A hasher for a subtree of later effects, in a commit that creates this element before any other.
+    pub(crate) fn behind(salt_key: &[u8; 32], first: ElementId) -> Self {
+        let mut hasher = Self::new(salt_key);
+        hasher.leaves.commit_salt = Some(commit_salt(salt_key, first, None));
+        hasher
+    }
+
     /// Adds effects of a commit, given their bytes.
     pub fn push_bytes(&mut self, mut bytes: &[u8]) -> Result<(), DecodeError> {
         while !bytes.is_empty() {

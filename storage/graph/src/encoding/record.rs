@@ -22,6 +22,7 @@
 //! offset inside its section. Decoding a whole state also refuses widths larger than
 //! needed, so that equal states of one version have equal bytes.
 
+use std::borrow::Borrow;
 use std::sync::Arc;
 
 use smallvec::SmallVec;
@@ -136,23 +137,50 @@ pub fn set_property(properties: &mut Properties, key: KeyId, value: Value) -> Op
     }
 }
 
+/// What an element is, beside its properties.
+#[derive(Clone, Copy)]
+pub(crate) enum Shape<'a> {
+    /// A node with its labels, ascending.
+    Node(&'a [LabelId]),
+    /// A relationship with its type, start and end.
+    Relationship(TypeId, NodeId, NodeId),
+}
+
 /// Appends the record of an element version.
 pub fn encode_record(
     from: Version,
     state: &ElementState,
     out: &mut Vec<u8>,
 ) -> Result<(), EncodeError> {
-    let start = out.len();
-    let kind = if matches!(state, ElementState::Relationship { .. }) {
-        RELATIONSHIP
-    } else {
-        0
+    let shape = match state {
+        ElementState::Node { labels, .. } => Shape::Node(labels),
+        ElementState::Relationship {
+            type_id,
+            start,
+            end,
+            ..
+        } => Shape::Relationship(*type_id, *start, *end),
     };
-    out.push(FORMAT);
-    out.push(kind);
+    encode_parts(from, shape, state.properties(), out)
+}
+
+/// The same of the parts of a state, whose values may be borrowed.
+#[inline(always)]
+pub(crate) fn encode_parts(
+    from: Version,
+    shape: Shape<'_>,
+    properties: &[(KeyId, impl Borrow<Value>)],
+    out: &mut Vec<u8>,
+) -> Result<(), EncodeError> {
+    let start = out.len();
+    let kind = match shape {
+        Shape::Node(_) => 0,
+        Shape::Relationship(..) => RELATIONSHIP,
+    };
+    out.extend([FORMAT, kind]);
     put_u64(from.0, out);
-    match state {
-        ElementState::Node { labels, .. } => {
+    match shape {
+        Shape::Node(labels) => {
             debug_assert!(
                 labels.is_sorted_by(|a, b| a < b),
                 "labels are sorted and distinct"
@@ -164,18 +192,13 @@ pub fn encode_record(
                 before = label.0;
             }
         }
-        ElementState::Relationship {
-            type_id,
-            start,
-            end,
-            ..
-        } => {
+        Shape::Relationship(type_id, start, end) => {
             put_u64(u64::from(type_id.0), out);
             put_u64(start.0, out);
             put_u64(end.0, out);
         }
     }
-    let widths = put_properties(state.properties(), out).inspect_err(|_| out.truncate(start))?;
+    let widths = put_properties(properties, out).inspect_err(|_| out.truncate(start))?;
     out[start + 1] |= widths;
     let bytes = out.len() - start;
     if bytes > RECORD_BYTES_MAX {
@@ -186,7 +209,10 @@ pub fn encode_record(
 }
 
 /// Appends the number of properties, their keys, offsets and values. Returns the flags that say how wide keys and offsets are.
-fn put_properties(properties: &[(KeyId, Value)], out: &mut Vec<u8>) -> Result<u8, EncodeError> {
+fn put_properties(
+    properties: &[(KeyId, impl Borrow<Value>)],
+    out: &mut Vec<u8>,
+) -> Result<u8, EncodeError> {
     debug_assert!(
         properties.is_sorted_by(|a, b| a.0 < b.0),
         "properties are sorted by distinct keys"
@@ -207,7 +233,7 @@ fn put_properties(properties: &[(KeyId, Value)], out: &mut Vec<u8>) -> Result<u8
             let bytes = out.len() - start;
             offsets.push(u32::try_from(bytes).map_err(|_| EncodeError::TooLarge { bytes })?);
         }
-        encode_value(value, out)?;
+        encode_value(value.borrow(), out)?;
     }
     let Some(&last) = offsets.last() else {
         return Ok(flags);
