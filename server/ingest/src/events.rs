@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
@@ -13,9 +14,23 @@ use crate::by_name::ByName;
 use crate::change::{Change, IdRef, Mode};
 use crate::source::{Event, Item, Place, Reject, Source, SourceError, Stated};
 
+/// Events that are read one by one keep up to so many names.
+const NAMES_KEPT_MAX: usize = 4_096;
+
 /// The number of a name among those of some events.
 #[derive(Clone, Copy)]
 pub(crate) struct Name(usize);
+
+/// Tells under which events a [`Name`] holds: no two have the same, nor do they keep theirs when they are cleared.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Numbering(u64);
+
+impl Default for Numbering {
+    fn default() -> Self {
+        static GIVEN: AtomicU64 = AtomicU64::new(0);
+        Self(GIVEN.fetch_add(1, Ordering::Relaxed))
+    }
+}
 
 /// Events in their order. Ids, labels and properties are pushed first, and belong to the item that is ended next.
 #[derive(Default)]
@@ -30,6 +45,7 @@ pub struct Events {
     text: String,
     names: Vec<Arc<str>>,
     numbers: ByName<Name>,
+    numbering: Numbering,
     /// The place of the first item that does more than to create, or states something.
     first_other: Option<usize>,
 }
@@ -105,7 +121,8 @@ impl Events {
                 ..
             } => {
                 for key in key.iter().chain(&more_keys) {
-                    self.push_id(&key.space, [&*key.id]);
+                    let space = self.name(&key.space);
+                    self.push_id(space, [&*key.id]);
                 }
                 for label in &labels {
                     let label = self.name(label);
@@ -122,14 +139,16 @@ impl Events {
                 ..
             } => {
                 for key in key.iter().chain([&start, &end]) {
-                    self.push_id(&key.space, [&*key.id]);
+                    let space = self.name(&key.space);
+                    self.push_id(space, [&*key.id]);
                 }
                 (Kind::Relationship(self.name(&type_name)), properties)
             }
             Change::Schema { statement } => (Kind::Schema(self.name(&statement)), Vec::new()),
         };
         for (name, value) in properties {
-            self.push_property(&name, value);
+            let name = self.name(&name);
+            self.push_property(name, value);
         }
         let details = Details {
             time: item.time,
@@ -162,7 +181,11 @@ impl Events {
         })
     }
 
-    /// The same for a name that is only copied if it is new.
+    pub(crate) const fn numbering(&self) -> Numbering {
+        self.numbering
+    }
+
+    /// The [`name`](Self::name) of a text that is only copied if it is new.
     pub(crate) fn name_of(&mut self, text: &str) -> Name {
         let known = self.numbers.get(text).copied();
         known.unwrap_or_else(|| self.name(&text.into()))
@@ -170,12 +193,7 @@ impl Events {
 
     /// Adds the id that some texts make together.
     #[inline]
-    pub(crate) fn push_id<'t>(
-        &mut self,
-        space: &Arc<str>,
-        texts: impl IntoIterator<Item = &'t str>,
-    ) {
-        let space = self.name(space);
+    pub(crate) fn push_id<'t>(&mut self, space: Name, texts: impl IntoIterator<Item = &'t str>) {
         self.id_text.extend(texts);
         self.ids.push((space, self.id_text.len()));
     }
@@ -185,8 +203,7 @@ impl Events {
     }
 
     #[inline]
-    pub(crate) fn push_property(&mut self, name: &Arc<str>, value: Value) {
-        let name = self.name(name);
+    pub(crate) fn push_property(&mut self, name: Name, value: Value) {
         self.properties.push((name, value));
     }
 
@@ -230,7 +247,11 @@ impl Events {
         &mut self,
         source: &mut dyn Source,
     ) -> Result<Option<EventRef<'_>>, SourceError> {
-        self.clear();
+        // The names stay for the next one, unless they are many.
+        match self.names.len() > NAMES_KEPT_MAX {
+            true => self.clear(),
+            false => self.clear_entries(),
+        }
         source.append_next(self)?;
         Ok(self.last())
     }
@@ -249,10 +270,15 @@ impl Events {
 
     /// Forgets all, and keeps the memory.
     pub(crate) fn clear(&mut self) {
-        self.entries.clear();
-        self.drop_unended();
+        self.clear_entries();
         self.names.clear();
         self.numbers.clear();
+        self.numbering = Numbering::default();
+    }
+
+    fn clear_entries(&mut self) {
+        self.entries.clear();
+        self.drop_unended();
         self.first_other = None;
     }
 

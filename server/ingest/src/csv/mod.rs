@@ -4,6 +4,8 @@
 //! because the files of a set are in no common order; rows without a time come first.
 
 mod header;
+mod names;
+mod plain_lines;
 pub(crate) mod reader;
 mod row;
 mod schema;
@@ -17,6 +19,7 @@ use crate::files;
 use crate::input::Input;
 use crate::source::{Event, Place, Progress, Reject, Source, SourceError};
 use header::{FileKind, Header};
+use names::Names;
 use reader::{Outcome, Reader, Record};
 use row::Row;
 
@@ -128,6 +131,7 @@ pub struct CsvSource {
     delimiter: Option<u8>,
     reader: Option<Reader<Input>>,
     file_name: Arc<str>,
+    names: Option<Names>,
     record: Record,
     /// The number of the last row, in files whose first column numbers them.
     row_number: u64,
@@ -185,6 +189,7 @@ impl CsvSource {
             delimiter: None,
             reader: None,
             file_name: "".into(),
+            names: None,
             record: Record::default(),
             row_number: 0,
             bytes_of_earlier_files,
@@ -260,6 +265,7 @@ impl CsvSource {
             self.header = Some(header);
         }
         self.row_number = 0;
+        self.names = None;
         self.reader = Some(reader);
         Ok(())
     }
@@ -304,10 +310,12 @@ impl CsvSource {
                         && self.record.line == 1
                         && self.record.source() == header.text => {}
                 Outcome::Record => {
+                    self.names.take_if(|names| !names.are_of(events));
+                    let names = || Names::new(&self.file_name, &group.names, header, events);
                     let row = Row {
                         record: &self.record,
                         header,
-                        names: &group.names,
+                        names: self.names.get_or_insert_with(names),
                         options: &self.options,
                         delimiter: reader.delimiter(),
                         file: &self.file_name,

@@ -10,6 +10,7 @@ use std::borrow::Cow;
 use std::io::{self, BufRead};
 use std::ops::Range;
 
+use super::plain_lines::PlainLines;
 use crate::lines::{self, RECORD_BYTES_MAX, without_end};
 
 /// One record: its fields as ranges of a buffer that is reused.
@@ -73,6 +74,7 @@ impl Record {
     }
 
     /// The record as it was read.
+    #[inline]
     pub(crate) fn source(&self) -> Cow<'_, str> {
         match self.is_verbatim {
             true => Cow::Borrowed(&self.text),
@@ -156,6 +158,7 @@ pub(crate) enum Outcome {
 /// Reads records from bytes.
 pub(crate) struct Reader<R> {
     input: R,
+    plain: PlainLines,
     delimiter: u8,
     /// None if quotes are characters like others.
     quote: Option<u8>,
@@ -177,6 +180,7 @@ impl<R: BufRead> Reader<R> {
     pub(crate) fn new(input: R, delimiter: u8, quote: Option<u8>) -> Self {
         Self {
             input,
+            plain: PlainLines::default(),
             delimiter,
             quote,
             line: 0,
@@ -220,6 +224,7 @@ impl<R: BufRead> Reader<R> {
         if record.is_verbatim {
             return Ok(Outcome::Record);
         }
+        self.plain.clear();
         loop {
             record.raw.clear();
             match self.read_line(&mut record.raw)? {
@@ -286,45 +291,39 @@ impl<R: BufRead> Reader<R> {
 
     /// Reads a line that is sound, has no quotes and lies whole in the buffer, as most do: its fields are parts of it. False for
     /// any other and the first, of which nothing is consumed.
+    #[inline]
     fn read_verbatim(&mut self, record: &mut Record) -> io::Result<bool> {
-        let buffer = match self.input.fill_buf() {
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(false),
-            buffer => buffer?,
-        };
-        let Some(end) = memchr::memchr3(b'\n', b'\r', self.quote.unwrap_or(b'\n'), buffer) else {
+        if self.line == 0 || !self.delimiter.is_ascii() {
             return Ok(false);
-        };
-        let length = match buffer[end..] {
-            [b'\r', b'\n', ..] => end + 2,
-            [b'\n', ..] | [b'\r', _, ..] => end + 1,
-            _ => return Ok(false),
-        };
-        let is_plain = self.line > 0 && end > 0 && length <= self.record_bytes_max;
-        let line = match std::str::from_utf8(&buffer[..end]) {
-            Ok(line) if is_plain && self.delimiter.is_ascii() => line,
-            _ => return Ok(false),
-        };
-        self.line += 1;
-        record.line = self.line;
-        line.clone_into(&mut record.text);
-        record.fields.clear();
-        let mut start = 0;
-        let mut end_field = |end: usize| {
-            record.fields.push(Field {
-                text: start..end,
-                is_quoted: false,
-                start: (self.line, 0, start),
-            });
-            start = end + 1;
-        };
-        for (at, byte) in line.bytes().enumerate() {
-            if byte == self.delimiter {
-                end_field(at);
-            }
         }
-        end_field(end);
-        self.input.consume(length);
-        Ok(true)
+        for is_refilled in [false, true] {
+            if is_refilled {
+                match self.input.fill_buf() {
+                    Err(error) if error.kind() == io::ErrorKind::Interrupted => break,
+                    buffer => self.plain.refill(buffer?, self.quote),
+                }
+            }
+            record.fields.clear();
+            let field = |text: Range<usize>| {
+                record.fields.push(Field {
+                    start: (self.line + 1, 0, text.start),
+                    text,
+                    is_quoted: false,
+                });
+            };
+            let Some((line, length)) = self.plain.next(self.delimiter, field) else {
+                continue;
+            };
+            if line.is_empty() || length > self.record_bytes_max {
+                break;
+            }
+            line.clone_into(&mut record.text);
+            self.line += 1;
+            record.line = self.line;
+            self.input.consume(length);
+            return Ok(true);
+        }
+        Ok(false)
     }
 
     /// How many blanks a text begins with, unless they stand between fields.
@@ -439,6 +438,7 @@ fn lossy(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::csv::plain_lines::TOGETHER_BYTES;
 
     fn read_all(text: &[u8]) -> Vec<Result<Vec<String>, (u64, u64, String)>> {
         let mut reader = Reader::new(text, b',', Some(b'"'));
@@ -545,6 +545,40 @@ mod tests {
             let expected = read(&text, 1);
             for buffer_bytes in [4, 5, 64] {
                 assert_eq!(read(&text, buffer_bytes), expected);
+            }
+        }
+    }
+
+    #[test]
+    fn records_are_the_same_wherever_the_lines_that_are_checked_together_end() {
+        let endings: [&[u8]; 6] = [
+            b"\r\n",
+            b"\r",
+            b"\n\n",
+            b",\"x\ny\"\n",
+            "é\n".as_bytes(),
+            b"\xC3\n",
+        ];
+        let fields = |text: &[u8], buffer_bytes| {
+            let input = io::BufReader::with_capacity(buffer_bytes, text);
+            let (mut reader, mut record) =
+                (Reader::new(input, b',', Some(b'"')), Record::default());
+            Vec::from_iter(std::iter::from_fn(|| {
+                match reader.read(&mut record).unwrap() {
+                    Outcome::Record => Some(format!(
+                        "{} {:?}",
+                        record.line,
+                        Vec::from_iter(record.fields())
+                    )),
+                    Outcome::Malformed(bad) => Some(format!("{bad:?}")),
+                    Outcome::End => None,
+                }
+            }))
+        };
+        for ending in endings {
+            for length in TOGETHER_BYTES - 12..TOGETHER_BYTES + 4 {
+                let text = [b"h\na,b\n", &vec![b'c'; length][..], ending, b"d,e\nf"].concat();
+                assert_eq!(fields(&text, text.len()), fields(&text, 1));
             }
         }
     }

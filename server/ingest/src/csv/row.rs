@@ -6,6 +6,7 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 
 use super::header::{Column, ColumnType, Field, FileKind, Header};
+use super::names::Names;
 use super::reader::Record;
 use super::{CsvOptions, other_delimiter, value};
 use crate::change::Mode;
@@ -19,7 +20,7 @@ const NULL: &str = "\\N";
 pub(super) struct Row<'a> {
     pub(super) record: &'a Record,
     pub(super) header: &'a Header,
-    pub(super) names: &'a [Arc<str>],
+    pub(super) names: &'a Names,
     pub(super) options: &'a CsvOptions,
     pub(super) delimiter: u8,
     pub(super) file: &'a Arc<str>,
@@ -56,7 +57,7 @@ impl Row<'_> {
         self.check_count()?;
         let (mut labels, mut type_name) = (None, None);
         let mut details: Option<Box<Details>> = None;
-        for (index, field) in self.header.fields.iter().enumerate() {
+        for (index, (field, key)) in self.header.fields.iter().zip(&self.names.keys).enumerate() {
             let text = self.text(index);
             let is_null = self.is_null(index, text);
             let wrong = |reason: String| (index, reason);
@@ -70,7 +71,7 @@ impl Row<'_> {
                 Field::Nameless => self.check_nameless(index, row_number).map_err(wrong)?,
                 Field::Id { property, .. } => {
                     let id = required("id")?;
-                    if let Some((name, column)) = property {
+                    if let (Some((_, column)), Some(name)) = (property, *key) {
                         let value = value::parse(column, id, self.options.decimal);
                         events.push_property(name, value.map_err(wrong)?);
                     }
@@ -92,15 +93,21 @@ impl Row<'_> {
                     details.get_or_insert_default().stated.valid_to = Some(time(*unit)?);
                 }
                 Field::Source => details.get_or_insert_default().stated.source = Some(text.into()),
-                Field::Property { name, column } => {
-                    if let Some(value) = self.value(index, text, column).map_err(wrong)? {
+                Field::Property { column, .. } => {
+                    let Some(name) = *key else { continue };
+                    // The commonest value goes straight to its place.
+                    if let (ColumnType::Integer, false) = (column.column_type, column.is_list)
+                        && let Ok(number) = text.parse()
+                    {
+                        events.push_property(name, Value::Int(number));
+                    } else if let Some(value) = self.value(index, text, column).map_err(wrong)? {
                         events.push_property(name, value);
                     }
                 }
             }
         }
-        for (space, columns) in &self.header.ids {
-            events.push_id(space, columns.iter().map(|index| self.text(*index)));
+        for ((_, columns), space) in self.header.ids.iter().zip(&self.names.spaces) {
+            events.push_id(*space, columns.iter().map(|index| self.text(*index)));
         }
         let kind = match kind {
             FileKind::Nodes => {
@@ -108,7 +115,7 @@ impl Row<'_> {
                 Kind::Node
             }
             FileKind::Relationships => {
-                let type_name = type_name.or_else(|| Some(events.name(self.names.last()?)));
+                let type_name = type_name.or_else(|| self.names.of_group.last().copied());
                 let missing = "no relationship type: add a `:TYPE` column or TYPE=file";
                 Kind::Relationship(type_name.ok_or_else(|| (0, missing.to_owned()))?)
             }
@@ -116,7 +123,7 @@ impl Row<'_> {
         let head = Head {
             kind,
             mode: Mode::Create,
-            file: events.name(self.file),
+            file: self.names.file,
             line: self.record.line,
             details,
         };
@@ -165,9 +172,11 @@ impl Row<'_> {
 
     /// Adds the labels of the file, and those of a field: between delimiters, or each behind a colon, as APOC writes them.
     fn push_labels(&self, text: &str, events: &mut Events) {
-        for name in self.names {
-            let label = events.name(name);
-            events.push_label(label);
+        for label in &self.names.of_group {
+            events.push_label(*label);
+        }
+        if text.is_empty() {
+            return;
         }
         let delimiter = match text.trim_start().starts_with(':') {
             true => ':',
@@ -183,11 +192,6 @@ impl Row<'_> {
     /// The value of a field, if it holds one. `""` is an empty text, and an empty list unless the file
     /// quotes every field; for other types it is no value.
     fn value(&self, index: usize, text: &str, column: &Column) -> Result<Option<Value>, String> {
-        if let (ColumnType::Integer, false) = (column.column_type, column.is_list)
-            && let Ok(number) = text.parse()
-        {
-            return Ok(Some(Value::Int(number)));
-        }
         let is_text = column.column_type == ColumnType::String;
         let is_absent = match text.is_empty() {
             true if column.is_list => !self.record.is_quoted(index) || self.record.is_all_quoted(),

@@ -66,11 +66,10 @@ fn events_come_out_as_they_went_in() {
         for event in &samples {
             if matches!(event, Event::Reject(_)) {
                 // A row that is found wrong when it is half read.
-                let name = "half".into();
-                events.push_id(&name, ["1", "2"]);
-                events.push_property(&name, Value::Int(1));
-                let label = events.name(&name);
-                events.push_label(label);
+                let name = events.name_of("half");
+                events.push_id(name, ["1", "2"]);
+                events.push_property(name, Value::Int(1));
+                events.push_label(name);
             }
             events.push(event.clone());
         }
