@@ -198,6 +198,12 @@ pub trait Source {
         None
     }
 
+    /// Whether all further items create a node or a relationship, and state nothing of it. They can then be loaded before the rest of
+    /// their batch is read.
+    fn only_creates(&self) -> bool {
+        false
+    }
+
     /// The files that it reads, as [`Place`] names them.
     fn files(&self) -> Vec<Arc<str>> {
         Vec::new()

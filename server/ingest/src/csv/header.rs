@@ -223,6 +223,17 @@ pub(crate) struct BadHeader {
 }
 
 impl Header {
+    /// Whether a row can say when it holds, or who says so.
+    pub(crate) fn has_stated(&self) -> bool {
+        let is_stated = |field: &Field| {
+            matches!(
+                field,
+                Field::ValidFrom(_) | Field::ValidTo(_) | Field::Source
+            )
+        };
+        self.fields.iter().any(is_stated)
+    }
+
     /// Reads a header line.
     pub(crate) fn parse<'a>(
         columns: impl Iterator<Item = &'a str>,

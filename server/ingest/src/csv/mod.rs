@@ -127,6 +127,8 @@ pub struct CsvSource {
     group: usize,
     file: usize,
     header: Option<Header>,
+    /// Whether the header of any group [has columns for what is stated](Header::has_stated).
+    has_stated: bool,
     /// Between the fields of the group.
     delimiter: Option<u8>,
     reader: Option<Reader<Input>>,
@@ -186,6 +188,7 @@ impl CsvSource {
             group: 0,
             file: 0,
             header: None,
+            has_stated: false,
             delimiter: None,
             reader: None,
             file_name: "".into(),
@@ -262,6 +265,7 @@ impl CsvSource {
             header.set_date_format(self.options.date_format.as_ref());
             header.text = line;
             header.is_spaced = self.record.is_spaced();
+            self.has_stated |= header.has_stated();
             self.header = Some(header);
         }
         self.row_number = 0;
@@ -485,6 +489,10 @@ impl Source for CsvSource {
 
     fn for_reading_ahead(&mut self) -> Option<&mut (dyn Source + Send)> {
         Some(self)
+    }
+
+    fn only_creates(&self) -> bool {
+        !self.has_stated && self.schema.len() == 0 && self.sorted.is_none()
     }
 
     fn files(&self) -> Vec<Arc<str>> {

@@ -13,7 +13,7 @@
 //!
 //! | file | what |
 //! | --- | --- |
-//! | `batches.rs` | which events make a commit |
+//! | `batches.rs` | which events make a commit; reading ahead |
 //! | `elements.rs` | what a change does with nodes and relationships |
 //! | `resume.rs` | going over what earlier runs consumed |
 //! | `late.rs` | relationships that stand before their nodes |
@@ -46,9 +46,9 @@ use crate::existing::{ExistingSpace, preload};
 use crate::ids::IdMap;
 use crate::jobs::{self, Job, is_cancelled};
 use crate::source::{Progress, Reject, Source};
-use crate::watermark::{State, Watermark};
+use crate::watermark::{Runs, State, Watermark};
 use crate::writer::{Batch, BatchError, Writer};
-use batches::{Batches, is_full};
+use batches::{Batches, Size};
 use late::{Late, SecondPass};
 
 pub use error::LoadError;
@@ -206,6 +206,7 @@ pub fn load(
         late: Late::default(),
         defers: source.refers_ahead() && !options.history,
         bulk: None,
+        begun: None,
         untold: VecDeque::new(),
         ahead: Ahead::default(),
         engine: None,
@@ -255,6 +256,9 @@ struct Loader<'a> {
     /// Whether relationships may wait for their nodes.
     defers: bool,
     bulk: Option<BulkLoader>,
+    /// The nodes and named relationships that earlier pieces of a batch have made. They are in the bulk loader or, without one, in the
+    /// transaction that goes on.
+    begun: Option<(Runs, Runs)>,
     /// How far the load had come with each batch whose commit is not known yet.
     untold: VecDeque<(LoadReport, Progress)>,
     ahead: Ahead,
@@ -284,12 +288,14 @@ impl Ahead {
 }
 
 /// Where a batch stands in the source.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Part {
     /// In the second pass: the number of events passed by.
     late: u64,
     /// Whether nothing follows in this pass.
     is_last: bool,
+    /// Whether more pieces of the batch follow.
+    goes_on: bool,
 }
 
 impl Loader<'_> {
@@ -328,7 +334,7 @@ impl Loader<'_> {
         observer: &mut dyn Observer,
         cancelled: &AtomicBool,
     ) -> Result<bool, LoadError> {
-        let mut batches = Batches::begin(source, self.options)?;
+        let batches = Batches::begin(source, self.options)?;
         if batches.is_over() && job.state() == Some(State::Complete) {
             return Err(job.complete(&self.options.job));
         }
@@ -336,24 +342,16 @@ impl Loader<'_> {
             // An earlier run had come to the end of this pass.
             return Ok(true);
         }
-        let (mut batch, mut next) = (Events::default(), Events::default());
-        batches.read(source, &mut batch)?;
-        loop {
-            let (is_last, progress) = (batches.is_over(), source.progress());
-            let is_large = batch.len() >= BULK_EVENTS_MIN;
-            let load = || self.load_batch(&batch, Part { late: 0, is_last }, progress, observer);
-            let (loaded, read) = batches.read_during(source, is_large, &mut next, load);
-            loaded?;
-            let is_cancelled = is_cancelled(cancelled);
-            if is_last || is_cancelled {
-                self.ahead.settle()?;
-                return Ok(is_last && (!is_cancelled || self.late.is_empty()));
-            }
-            match read.transpose()? {
-                Some(()) => std::mem::swap(&mut batch, &mut next),
-                None => batches.read(source, &mut batch)?,
-            }
-        }
+        let mut is_done = false;
+        batches.for_each(source, &mut |piece| {
+            let part = piece.part;
+            self.load_batch(&piece.events, part, piece.progress, observer)?;
+            let is_cancelled = !part.goes_on && is_cancelled(cancelled);
+            is_done = part.is_last && (!is_cancelled || self.late.is_empty());
+            Ok(!is_cancelled)
+        })?;
+        self.ahead.settle()?;
+        Ok(is_done)
     }
 
     /// Loads relationships that had stood before their nodes. False if it was cancelled.
@@ -368,7 +366,7 @@ impl Loader<'_> {
         let mut batch = Events::default();
         loop {
             batch.clear();
-            while !is_full(&batch, self.options)
+            while !Size::of(&batch).is_full(self.options)
                 && let Some(event) = second.next(source)?
             {
                 batch.push(event);
@@ -376,6 +374,7 @@ impl Loader<'_> {
             let part = Part {
                 late: second.passed(),
                 is_last: second.is_done(),
+                goes_on: false,
             };
             self.load_batch(&batch, part, source.progress(), observer)?;
             if part.is_last || is_cancelled(cancelled) {
@@ -384,7 +383,7 @@ impl Loader<'_> {
         }
     }
 
-    /// Loads the events of one commit, behind which the source has come so far.
+    /// Loads the events of one commit, or a piece of them, behind which the source has come so far.
     fn load_batch(
         &mut self,
         events: &Events,
@@ -401,16 +400,21 @@ impl Loader<'_> {
             self.end_batch(committed, progress, observer);
             return Ok(());
         }
-        let only_creates = events.only_creates();
         let latest = self.graph.read_latest();
         let rules = latest.catalog().rules();
         let has_constraints = rules.iter().any(|rule| rule.kind.is_constraint());
-        let in_bulk = self.options.in_bulk
-            && only_creates
+        let suits_bulk = self.options.in_bulk
+            && events.only_creates()
             && !self.options.history
             && events.len() >= BULK_EVENTS_MIN
             // Where times were stated a value is unique at each of them, which only a transaction can tell.
             && !(has_constraints && latest.valid_instant().is_some());
+        let is_begun = self.begun.is_some();
+        let in_bulk = if is_begun {
+            self.bulk.is_some()
+        } else {
+            suits_bulk
+        };
         let mut bulk = None;
         let writer = if in_bulk {
             let loader = self.bulk.take().map_or_else(|| self.graph.bulk(), Ok)?;
@@ -423,13 +427,30 @@ impl Loader<'_> {
         };
         self.ahead.events += events.len();
         let mut batch = Batch::new(writer);
+        (batch.nodes, batch.relationships) = self.begun.take().unwrap_or_default();
         // What is only created no later row of the batch can mend.
-        batch.checks_each = only_creates && !rules.is_empty();
+        batch.checks_each = events.only_creates() && !rules.is_empty();
         let filled = self.fill(&mut batch, events, part, observer);
+        if part.goes_on {
+            if !is_begun && let Writer::Bulk(loader) = &mut batch.writer {
+                loader.reserve_times(Size::of(events).times_within(self.options.batch_events));
+            }
+            self.hold(batch);
+            self.bulk = bulk;
+            return filled.map(drop);
+        }
         let committed = filled.and_then(|waiting| self.commit(batch, time, part, waiting));
         self.bulk = bulk;
         self.end_batch(committed?, progress, observer);
         Ok(())
+    }
+
+    /// Keeps a batch for its next piece.
+    fn hold(&mut self, batch: Batch<'_>) {
+        self.begun = Some((batch.nodes, batch.relationships));
+        if let Writer::Transaction(transaction) = batch.writer {
+            self.ahead.transaction = Some(transaction);
+        }
     }
 
     /// Makes the changes of some events. Gives those that wait for the second pass.
