@@ -56,6 +56,8 @@ impl Batch {
             let has_index = !self.labels.is_empty() || !self.index.is_empty();
             let adjacency = (!self.links.is_empty()).then(|| {
                 write_file(replica, path(Family::Adjacency), |writer| {
+                    // Its rows are read by ranges. Merging brings the filters.
+                    writer.leave_filters_out();
                     let mut keys = adjacency.keys();
                     Ok(keys.try_for_each(|keys| {
                         writer.put_all(keys.as_flattened(), ADJACENCY_KEY_BYTES, &from)
@@ -86,6 +88,9 @@ impl Batch {
         writer: &mut dyn SortedFileWriter,
         version: Version,
     ) -> Result<(), GraphError> {
+        if self.has_every_id() {
+            writer.leave_filters_out();
+        }
         let mut dated = Vec::new();
         for (element, record) in self.records(0..self.records.len()) {
             dated.clear();
@@ -93,6 +98,18 @@ impl Batch {
             writer.put(&element_key(element), &dated)?;
         }
         Ok(())
+    }
+
+    /// Whether it has all elements from its first to its last. The store asks a file for no others.
+    fn has_every_id(&self) -> bool {
+        use ElementId::{Node, Relationship};
+        let ends = self.records.first().zip(self.records.last());
+        let span = match ends.map(|(first, last)| (first.0, last.0)) {
+            Some((Node(first), Node(last))) => last.0 - first.0,
+            Some((Relationship(first), Relationship(last))) => last.0 - first.0,
+            _ => return false,
+        };
+        span + 1 == self.records.len() as u64
     }
 
     pub(super) fn plan(&self, tokens: &[u8], files: &[Written]) -> Result<Vec<u8>, GraphError> {
@@ -153,6 +170,29 @@ mod tests {
     use crate::graph::Graph;
     use crate::rows::meta::Statistic;
     use crate::value::Value;
+
+    #[test]
+    fn only_a_batch_without_gaps_has_every_id() {
+        for (labels, is_linked, expected) in [
+            (&["A"][..], false, true),
+            (&["A", "A", "A"], false, true),
+            (&["A", "B"], false, false),
+            (&["A"], true, false),
+        ] {
+            let graph = Graph::in_memory().unwrap();
+            let mut loader = graph.bulk().unwrap();
+            for label in labels {
+                let (label, knows) = (loader.label_id(label), loader.type_id("KNOWS"));
+                let node = loader.create_node(&[label], vec![]).unwrap();
+                if is_linked {
+                    loader
+                        .create_relationship(knows, node, node, vec![])
+                        .unwrap();
+                }
+            }
+            assert_eq!(loader.close().unwrap().0.has_every_id(), expected);
+        }
+    }
 
     #[test]
     fn plans_survive_their_bytes() {

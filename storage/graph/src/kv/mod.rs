@@ -271,6 +271,8 @@ pub struct SortedFile {
 
 /// Writes the rows of one sorted file.
 pub trait SortedFileWriter: Send {
+    /// Says, before the first row, that the file will seldom be asked for a key that it lacks.
+    fn leave_filters_out(&mut self) {}
     /// Appends a row; keys strictly ascend.
     fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError>;
     /// Appends rows that have the same value, and keys of one length, which stand one after another.

@@ -346,11 +346,6 @@ impl OrderedStore for RocksStore {
         };
         let writer = TableWriter::create(path, block_bytes(family), compression)
             .map_err(|error| self.io_error(path, &error))?;
-        let writer = match family {
-            // Its rows are read by ranges, and seldom one by itself. Merging brings the filters.
-            Family::Adjacency => writer.without_filters(),
-            _ => writer,
-        };
         let path = path.to_owned();
         Ok(Box::new(RocksFileWriter {
             writer,
@@ -564,6 +559,10 @@ impl RocksFileWriter<'_> {
 }
 
 impl SortedFileWriter for RocksFileWriter<'_> {
+    fn leave_filters_out(&mut self) {
+        self.writer.leave_filters_out();
+    }
+
     fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
         self.writer
             .put(key, value)

@@ -88,12 +88,9 @@ impl TableWriter {
         })
     }
 
-    /// Leaves the filters out of a table that has no rows yet. To find that it lacks a key then takes the read of a block.
-    pub fn without_filters(self) -> Self {
-        Self {
-            filter: None,
-            ..self
-        }
+    /// Has the table go without filters. To find that it lacks a key then takes the read of a block.
+    pub fn leave_filters_out(&mut self) {
+        self.filter = None;
     }
 
     #[inline]

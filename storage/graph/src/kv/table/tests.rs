@@ -173,8 +173,8 @@ fn filters_spare_the_reads_of_nearly_all_absent_rows() {
 fn a_table_without_filters_is_smaller_and_has_every_row() {
     let rows = rows(&mut SmallRng::seed_from_u64(4), 5_000, 0, 4);
     let file = tempfile::NamedTempFile::new().unwrap();
-    let writer = TableWriter::create(file.path(), 256, Compression::Lz4).unwrap();
-    let mut writer = writer.without_filters();
+    let mut writer = TableWriter::create(file.path(), 256, Compression::Lz4).unwrap();
+    writer.leave_filters_out();
     for (key, value) in &rows {
         writer.put(key, value).unwrap();
     }
