@@ -27,6 +27,7 @@
 
 mod adjacency;
 mod batch;
+mod checksums;
 mod conflicts;
 mod draft;
 mod files;
@@ -59,6 +60,7 @@ use crate::transaction::rules::{check_alone, check_length, not_unique};
 use crate::value::Value;
 use adjacency::Link;
 use batch::Batch;
+pub(crate) use checksums::Checksums;
 use conflicts::View;
 use draft::Draft;
 

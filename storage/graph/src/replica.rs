@@ -14,6 +14,7 @@ use roaring::RoaringTreemap;
 
 use crate::apply::{ApplyObserver, Machine};
 use crate::blocks::Blocks;
+use crate::bulk::Checksums;
 use crate::catalog::{Catalog, ReadCatalog};
 use crate::commit::CommitHeader;
 use crate::encoding::DecodeError;
@@ -58,8 +59,9 @@ pub(crate) struct Replica {
     format: AtomicU32,
     pub moments: Moments,
     pub stated: StatedTimes,
-    /// When the last batch of a bulk load was applied, while that lasts.
+    /// When the last batch of a bulk load came, while that lasts.
     pub last_batch: Mutex<Option<Instant>>,
+    pub checksums: Checksums,
     /// The latest version that views may see.
     version: AtomicU64,
     pub published: Mutex<Applied>,
@@ -103,6 +105,7 @@ impl Replica {
             unindexed: Mutex::default(),
             moments: Moments::default(),
             last_batch: Mutex::default(),
+            checksums: Checksums::default(),
             stated: StatedTimes::load(store.as_ref())?,
             version: AtomicU64::new(applied.version.0),
             published: Mutex::new(applied),

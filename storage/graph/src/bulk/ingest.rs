@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{ErrorKind, Read, Write};
+use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use retrograph_ledger::Hash;
-use sha2::{Digest, Sha256};
 
 use crate::apply::{Change, Machine, Outcome, Stop};
 use crate::catalog::Catalog;
@@ -47,23 +46,25 @@ fn io_error(path: &Path, error: &std::io::Error) -> GraphError {
     })
 }
 
-/// The checksum of a sorted file; zero if the store keeps its files in memory.
+/// The checksum of a sorted file that was just written; zero if the store keeps its files in memory.
 pub(super) fn checksum(replica: &Replica, path: &Path) -> Result<Hash, GraphError> {
     if replica.store.directory().is_none() {
         return Ok(Hash::default());
     }
-    hash_file(path).map_err(|error| io_error(path, &error))
+    replica
+        .checksums
+        .of_new(path)
+        .map_err(|error| io_error(path, &error))
 }
 
-fn hash_file(path: &Path) -> std::io::Result<Hash> {
-    const PIECE_BYTES: usize = 256 << 10;
-    let (file, mut hasher) = (File::open(path)?, Sha256::new());
-    let mut piece = Vec::with_capacity(PIECE_BYTES);
-    while (&file).take(PIECE_BYTES as u64).read_to_end(&mut piece)? > 0 {
-        hasher.update(&piece);
-        piece.clear();
+fn has_checksum(replica: &Replica, path: &Path, checksum: Hash) -> Result<bool, GraphError> {
+    if replica.store.directory().is_none() {
+        return Ok(checksum == Hash::default());
     }
-    Ok(Hash(hasher.finalize().into()))
+    replica
+        .checksums
+        .is_of(path, checksum)
+        .map_err(|error| io_error(path, &error))
 }
 
 /// What the files hold, for other members.
@@ -158,14 +159,14 @@ impl Replica {
         let mut files = Vec::with_capacity(planned.len());
         for (family, name, expected) in planned {
             let path = directory.join(name);
-            let is_right = path.exists() && checksum(self, &path)? == expected;
+            let is_right = path.exists() && has_checksum(self, &path, expected)?;
             if let Some(contents) = &mut contents {
                 let bytes = read_bytes(contents, "sorted file")?;
                 if !is_right {
                     write_durably(&path, bytes).map_err(|error| io_error(&path, &error))?;
                 }
             }
-            if !is_right && checksum(self, &path)? != expected {
+            if !is_right && !has_checksum(self, &path, expected)? {
                 return Err(Stop::Graph(GraphError::corrupt(
                     format!("sorted file {}", path.display()),
                     "its checksum is not that of its log entry",
