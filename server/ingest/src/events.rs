@@ -19,7 +19,7 @@ const NAMES_KEPT_MAX: usize = 4_096;
 
 /// The number of a name among those of some events.
 #[derive(Clone, Copy)]
-pub(crate) struct Name(usize);
+pub(crate) struct Name(u32);
 
 /// Tells under which events a [`Name`] holds: no two have the same, nor do they keep theirs when they are cleared.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,6 +43,8 @@ pub struct Events {
     properties: Vec<(Name, Value)>,
     /// What the items were read from.
     text: String,
+    /// Of each event that has details, or is a reject.
+    rare: Vec<Result<Details, Reject>>,
     names: Vec<Arc<str>>,
     numbers: ByName<Name>,
     numbering: Numbering,
@@ -50,8 +52,10 @@ pub struct Events {
     first_other: Option<usize>,
 }
 
+/// It owns nothing, so that it is written in place and never dropped.
+#[derive(Clone, Copy)]
 struct Entry {
-    body: Result<Head, Box<Reject>>,
+    head: Head,
     ends: Ends,
 }
 
@@ -62,16 +66,25 @@ struct Ends {
     labels: usize,
     properties: usize,
     text: usize,
+    rare: usize,
 }
 
-/// What an item has beside its ids, labels, properties and text.
+/// What an item has beside its ids, labels, properties, text and details.
+#[derive(Clone, Copy)]
 pub(crate) struct Head {
     pub kind: Kind<Name>,
     pub mode: Mode,
     pub file: Name,
     pub line: u64,
-    pub details: Option<Box<Details>>,
 }
+
+/// Nobody reads it.
+const HEAD_OF_REJECTS: Head = Head {
+    kind: Kind::Node,
+    mode: Mode::Create,
+    file: Name(0),
+    line: 0,
+};
 
 /// What an item changes, with names of some type.
 #[derive(Clone, Copy)]
@@ -91,14 +104,6 @@ pub(crate) struct Details {
     pub stated: Stated,
     pub column: u64,
     pub has_no_text: bool,
-}
-
-impl Details {
-    /// Nothing, if it says nothing.
-    #[inline]
-    pub fn if_any(self) -> Option<Box<Self>> {
-        (self != Self::default()).then(|| Box::new(self))
-    }
 }
 
 impl Events {
@@ -161,23 +166,25 @@ impl Events {
             mode,
             file: self.name(&item.place.file),
             line: item.place.line,
-            details: details.if_any(),
         };
+        if details != Details::default() {
+            self.push_details(details);
+        }
         self.end_item(head, item.text.as_deref().unwrap_or_default());
     }
 
     /// Appends a reject, in place of the item that may have been begun.
     pub(crate) fn push_reject(&mut self, reject: Reject) {
-        let ends = self.drop_unended();
-        let body = Err(Box::new(reject));
-        self.entries.push(Entry { body, ends });
+        self.drop_unended();
+        self.rare.push(Err(reject));
+        self.end(HEAD_OF_REJECTS);
     }
 
     #[inline]
     pub(crate) fn name(&mut self, name: &Arc<str>) -> Name {
         *self.numbers.entry(name, || {
             self.names.push(name.clone());
-            Name(self.names.len() - 1)
+            Name(self.names.len() as u32 - 1)
         })
     }
 
@@ -207,26 +214,38 @@ impl Events {
         self.properties.push((name, value));
     }
 
+    /// Adds the details of the item that is ended next, which nothing can make a reject any more.
+    pub(crate) fn push_details(&mut self, details: Details) {
+        if details.stated != Stated::default() {
+            self.first_other.get_or_insert(self.entries.len());
+        }
+        self.rare.push(Ok(details));
+    }
+
     /// Appends an item, with the text that it was read from.
     #[inline]
     pub(crate) fn end_item(&mut self, head: Head, text: &str) {
-        let is_stated = |details: &Details| details.stated != Stated::default();
-        if head.mode != Mode::Create || head.details.as_deref().is_some_and(is_stated) {
+        if head.mode != Mode::Create {
             self.first_other.get_or_insert(self.entries.len());
         }
         self.text.push_str(text);
+        self.end(head);
+    }
+
+    #[inline]
+    fn end(&mut self, head: Head) {
         let ends = Ends {
             ids: self.ids.len(),
             labels: self.labels.len(),
             properties: self.properties.len(),
             text: self.text.len(),
+            rare: self.rare.len(),
         };
-        let body = Ok(head);
-        self.entries.push(Entry { body, ends });
+        self.entries.push(Entry { head, ends });
     }
 
-    /// Drops the parts that follow those of the last event, and tells where these end.
-    fn drop_unended(&mut self) -> Ends {
+    /// Drops the parts that follow those of the last event.
+    fn drop_unended(&mut self) {
         let ends = self.entries.last().map(|last| last.ends);
         let ends = ends.unwrap_or_default();
         self.ids.truncate(ends.ids);
@@ -234,7 +253,7 @@ impl Events {
         self.labels.truncate(ends.labels);
         self.properties.truncate(ends.properties);
         self.text.truncate(ends.text);
-        ends
+        self.rare.truncate(ends.rare);
     }
 
     #[inline]
@@ -311,10 +330,13 @@ impl Events {
     fn get(&self, at: usize) -> EventRef<'_> {
         let entry = &self.entries[at];
         let starts = at.checked_sub(1).map(|before| &self.entries[before].ends);
+        let starts = starts.unwrap_or(&FIRST_STARTS);
+        let rare = self.rare[starts.rare..entry.ends.rare].first();
         Ok(ItemRef {
             events: self,
-            head: entry.body.as_ref().map_err(|reject| &**reject)?,
-            starts: starts.unwrap_or(&FIRST_STARTS),
+            details: rare.map(Result::as_ref).transpose()?,
+            head: &entry.head,
+            starts,
             ends: &entry.ends,
         })
     }
@@ -334,6 +356,7 @@ static FIRST_STARTS: Ends = Ends {
     labels: 0,
     properties: 0,
     text: 0,
+    rare: 0,
 };
 
 /// One of some [`Events`].
@@ -344,6 +367,7 @@ pub(crate) type EventRef<'e> = Result<ItemRef<'e>, &'e Reject>;
 pub(crate) struct ItemRef<'e> {
     events: &'e Events,
     head: &'e Head,
+    details: Option<&'e Details>,
     starts: &'e Ends,
     ends: &'e Ends,
 }
@@ -351,7 +375,7 @@ pub(crate) struct ItemRef<'e> {
 impl<'e> ItemRef<'e> {
     #[inline]
     fn name(self, name: Name) -> &'e Arc<str> {
-        &self.events.names[name.0]
+        &self.events.names[name.0 as usize]
     }
 
     #[inline]
@@ -410,25 +434,25 @@ impl<'e> ItemRef<'e> {
 
     #[inline]
     pub fn time(self) -> Option<SystemTime> {
-        self.head.details.as_ref()?.time
+        self.details?.time
     }
 
     /// What is stated of it, if anything is.
     #[inline]
     pub fn stated(self) -> Option<&'e Stated> {
-        Some(&self.head.details.as_ref()?.stated).filter(|stated| **stated != Stated::default())
+        Some(&self.details?.stated).filter(|stated| **stated != Stated::default())
     }
 
     pub fn place(self) -> Place {
         Place {
             file: self.name(self.head.file).clone(),
             line: self.head.line,
-            column: self.head.details.as_ref().map_or(0, |it| it.column),
+            column: self.details.map_or(0, |it| it.column),
         }
     }
 
     pub fn text(self) -> Option<&'e str> {
-        let has_none = self.head.details.as_ref().is_some_and(|it| it.has_no_text);
+        let has_none = self.details.is_some_and(|it| it.has_no_text);
         (!has_none).then(|| &self.events.text[self.starts.text..self.ends.text])
     }
 

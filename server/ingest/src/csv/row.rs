@@ -125,8 +125,10 @@ impl Row<'_> {
             mode: Mode::Create,
             file: self.names.file,
             line: self.record.line,
-            details,
         };
+        if let Some(details) = details {
+            events.push_details(*details);
+        }
         events.end_item(head, &self.record.source());
         Ok(())
     }
