@@ -33,6 +33,9 @@ const WRITERS: u32 = 16;
 /// In so many turns the sizes are compared.
 const TURNS: usize = 7;
 
+/// So often reads are timed beside writes, between times at rest.
+const WRITING_TURNS: usize = 3;
+
 /// Where memory is too short, images are built for ever.
 const WARMING_ROUNDS_MAX: usize = 4;
 
@@ -285,34 +288,47 @@ impl<'a> Asked<'a> {
         Ok((times, limit))
     }
 
-    /// Asks each question at rest, while relationships are added a commit each, and at rest again.
+    /// Asks each question at rest and while relationships are added a commit each, in turns. Tells of the turn with the middle ratio.
     fn beside_writes(&self, rate: u32, tell: &mut Tell<'_>) -> anyhow::Result<()> {
         self.graph.warm()?;
         for family in Family::ALL {
-            let before = self.time(family)?;
-            let (is_over, begun) = (AtomicBool::new(false), Instant::now());
-            let first = self.graph.latest();
-            let busy = std::thread::scope(|scope| {
-                let is_over = &is_over;
-                let start = |writer| scope.spawn(move || self.write(writer, rate, is_over));
-                let writers: Vec<_> = (0..WRITERS).map(start).collect();
-                let busy = self.time(family);
-                is_over.store(true, Ordering::Relaxed);
-                for writer in writers {
-                    writer.join().ok().context("a writer has panicked")??;
-                }
-                busy
-            })?;
-            let commits = (self.graph.latest().0 - first.0) as f64 / begun.elapsed().as_secs_f64();
-            let at_rest = u64::midpoint(before.median_ns, self.time(family)?.median_ns);
+            let (mut before, mut turns) = (self.time(family)?.median_ns, Vec::new());
+            for _ in 0..WRITING_TURNS {
+                let (busy, commits) = self.time_beside_writes(family, rate)?;
+                let after = self.time(family)?.median_ns;
+                let at_rest = u64::midpoint(before, after);
+                turns.push((micros(busy.median_ns), micros(at_rest), commits));
+                before = after;
+            }
+            turns.sort_by(|one, other| (one.0 / one.1).total_cmp(&(other.0 / other.1)));
+            let (busy, at_rest, commits) = turns[WRITING_TURNS / 2];
             tell(json!({
                 "commits_a_second": commits.round(),
                 "family": family.name(),
-                "median": micros(busy.median_ns),
-                "at_rest": micros(at_rest),
+                "median": busy,
+                "at_rest": at_rest,
             }))?;
         }
         Ok(())
+    }
+
+    /// The times of a question beside writers, and the commits a second that these have reached.
+    fn time_beside_writes(&self, family: Family, rate: u32) -> anyhow::Result<(Times, f64)> {
+        let (is_over, begun) = (AtomicBool::new(false), Instant::now());
+        let first = self.graph.latest();
+        let busy = std::thread::scope(|scope| {
+            let is_over = &is_over;
+            let start = |writer| scope.spawn(move || self.write(writer, rate, is_over));
+            let writers: Vec<_> = (0..WRITERS).map(start).collect();
+            let busy = self.time(family);
+            is_over.store(true, Ordering::Relaxed);
+            for writer in writers {
+                writer.join().ok().context("a writer has panicked")??;
+            }
+            busy
+        })?;
+        let commits = self.graph.latest().0 - first.0;
+        Ok((busy, commits as f64 / begun.elapsed().as_secs_f64()))
     }
 
     /// Makes the commits of one writer when they are due.
