@@ -170,6 +170,11 @@ peers-jobs: bench-programs ## Imports, exports, builds of indexes and the check 
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/jobs.py \
 		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
 
+.PHONY: peers-loading
+peers-loading: bench-programs ## The import of `make peers` and DuckDB's, many times in turns
+	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/loading.py \
+		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
+
 .PHONY: peers-past
 peers-past: build ## Reads of the past beside Raphtory and Grafeo, which it installs (takes Node.js)
 	REQUIREMENTS=benches/peers/requirements.txt scripts/python.sh benches/peers/past.py \

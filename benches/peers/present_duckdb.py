@@ -22,10 +22,8 @@ BATCH = """
 """
 
 
-def main() -> None:
-    folder = Path(sys.argv[1])
-    file = folder / "duckdb" / "present"
-    file.parent.mkdir()
+def load(folder: Path, file: Path) -> tuple[duckdb.DuckDBPyConnection, float]:
+    """A new database with the files of a folder, and the seconds that this has taken."""
     begin = perf_counter()
     database = duckdb.connect(str(file))
     database.execute(TABLES)
@@ -33,7 +31,15 @@ def main() -> None:
         database.from_csv_auto(str(folder / data), header=False).insert_into(table)
     database.execute("CREATE INDEX known ON knows (id)")
     database.execute("CHECKPOINT")
-    seconds, disk = perf_counter() - begin, size(file.parent)
+    return database, perf_counter() - begin
+
+
+def main() -> None:
+    folder = Path(sys.argv[1])
+    file = folder / "duckdb" / "present"
+    file.parent.mkdir()
+    database, seconds = load(folder, file)
+    disk = size(file.parent)
     queries = {**QUERIES, "write 1,000 relationships": BATCH}
 
     def call(name: str, values: Values) -> Any:
