@@ -7,7 +7,6 @@ and all their answers are compared.
     REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py --binary PROGRAM
 """
 import argparse
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -125,8 +124,8 @@ def main() -> None:
             print(f"{database} …", file=sys.stderr, flush=True)
             with server(arguments(files), SCHEMA, Path(name) / database) as asked:
                 results[database] = ask(asked, plan, database == "Retrograph")
-        ask_within(client(options.binary), Path(name) / "Retrograph", plan, results["Retrograph"])
-    report(results, float(subprocess.check_output([client(options.binary), ".", "memory"])))
+        memory_read = ask_within(client(options.binary), Path(name) / "Retrograph", plan, results["Retrograph"])
+    report(results, memory_read)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import subprocess
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
+from statistics import median
 from time import perf_counter
 from typing import Any
 
@@ -14,6 +15,8 @@ from neo4j.exceptions import Neo4jError
 from snb_parameters import Values
 
 LIMIT_SECONDS = 30
+
+TURNS_WITHIN = 5
 
 CENSUS = """
 CALL () {
@@ -121,13 +124,21 @@ def ask(asked: Session, plan: Plan, profiled: bool) -> dict[str, Found]:
     return found
 
 
-def ask_within(client: Path, data: Path, plan: Plan, found: dict[str, Found]) -> None:
-    """Has the client in Rust open a data directory, and time the questions that were profiled."""
+def ask_within(client: Path, data: Path, plan: Plan, found: dict[str, Found]) -> float:
+    """Has the client in Rust open a data directory, and time the questions that were profiled. Gives the nanoseconds of a read of memory.
+
+    All calls of a quick query together take a few milliseconds, as does a pause of the machine. So the medians of some processes count.
+    """
     reads = {}
     for name, text in queries().items():
         if found[name].touched:
             warming, timed = ([needed(text, values) for values in of[: len(found[name].times)]] for of in (plan.warming, plan.reads))
             reads[name] = {"text": text, "warming": warming, "timed": timed}
     (data.parent / "plan.json").write_text(json.dumps(reads, default=lambda time: {"$datetime": time.isoformat()}))
-    for name, took in json.loads(subprocess.check_output([client, data.parent, "once", data, "measured"])).items():
-        found[name].nanoseconds_within = took
+    turns, memory_reads = [], []
+    for _ in range(TURNS_WITHIN):
+        turns.append(json.loads(subprocess.check_output([client, data.parent, "once", data, "measured"])))
+        memory_reads.append(float(subprocess.check_output([client, ".", "memory"])))
+    for name in reads:
+        found[name].nanoseconds_within = median(turn[name] for turn in turns)
+    return median(memory_reads)
