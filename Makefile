@@ -175,6 +175,10 @@ peers-loading: bench-programs ## The import of `make peers` and DuckDB's, many t
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/loading.py \
 		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
 
+.PHONY: orders
+orders: bench-programs ## The planner's order of patterns beside the best one
+	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/orders.py --binary $(PROGRAMS)/retrograph
+
 .PHONY: peers-past
 peers-past: build ## Reads of the past beside Raphtory and Grafeo, which it installs (takes Node.js)
 	REQUIREMENTS=benches/peers/requirements.txt scripts/python.sh benches/peers/past.py \
