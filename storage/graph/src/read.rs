@@ -156,6 +156,15 @@ impl GraphRead {
         }
     }
 
+    /// The same view for reads on which nothing depends, so that no transaction is certified against them.
+    #[must_use]
+    pub fn unnoted(&self) -> Self {
+        Self {
+            own: self.own.as_ref().map(OwnWrites::unnoted),
+            ..self.clone()
+        }
+    }
+
     /// Names and schema as of the view.
     #[must_use]
     pub fn catalog(&self) -> ReadCatalog {

@@ -175,6 +175,8 @@ pub(crate) struct OwnWrites {
     state: Arc<TransactionState>,
     /// Sequences below it are seen.
     below: u64,
+    /// Whether what is read goes into the footprint.
+    notes: bool,
 }
 
 impl OwnWrites {
@@ -183,6 +185,7 @@ impl OwnWrites {
         Self {
             state: TransactionState::new(graph, replica, view, None, Isolation::Serializable),
             below: 0,
+            notes: true,
         }
     }
 
@@ -193,8 +196,15 @@ impl OwnWrites {
 
     pub fn below(&self, sequence: Sequence) -> Self {
         Self {
-            state: Arc::clone(&self.state),
             below: sequence.0.min(self.below),
+            ..self.clone()
+        }
+    }
+
+    pub fn unnoted(&self) -> Self {
+        Self {
+            notes: false,
+            ..self.clone()
         }
     }
 
@@ -233,7 +243,7 @@ impl OwnWrites {
 
     /// Notes what was read, if the transaction is certified against that.
     pub fn note(&self, note: impl FnOnce(&mut Footprint)) {
-        if self.state.isolation == Isolation::Serializable {
+        if self.notes && self.state.isolation == Isolation::Serializable {
             note(&mut self.state.footprint.lock());
         }
     }
@@ -291,6 +301,7 @@ impl Transaction {
         let own = OwnWrites {
             state: Arc::clone(&self.state),
             below: u64::MAX,
+            notes: true,
         };
         let TransactionState { graph, replica, .. } = &*self.state;
         let (graph, replica) = (Arc::clone(graph), Arc::clone(replica));
