@@ -305,7 +305,7 @@ fn past(world: &World, generator: &mut Generator) -> String {
 /// One rewrite off, or all.
 fn some_rewrites(generator: &mut Generator) -> Rewrites {
     let mut rewrites = Rewrites::default();
-    match generator.below(8) {
+    match generator.below(10) {
         0 => rewrites.choose_order = false,
         1 => rewrites.fold_constants = false,
         2 => rewrites.drop_unused = false,
@@ -313,6 +313,7 @@ fn some_rewrites(generator: &mut Generator) -> Rewrites {
         4 => rewrites.stored_counts = false,
         5 => rewrites.top_n = false,
         6 => rewrites.push_down = false,
+        7 | 8 => rewrites.cheapest_order = false,
         _ => rewrites = Rewrites::none(),
     }
     rewrites

@@ -21,7 +21,7 @@ mod exec;
 pub mod functions;
 pub mod plan;
 
-pub use base::answers::{Answers, Edition};
+pub use base::answers::{Alternative, Answers, Edition};
 pub use base::authorizer::{Authorizer, Refusal, RequiredPrivileges, Rights, Shape};
 pub use base::csv::{CsvFile, CsvSource};
 pub use base::error::{QueryError, RuntimeError, RuntimeKind};

@@ -4,15 +4,16 @@
 //! its plan, whoever is to repeat it needs to know what they were.
 //!
 //! ```text
-//! answers := format(1) nodes relationships shares indexes rows ends versions edition(1)   each a count and then:
+//! answers := format(1) nodes relationships shares indexes rows ends versions alternative? edition(1)   the lists a count and then:
 //! nodes, relationships, versions := 1 + label or type, 0 for all; how many
 //! shares  := type label is start(1) known(1) share(8)
 //! indexes := label key; 1 + index, 0 for none; different values
 //! rows    := kind(1) label or type; count: index, entries, count of different values and these
 //! ends    := type is start(1); 1 + nodes, 0 if that is not known
+//! alternative := pattern, first move, second move
 //! ```
 //!
-//! Format 1 has no ends, 2 no versions, 3 no edition. All three are of the first edition.
+//! Format 5 has an alternative, and is written only where there is one. Format 1 has no ends, 2 no versions, 3 no edition. All three are of the first edition.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +22,9 @@ use retrograph_graph::encoding::DecodeError;
 use retrograph_graph::encoding::varint::{Reader, put_u64};
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
 
-/// The number of this format.
+/// The numbers of the format without and with an alternative.
 const FORMAT: u8 = 4;
+const FORMAT_WITH_ALTERNATIVE: u8 = 5;
 
 /// The rules by which a planner chooses. Each change of them is an edition, and the former ones stay, so that the plans
 /// of old receipts are made again.
@@ -50,6 +52,17 @@ pub enum Edition {
     Keys = 7,
 }
 
+/// The first two moves of the order of a pattern, each by its place among those that are possible then.
+pub type Opening = [u32; 2];
+
+/// A plan that looks for one pattern in another order than the planner would choose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Alternative {
+    /// The number of the pattern among those of the statement that have several orders.
+    pub(crate) pattern: u32,
+    pub(crate) opening: Opening,
+}
+
 /// An index with how many different values it had.
 type Index = (IndexId, u64);
 
@@ -66,6 +79,7 @@ pub struct Answers {
     pub(crate) rows: BTreeMap<Target, Vec<Rows>>,
     pub(crate) ends: BTreeMap<(TypeId, bool), Option<u64>>,
     pub(crate) versions: BTreeMap<Option<LabelId>, u64>,
+    pub(crate) alternative: Option<Alternative>,
     pub(crate) edition: Edition,
 }
 
@@ -73,7 +87,7 @@ impl Answers {
     /// Their bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = vec![FORMAT];
+        let mut out = vec![self.alternative.map_or(FORMAT, |_| FORMAT_WITH_ALTERNATIVE)];
         put_counts(
             self.nodes.iter().map(|(of, n)| (of.map(|of| of.0), *n)),
             &mut out,
@@ -121,6 +135,11 @@ impl Answers {
         }
         let versions = self.versions.iter();
         put_counts(versions.map(|(of, n)| (of.map(|of| of.0), *n)), &mut out);
+        if let Some(Alternative { pattern, opening }) = self.alternative {
+            for number in [pattern, opening[0], opening[1]] {
+                put_u64(number.into(), &mut out);
+            }
+        }
         out.push(self.edition as u8);
         out
     }
@@ -132,7 +151,7 @@ impl Answers {
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let reader = &mut Reader::new(bytes);
         let found = reader.u8("format of answers")?;
-        if !(1..=FORMAT).contains(&found) {
+        if !(1..=FORMAT_WITH_ALTERNATIVE).contains(&found) {
             return Err(DecodeError::Unknown {
                 what: "format of answers",
                 found,
@@ -192,6 +211,12 @@ impl Answers {
             for (of, count) in read_counts(reader)? {
                 answers.versions.insert(of.map(LabelId), count);
             }
+        }
+        if found == FORMAT_WITH_ALTERNATIVE {
+            answers.alternative = Some(Alternative {
+                pattern: reader.varint_u32("pattern")?,
+                opening: [reader.varint_u32("move")?, reader.varint_u32("move")?],
+            });
         }
         answers.edition = match found {
             ..4 => Edition::Greedy,
@@ -259,6 +284,7 @@ mod tests {
             rows: [(Target::Type(TypeId(4)), vec![(IndexId(3), 9, vec![2, 5])])].into(),
             ends: [((TypeId(4), true), Some(6)), ((TypeId(4), false), None)].into(),
             versions: [(Some(LabelId(0)), 90)].into(),
+            alternative: None,
             edition: Edition::Orders,
         };
         let bytes = answers.encode();
@@ -274,6 +300,18 @@ mod tests {
         let of_a_later_planner =
             [&bytes[..bytes.len() - 1], &[Edition::default() as u8 + 1]].concat();
         assert!(Answers::decode(&of_a_later_planner).is_err());
+
+        let alternative = Some(Alternative {
+            pattern: 2,
+            opening: [300, 0],
+        });
+        let other = Answers {
+            alternative,
+            ..answers.clone()
+        };
+        let longer = [&[5], &bytes[1..bytes.len() - 1], &[2, 0xac, 2, 0, 1]].concat();
+        assert_eq!(other.encode(), longer);
+        assert_eq!(Answers::decode(&longer).expect("answers"), other);
 
         // As they were before.
         let older = |format: u8, less: usize| {

@@ -21,6 +21,7 @@ mod index_options;
 mod length;
 mod linear;
 mod merge_procedure;
+mod orders;
 mod path;
 mod pattern;
 mod pattern_expression;
@@ -41,6 +42,7 @@ mod vector_property;
 mod versions;
 mod written_procedure;
 
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -54,6 +56,7 @@ use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
 use crate::plan::rewrite::{self, Rewrites};
 use crate::plan::schema::{NameKind, Schema};
 use crate::plan::slots::Earlier;
+use crate::plan::solve::OtherOrder;
 use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
 use scope::Scope;
 
@@ -112,6 +115,22 @@ pub(crate) fn compile_until(
     compile_in(binder, statement, source, Vec::new())
 }
 
+/// The other orders of each pattern of a statement that has several.
+pub(crate) fn other_orders(
+    statement: &ast::Statement,
+    source: &str,
+    schema: &dyn Schema,
+    procedures: &Procedures,
+    rewrites: Rewrites,
+    is_stopped: &dyn Fn() -> bool,
+) -> Result<Vec<Vec<OtherOrder>>, Diagnostic> {
+    let found = RefCell::default();
+    let mut binder = Binder::new(source, schema, procedures, rewrites, is_stopped);
+    binder.other_orders = Some(&found);
+    compile_in(binder, statement, source, Vec::new())?;
+    Ok(found.into_inner())
+}
+
 /// Compiles a query that another runs: the values given are its parameters and its variables.
 ///
 /// # Errors
@@ -163,6 +182,7 @@ fn compile_in(
         pipeline,
         width: 0,
         nests_deeply: false,
+        has_other_orders: binder.patterns.get() > 0,
         columns,
         access,
         commits: binder.commits,
@@ -260,6 +280,10 @@ struct Binder<'a> {
     rewrites: Rewrites,
     /// Whether nobody waits for the plan any more. Once true it stays so.
     is_stopped: &'a dyn Fn() -> bool,
+    /// How many patterns there were that have several orders.
+    patterns: Cell<u32>,
+    /// Where these orders go, if they are wanted.
+    other_orders: Option<&'a RefCell<Vec<Vec<OtherOrder>>>>,
     scope: Scope,
     /// Names of the slots handed out.
     slots: Vec<Arc<str>>,
@@ -319,6 +343,8 @@ impl<'a> Binder<'a> {
             procedures,
             rewrites,
             is_stopped,
+            patterns: Cell::new(0),
+            other_orders: None,
             scope: Scope::default(),
             slots: Vec::new(),
             has_too_many_slots: false,

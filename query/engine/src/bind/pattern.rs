@@ -15,7 +15,6 @@ use crate::plan::expression::{Comparison, PathPart};
 use crate::plan::graph::{Length, PathBinding, PatternRelationship, QueryGraph};
 use crate::plan::operator::Each;
 use crate::plan::slots::Earlier;
-use crate::plan::solve::{self, Setting, Solution};
 use crate::plan::{Expression, Slot};
 
 /// Whether a pattern may introduce variables.
@@ -115,18 +114,6 @@ impl Binder<'_> {
             graph.demand(predicate, true);
         }
         Ok(())
-    }
-
-    /// Plans a query graph for the rows that come in.
-    pub(super) fn solve(&self, graph: &QueryGraph, earlier: Earlier, rows: f64) -> Solution {
-        let setting = Setting {
-            schema: self.schema,
-            clause: self.clause,
-            rows,
-            choose_order: self.rewrites.choose_order,
-            is_stopped: self.is_stopped,
-        };
-        solve::solve(graph, &graph.arguments(earlier), setting)
     }
 
     fn path_pattern<'p>(

@@ -7,7 +7,7 @@ use retrograph_graph::Target;
 use retrograph_graph::ids::{KeyId, LabelId, TypeId};
 
 use super::schema::{IndexInfo, NameKind, RowsInfo, Schema};
-use crate::base::answers::{Answers, Edition};
+use crate::base::answers::{Alternative, Answers, Edition};
 
 /// A schema that notes what it is asked, and gives the answers it was given before the graph's own.
 pub(crate) struct NotedSchema<'s> {
@@ -22,6 +22,7 @@ impl<'s> NotedSchema<'s> {
             schema,
             given,
             noted: RefCell::new(Answers {
+                alternative: given.alternative,
                 edition: given.edition,
                 ..Answers::default()
             }),
@@ -37,6 +38,10 @@ impl<'s> NotedSchema<'s> {
 impl Schema for NotedSchema<'_> {
     fn edition(&self) -> Edition {
         self.given.edition
+    }
+
+    fn alternative(&self) -> Option<Alternative> {
+        self.given.alternative
     }
 
     fn label(&self, name: &str) -> Option<LabelId> {

@@ -66,6 +66,8 @@ pub struct Plan {
     pub reads_past: bool,
     /// Whether it makes so many lists and maps that the depth of its variables has to be looked at.
     pub nests_deeply: bool,
+    /// Whether one of its patterns could be looked for in another order.
+    pub has_other_orders: bool,
     /// Whether its literals may be passwords, which nobody is to be shown.
     pub is_secret: bool,
     /// The view of the whole query where the text names one.

@@ -22,6 +22,8 @@ use crate::functions::Aggregator;
 pub struct Rewrites {
     /// Weigh ways to find a pattern by estimates; else it is looked for in the order written.
     pub choose_order: bool,
+    /// Take the cheapest of these ways; else the last of those that a long query would try.
+    pub cheapest_order: bool,
     /// Look for a pattern by the conditions of the next clause, too.
     pub push_down: bool,
     /// Compute what is constant once.
@@ -44,6 +46,7 @@ impl Default for Rewrites {
     fn default() -> Self {
         Self {
             choose_order: true,
+            cheapest_order: true,
             push_down: true,
             fold_constants: true,
             drop_unused: true,
@@ -62,6 +65,7 @@ impl Rewrites {
     pub fn none() -> Self {
         Self {
             choose_order: false,
+            cheapest_order: false,
             push_down: false,
             fold_constants: false,
             drop_unused: false,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
 use retrograph_graph::{IndexSort, Target};
 
-use crate::base::answers::Edition;
+use crate::base::answers::{Alternative, Edition};
 
 /// Which kind of name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -54,6 +54,10 @@ pub trait Schema {
     /// The rules to plan by: the latest, unless a plan is made again.
     fn edition(&self) -> Edition {
         Edition::default()
+    }
+    /// The alternative to make in place of the planner's choice.
+    fn alternative(&self) -> Option<Alternative> {
+        None
     }
     /// The token of a label.
     fn label(&self, name: &str) -> Option<LabelId>;

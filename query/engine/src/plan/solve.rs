@@ -3,6 +3,7 @@
 //! A first order is greedy, with a look ahead: wherever a part of the pattern is not connected to what is bound, every
 //! way to begin is played through to the end of that part, and the one that touches the fewest rows
 //! wins; from a bound element, the walk that makes the fewest rows comes next. Then [`orders`] looks for a cheaper one.
+//! [`alternatives`] lists other orders, which are tried when a query runs long.
 //!
 //! Every predicate is placed as soon as its variables are bound, except that one that may raise an error waits for those
 //! that stand before it in WHERE and for those of the pattern that read the same variables.
@@ -18,12 +19,15 @@ use super::rows::{self, RowAccess, RowsOf};
 use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
 use super::whole_path;
-use crate::base::answers::Edition;
+use crate::base::answers::{Edition, Opening};
 
+mod alternatives;
 mod finding;
 mod large;
 mod orders;
 mod walks;
+
+pub use alternatives::{OtherOrder, has_other_orders};
 
 /// How many relationships a demand on ids is taken to find.
 const IDS_ESTIMATED: f64 = 1.0;
@@ -52,22 +56,28 @@ pub struct Setting<'a> {
     pub is_stopped: &'a dyn Fn() -> bool,
 }
 
-/// Plans a query graph, given the slots that have values.
-pub fn solve(graph: &QueryGraph, bound: &SlotSet, setting: Setting<'_>) -> Solution {
-    let mut start = Solver::new(graph, bound, setting);
-    start.check_bound_nodes();
-    if graph.is_merged && setting.choose_order {
-        start.find_unique_neighbours();
-    }
-    let mut solver = start.clone();
-    solver.run();
-    if setting.choose_order && setting.schema.edition() >= Edition::Orders && !solver.is_large() {
-        solver = orders::cheaper(start, &solver).unwrap_or(solver);
+/// Plans a query graph, given the slots that have values: in the order with an opening, or else in the cheapest.
+pub fn solve(
+    graph: &QueryGraph,
+    bound: &SlotSet,
+    setting: Setting<'_>,
+    opening: Option<Opening>,
+) -> Solution {
+    let mut solver = Solver::new(graph, bound, setting);
+    match opening {
+        Some(opening) => solver.run_from(&opening),
+        None => solver = orders::cheapest(solver),
     }
     Solution {
         steps: solver.steps,
         rows: solver.rows,
     }
+}
+
+/// The orders of a query graph beside the cheapest.
+pub fn other_orders(graph: &QueryGraph, bound: &SlotSet, setting: Setting<'_>) -> Vec<OtherOrder> {
+    let start = Solver::new(graph, bound, setting);
+    start.clone().other_orders(&orders::cheapest(start))
 }
 
 #[derive(Clone)]
@@ -81,12 +91,16 @@ struct Solver<'a> {
     rows: f64,
     cost: f64,
     steps: Vec<Step>,
+    /// The node or relationship of each move so far.
+    order: Vec<Slot>,
     /// Those of the bound elements that come in the order of their ids, so that their properties lie side by side.
     ordered: SlotSet,
     /// Whether shortest paths wait for what conditions on them read.
     is_patient: bool,
     /// Whether a node was sought by a list of unknown length.
     has_sought_list: bool,
+    /// Whether any node that can be sought is taken to be a hub: it is sought only to be connected, and then is not walked to.
+    avoids_hubs: bool,
 }
 
 /// What to do next.
@@ -111,7 +125,7 @@ enum RelationshipSeek {
 
 impl<'a> Solver<'a> {
     fn new(graph: &'a QueryGraph, bound: &SlotSet, setting: Setting<'a>) -> Self {
-        Self {
+        let mut solver = Self {
             graph,
             setting,
             bound: bound.clone(),
@@ -121,10 +135,17 @@ impl<'a> Solver<'a> {
             rows: setting.rows,
             cost: 0.0,
             steps: Vec::new(),
+            order: Vec::new(),
             ordered: SlotSet::new(),
             is_patient: true,
             has_sought_list: false,
+            avoids_hubs: false,
+        };
+        solver.check_bound_nodes();
+        if graph.is_merged && setting.choose_order {
+            solver.find_unique_neighbours();
         }
+        solver
     }
 
     fn push(&mut self, operator: Operator) {
@@ -376,16 +397,19 @@ impl<'a> Solver<'a> {
             return ways;
         }
         // A seek for the far end of a walk can be cheaper than walking there.
-        let is_large = self.is_large();
+        let only_ends = self.is_large() || self.avoids_hubs;
         for (place, node) in self.graph.nodes.iter().enumerate() {
-            if is_large && !ends.contains(&node.slot) || self.is_bound(node.slot) {
+            if only_ends && !ends.contains(&node.slot) || self.is_bound(node.slot) {
                 continue;
             }
             let access = self.access(node);
             if access.is_seek && self.setting.choose_order && !self.pairs_lists(node.slot, &access)
             {
-                let found = access.rows * (1.0 + self.connecting(node.slot));
-                let cost = self.rows * (1.0 + found);
+                let connecting = self.connecting(node.slot);
+                let cost = match self.avoids_hubs && access.is_unique && connecting <= 1.0 {
+                    true => 0.0,
+                    false => self.rows * (1.0 + access.rows * (1.0 + connecting)),
+                };
                 offer(cost, Move::Find(place, Box::new(access)));
             }
         }
@@ -521,6 +545,10 @@ impl<'a> Solver<'a> {
     }
 
     fn make(&mut self, next: Move) {
+        self.order.push(match next {
+            Move::Find(place, _) => self.graph.nodes[place].slot,
+            Move::Scan(place, _) | Move::Walk { place, .. } => self.graph.relationships[place].slot,
+        });
         match next {
             Move::Find(place, access) => self.find(place, *access),
             Move::Scan(place, seek) => self.scan(place, seek),

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::Solver;
+use crate::base::answers::Edition;
 use crate::plan::graph::{Length, QueryGraph};
 use crate::plan::slots::SlotSet;
 
@@ -21,8 +22,17 @@ const GAIN_MIN: f64 = 1.5;
 /// The relationships that an order has found, and the slots that it has bound.
 type Reached = (Vec<bool>, SlotSet);
 
-/// The cheapest order from `start` on, if it is clearly cheaper than the greedy one.
-pub(super) fn cheaper<'a>(mut start: Solver<'a>, greedy: &Solver<'a>) -> Option<Solver<'a>> {
+/// The greedy order from `start` on, or one that is clearly cheaper.
+pub(super) fn cheapest(start: Solver<'_>) -> Solver<'_> {
+    let (setting, mut greedy) = (start.setting, start.clone());
+    greedy.run();
+    match setting.choose_order && setting.schema.edition() >= Edition::Orders && !start.is_large() {
+        true => cheaper(start, &greedy).unwrap_or(greedy),
+        false => greedy,
+    }
+}
+
+fn cheaper<'a>(mut start: Solver<'a>, greedy: &Solver<'a>) -> Option<Solver<'a>> {
     if !is_searched(start.graph) {
         return None;
     }
@@ -32,11 +42,7 @@ pub(super) fn cheaper<'a>(mut start: Solver<'a>, greedy: &Solver<'a>) -> Option<
     open.offer(start);
     while let Some(orders) = open.least_far() {
         for mut order in orders {
-            let ways = order.ways_on().into_iter();
-            let mut moves: Vec<_> = ways.map(|(_, next)| next).collect();
-            if moves.is_empty() {
-                moves = order.starts();
-            }
+            let moves = order.moves();
             if moves.is_empty() && !order.found.contains(&false) {
                 order.run();
                 if order.total() < limit {

@@ -1,0 +1,42 @@
+//! Hands patterns to the planner, and counts those that have several orders: an alternative names one by its number.
+
+use super::Binder;
+use crate::plan::graph::QueryGraph;
+use crate::plan::slots::Earlier;
+use crate::plan::solve::{self, Setting, Solution};
+
+impl Binder<'_> {
+    /// Plans a query graph for the rows that come in.
+    pub(super) fn solve(&self, graph: &QueryGraph, earlier: Earlier, rows: f64) -> Solution {
+        let (bound, setting) = (graph.arguments(earlier), self.setting(rows));
+        if !setting.choose_order || !solve::has_other_orders(graph) {
+            return solve::solve(graph, &bound, setting, None);
+        }
+        let number = self.patterns.replace(self.patterns.get() + 1);
+        let other_orders = || solve::other_orders(graph, &bound, setting);
+        if let Some(of_patterns) = self.other_orders {
+            of_patterns.borrow_mut().push(other_orders());
+        }
+        let alternative = self.schema.alternative().filter(|it| it.pattern == number);
+        let opening = match self.rewrites.cheapest_order {
+            true => alternative.map(|alternative| alternative.opening),
+            false => other_orders().last().map(|order| order.opening),
+        };
+        solve::solve(graph, &bound, setting, opening)
+    }
+
+    /// How many rows a query graph makes of those that come in.
+    pub(super) fn estimate(&self, graph: &QueryGraph, earlier: Earlier, rows: f64) -> f64 {
+        solve::solve(graph, &graph.arguments(earlier), self.setting(rows), None).rows
+    }
+
+    fn setting(&self, rows: f64) -> Setting<'_> {
+        Setting {
+            schema: self.schema,
+            clause: self.clause,
+            rows,
+            choose_order: self.rewrites.choose_order,
+            is_stopped: self.is_stopped,
+        }
+    }
+}
