@@ -109,6 +109,17 @@ pub struct StepProfile {
     pub passed: u64,
 }
 
+/// What was tried beside the plan of a query that ran long.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TrialsProfile {
+    /// How many times another order was tried.
+    pub count: u64,
+    /// What that took, with planning.
+    pub time: Duration,
+    /// The time of the planned order, if it was given up for another one.
+    pub given_up_after: Option<Duration>,
+}
+
 /// A remark on the text of a query.
 #[derive(Clone, Debug)]
 pub struct Notification {
@@ -162,6 +173,8 @@ pub struct Summary {
     pub plan: Option<String>,
     /// For PROFILE, what each step did, by its number in the plan.
     pub profile: Option<Vec<StepProfile>>,
+    /// Which other orders were tried, if any. The plan, its profile and `answers` are those of the order that answered.
+    pub trials: Option<TrialsProfile>,
     /// Remarks on the text, such as names that do not exist.
     pub notifications: Vec<Arc<Notification>>,
     /// Whether the plan came from the cache.

@@ -142,7 +142,7 @@ impl PlanCache {
         }
         *slot = Some(Arc::clone(&plan));
         drop(slot);
-        self.account(&entry);
+        self.grow(entry.bytes());
         Ok((plan, false))
     }
 
@@ -161,10 +161,10 @@ impl PlanCache {
         }
     }
 
-    /// Adds a new plan's size and makes room if it is too much.
-    fn account(&self, entry: &Arc<Entry>) {
+    /// Adds the size of a new plan, or of an alternative to one, and makes room if it is too much.
+    pub(crate) fn grow(&self, bytes: usize) {
         let mut entries = self.entries.write();
-        entries.bytes += entry.bytes();
+        entries.bytes += bytes;
         if entries.bytes <= self.bytes_max {
             return;
         }

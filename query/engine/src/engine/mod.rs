@@ -10,15 +10,19 @@
 //!
 //! All of it happens on the caller's thread.
 
+mod alternatives;
 mod cache;
 mod contended;
 pub mod execution;
+mod first_rows;
 pub mod options;
 mod past_answers;
 mod prepared;
 mod run;
+mod schedule;
 pub mod tickets;
 pub mod trace;
+mod trials;
 mod view_schema;
 
 use std::sync::Arc;
@@ -51,7 +55,7 @@ use execution::{Scope, TransactionScope};
 use options::{AsOf, Parameters, RunOptions};
 pub use past_answers::PastAnswerStatistics;
 use past_answers::PastAnswers;
-use prepared::Prepared;
+use prepared::{Prepared, Request};
 use run::Run;
 use trace::{Stage, measure};
 
@@ -604,11 +608,31 @@ impl Engine {
         told: &Answers,
         options: &RunOptions,
     ) -> Result<Prepared, QueryError> {
-        let procedures = Arc::clone(&self.procedures.read());
-        let read = graph.read_latest();
-        let rewrites = self.settings.rewrites;
         let limits = self.limits(options, None, Instant::now());
-        Prepared::new(text, &read, epoch, &procedures, rewrites, told, &limits)
+        self.request(graph, text, told, &limits, |request| {
+            Prepared::new(request, epoch)
+        })
+    }
+
+    /// Has the planner go through a text.
+    fn request<T>(
+        &self,
+        graph: &Arc<Graph>,
+        text: &str,
+        told: &Answers,
+        limits: &Limits,
+        plan: impl FnOnce(Request<'_>) -> T,
+    ) -> T {
+        let procedures = Arc::clone(&self.procedures.read());
+        plan(Request {
+            text,
+            read: &graph.read_latest(),
+            procedures: &procedures,
+            rewrites: self.settings.rewrites,
+            told,
+            limits,
+            clock: &*self.settings.clock,
+        })
     }
 
     fn limits(

@@ -10,10 +10,12 @@ use retrograph_admission::Length;
 use retrograph_cypher::ast::{StatementBody, StatementMode};
 use retrograph_cypher::{Concealed, Severity};
 use retrograph_graph::GraphRead;
+use retrograph_graph::clock::Clock;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
+use super::alternatives::Alternatives;
 use super::options::Parameters;
 use super::view_schema::ViewSchema;
 use crate::base::answers::Answers;
@@ -22,7 +24,7 @@ use crate::base::host_info::Caller;
 use crate::base::output::RowSink;
 use crate::base::repeats::Repeats;
 use crate::base::summary::Notification;
-use crate::bind::{compile_given, compile_until};
+use crate::bind::{self, compile_given, compile_until};
 use crate::exec::context::Limits;
 use crate::exec::context::Subqueries;
 use crate::exec::live::Live;
@@ -31,6 +33,7 @@ use crate::functions::Procedures;
 use crate::functions::apoc::running::{self, May, Task};
 use crate::plan::answers::NotedSchema;
 use crate::plan::repeats;
+use crate::plan::solve::OtherOrder;
 use crate::plan::{Access, Plan, Rewrites, Slot, explain};
 
 /// How many sets of idle states are kept for one plan.
@@ -56,6 +59,10 @@ pub(crate) struct Prepared {
     pub(crate) follows_from_state: bool,
     /// What the planner was told, if the answer follows the plan.
     pub(crate) answers: Option<Arc<Answers>>,
+    /// The plans that may take its place while it runs.
+    pub(super) alternatives: Option<Alternatives>,
+    /// How many of its first steps only read, and repeat.
+    pub(super) reading: usize,
     /// The schema for which the plan was made.
     pub(crate) epoch: u64,
     /// The slots of the columns.
@@ -73,6 +80,37 @@ pub(crate) struct Working {
     pub(crate) states: Vec<State>,
     /// The states of the pipelines of subquery expressions.
     pub(crate) subqueries: Subqueries,
+}
+
+/// What the planner is given.
+#[derive(Clone, Copy)]
+pub(super) struct Request<'r> {
+    pub(super) text: &'r str,
+    pub(super) read: &'r GraphRead,
+    pub(super) procedures: &'r Procedures,
+    pub(super) rewrites: Rewrites,
+    /// What it is told in place of what the graph says.
+    pub(super) told: &'r Answers,
+    pub(super) limits: &'r Limits,
+    pub(super) clock: &'r dyn Clock,
+}
+
+impl Request<'_> {
+    /// The other orders of each pattern that has several.
+    pub(super) fn other_orders(self) -> Result<Vec<Vec<OtherOrder>>, QueryError> {
+        let Self {
+            text,
+            procedures,
+            rewrites,
+            ..
+        } = self;
+        let statement = retrograph_cypher::parse(text)?;
+        let schema = ViewSchema::new(self.read);
+        let schema = NotedSchema::new(&schema, self.told);
+        Ok(within(self.limits, |is_stopped| {
+            bind::other_orders(&statement, text, &schema, procedures, rewrites, is_stopped)
+        })??)
+    }
 }
 
 impl Prepared {
@@ -113,15 +151,17 @@ impl Prepared {
     }
 
     /// Compiles a text.
-    pub(crate) fn new(
-        text: &str,
-        read: &GraphRead,
-        epoch: u64,
-        procedures: &Procedures,
-        rewrites: Rewrites,
-        told: &Answers,
-        limits: &Limits,
-    ) -> Result<Self, QueryError> {
+    pub(super) fn new(request: Request<'_>, epoch: u64) -> Result<Self, QueryError> {
+        let Request {
+            text,
+            read,
+            procedures,
+            rewrites,
+            told,
+            limits,
+            clock,
+        } = request;
+        let began_us = clock.now().0;
         let statement = retrograph_cypher::parse(text)?;
         let schema = ViewSchema::new(read);
         let schema = NotedSchema::new(&schema, told);
@@ -141,12 +181,18 @@ impl Prepared {
             true => of_state.max(Repeats::WithSamePlan),
             false => of_state.max(least),
         };
-        let is_pinned = repeats == Repeats::WithSamePlan;
+        let answers = Arc::new(schema.into_answers());
+        // The steps of a query that only reads are not run in two parts: a LIMIT among the last may spare the first their work.
+        let has_part_to_try = repeats != Repeats::Never || plan.access != Access::Read;
+        let took_us = u64::try_from(clock.now().0.saturating_sub(began_us)).unwrap_or_default();
+        let may_be_replaced = plan.has_other_orders && has_part_to_try && !plan.is_secret;
         Ok(Self {
             repeats,
             is_ordered,
             follows_from_state: of_state == Repeats::Always,
-            answers: is_pinned.then(|| Arc::new(schema.into_answers())),
+            alternatives: may_be_replaced.then(|| Alternatives::new(Arc::clone(&answers), took_us)),
+            reading: repeats::steps_that_repeat(&mut plan.pipeline),
+            answers: (repeats == Repeats::WithSamePlan).then_some(answers),
             text: Concealed::of(text).text().into(),
             mode: statement.mode,
             columns: plan
@@ -257,6 +303,7 @@ impl Prepared {
             + self.text.len()
             + self.plan.pipeline.steps.len() * 1024
             + self.plan.width * 64
+            + self.alternatives.as_ref().map_or(0, Alternatives::bytes)
     }
 }
 

@@ -11,16 +11,18 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 
+use super::first_rows::run_beside;
 use super::options::{AsOf, CatchUp, RunOptions};
 use super::past_answers::{Answer, Lookup, Question};
 use super::prepared::{Prepared, plan_given};
 use super::trace::{Stage, Trace, measure};
+use super::trials::Trials;
 use super::{Engine, Inner, OpenTransaction, view_of};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
 use crate::base::repeats::Repeats;
-use crate::base::summary::{Consistency, Counters, StepProfile, Summary};
+use crate::base::summary::{Consistency, Counters, StepProfile, Summary, TrialsProfile};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
 use crate::exec::pipeline::{Flow, Sink, run_nested};
@@ -74,7 +76,13 @@ struct Outcome {
     committed: Option<Committed>,
     profile: Option<Vec<StepProfile>>,
     views: Views,
+    trials: Option<TrialsProfile>,
+    /// The plan that took the place of the statement's own.
+    alternative: Option<Arc<Prepared>>,
 }
+
+/// A transaction, the number of a statement in it, and what its changes are charged to.
+type Writer<'w> = (&'w Transaction, u16, &'w Reservation);
 
 impl Run<'_> {
     /// Runs the statement by itself.
@@ -310,37 +318,70 @@ impl Run<'_> {
             committed: None,
             profile: None,
             views,
+            trials: None,
+            alternative: None,
         })
     }
 
-    /// Runs the plan over a view, or in a transaction as the statement with this number.
+    /// Runs the plan over a view, or in a transaction; or another plan in its place, if that ends first.
     fn execute(
         &self,
         read: GraphRead,
-        writer: Option<(&Transaction, u16, &Reservation)>,
+        writer: Option<Writer<'_>>,
         [statement_us, transaction_us]: [i64; 2],
         consume: &mut RowConsumer<'_>,
     ) -> Result<Outcome, QueryError> {
-        let prepared = self.prepared;
-        let plan = &prepared.plan;
         let clock = || self.engine.settings.clock.now().0;
         let times = Times {
             statement_us,
             transaction_us,
             clock: &clock,
         };
-        let mut context = Context::new(
-            read,
-            self.parameters,
-            self.limits,
-            &times,
-            plan.width,
-            plan_given,
-        );
+        let own = self.prepared;
+        let Some(trials) = Trials::of(self, &times) else {
+            let context = self.context(own, read, self.limits, &times);
+            return self.push_through(own, context, writer, None, consume);
+        };
+        let watcher = |context: &Context<'_>| trials.run_due(context);
+        let mut context = self.context(own, read, self.limits, &times);
+        context.watcher = Some(&watcher);
+        let ran = self.push_through(own, context, writer, Some(&trials), consume);
+        let (alternative, trials) = (trials.winner(), trials.end());
+        let mut outcome = ran?;
+        if let Some(other) = &alternative {
+            let context = self.context(other, outcome.views.get(0).clone(), self.limits, &times);
+            outcome = self.push_through(other, context, writer, None, consume)?;
+        }
+        (outcome.trials, outcome.alternative) = (trials, alternative);
+        Ok(outcome)
+    }
+
+    /// A context in which a plan of the statement reads a view.
+    pub(super) fn context<'c>(
+        &'c self,
+        prepared: &Prepared,
+        read: GraphRead,
+        limits: &'c Limits,
+        times: &Times<'c>,
+    ) -> Context<'c> {
+        let plan = &prepared.plan;
+        let mut context =
+            Context::new(read, self.parameters, limits, times, plan.width, plan_given);
         context.caller = Some(self.caller);
         context.last = self.last;
         context.nests_deeply = plan.nests_deeply;
         context.drops_failing_rows = self.options.drops_failing_rows;
+        context
+    }
+
+    /// Gives a context what a run has beyond a trial.
+    fn equip<'c>(
+        &'c self,
+        prepared: &Prepared,
+        context: &mut Context<'c>,
+        writer: Option<Writer<'c>>,
+    ) -> Result<(), QueryError> {
+        let plan = &prepared.plan;
         if let Some((transaction, statement, reservation)) = writer {
             context.write_to(transaction, statement, reservation);
         }
@@ -369,7 +410,19 @@ impl Run<'_> {
         if plan.reads_csv {
             context.csv.clone_from(&self.engine.csv.read());
         }
-        self.limits.check()?;
+        self.limits.check()
+    }
+
+    /// Runs a plan to its end, or until one of the trials has ended: then no row has left.
+    fn push_through<'c>(
+        &'c self,
+        prepared: &Prepared,
+        mut context: Context<'c>,
+        writer: Option<Writer<'c>>,
+        trials: Option<&Trials<'_>>,
+        consume: &mut RowConsumer<'_>,
+    ) -> Result<Outcome, QueryError> {
+        self.equip(prepared, &mut context, writer)?;
         let mut working = prepared.working();
         context.subqueries = std::mem::take(&mut working.subqueries);
         let rows_max = self.limits.rows_max;
@@ -393,33 +446,32 @@ impl Run<'_> {
             Ok(flow)
         };
         let out: &mut Sink<'_> = &mut out;
-        let entry = Batch::unit();
-        let ran = measure(self.trace, Stage::Executing, || {
-            run_nested(
-                &plan.pipeline.steps,
-                &mut working.states,
-                &mut context,
-                entry,
-                out,
-            )
+        let (steps, states) = (&prepared.plan.pipeline.steps[..], &mut working.states[..]);
+        let ran = measure(self.trace, Stage::Executing, || match trials {
+            Some(trials) => {
+                run_beside(trials, (steps, states), prepared.reading, &mut context, out)
+            }
+            None => run_nested(steps, states, &mut context, Batch::unit(), out).map(|()| true),
         });
         context.note_work();
         let account = &self.limits.account;
         account.produced(rows, context.counters.changes());
-        if let Err(error) = ran {
-            return Err(match context.commits {
-                Some(commits) => error.after_commits(commits.count),
-                None => error,
-            });
+        let has_ended = ran.map_err(|error| match context.commits {
+            Some(commits) => error.after_commits(commits.count),
+            None => error,
+        })?;
+        if has_ended {
+            working.subqueries = std::mem::take(&mut context.subqueries);
+            prepared.keep(working);
         }
-        working.subqueries = std::mem::take(&mut context.subqueries);
-        prepared.keep(working);
         Ok(Outcome {
             rows,
             counters: context.counters,
             committed: context.commits.and_then(|commits| commits.last),
             profile: context.take_profile(),
             views: context.views,
+            trials: None,
+            alternative: None,
         })
     }
 
@@ -530,18 +582,18 @@ impl Run<'_> {
     }
 
     fn summary(&self, outcome: Option<Outcome>, at: Option<(Version, SystemTime)>) -> Summary {
-        let prepared = self.prepared;
         let [started, compiled] = self.times;
         let valid_at = outcome
             .as_ref()
             .and_then(|outcome| outcome.views.get(0).valid_instant());
-        let (rows, counters, profile) = match outcome {
-            Some(outcome) => (outcome.rows, outcome.counters, outcome.profile),
-            None => (0, Counters::default(), None),
+        let (rows, counters, profile, trials, alternative) = match outcome {
+            Some(it) => (it.rows, it.counters, it.profile, it.trials, it.alternative),
+            None => Default::default(),
         };
+        let prepared = alternative.as_deref().unwrap_or(self.prepared);
         let plan = prepared
             .mode
-            .map(|_| explain::render(&prepared.plan, profile.as_deref()));
+            .map(|_| explain::render_after(trials, &prepared.plan, profile.as_deref()));
         Summary {
             columns: Arc::clone(&prepared.columns),
             rows,
@@ -560,6 +612,7 @@ impl Run<'_> {
             counters,
             plan,
             profile,
+            trials,
             notifications: prepared.remarks(self.caller),
             is_plan_cached: self.is_plan_cached,
             compile_time: compiled - started,

@@ -41,7 +41,8 @@ use crate::functions::{CallContext, Ending};
 use crate::plan::Step;
 use crate::plan::expression::{KeyToken, LabelToken, TypeToken};
 
-pub(crate) use helpers::Help;
+pub(crate) use helpers::{Help, Helped};
+pub(crate) use work::Watcher;
 
 /// How long and how large an execution may become.
 #[derive(Debug, Default)]
@@ -150,13 +151,19 @@ pub(crate) struct Context<'a> {
     pub(crate) nests_deeply: bool,
     /// How many stacks it has taken beside that of its thread.
     stacks: u32,
-    /// Whether it works for the context of another thread.
-    is_helper: bool,
+    /// Where its work is counted if it works for the context of another thread.
+    helps: Option<&'a Helped>,
+    /// Is called whenever the limits are looked at.
+    pub(crate) watcher: Option<Watcher<'a>>,
     pub(super) limits: &'a Limits,
     memory_bytes: usize,
     /// What the execution's own changes take.
     changes_bytes: usize,
     ticks: u32,
+    /// Whether it is run only to see how soon it ends.
+    is_trial: bool,
+    /// How many rows have come to steps that group or sort them.
+    pub(crate) rows_kept: u64,
     /// Behind so much work an attempt is cancelled.
     ticks_max: u64,
     statement_time_us: i64,
@@ -310,11 +317,14 @@ impl<'a> Context<'a> {
             commits: None,
             help: None,
             drops_failing_rows: false,
-            is_helper: false,
+            helps: None,
+            watcher: None,
             limits,
             memory_bytes: 0,
             changes_bytes: 0,
             ticks: 0,
+            rows_kept: 0,
+            is_trial: false,
             ticks_max: u64::MAX,
             statement_time_us: times.statement_us,
             transaction_time_us: times.transaction_us,
@@ -382,12 +392,15 @@ impl<'a> Context<'a> {
             commits: None,
             help: None,
             drops_failing_rows: false,
-            is_helper: false,
+            helps: None,
+            watcher: None,
             caller: self.caller,
             limits: self.limits,
             memory_bytes: self.memory_bytes,
             changes_bytes: 0,
             ticks: self.ticks,
+            rows_kept: 0,
+            is_trial: self.is_trial,
             ticks_max: self.ticks_max,
             statement_time_us: self.statement_time_us,
             transaction_time_us: self.transaction_time_us,
@@ -595,7 +608,7 @@ impl<'a> Context<'a> {
 
     /// Adds a view; gives its number.
     pub(crate) fn add_view(&mut self, view: GraphRead) -> Result<ViewNumber, QueryError> {
-        if self.is_helper {
+        if self.helps.is_some() {
             return Err(QueryError::Cancelled);
         }
         let number = self.views.reads.len();

@@ -262,12 +262,14 @@ pub(super) fn operate(
             Err(error) => in_parts(error, step, state, context, &batch, rest),
         },
         Operator::Aggregate { keys, aggregates } => {
+            context.rows_kept += batch.rows as u64;
             if let Kind::Aggregate(state) = kind {
                 state.push(keys, aggregates, &batch, context)?;
             }
             Ok(Flow::More)
         }
         Operator::Distinct(slots) => {
+            context.rows_kept += batch.rows as u64;
             let Kind::Distinct(state) = kind else {
                 return Ok(Flow::More);
             };
@@ -278,6 +280,7 @@ pub(super) fn operate(
             }
         }
         Operator::Sort { keys, limit, .. } => {
+            context.rows_kept += batch.rows as u64;
             if let Kind::Sort(state) = kind {
                 state.push(keys, limit.as_ref(), &batch, live, context)?;
             }

@@ -225,6 +225,9 @@ impl Step<'_> {
     ) -> Result<Flow, QueryError> {
         let with_ids = self.relationship.is_some() || !self.walk.distinct_from.is_empty();
         let (direction, mut done) = (self.walk.direction, 0);
+        if let Some(left) = context.budget_left() {
+            self.check_degrees(&starts.nodes, left, context)?;
+        }
         while done < starts.nodes.len() {
             let (nodes, wanted) = (&starts.nodes[done..], self.expander.wanted());
             let expected = wanted.min(nodes.len() * DEGREE_EXPECTED);
@@ -246,6 +249,22 @@ impl Step<'_> {
             }
         }
         Ok(Flow::More)
+    }
+
+    /// Cancels a trial before it reads the list of a hub that it cannot afford: lists are read whole.
+    #[cold]
+    fn check_degrees(
+        &self,
+        nodes: &[NodeId],
+        max: u64,
+        context: &Context<'_>,
+    ) -> Result<(), QueryError> {
+        let (read, mut degrees) = (context.read(), Vec::with_capacity(nodes.len()));
+        read.degrees(nodes, self.walk.direction, self.types, &mut degrees)?;
+        match degrees.iter().all(|degree| *degree <= max) {
+            true => Ok(()),
+            false => Err(QueryError::Cancelled),
+        }
     }
 
     /// Walks to the nodes that the rows have already.

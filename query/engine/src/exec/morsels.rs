@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use retrograph_admission::{CancelToken, Loan};
 use retrograph_graph::{BLOCK_IDS, GraphRead, ScanCursor};
 
-use super::context::{Context, Limits};
+use super::context::{Context, Helped, Limits};
 use super::live::Live;
 use super::pipeline::{Flow, Kind, Rest, State, kind_of};
 use crate::base::error::QueryError;
@@ -167,7 +167,7 @@ struct Done {
     /// The state of the last step; none if it failed.
     state: Option<Kind>,
     /// They hold its memory.
-    limits: Limits,
+    _limits: Limits,
 }
 
 /// Runs a scan for one row; `top` gives an id behind all that it may find.
@@ -233,7 +233,8 @@ fn share(
         .iter()
         .map(|state| state.live.clone())
         .collect();
-    let (accounts, copies) = (context.accounts(), context.copies());
+    let helped = Helped::default();
+    let (accounts, copies) = (context.accounts(), context.copies(&helped));
     let held_max = HELD_BYTES_MAX.min(context.memory_left() / (4 * (loans.len() + 1)));
     let (stop, has_failed) = (CancelToken::new(), AtomicBool::new(false));
     let work = |loan: Option<Loan<'_>>| {
@@ -267,12 +268,12 @@ fn share(
             done.push(Done {
                 number,
                 state: states.pop().filter(|_| has_ended).map(|state| state.kind),
-                limits,
+                _limits: limits,
             });
         }
         done
     };
-    let done = in_threads(loans, &work, &stop, context)?;
+    let done = in_threads(loans, &work, &stop, &helped, context)?;
     merge(morsels, done, steps.len(), context, rest, draw)
 }
 
@@ -284,12 +285,14 @@ fn fresh_states(steps: &[Step], live: &[Live]) -> Vec<State> {
     states.collect()
 }
 
-/// What the threads have done. They are told to `stop` if the query is cancelled or runs too long meanwhile.
+/// What the threads have done. They are told to `stop` if the query is cancelled or runs too long meanwhile, and count
+/// their work in `helped`.
 fn in_threads<'c>(
     loans: Vec<Loan<'c>>,
     work: &(dyn Fn(Option<Loan<'c>>) -> Vec<Done> + Sync),
     stop: &CancelToken,
-    context: &Context<'_>,
+    helped: &Helped,
+    context: &mut Context<'_>,
 ) -> Result<Vec<Done>, QueryError> {
     thread::scope(|scope| {
         let (tell, told) = mpsc::channel();
@@ -306,11 +309,12 @@ fn in_threads<'c>(
         drop(tell);
         let mut all = Vec::new();
         loop {
-            context.check_limits().inspect_err(|_| stop.cancel())?;
-            match told.recv_timeout(LOOK_PERIOD) {
+            context.check().inspect_err(|_| stop.cancel())?;
+            let told = told.recv_timeout(LOOK_PERIOD);
+            context.count_help(helped);
+            match told {
                 Ok((done, lent)) => {
-                    let scanned = done.iter().map(|done| done.limits.account.usage().scanned);
-                    context.count_help(scanned.sum(), lent.unwrap_or_default());
+                    context.limits.account.helped(lent.unwrap_or_default());
                     all.extend(done);
                 }
                 Err(RecvTimeoutError::Timeout) => {}

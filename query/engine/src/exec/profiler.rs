@@ -51,6 +51,11 @@ impl Profiler {
         std::mem::replace(&mut self.current, to)
     }
 
+    /// The same for what no step does.
+    pub(super) fn switch_outside(&mut self) -> usize {
+        self.switch(self.steps.len() - 1)
+    }
+
     /// Counts rows that leave a step.
     pub(super) fn count_rows(&mut self, step: usize, rows: usize) {
         if let Some(step) = self.steps.get_mut(step) {

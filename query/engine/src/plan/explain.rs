@@ -8,6 +8,7 @@ mod paths;
 
 use std::fmt::Write as _;
 use std::ops::Bound;
+use std::time::Duration;
 
 use retrograph_graph::IndexSort;
 use retrograph_graph::ids::Direction;
@@ -23,7 +24,7 @@ use super::text::{Texts, join, test_symbol};
 use super::versions::Axis;
 use super::versions::{Find, MatchVersions};
 use super::{Plan, ViewClause, slots, visit};
-use crate::base::summary::StepProfile;
+use crate::base::summary::{StepProfile, TrialsProfile};
 use crate::functions::{self, Aggregator};
 use changes::schema_change;
 
@@ -33,11 +34,35 @@ const DETAILS_CHARS_MAX: usize = 100;
 /// The plan as text; with a profile, by step number, also what each step did.
 #[must_use]
 pub fn render(plan: &Plan, profile: Option<&[StepProfile]>) -> String {
+    render_after(None, plan, profile)
+}
+
+/// The same behind a line about what else was tried.
+pub(crate) fn render_after(
+    trials: Option<TrialsProfile>,
+    plan: &Plan,
+    profile: Option<&[StepProfile]>,
+) -> String {
     let mut table = Table {
         texts: Texts::of(plan),
         profile,
         lines: Vec::new(),
     };
+    if let Some(trials) = trials {
+        let outcome = match trials.given_up_after {
+            Some(time) => format!("was given up after {} ms", milliseconds(time)),
+            None => "was kept".to_owned(),
+        };
+        table.lines.push(Line {
+            name: "Trials".to_owned(),
+            details: format!(
+                "{} of other orders; the planned one {outcome}",
+                trials.count
+            ),
+            time: milliseconds(trials.time),
+            ..Line::default()
+        });
+    }
     if let Some(view) = &plan.view {
         let details = table.view(view);
         table.lines.push(Line {
@@ -63,6 +88,10 @@ pub fn render(plan: &Plan, profile: Option<&[StepProfile]>) -> String {
         });
     }
     table.text()
+}
+
+fn milliseconds(time: Duration) -> String {
+    format!("{:.3}", time.as_secs_f64() * 1e3)
 }
 
 /// One line of the table.
@@ -110,9 +139,7 @@ impl Table<'_> {
             pages: count(|done| done.page_hits).unwrap_or_default(),
             reads: count(|done| done.store_reads).unwrap_or_default(),
             passed: count(|done| done.passed).unwrap_or_default(),
-            time: done.map_or(String::new(), |done| {
-                format!("{:.3}", done.time.as_secs_f64() * 1e3)
-            }),
+            time: done.map_or(String::new(), |done| milliseconds(done.time)),
         });
         match &step.operator {
             Operator::Optional { inner, .. } | Operator::Apply { inner, .. } => {

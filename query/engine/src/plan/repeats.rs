@@ -3,7 +3,7 @@
 use retrograph_cypher::ast::{Clause, ExpressionKind, ProjectionItem, Statement, StatementBody};
 
 use super::expression::{Expression, SubqueryResult};
-use super::operator::{Operator, Pipeline};
+use super::operator::{Operator, Pipeline, Step};
 use super::path::Select;
 use super::visit::{expressions, nested, parts_first};
 use crate::base::repeats::Repeats;
@@ -49,16 +49,30 @@ pub fn is_ordered(statement: &Statement) -> bool {
 
 /// How far a plan repeats.
 pub fn of(pipeline: &mut Pipeline) -> Repeats {
-    let mut found = Repeats::Always;
-    for step in &mut pipeline.steps {
-        found = found.max(of_operator(&step.operator));
-        nested(&mut step.operator, &mut |inner| {
-            found = found.max(of(inner))
-        });
-        expressions(&mut step.operator, &mut |part| {
-            found = found.max(of_part(part))
-        });
-    }
+    let steps = pipeline.steps.iter_mut();
+    steps.map(of_step).max().unwrap_or_default()
+}
+
+/// How many steps come before the first that writes, states something of writes, or does not repeat.
+pub fn steps_that_repeat(pipeline: &mut Pipeline) -> usize {
+    let ends = |step: &mut Step| {
+        matches!(step.operator, Operator::Stating(_)) || of_step(step) == Repeats::Never
+    };
+    pipeline
+        .steps
+        .iter_mut()
+        .position(ends)
+        .unwrap_or(pipeline.steps.len())
+}
+
+fn of_step(step: &mut Step) -> Repeats {
+    let mut found = of_operator(&step.operator);
+    nested(&mut step.operator, &mut |inner| {
+        found = found.max(of(inner))
+    });
+    expressions(&mut step.operator, &mut |part| {
+        found = found.max(of_part(part))
+    });
     found
 }
 

@@ -1,5 +1,6 @@
 //! Contexts for other threads, which do a part of the work of an execution that only reads.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use retrograph_admission::{Cores, Loan};
@@ -18,7 +19,29 @@ pub(crate) struct Help<'a> {
     pub(crate) after: Duration,
 }
 
+/// The work of other threads that is not counted yet.
+#[derive(Default)]
+pub(crate) struct Helped {
+    ticks: AtomicU64,
+    rows_kept: AtomicU64,
+}
+
+impl Helped {
+    pub(super) fn add(&self, ticks: u64, rows_kept: u64) {
+        self.ticks.fetch_add(ticks, Ordering::Relaxed);
+        self.rows_kept.fetch_add(rows_kept, Ordering::Relaxed);
+    }
+}
+
 impl<'a> Context<'a> {
+    /// Counts what other threads have done for it since the last time.
+    pub(crate) fn count_help(&mut self, helped: &Helped) {
+        self.limits
+            .account
+            .scanned(helped.ticks.swap(0, Ordering::Relaxed));
+        self.rows_kept += helped.rows_kept.swap(0, Ordering::Relaxed);
+    }
+
     /// The cores that are free for it now. None once it has a large memo, which each would have to build again.
     pub(crate) fn borrow_cores(&self) -> impl Iterator<Item = Loan<'a>> + use<'a> {
         let help = self.help.filter(|_| self.memo_bytes() <= MEMO_BYTES_MAX);
@@ -33,10 +56,12 @@ impl<'a> Context<'a> {
     }
 
     /// What runs something in any thread, under limits of its own and in a context that reads as this one does. That makes
-    /// no views, as their numbers would mean nothing here.
-    pub(crate) fn copies(
+    /// no views, as their numbers would mean nothing here, and adds its work to `helped`.
+    pub(crate) fn copies<'t>(
         &self,
-    ) -> impl Fn(&Limits, &mut dyn FnMut(&mut Context<'_>) -> bool) -> bool + Sync + use<'a> {
+        helped: &'t Helped,
+    ) -> impl Fn(&Limits, &mut dyn FnMut(&mut Context<'_>) -> bool) -> bool + Sync + use<'a, 't>
+    {
         let Self {
             view,
             last,
@@ -59,17 +84,11 @@ impl<'a> Context<'a> {
             let mut context = Context::new(read, parameters, limits, &times, width, planner);
             context.views = views.clone();
             (context.view, context.last, context.caller) = (view, last, caller);
-            (context.drops_failing_rows, context.is_helper) = (drops_failing_rows, true);
+            (context.drops_failing_rows, context.helps) = (drops_failing_rows, Some(helped));
             context.nests_deeply = nests_deeply;
             let ran = run(&mut context);
             context.note_work();
             ran
         }
-    }
-
-    /// Counts the rows that another thread scanned for it, and the time that took.
-    pub(crate) fn count_help(&self, scanned: u64, time: Duration) {
-        self.limits.account.scanned(scanned);
-        self.limits.account.helped(time);
     }
 }

@@ -1,10 +1,13 @@
 //! The work of an execution, counted in *ticks*: one for each row or element that a step looks at.
 
-use super::Context;
+use super::{Context, Limits};
 use crate::base::error::QueryError;
 
 /// How many units of work pass between two looks at the clock and the cancel token.
 const TICKS: u32 = 4096;
+
+/// Is shown an execution now and then, and may end it.
+pub(crate) type Watcher<'a> = &'a dyn Fn(&Context<'_>) -> Result<(), QueryError>;
 
 impl Context<'_> {
     /// Counts work done; looks at the clock and the cancel token once in a while.
@@ -29,13 +32,46 @@ impl Context<'_> {
         self.tick(1 + relationships)
     }
 
+    /// Does what is due once in a while.
     #[cold]
-    fn check(&mut self) -> Result<(), QueryError> {
+    pub(in crate::exec) fn check(&mut self) -> Result<(), QueryError> {
         self.note_work();
         if self.ticks() > self.ticks_max {
             return Err(QueryError::Cancelled);
         }
-        self.limits.check()
+        self.limits.check()?;
+        let Some(watcher) = self.watcher else {
+            return Ok(());
+        };
+        let step = self.profiler.as_mut().map(|it| it.switch_outside());
+        let watched = watcher(self);
+        if let Some((profiler, step)) = self.profiler.as_mut().zip(step) {
+            profiler.switch(step);
+        }
+        watched
+    }
+
+    /// How many ticks it has left, if it is a trial.
+    pub(crate) fn budget_left(&self) -> Option<u64> {
+        self.is_trial
+            .then(|| self.ticks_max.saturating_sub(self.ticks()))
+    }
+
+    /// Makes the execution a trial, which is cancelled soon after so many ticks.
+    pub(crate) fn try_within(&mut self, ticks: u64) {
+        (self.is_trial, self.ticks_max) = (true, ticks);
+    }
+
+    /// Limits for another execution of the same caller, which runs while this one waits.
+    pub(crate) fn limits_beside(&self) -> Limits {
+        Limits {
+            cancel: self.limits.cancel.clone(),
+            terminated: self.limits.terminated.clone(),
+            deadline: self.limits.deadline,
+            memory_bytes_max: self.memory_left(),
+            rows_max: None,
+            account: self.accounts()(),
+        }
     }
 
     /// The work so far.
@@ -45,8 +81,11 @@ impl Context<'_> {
 
     /// Notes the work since the last time.
     pub(crate) fn note_work(&mut self) {
-        let ticks = std::mem::take(&mut self.ticks);
-        self.limits.account.scanned(u64::from(ticks));
+        let ticks = u64::from(std::mem::take(&mut self.ticks));
+        self.limits.account.scanned(ticks);
+        if let Some(helped) = self.helps {
+            helped.add(ticks, std::mem::take(&mut self.rows_kept));
+        }
     }
 
     /// Runs steps of its own that only read, [within](Self::within) this execution. They are cancelled after about so many ticks, and
