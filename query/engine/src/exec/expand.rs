@@ -401,10 +401,10 @@ impl Neighbours {
         if rows < SHARED_ROWS_MIN {
             return Ok(None);
         }
-        let degree = read.degree(node, direction, types)?;
-        if degree > rows as u64 * SHARED_RELATIONSHIPS_PER_ROW {
+        let degree_max = rows as u64 * SHARED_RELATIONSHIPS_PER_ROW;
+        let Some(degree) = read.degree_within(node, direction, types, degree_max)? else {
             return Ok(None);
-        }
+        };
         let mut found = Vec::with_capacity(degree as usize);
         read.expand(node, direction, types, |neighbour, id, _| {
             found.push((neighbour, id));

@@ -1,8 +1,9 @@
 //! Hash joins.
 
 use retrograph_engine::RunOptions;
+use retrograph_graph::ImageOptions;
 
-use super::{Runner, most_rows};
+use super::{Runner, most_reads, most_rows};
 
 const NODES: [&str; 3] = [
     "UNWIND range(0, 299) AS i CREATE (:N {i: i, k: i % 100, s: 'Name' + i % 150})",
@@ -314,5 +315,34 @@ fn a_query_of_many_clauses_does_not_run_out_of_stack() {
             Vec::from_iter((0..300).map(|number| clause.replace('#', &number.to_string())));
         let text = format!("UNWIND range(1, 100) AS i {} RETURN i", clauses.join(" "));
         assert_eq!(runner.rows(&text).len(), 100, "{clause}");
+    }
+}
+
+#[test]
+fn a_few_nodes_are_connected_with_a_hub_without_reading_its_rows() {
+    let runner = Runner::with_images(ImageOptions {
+        misses: u32::MAX / 16,
+        background: false,
+        ..ImageOptions::default()
+    });
+    runner.rows(
+        "CREATE (hub:Hub) WITH hub UNWIND range(1, 5000) AS i CREATE (:N {i: i})-[:R]->(hub)",
+    );
+    runner.rows("MATCH (n:N) WHERE n.i <= 4 SET n:Few");
+    for pattern in [
+        "(n)-[:R]->(hub)",
+        "(hub)<-[:R]-(n)",
+        "(n)-->(hub)",
+        "(hub)-[:R|S]-(n)",
+    ] {
+        let text =
+            format!("PROFILE MATCH (hub:Hub), (n:Few) WITH * SKIP 0 MATCH {pattern} RETURN n");
+        let (rows, summary) = runner.run(&text, &RunOptions::default()).unwrap();
+        assert_eq!(rows.len(), 4, "{pattern}");
+        assert!(
+            most_reads(&summary) < 200,
+            "{pattern}: {}",
+            most_reads(&summary)
+        );
     }
 }

@@ -10,6 +10,8 @@ use crate::expansion::Expansion;
 use crate::ids::{Direction, NodeId, TypeId};
 use crate::image::adjacency::AdjacencyPage;
 use crate::image::directory::Found;
+use crate::kv::Family;
+use crate::rows::{adjacency_prefix, adjacency_type_prefix, prefix_end};
 
 /// Counting so many relationships takes far longer than remembering their number.
 const HUB_DEGREE_MIN: u64 = 256;
@@ -78,7 +80,56 @@ impl GraphRead {
             + second.map_or(Ok(0), |second| self.count_at(node, second))?)
     }
 
-    /// Appends that of each of some nodes.
+    /// About the same, to tell whether they are worth reading; none if it is more than `max`. No more rows than that are read.
+    pub fn degree_within(
+        &self,
+        node: NodeId,
+        direction: Option<Direction>,
+        types: &[TypeId],
+        max: u64,
+    ) -> Result<Option<u64>> {
+        let ((first, second), mut count) = (Counted::parts(direction, types), 0);
+        for counted in std::iter::once(first).chain(second) {
+            let mut more = [0];
+            match self.images().adjacency(node, counted.direction, self.rows) {
+                Some(found) => self.count_by_page(&found, &[node], counted, &mut more),
+                None => {
+                    more[0] = self.count_current(node, counted, max.saturating_add(1) - count)?
+                }
+            }
+            count += more[0];
+            if count > max {
+                return Ok(None);
+            }
+        }
+        Ok(Some(count))
+    }
+
+    /// Counts the current rows of a node, up to a number, and what the transaction has created there.
+    fn count_current(&self, node: NodeId, counted: Counted<'_>, max: u64) -> Result<u64> {
+        let Counted {
+            direction, types, ..
+        } = counted;
+        let of_types = types
+            .iter()
+            .map(|id| adjacency_type_prefix(node, direction, *id));
+        let (stored, mut count) = (self.stored(), 0);
+        for prefix in of_types.chain(types.is_empty().then(|| adjacency_prefix(node, direction))) {
+            let mut rows =
+                stored
+                    .store
+                    .scan(Family::Adjacency, &prefix, &prefix_end(&prefix), false)?;
+            while rows.valid() && count < max {
+                count += 1;
+                rows.next();
+            }
+            rows.status()?;
+        }
+        self.own_adjacency(node, direction, types, None, &mut |_, _, _| count += 1);
+        Ok(count)
+    }
+
+    /// Appends the degree of each of some nodes.
     pub fn degrees(
         &self,
         nodes: &[NodeId],
