@@ -13,7 +13,8 @@
 //! alternative := pattern, first move, second move
 //! ```
 //!
-//! Format 5 has an alternative, and is written only where there is one. Format 1 has no ends, 2 no versions, 3 no edition. All three are of the first edition.
+//! Format 1 has no ends, 2 no versions, 3 no edition. All three are of the first edition. Format 5 is written where there is an
+//! alternative, and 4 where there is none.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! Other orders of a pattern, for when the estimates are wrong.
 //!
 //! They differ in their first two moves, which decide most: what condition is met first, and what next. They go on greedily,
-//! but do not trust the average degree of a node that is sought.
+//! but do not trust the average degree of a node that is sought. Receipts name these orders, too, so a change of them is a new edition.
 
 use super::{Move, Solver};
 use crate::base::answers::Opening;
