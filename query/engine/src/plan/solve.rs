@@ -10,12 +10,11 @@
 
 use retrograph_graph::ids::Direction;
 
-use super::access::{self, Access, Candidates};
+use super::access::{Access, Candidates};
 use super::cost;
 use super::expression::{Expression, LabelToken, LoopId, Slot};
 use super::graph::{Length, PatternRelationship, QueryGraph};
-use super::operator::{Found, FoundRelationship, Ids, Operator, SeekRows, Step, Walk};
-use super::rows::{self, RowAccess, RowsOf};
+use super::operator::{Operator, Step, Walk};
 use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
 use super::whole_path;
@@ -25,12 +24,11 @@ mod alternatives;
 mod finding;
 mod large;
 mod orders;
+mod scans;
 mod walks;
 
 pub use alternatives::{OtherOrder, has_other_orders};
-
-/// How many relationships a demand on ids is taken to find.
-const IDS_ESTIMATED: f64 = 1.0;
+use scans::RelationshipSeek;
 
 /// The steps that find a query graph, and the rows they are estimated to leave.
 #[derive(Debug)]
@@ -112,15 +110,6 @@ enum Move {
     Scan(usize, Option<RelationshipSeek>),
     /// Walk a relationship; from its right end if `backwards`.
     Walk { place: usize, backwards: bool },
-}
-
-/// How relationships are sought.
-#[derive(Clone)]
-enum RelationshipSeek {
-    /// By ids that a predicate demands.
-    Ids(Box<Ids>),
-    /// By the rows of an index or constraint.
-    Rows(Box<RowAccess>),
 }
 
 impl<'a> Solver<'a> {
@@ -283,18 +272,6 @@ impl<'a> Solver<'a> {
         self.cost += self.rows * cost::reads(predicate, &self.ordered);
         self.rows *= cost::keeps(predicate);
         self.push(Operator::Filter(predicate.clone()));
-    }
-
-    /// Places what reads nothing but a relationship just scanned: its properties lie side by side, and fewer rows are
-    /// left whose ends have to be looked up.
-    fn place_on_scanned(&mut self, relationship: Slot) {
-        for place in 0..self.graph.predicates.len() {
-            let predicate = &self.graph.predicates[place];
-            let is_on_it = predicate.reads.iter().eq([&relationship]);
-            if is_on_it && !predicate.may_raise && self.is_ready(place) {
-                self.place_predicate(place);
-            }
-        }
     }
 
     fn is_ready(&self, place: usize) -> bool {
@@ -489,32 +466,6 @@ impl<'a> Solver<'a> {
         starts
     }
 
-    /// The cheapest rows that find a relationship.
-    fn relationship_rows(&self, part: &PatternRelationship) -> Option<RowAccess> {
-        let [one] = part.types.as_slice() else {
-            return None;
-        };
-        let of = RowsOf::Type(one.clone());
-        let seeks = rows::seeks(self.setting.schema, part.slot, &of, &self.candidates());
-        seeks
-            .into_iter()
-            .min_by(|left, right| left.cost.total_cmp(&right.cost))
-    }
-
-    /// The ids that a predicate demands of a relationship.
-    fn relationship_ids(&self, slot: Slot) -> Option<Ids> {
-        let open = self.graph.predicates.iter().zip(&self.placed);
-        open.filter(|(predicate, placed)| !**placed && predicate.reads.contains(&slot))
-            .find_map(|(predicate, _)| access::ids_of(&predicate.expression, slot, &self.bound))
-            .or_else(|| {
-                let takes_lists =
-                    self.setting.choose_order && self.setting.schema.edition() >= Edition::Ends;
-                self.listed(slot)
-                    .filter(|_| takes_lists)
-                    .map(|(ids, _)| ids)
-            })
-    }
-
     /// Plays each start through to where walking from it ends and takes the cheapest.
     fn best_start(&self, starts: Vec<Move>) -> Option<Move> {
         if starts.len() < 2 || !self.setting.choose_order {
@@ -587,99 +538,6 @@ impl<'a> Solver<'a> {
                 self.cost += self.rows * cost::reads(&predicate.expression, &self.ordered);
                 self.push(Operator::Filter(predicate.expression.clone()));
             }
-        }
-    }
-
-    fn scan_cost(&self, place: usize, seek: Option<&RelationshipSeek>) -> f64 {
-        let types = &self.graph.relationships[place].types;
-        match seek {
-            Some(RelationshipSeek::Ids(_)) => IDS_ESTIMATED,
-            Some(RelationshipSeek::Rows(access)) => access.cost,
-            None => cost::relationships(self.setting.schema, types).max(cost::SCAN_COST_MIN),
-        }
-    }
-
-    /// Finds relationships by a scan, or by a seek that a predicate demands, which judges them later.
-    fn scan(&mut self, place: usize, seek: Option<RelationshipSeek>) {
-        let part = &self.graph.relationships[place];
-        let count = match &seek {
-            Some(RelationshipSeek::Ids(_)) => IDS_ESTIMATED,
-            Some(RelationshipSeek::Rows(access)) => access.rows,
-            None => cost::relationships(self.setting.schema, &part.types),
-        };
-        let cost = self.scan_cost(place, seek.as_ref());
-        self.cost += self.rows * (cost - count).max(0.0);
-        self.rows *= if part.direction.is_some() {
-            count
-        } else {
-            2.0 * count
-        };
-        self.cost += self.rows;
-        if seek.is_none() {
-            self.ordered.insert(part.slot);
-        }
-        let (start, end) = match part.direction {
-            Some(Direction::Incoming) => (part.right, part.left),
-            _ => (part.left, part.right),
-        };
-        self.found[place] = true;
-        self.bound.extend([part.slot, part.left, part.right]);
-        let (relationship, types) = (part.slot, part.types.clone());
-        let directed = part.direction.is_some();
-        let mut narrowed = Vec::new();
-        self.push(match seek {
-            Some(RelationshipSeek::Rows(access)) => {
-                narrowed = access.narrowed;
-                Operator::SeekRows(Box::new(SeekRows {
-                    found: Found::Relationship(FoundRelationship {
-                        relationship,
-                        start,
-                        end,
-                        directed,
-                    }),
-                    seek: access.seek,
-                }))
-            }
-            Some(RelationshipSeek::Ids(ids)) => Operator::SeekRelationshipIds {
-                ids: *ids,
-                relationship,
-                start,
-                end,
-                types,
-                directed,
-            },
-            None => Operator::ScanRelationships {
-                relationship,
-                start,
-                end,
-                types,
-                directed,
-            },
-        });
-        self.judge_narrowed(&narrowed);
-        self.check_distinct(place);
-        self.place_on_scanned(part.slot);
-        self.reached(part.left, part);
-        self.reached(part.right, part);
-    }
-
-    /// A scan knows nothing of relationships found before; it is compared with them afterwards.
-    fn check_distinct(&mut self, place: usize) {
-        let part = &self.graph.relationships[place];
-        let slot = || Box::new(Expression::Slot(part.slot));
-        for other in self.distinct_from(place) {
-            let is_list = self
-                .graph
-                .relationships
-                .iter()
-                .any(|part| part.slot == other && !matches!(part.length, Length::One));
-            let same = if is_list {
-                Expression::In(slot(), Box::new(Expression::Slot(other)))
-            } else {
-                let other = Box::new(Expression::Slot(other));
-                Expression::Compare(super::expression::Comparison::Equal, slot(), other)
-            };
-            self.push(Operator::Filter(Expression::Not(Box::new(same))));
         }
     }
 
