@@ -1,7 +1,8 @@
 //! The public face: text in, rows out.
 //!
 //! [`Engine::run`] runs one statement by itself. A statement that reads sees the latest version, or
-//! the one that its time clause or the caller names, and its rows go to the sink as they are found. A
+//! the one that its time clause or the caller names, and its rows go to the sink as they are found, but
+//! for the first ones, which wait while other orders of its patterns may be tried. A
 //! statement that writes runs in a transaction of its own; its rows are held until the commit is
 //! acknowledged, so that a write conflict can be retried unseen: it then takes turns with those that
 //! want the same. [`Engine::begin`] opens a transaction of several statements; there rows are shown at once, a
