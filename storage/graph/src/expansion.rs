@@ -6,9 +6,13 @@
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
-use crate::image::adjacency::{AdjacencyPage, FETCHED_TOGETHER, Fetched};
+use crate::image::adjacency::{AdjacencyPage, FETCHED_TOGETHER, Fetched, Paged};
 use crate::image::at_hand::{AtHand, shared_blocks};
+use crate::image::directory::Pages;
 use crate::read::{GraphRead, keep_taken};
+
+/// For how many relationships of a node there is room before any is read, where their number is not known.
+const DEGREE_EXPECTED: usize = 32;
 
 /// What [`GraphRead::expand_batch`] finds: one entry for each relationship.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,13 +26,13 @@ pub struct Expansion {
 }
 
 impl Expansion {
-    /// One with room for so many entries.
-    #[must_use]
-    pub fn with_capacity(entries: usize, with_relationships: bool) -> Self {
-        Self {
-            rows: Vec::with_capacity(entries),
-            neighbours: Vec::with_capacity(entries),
-            relationships: Vec::with_capacity(if with_relationships { entries } else { 0 }),
+    /// Has room for so many more entries, or for as many as are wanted.
+    fn reserve(&mut self, entries: usize, wanted: Wanted<'_>) {
+        let entries = entries.min(wanted.limit.saturating_sub(self.len()));
+        self.rows.reserve(entries);
+        self.neighbours.reserve(entries);
+        if wanted.with_relationships {
+            self.relationships.reserve(entries);
         }
     }
 
@@ -59,6 +63,35 @@ struct Wanted<'t> {
     types: &'t [TypeId],
     with_relationships: bool,
     limit: usize,
+}
+
+/// Puts the listed page of each of some nodes into its place, and gives a bit for each node that is not plain. None unless all are
+/// listed.
+#[inline(never)]
+fn fill<'p>(
+    listed: &'p Pages<AdjacencyPage>,
+    nodes: &[NodeId],
+    pages: &mut [Option<&'p AdjacencyPage>],
+) -> Option<u64> {
+    let mut others = 0;
+    let places = nodes.iter().zip(pages).enumerate();
+    let places = places.map(|(at, (node, place))| (node.0 / BLOCK_IDS, (at, node, place)));
+    let are_listed = listed.each(places, |(at, node, place), it| {
+        *place = Some(it.page);
+        if !it.page.is_plain(node.0 % BLOCK_IDS, it.has_changes) {
+            others |= 1 << at;
+        }
+    });
+    are_listed.then_some(others)
+}
+
+/// A bit for each of some nodes with their pages that passes a test.
+#[inline]
+fn bits<P>(nodes: &[NodeId], pages: &mut [P], test: impl Fn(NodeId, &mut P) -> bool) -> u64 {
+    let each = nodes.iter().zip(pages).enumerate();
+    each.fold(0, |bits, (at, (node, page))| {
+        bits | u64::from(test(*node, page)) << at
+    })
 }
 
 impl GraphRead {
@@ -111,6 +144,7 @@ impl GraphRead {
             .direction
             .filter(|_| !self.has_late() && !is_full(out))
         else {
+            out.reserve(nodes.len() * DEGREE_EXPECTED, wanted);
             for (row, node) in nodes.iter().enumerate() {
                 self.append_one(row, *node, None, wanted, out)?;
                 if is_full(out) {
@@ -133,44 +167,61 @@ impl GraphRead {
             let some = &nodes[done..nodes.len().min(done + FETCHED_TOGETHER)];
             let (ids, mut pages) = (some.iter().map(|node| node.0), [None; FETCHED_TOGETHER]);
             let pages = &mut pages[..some.len()];
-            if is_sparse && listed.fill(ids.clone().map(|id| id / BLOCK_IDS), pages) {
-                pages.iter().flatten().for_each(|page| page.prefetch());
-            } else {
-                at_hand
-                    .get_or_insert_with(|| AtHand::new(all.clone()))
-                    .fill(ids, find, pages);
+            let mut others = match is_sparse.then(|| fill(&listed, some, pages)).flatten() {
+                Some(others) => others,
+                None => {
+                    at_hand
+                        .get_or_insert_with(|| AtHand::new(all.clone()))
+                        .fill(ids, find, pages);
+                    bits(some, pages, |node, page| {
+                        !page.is_some_and(|page| page.is_plain(node.0 % BLOCK_IDS, true))
+                    })
+                }
+            };
+            if self.notes_reads() {
+                others |= bits(some, pages, |node, page| {
+                    page.take_if(|_| self.has_created_at(node, direction, wanted.types, None))
+                        .is_some()
+                });
             }
-            for (node, page) in some.iter().zip(&mut *pages) {
-                page.take_if(|_| self.has_created_at(*node, direction, wanted.types, None));
+            let paged = Paged {
+                first: done,
+                nodes: some,
+                pages,
+            };
+            let fetched = Fetched::new(paged, wanted.types, wanted.with_relationships);
+            // Those that follow may have twice as many each, before the entries have to move.
+            let (entries, rest) = (fetched.entries, nodes.len() - done - some.len());
+            if out.rows.capacity() < out.len() + entries {
+                out.reserve(entries + 2 * entries * rest / some.len(), wanted);
             }
-            done = self.append_together(done, some, pages, wanted, out)?;
+            done = self.append_together(paged, fetched, others, wanted, out)?;
         }
-        for node in &nodes[..done] {
-            self.note_adjacency(*node, direction, wanted.types, None);
+        if self.notes_reads() {
+            for node in &nodes[..done] {
+                self.note_adjacency(*node, direction, wanted.types, None);
+            }
         }
         Ok(done)
     }
 
-    /// The same for some nodes with their pages, the first of which is in a row of the batch. Returns the row that is next.
+    /// The same for some nodes with their pages and lists; `others` has a bit for each that is read by itself. Returns the row that
+    /// is next.
     #[inline]
     fn append_together(
         &self,
-        first: usize,
-        nodes: &[NodeId],
-        pages: &[Option<&AdjacencyPage>],
+        paged: Paged<'_, '_>,
+        mut fetched: Fetched<'_>,
+        mut others: u64,
         wanted: Wanted<'_>,
         out: &mut Expansion,
     ) -> Result<usize, GraphError> {
-        // A bit for each node that is not plain.
-        let (mut fetched, mut others) = (Fetched::default(), 0_u64);
-        for (at, (node, page)) in nodes.iter().zip(pages).enumerate() {
-            let local = node.0 % BLOCK_IDS;
-            if let Some(page) = page {
-                fetched.add(first + at, page, local, wanted.types);
-            }
-            others |= u64::from(!page.is_some_and(|page| page.is_plain(local))) << at;
-        }
-        fetched.find(wanted.with_relationships);
+        let Paged {
+            first,
+            nodes,
+            pages,
+            ..
+        } = paged;
         let mut next = first;
         loop {
             let at = nodes.len().min(others.trailing_zeros() as usize);

@@ -28,8 +28,8 @@ impl Reads {
 }
 
 #[inline]
-pub(crate) fn count_page() {
-    PAGES.set(PAGES.get() + 1);
+pub(crate) fn count_pages(count: u64) {
+    PAGES.set(PAGES.get() + count);
 }
 
 #[inline]

@@ -8,6 +8,7 @@ use rand::prelude::*;
 use retrograph_graph::ids::{Direction, KeyId, NodeId, TypeId};
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::Value;
+use retrograph_graph::value::temporal::{Scale, Zone};
 use retrograph_graph::{
     Column, CommitInfo, Expansion, Graph, GraphOptions, GraphRead, Isolation, Sequence, Transaction,
 };
@@ -17,23 +18,32 @@ const SEQ: Sequence = Sequence(0);
 /// Each label has a block of its own.
 const LABELS: u64 = 150;
 
-/// Writes relationships of three types, and properties of three kinds.
+/// The types that are used. Pages look for the first and the last in the same place.
+const TYPES: [TypeId; 3] = [TypeId(0), TypeId(1), TypeId(32)];
+
+const KEYS: usize = 8;
+
+/// Writes relationships of the types, and properties of all kinds.
 fn write(transaction: &Transaction, nodes: &[NodeId], count: usize, random: &mut SmallRng) {
     for _ in 0..count {
         let [start, end] = [(); 2].map(|()| *nodes.choose(random).unwrap());
-        let (kind, number) = (random.random_range(0..3), random.random_range(0..1_000));
-        let type_id = transaction.type_id(&format!("T{kind}")).unwrap();
         transaction
-            .create_relationship(SEQ, type_id, start, end, vec![])
+            .create_relationship(SEQ, *TYPES.choose(random).unwrap(), start, end, vec![])
             .unwrap();
-        let values = [
+        let (kind, number) = (random.random_range(0..KEYS), random.random_range(0..1_000));
+        let zone = Zone::Offset(3_600 * i32::from(number > 900));
+        let values: [Value; KEYS] = [
             Value::Int(number * number),
             Value::string(number.to_string()),
             Value::Float(number as f64),
+            Value::Bool(number % 2 == 0),
+            Scale::Days.value(number),
+            Scale::Zoned(zone).value(number),
+            Value::string("all alike"),
+            [Value::Int(number), Scale::Local.value(number)][usize::from(number > 500)].clone(),
         ];
-        let key = transaction.key_id(&format!("k{kind}")).unwrap();
         transaction
-            .set_property(SEQ, start.into(), key, values[kind].clone())
+            .set_property(SEQ, start.into(), KeyId(kind as u32), values[kind].clone())
             .unwrap();
     }
 }
@@ -42,9 +52,15 @@ fn check_lists(read: &GraphRead, nodes: &[NodeId], random: &mut SmallRng) {
     let direction = *[None, Some(Direction::Outgoing), Some(Direction::Incoming)]
         .choose(random)
         .unwrap();
-    let types = *[&[][..], &[TypeId(1)], &[TypeId(0), TypeId(2)]]
-        .choose(random)
-        .unwrap();
+    let types = *[
+        &[][..],
+        &TYPES[..1],
+        &TYPES[2..],
+        &TYPES[1..],
+        &[TypeId(33)],
+    ]
+    .choose(random)
+    .unwrap();
     let (with_ids, limit) = (
         random.random(),
         *[0, 1, 9, 150, usize::MAX].choose(random).unwrap(),
@@ -65,11 +81,14 @@ fn check_lists(read: &GraphRead, nodes: &[NodeId], random: &mut SmallRng) {
 }
 
 fn check(read: &GraphRead, all: &[NodeId], random: &mut SmallRng) {
-    for count in [0, 1, 2, 3, 9, 63, 64, 65, 200, 700].repeat(4) {
+    for count in [0, 1, 2, 3, 9, 63, 64, 65, 200, 700].repeat(KEYS) {
         let among = &all[..*[3, 20, all.len()].choose(random).unwrap()];
         let nodes = Vec::from_iter((0..count).map(|_| *among.choose(random).unwrap()));
         check_lists(read, &nodes, random);
-        let (key, mut column) = (KeyId(random.random_range(0..3)), Column::default());
+        let (key, mut column) = (
+            KeyId(random.random_range(0..KEYS as u32)),
+            Column::default(),
+        );
         read.node_properties(&nodes, key, &mut column).unwrap();
         assert_eq!(column.len(), count);
         for (row, node) in nodes.into_iter().enumerate() {
@@ -85,6 +104,16 @@ fn with_and_without_pages_changes_and_own_writes_and_in_the_past() {
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
     let random = &mut SmallRng::seed_from_u64(1);
     let transaction = graph.begin(Isolation::Snapshot);
+    for number in 0..34 {
+        assert_eq!(
+            transaction.type_id(&format!("T{number}")).unwrap(),
+            TypeId(number)
+        );
+        assert_eq!(
+            transaction.key_id(&format!("k{number}")).unwrap(),
+            KeyId(number)
+        );
+    }
     let node = |number: u64| {
         let label = transaction
             .label_id(&format!("L{}", number % LABELS))
@@ -93,7 +122,7 @@ fn with_and_without_pages_changes_and_own_writes_and_in_the_past() {
     };
     let nodes = Vec::from_iter((0..4 * LABELS).map(node));
     assert!(nodes[149].0 > 100 * 4_096);
-    write(&transaction, &nodes, 2_000, random);
+    write(&transaction, &nodes, 4_000, random);
     transaction.commit(CommitInfo::default()).unwrap();
     let first = graph.latest();
     for changes in [3, 300] {

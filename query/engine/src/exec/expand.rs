@@ -165,9 +165,10 @@ impl<'b> Starts<'b> {
             Vector::NodeRange { first, .. } => {
                 all((first.0..first.0 + rows as u64).map(NodeId).collect())
             }
-            Vector::Constant(Value::Node(node)) if rows == 1 => {
-                all(std::slice::from_ref(&node.id).into())
-            }
+            Vector::Constant(Value::Node(node)) => all(match rows {
+                1 => std::slice::from_ref(&node.id).into(),
+                _ => vec![node.id; rows].into(),
+            }),
             _ => {
                 let (mut nodes, mut places) = (Vec::new(), Vec::new());
                 let read = (0..rows).try_for_each(|row| {
@@ -198,8 +199,8 @@ impl<'b> Starts<'b> {
     }
 }
 
-/// For how many relationships of a node there is room before any is read.
-const DEGREE_EXPECTED: usize = 32;
+/// For how many relationships between nodes that rows have already there is room before any is found.
+const CONNECTED_EXPECTED: usize = 64;
 
 /// An expand at work on a batch.
 struct Step<'b> {
@@ -230,8 +231,7 @@ impl Step<'_> {
         }
         while done < starts.nodes.len() {
             let (nodes, wanted) = (&starts.nodes[done..], self.expander.wanted());
-            let expected = wanted.min(nodes.len() * DEGREE_EXPECTED);
-            let mut found = Expansion::with_capacity(expected, with_ids);
+            let mut found = Expansion::default();
             let read = context.read();
             let count =
                 read.expand_batch(nodes, direction, self.types, with_ids, wanted, &mut found)?;
@@ -276,6 +276,9 @@ impl Step<'_> {
     ) -> Result<Flow, QueryError> {
         let (ends, direction) = (self.batch.column(self.walk.to), self.walk.direction);
         context.tick(starts.nodes.len())?;
+        let expected = starts.nodes.len().min(CONNECTED_EXPECTED);
+        self.found.rows.reserve(expected);
+        self.found.relationships.reserve(expected);
         let (mut run_end, mut shared) = (0, Shared::Nothing);
         for (at, &node) in starts.nodes.iter().enumerate() {
             if at == run_end {

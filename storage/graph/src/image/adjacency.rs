@@ -5,6 +5,7 @@
 //! nodes, and the lists themselves one after another, sorted by neighbour and relationship. Where the types are many, a node
 //! has one list for all of them.
 
+mod by_type;
 mod fetched;
 mod hubs;
 mod lists;
@@ -20,7 +21,8 @@ use super::ids::{Ids, Life, PAIR_BYTES, Types, calm, joined_pairs, split_pairs};
 use super::spill::Span;
 use crate::blocks::BLOCK_IDS;
 use crate::ids::{NodeId, RelationshipId, TypeId};
-pub(crate) use fetched::{FETCHED_TOGETHER, Fetched};
+use by_type::ByType;
+pub(crate) use fetched::{FETCHED_TOGETHER, Fetched, Paged};
 use hubs::Hubs;
 use lists::{Lists, Past};
 pub(super) use rows::{AdjacencyRows, starts};
@@ -43,8 +45,7 @@ pub(crate) struct AdjacencyChange {
 /// The relationships of the nodes of a block.
 #[derive(Default)]
 pub(crate) struct AdjacencyPage {
-    /// Ascending by type.
-    lists: Vec<Lists>,
+    lists: ByType,
     /// The number of the node of the first list: 0, but for [a page of one node](Self::of_node).
     first: u64,
     delta: Arc<Delta<AdjacencyChange>>,
@@ -121,13 +122,18 @@ enum Piece<'p> {
 }
 
 /// Whether a type is among some, or none is given.
+#[inline(always)]
 fn is_wanted(types: &[TypeId], type_id: TypeId) -> bool {
-    types.is_empty() || types.contains(&type_id)
+    match types {
+        [] => true,
+        [only] => *only == type_id,
+        _ => types.contains(&type_id),
+    }
 }
 
 impl AdjacencyPage {
     /// The lists at a version, if each type has its own, before and after.
-    fn changed_apart(&self, version: u64) -> Option<Vec<Lists>> {
+    fn changed_apart(&self, version: u64) -> Option<ByType> {
         let mut changes: Vec<_> = self
             .delta
             .all(version)
@@ -141,7 +147,7 @@ impl AdjacencyPage {
         changes.sort_by_key(row);
         changes.dedup_by_key(|change| row(change));
         let mut types = BTreeMap::<TypeId, (Option<&Lists>, &[_])>::new();
-        for lists in &self.lists {
+        for lists in &*self.lists {
             let Types::One(type_id) = lists.types else {
                 return None;
             };
@@ -198,10 +204,6 @@ impl AdjacencyPage {
         })
     }
 
-    fn of<'a>(&'a self, types: &'a [TypeId]) -> impl Iterator<Item = &'a Lists> {
-        self.lists.iter().filter(|lists| lists.may_have(types))
-    }
-
     /// Visits the relationships of a node, in order of type, neighbour and
     /// relationship; those to `other` only, if given.
     #[inline]
@@ -236,7 +238,7 @@ impl AdjacencyPage {
             f(neighbour, id)
         });
         let later = versions.start + 1..versions.end;
-        for lists in self.of(types) {
+        for lists in self.lists.of(types) {
             let Some(past) = &lists.past else { continue };
             for at in lists.runs(local as usize, types).flat_map(|(_, run)| run) {
                 if later.contains(&(past.from + u64::from(past.spans[at][0]))) {
@@ -263,7 +265,7 @@ impl AdjacencyPage {
         version: u64,
         mut f: impl FnMut(TypeId, NodeId, RelationshipId),
     ) {
-        for lists in self.of(types) {
+        for lists in self.lists.of(types) {
             for (type_id, mut run) in lists.runs((local - self.first) as usize, types) {
                 if let Some(other) = other {
                     run = lists.narrow(run, other);
@@ -284,7 +286,7 @@ impl AdjacencyPage {
     ) {
         let changed = self.changed(local, types, other, version);
         let mut changed = changed.iter().peekable();
-        for lists in self.of(types) {
+        for lists in self.lists.of(types) {
             for (type_id, mut run) in lists.runs((local - self.first) as usize, types) {
                 if let Some(other) = other {
                     run = lists.narrow(run, other);
@@ -308,10 +310,9 @@ impl AdjacencyPage {
     }
 
     /// Whether a node has no changes, and all that [`Fetched`] has of it is wanted.
-    #[inline]
-    pub fn is_plain(&self, local: u64) -> bool {
-        let is_plain = |lists: &Lists| lists.past.is_none() && matches!(lists.types, Types::One(_));
-        self.lists.first().is_none_or(is_plain) && !self.delta.touches(local)
+    #[inline(always)]
+    pub fn is_plain(&self, local: u64, may_have_changes: bool) -> bool {
+        self.lists.are_plain && !(may_have_changes && self.delta.touches(local))
     }
 
     /// Appends the neighbours of a node, and the relationships if there is a place
@@ -345,7 +346,7 @@ impl AdjacencyPage {
             });
             return neighbours.len() - before;
         }
-        for lists in self.of(types) {
+        for lists in self.lists.of(types) {
             for (_, range) in lists.runs(local as usize, types) {
                 match (&lists.past, &mut relationships) {
                     (None, Some(relationships)) => {
@@ -378,13 +379,13 @@ impl AdjacencyPage {
     ) {
         let (from, version) = versions.into_inner();
         counts.fill(0);
-        for lists in self.of(types) {
+        for lists in self.lists.of(types) {
             lists.add_degrees((first - self.first) as usize, types, version, counts);
         }
         let recount = |local: u64, count: &mut u64| {
             *count = 0;
             let at = (local - self.first) as usize;
-            self.of(types).for_each(|lists| {
+            self.lists.of(types).for_each(|lists| {
                 lists.add_degrees(at, types, version, std::slice::from_mut(count))
             });
             *count = count.wrapping_add_signed(self.growth(local, types, from, version));

@@ -19,6 +19,7 @@ use crate::value::Value;
 
 /// One property of the elements of a block.
 #[derive(Default)]
+#[repr(C)]
 pub(crate) struct ColumnPage {
     stages: Stages<Entries>,
     delta: Arc<Delta<Value>>,
@@ -326,6 +327,18 @@ impl ColumnPage {
         })
     }
 
+    /// As [`Base::array_of`], of a page of the present.
+    #[inline(always)]
+    pub(super) fn array_of(
+        &self,
+        local: usize,
+        version: u64,
+        has_changes: bool,
+    ) -> Option<&Values> {
+        let (entries, width) = self.stages.constant_at(version)?;
+        (!has_changes || !self.delta.touches(local as u64)).then(|| entries.array_of(local, width))
+    }
+
     /// The page of one moment, and the versions around it in which the base does not change.
     pub fn at(&self, version: u64) -> (Self, Range<u64>) {
         let values = (0..BLOCK_IDS).map(|local| self.value(local, version));
@@ -345,17 +358,17 @@ impl<'p> Base<'p> {
         &self.stage.entries.values
     }
 
-    /// Whether it [has](Self::has) every element for which there is a value.
+    /// Whether every element for which there is a value has it at its number.
     pub const fn has_all(&self) -> bool {
         self.stage.is_constant() && self.stage.entries.nulls.is_none() && self.delta.is_none()
     }
 
-    /// Whether the value of an element is surely that at its number, and not null.
-    #[inline]
-    pub fn has(&self, local: usize) -> bool {
-        self.stage.is_as_begun(local)
-            && !self.stage.entries.is_null(local)
-            && !self.delta.is_some_and(|delta| delta.touches(local as u64))
+    /// The array in which the value of an element surely stands at its number, or [none](Values::None) if it is surely null.
+    #[inline(always)]
+    pub fn array_of(&self, local: usize) -> Option<&'p Values> {
+        let is_changed = self.stage.changes_within(local)
+            || self.delta.is_some_and(|delta| delta.touches(local as u64));
+        (!is_changed).then(|| self.stage.entries.array_of(local, self.stage.width))
     }
 }
 

@@ -93,22 +93,27 @@ pub(crate) trait Absorb: Page {
     fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self>;
 }
 
-/// A page and the versions it answers.
+/// A page and the versions it answers. What a reader of the [listing] looks at comes first, side by side.
+#[repr(C)]
 pub(crate) struct Dated<P> {
     pub from: Version,
     /// The first version it does not answer any more.
     to: AtomicU64,
+    /// The tick of its last use through the listing.
+    used: AtomicU64,
     /// How often it was used since it was looked at; counted for pages with changes.
     hits: AtomicU32,
-    /// How many changes it had when that was last looked at, and, in the upper half, since which second it has them.
-    calm: AtomicU64,
-    /// The version that is asked for most lately, and in the upper 16 bits by how many reads it leads.
-    favourite: AtomicU64,
+    /// Whether its delta may have a change; kept while it is listed.
+    has_changes: AtomicBool,
     /// Whether it was read lately; noted for pages of the past.
     was_read: AtomicBool,
     /// Whether the entries of the page have intervals of their own.
     pub is_interval: bool,
     pub page: P,
+    /// How many changes it had when that was last looked at, and, in the upper half, since which second it has them.
+    calm: AtomicU64,
+    /// The version that is asked for most lately, and in the upper 16 bits by how many reads it leads.
+    favourite: AtomicU64,
 }
 
 impl<P> Dated<P> {
@@ -116,7 +121,9 @@ impl<P> Dated<P> {
         Self {
             from,
             to: AtomicU64::new(to.0),
+            used: AtomicU64::new(0),
             hits: AtomicU32::new(0),
+            has_changes: AtomicBool::new(false),
             calm: AtomicU64::new(0),
             favourite: AtomicU64::new(0),
             was_read: AtomicBool::new(true),
@@ -183,6 +190,14 @@ impl<P: Page> Dated<P> {
     }
 }
 
+/// Sets the tick of a last use. Mostly it is set already, and the cores go on sharing its cache line.
+#[inline]
+fn note_use(used: &AtomicU64, tick: u64) {
+    if used.load(Ordering::Relaxed) != tick {
+        used.store(tick, Ordering::Relaxed);
+    }
+}
+
 /// A page in use.
 pub(crate) type Found<P> = Guard<Arc<Dated<P>>>;
 
@@ -191,7 +206,7 @@ struct Slot<P> {
     /// The page of the present in the file. It stays when the page is brought back, so that it can go again at no cost.
     spilled: ArcSwapOption<Spilled<P>>,
     past: ArcSwap<Vec<Arc<Dated<P>>>>,
-    /// The tick of the last use, for eviction.
+    /// The tick of the last use, for eviction. The page of the present may know of a later one.
     used: AtomicU64,
     /// Its part of the bytes of the directory. Its deltas and sketches may have grown since.
     counted: AtomicUsize,
@@ -208,11 +223,10 @@ impl<P: Page> Slot<P> {
         }
     }
 
-    #[inline]
-    fn note_use(&self, tick: u64) {
-        if self.used.load(Ordering::Relaxed) != tick {
-            self.used.store(tick, Ordering::Relaxed);
-        }
+    /// The tick of the last use of any of its pages.
+    fn last_use(&self) -> u64 {
+        let listed = self.present.load().used.load(Ordering::Relaxed);
+        listed.max(self.used.load(Ordering::Relaxed))
     }
 
     fn bytes(&self) -> usize {
@@ -285,7 +299,7 @@ impl<P: Page> Directory<P> {
     pub fn find(&self, at: u64, version: Version, is_latest: bool, tick: u64) -> Option<Found<P>> {
         let slots = self.slots.load();
         let slot = slots.get(usize::try_from(at).ok()?)?.get()?;
-        slot.note_use(tick);
+        note_use(&slot.used, tick);
         let present = slot.present.load();
         let is_present = present.covers(version);
         if is_present && (is_latest || present.page.delta().is_empty()) {
@@ -307,7 +321,7 @@ impl<P: Page> Directory<P> {
     pub fn find_longest(&self, at: u64, version: Version, tick: u64) -> Option<Found<P>> {
         let slots = self.slots.load();
         let slot = slots.get(usize::try_from(at).ok()?)?.get()?;
-        slot.note_use(tick);
+        note_use(&slot.used, tick);
         let present = slot.present.load();
         if present.covers(version) {
             return Some(present);
@@ -453,6 +467,10 @@ impl<P: Page> Directory<P> {
             let spilled = slot.spilled.load();
             let spilled = spilled.as_ref()?;
             return append(spilled.rest.delta(), spilled.rows);
+        }
+        // Readers learn of it as of the changes: before their version is published.
+        if !present.has_changes.load(Ordering::Relaxed) {
+            present.has_changes.store(true, Ordering::Relaxed);
         }
         append(present.page.delta(), present.page.rows())
     }

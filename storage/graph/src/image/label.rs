@@ -218,6 +218,15 @@ impl LabelPage {
         runs.any(|run| node.0 < run.end && run.life.holds(version))
     }
 
+    /// Takes `has` back for each of some nodes that does not have the label.
+    pub fn keep_members(&self, nodes: &[NodeId], version: u64, has: &mut [bool]) {
+        let asked = nodes.iter().zip(has).filter(|(_, has)| **has);
+        match self.delta.is_empty() && self.runs.is_empty() {
+            true => asked.for_each(|(node, has)| *has = self.nodes.contains(node.0)),
+            false => asked.for_each(|(node, has)| *has = self.contains(*node, version)),
+        }
+    }
+
     /// Whether all nodes between two surely have the label, which single looks would have to find out otherwise.
     pub fn covers(&self, first: NodeId, last: NodeId) -> bool {
         let run = self.nodes.run_from(first.0);

@@ -75,7 +75,7 @@ use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, Version};
 use crate::kv::{Family, OrderedStore};
-use crate::reads::count_page;
+use crate::reads::count_pages;
 use crate::rows::closed::SetRange;
 use crate::rows::meta::Statistic;
 use crate::rows::{property_prefix, rule_prefix};
@@ -551,7 +551,7 @@ impl Images {
         let is_latest = self.is_latest(version);
         match directory.find(at, version, is_latest, tick) {
             Some(found) => {
-                count_page();
+                count_pages(1);
                 let is_dear = found.is_interval || (!is_latest && !found.page.delta().is_empty());
                 if is_dear {
                     if found.votes_for(version, reads) {

@@ -158,7 +158,7 @@ impl NodeSet {
     }
 
     /// The blocks from one on.
-    #[inline]
+    #[inline(always)]
     pub fn blocks_from(&self, number: u64) -> &[Block] {
         let first = self.blocks.first().map_or(0, |first| first.number);
         let at = match self.places.get(number.saturating_sub(first) as usize) {
@@ -171,7 +171,7 @@ impl NodeSet {
         &self.blocks[at..]
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn contains(&self, id: u64) -> bool {
         let (number, local) = (id / BLOCK_IDS, (id % BLOCK_IDS) as u16);
         let block = self.blocks_from(number).first();

@@ -10,7 +10,7 @@ use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, NodeId, RelationshipId, TypeId, Version};
 use crate::read::{Life, place};
-use crate::reads::count_page;
+use crate::reads::count_pages;
 
 impl Images {
     /// The versions of an element that were in force within a range, in their order, with what `read` makes of each record.
@@ -124,7 +124,7 @@ impl Images {
     ) -> Option<Found<P>> {
         let found = directory.find_longest(block, version, self.shared.options.memory.tick());
         found
-            .inspect(|_| count_page())
+            .inspect(|_| count_pages(1))
             .or_else(|| self.find_for(1, directory, block, version, || what))
     }
 }

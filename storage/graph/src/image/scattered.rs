@@ -1,18 +1,25 @@
 //! One property of elements that lie all over many column pages, as the neighbours of nodes do.
 //!
-//! The loop over them is short, so that the processor waits for the memory of many at once.
+//! The loop over them is short, so that the processor waits for the memory of many at once. Where each has a page of its own to be
+//! looked up, that is done first, and its value is [prefetched](crate::prefetch) meanwhile.
 
 use std::sync::Arc;
 
 use super::at_hand::Place;
 use super::column::{Base, ColumnPage};
+use super::directory::Pages;
 use super::values::Values;
-use crate::column::Column;
+use crate::blocks::BLOCK_IDS;
+use crate::column::{Column, NULL_CODE};
 use crate::value::Value;
 
-/// The column of some rows, each of which has its `place` among the pages. `other` gives the value of a row that has no page.
-pub(crate) fn gather(
-    pages: &[Option<&ColumnPage>],
+/// The array that has the value of a row, and its place there; none if the base of its page does not tell.
+type Entry<'p> = Option<(&'p Values, usize)>;
+
+/// The column of some rows that share their pages, each of which has its `place` among these. `other` gives the value of a row that
+/// has no page.
+pub(crate) fn gather<'p>(
+    pages: &[Option<&'p ColumnPage>],
     rows: usize,
     place: impl Fn(usize) -> Place,
     version: u64,
@@ -22,58 +29,114 @@ pub(crate) fn gather(
         let (page, local) = place(row);
         pages[page as usize].map_or_else(|| other(row), |page| page.value(local.into(), version))
     };
-    let Some((mut column, open)) = of_arrays(pages, (0..rows).map(&place), version) else {
-        let mut column = Column::default();
-        (0..rows).for_each(|row| column.push(value(row)));
-        return column;
-    };
-    column.set_all(open.into_iter().map(|row| (row, value(row))));
-    column
-}
-
-/// The values that stand in arrays of the kind that the first page has, and the rows whose values are still to be set. `None`
-/// if that is no kind that is read so.
-fn of_arrays(
-    pages: &[Option<&ColumnPage>],
-    places: impl ExactSizeIterator<Item = Place>,
-    version: u64,
-) -> Option<(Column, Vec<usize>)> {
-    let bases = pages.iter().map(|page| (*page)?.base(version));
-    let bases: Vec<_> = bases.collect();
-    let (nulls, mut open) = (None, Vec::new());
-    let column = match bases.iter().flatten().next()?.values() {
-        Values::Int8(_) => ints(&bases, places, &mut open, |values| match values {
+    let bases = Vec::from_iter(pages.iter().map(|page| (*page)?.base(version)));
+    let (places, mut open) = ((0..rows).map(&place), Vec::new());
+    let column = match bases.iter().flatten().next().map(Base::values) {
+        Some(Values::Int8(_)) => ints(&bases, places, &mut open, |values| match values {
             Values::Int8(values) => values,
             _ => &[],
         }),
-        Values::Int16(_) => ints(&bases, places, &mut open, |values| match values {
+        Some(Values::Int16(_)) => ints(&bases, places, &mut open, |values| match values {
             Values::Int16(values) => values,
             _ => &[],
         }),
-        Values::Int32(_) => ints(&bases, places, &mut open, |values| match values {
+        Some(Values::Int32(_)) => ints(&bases, places, &mut open, |values| match values {
             Values::Int32(values) => values,
             _ => &[],
         }),
-        Values::Int64(_) => ints(&bases, places, &mut open, |values| match values {
+        Some(Values::Int64(_)) => ints(&bases, places, &mut open, |values| match values {
             Values::Int64(values) => values,
             _ => &[],
         }),
+        Some(Values::Temporal(_, scale)) => {
+            let array = |values: &'p Values| match values {
+                Values::Temporal(values, own) if own == scale => &values[..],
+                _ => &[],
+            };
+            Column::Temporal {
+                values: numbers(&bases, places, &mut open, array, |values, at| {
+                    array(values).get(at).copied()
+                }),
+                nulls: None,
+                scale: scale.clone(),
+            }
+        }
+        _ => {
+            let arrays = bases.iter().flatten().map(Base::values);
+            return of_entries(arrays, places.map(|place| entry(&bases, place)), value);
+        }
+    };
+    mended(column, open, value)
+}
+
+/// The column of some ids of which few share a block; none unless all their pages are listed.
+#[inline(never)]
+pub(crate) fn gather_listed(
+    pages: &Pages<ColumnPage>,
+    ids: impl ExactSizeIterator<Item = u64>,
+    version: u64,
+) -> Option<Column> {
+    let mut rows = Vec::with_capacity(ids.len());
+    let places = ids.map(|id| (id / BLOCK_IDS, (id % BLOCK_IDS) as usize));
+    let are_listed = pages.each(places, |local, listed| {
+        let array = listed.page.array_of(local, version, listed.has_changes);
+        array.inspect(|array| array.prefetch(local));
+        rows.push((listed.page, array, local));
+    });
+    are_listed.then(|| {
+        let arrays = rows.iter().filter_map(|(_, array, _)| *array);
+        let entries = rows.iter().map(|&(_, array, local)| Some((array?, local)));
+        of_entries(arrays, entries, |row| {
+            let (page, _, local) = rows[row];
+            page.value(local as u64, version)
+        })
+    })
+}
+
+#[inline(always)]
+fn entry<'p>(bases: &[Option<Base<'p>>], (page, local): Place) -> Entry<'p> {
+    let local = local as usize;
+    Some((bases[page as usize].as_ref()?.array_of(local)?, local))
+}
+
+/// A column with the values of the rows that were left open.
+fn mended(mut column: Column, open: Vec<usize>, value: impl Fn(usize) -> Value) -> Column {
+    if !open.is_empty() {
+        column.set_all(open.into_iter().map(|row| (row, value(row))));
+    }
+    column
+}
+
+/// The column of some entries, of the kind of the first of their arrays. `value` gives that of a row that is of another.
+#[inline]
+fn of_entries<'p>(
+    arrays: impl Iterator<Item = &'p Values> + Clone,
+    entries: impl ExactSizeIterator<Item = Entry<'p>>,
+    value: impl Fn(usize) -> Value,
+) -> Column {
+    let (nulls, mut open) = (None, Vec::new());
+    let first = arrays.clone().find(|array| !matches!(array, Values::None));
+    let column = match first.unwrap_or(&Values::None) {
+        Values::Int8(_) | Values::Int16(_) | Values::Int32(_) | Values::Int64(_) => {
+            let values = read(entries, &mut open, of_any_width);
+            Column::Int { values, nulls }
+        }
         Values::Float(_) => {
-            let values = read(&bases, places, &mut open, |values, at| match values {
+            let values = read(entries, &mut open, |values, at| match values {
                 Values::Float(values) => Some(values[at]),
                 _ => None,
             });
             Column::Float { values, nulls }
         }
         Values::Bool(_) => {
-            let values = read(&bases, places, &mut open, |values, at| match values {
+            let values = read(entries, &mut open, |values, at| match values {
                 Values::Bool(values) => Some(values[at]),
                 _ => None,
             });
             Column::Bool { values, nulls }
         }
         Values::Temporal(_, scale) => Column::Temporal {
-            values: read(&bases, places, &mut open, |values, at| match values {
+            values: read(entries, &mut open, |values, at| match values {
                 Values::Temporal(values, own) if own == scale => Some(values[at]),
                 _ => None,
             }),
@@ -81,36 +144,41 @@ fn of_arrays(
             scale: scale.clone(),
         },
         Values::Dictionary { is_shared, .. } => {
-            of_dictionaries(&bases, places, &mut open, *is_shared)
+            let shared = is_shared.then(|| longest(arrays)).flatten();
+            of_dictionaries(shared, entries, &mut open)
         }
-        Values::None => return None,
+        Values::None => {
+            let mut column = Column::default();
+            (0..entries.len()).for_each(|row| column.push(value(row)));
+            column
+        }
     };
-    Some((column, open))
+    mended(column, open, value)
 }
 
-/// The values of pages with dictionaries. Few values for many rows stay codes, if the first page has a shared one.
-fn of_dictionaries(
-    bases: &[Option<Base<'_>>],
-    places: impl ExactSizeIterator<Item = Place>,
+/// The values of pages with dictionaries. Few values for many rows stay codes, if there is a shared one.
+#[inline]
+fn of_dictionaries<'p>(
+    shared: Option<&Arc<[Value]>>,
+    entries: impl ExactSizeIterator<Item = Entry<'p>>,
     open: &mut Vec<usize>,
-    is_shared: bool,
 ) -> Column {
-    if is_shared
-        && let Some(values) = longest(bases)
-        && values.len() <= places.len() / 2
-    {
-        let codes = read(bases, places, open, |values, at| match values {
+    if let Some(values) = shared.filter(|values| values.len() <= entries.len() / 2) {
+        let codes = read(entries, open, |values, at| match values {
             Values::Dictionary {
                 codes,
                 is_shared: true,
                 ..
             } => Some(codes[at].into()),
+            Values::None => Some(NULL_CODE),
             _ => None,
         });
+        let values = Arc::clone(values);
         return Column::Dictionary { codes, values };
     }
-    let found = read(bases, places, open, |values, at| match values {
+    let found = read(entries, open, |values, at| match values {
         Values::Dictionary { codes, values, .. } => Some(values.get(usize::from(codes[at]))),
+        Values::None => Some(None),
         _ => None,
     });
     Column::Any(copies(&found))
@@ -129,77 +197,85 @@ fn copies(values: &[Option<&Value>]) -> Vec<Value> {
         .collect()
 }
 
-/// Integers. Where a page is nothing but an `array` of the usual width, that is all that is looked at.
+/// Integers, of which most are in an `array` of one width.
 fn ints<'p, T: Copy + Into<i64> + 'p>(
     bases: &[Option<Base<'p>>],
     places: impl ExactSizeIterator<Item = Place>,
     open: &mut Vec<usize>,
     array: impl Fn(&Values) -> &[T],
 ) -> Column {
+    Column::Int {
+        values: numbers(bases, places, open, array, of_any_width),
+        nulls: None,
+    }
+}
+
+/// Where a page is nothing but an `array` of numbers, that is all that is looked at. `other` reads an entry of another one.
+fn numbers<'p, T: Copy + Into<i64> + 'p>(
+    bases: &[Option<Base<'p>>],
+    places: impl ExactSizeIterator<Item = Place>,
+    open: &mut Vec<usize>,
+    array: impl Fn(&'p Values) -> &'p [T],
+    other: impl Fn(&'p Values, usize) -> Option<i64> + Copy,
+) -> Vec<i64> {
     let arrays = bases.iter().map(|base| match base {
         Some(base) if base.has_all() => array(base.values()),
         _ => &[],
     });
     let arrays: Vec<&[T]> = arrays.collect();
-    let of_any_width = |values: &Values, at: usize| match values {
+    let values = places.enumerate().map(|(row, place)| {
+        match arrays[place.0 as usize].get(place.1 as usize) {
+            Some(value) => (*value).into(),
+            None => read_one((row, entry(bases, place)), open, other),
+        }
+    });
+    values.collect()
+}
+
+#[inline(always)]
+fn of_any_width(values: &Values, at: usize) -> Option<i64> {
+    match values {
         Values::Int8(values) => Some(values[at].into()),
         Values::Int16(values) => Some(values[at].into()),
         Values::Int32(values) => Some(values[at].into()),
         Values::Int64(values) => Some(values[at]),
         _ => None,
-    };
-    let values = places.enumerate().map(|(row, place)| {
-        match arrays[place.0 as usize].get(place.1 as usize) {
-            Some(value) => (*value).into(),
-            None => read_one(bases, (row, place), open, of_any_width),
-        }
-    });
-    Column::Int {
-        values: values.collect(),
-        nulls: None,
     }
 }
 
 #[inline]
 fn read<'p, T: Default>(
-    bases: &[Option<Base<'p>>],
-    places: impl ExactSizeIterator<Item = Place>,
+    entries: impl Iterator<Item = Entry<'p>>,
     open: &mut Vec<usize>,
-    value: impl Fn(&'p Values, usize) -> Option<T>,
+    value: impl Fn(&'p Values, usize) -> Option<T> + Copy,
 ) -> Vec<T> {
-    let rows = places.enumerate();
-    rows.map(|row| read_one(bases, row, open, &value)).collect()
+    let rows = entries.enumerate();
+    rows.map(|row| read_one(row, open, value)).collect()
 }
 
-/// The value of a row if the base of its page tells it; else the row is open.
-#[inline]
+/// The value of a row if its entry tells it; else the row is open.
+#[inline(always)]
 fn read_one<'p, T: Default>(
-    bases: &[Option<Base<'p>>],
-    (row, (page, local)): (usize, Place),
+    (row, entry): (usize, Entry<'p>),
     open: &mut Vec<usize>,
     value: impl Fn(&'p Values, usize) -> Option<T>,
 ) -> T {
-    let base = bases[page as usize].as_ref();
-    let base = base.filter(|base| base.has(local as usize));
-    let found = base.and_then(|base| value(base.values(), local as usize));
+    let found = entry.and_then(|(array, at)| value(array, at));
     found.unwrap_or_else(|| {
         open.push(row);
         T::default()
     })
 }
 
-/// The shared dictionary with which all others of these pages begin.
-fn longest(bases: &[Option<Base<'_>>]) -> Option<Arc<[Value]>> {
-    let shared = bases
-        .iter()
-        .flatten()
-        .filter_map(|base| match base.values() {
-            Values::Dictionary {
-                values,
-                is_shared: true,
-                ..
-            } => Some(values),
-            _ => None,
-        });
-    shared.max_by_key(|values| values.len()).cloned()
+/// The shared dictionary with which all others of some arrays begin.
+fn longest<'p>(arrays: impl Iterator<Item = &'p Values>) -> Option<&'p Arc<[Value]>> {
+    let shared = arrays.filter_map(|array| match array {
+        Values::Dictionary {
+            values,
+            is_shared: true,
+            ..
+        } => Some(values),
+        _ => None,
+    });
+    shared.max_by_key(|values| values.len())
 }

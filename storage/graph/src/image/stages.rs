@@ -59,13 +59,16 @@ pub(super) fn changes<V: Clone + Default>(
 
 /// See the module. `T` holds the entries of a stage.
 #[derive(Default)]
+#[repr(C)]
 pub(super) struct Stages<T> {
     last: Stage<T>,
     /// Ascending. Before the first of all no element has anything.
     earlier: Box<[Stage<T>]>,
 }
 
+/// What every read looks at comes first, side by side.
 #[derive(Default)]
+#[repr(C)]
 struct Stage<T> {
     from: u64,
     /// The entries of the base. Elements of greater numbers had nothing when it began.
@@ -217,6 +220,13 @@ impl<T> Stages<T> {
         self.last.width
     }
 
+    /// The entries of the last base and their number, if that says all at a version.
+    #[inline(always)]
+    pub fn constant_at(&self, version: u64) -> Option<(&T, usize)> {
+        let last = &self.last;
+        (last.from <= version && last.changes.is_none()).then_some((&last.entries, last.width))
+    }
+
     /// The elements at a version; none if no element has anything yet.
     #[inline]
     pub fn at(&self, version: u64) -> Option<StageAt<'_, T>> {
@@ -261,10 +271,10 @@ impl<T> StageAt<'_, T> {
         self.changes.is_none()
     }
 
-    /// Whether an element has its entry in the base throughout the stage.
+    /// Whether an element changes at some version of the stage.
     #[inline]
-    pub fn is_as_begun(&self, local: usize) -> bool {
-        local < self.width && !self.changes.is_some_and(|it| it.changed.contains(local))
+    pub fn changes_within(&self, local: usize) -> bool {
+        self.changes.is_some_and(|it| it.changed.contains(local))
     }
 
     /// The entry of an element, if it has one.

@@ -8,15 +8,17 @@ use std::sync::{Arc, OnceLock};
 use super::mask::{bits, bits_but, is_set};
 use super::sketch::Sketch;
 use crate::condition::Condition;
+use crate::prefetch::prefetch;
 use crate::value::Value;
 use crate::value::temporal::Scale;
 
 /// Values, of which some may be null.
 #[derive(Default)]
+#[repr(C)]
 pub(super) struct Entries {
-    pub values: Values,
     /// Which are null, one bit each; nothing if none is.
     pub nulls: Option<Box<[u64]>>,
+    pub values: Values,
     /// Of wide numbers, once they are compared a second time.
     sketch: OnceLock<Sketch>,
     was_compared: AtomicBool,
@@ -92,6 +94,15 @@ impl Entries {
     pub fn is_null(&self, entry: usize) -> bool {
         let nulls = self.nulls.as_ref();
         nulls.is_some_and(|nulls| is_set(nulls, entry))
+    }
+
+    /// The array that has an entry of so many, or [none](Values::None) if that is null.
+    #[inline(always)]
+    pub fn array_of(&self, entry: usize, width: usize) -> &Values {
+        match entry >= width || self.is_null(entry) {
+            true => &Values::None,
+            false => &self.values,
+        }
     }
 
     /// A bit for each entry: whether it meets a condition.
@@ -241,6 +252,21 @@ impl Values {
             Self::Bool(values) => values.len(),
             Self::Temporal(values, _) => values.len(),
             Self::Dictionary { codes, .. } => codes.len(),
+        }
+    }
+
+    /// Prefetches an entry.
+    #[inline(always)]
+    pub fn prefetch(&self, entry: usize) {
+        match self {
+            Self::None => {}
+            Self::Int8(values) => prefetch(values, entry),
+            Self::Int16(values) => prefetch(values, entry),
+            Self::Int32(values) => prefetch(values, entry),
+            Self::Int64(values) | Self::Temporal(values, _) => prefetch(values, entry),
+            Self::Float(values) => prefetch(values, entry),
+            Self::Bool(values) => prefetch(values, entry),
+            Self::Dictionary { codes, .. } => prefetch(codes, entry),
         }
     }
 

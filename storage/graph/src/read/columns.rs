@@ -19,11 +19,11 @@ use crate::image::scattered;
 use crate::timeline::columns::column_value;
 use crate::value::Value;
 
-/// Ids with fewer runs within one block are read run by run.
-const RUNS_MAX: usize = 8;
+/// Ids with up to so many runs within one block are read run by run.
+const RUNS_MAX: usize = 7;
 
 /// Unless the runs are shorter than this on average: the processor would wait for the page of each by itself.
-const RUN_IDS_MIN: usize = 4;
+const RUN_IDS_MIN: usize = 16;
 
 /// Once pages are spilled, a batch has no more than so many at hand that are not listed: each may be a copy from the file, of up
 /// to 32 KiB.
@@ -55,7 +55,10 @@ fn length_of_run<T: Copy + Into<ElementId>>(ids: &[T]) -> usize {
     let is_of_block = |id: &T| id_of(*id) / BLOCK_IDS == block;
     // As above, some at a time.
     let chunks = ids.chunks(64);
-    let whole = chunks.take_while(|chunk| chunk.iter().fold(true, |all, id| all & is_of_block(id)));
+    let whole = chunks.take_while(|chunk| {
+        chunk.last().is_some_and(is_of_block)
+            && chunk.iter().fold(true, |all, id| all & is_of_block(id))
+    });
     let length = whole.map(<[T]>::len).sum();
     length
         + ids[length..]
@@ -195,12 +198,11 @@ impl GraphRead {
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
-        let (mut rest, mut runs) = (ids, 0);
-        while !rest.is_empty() && runs < RUNS_MAX {
-            rest = &rest[length_of_run(rest)..];
-            runs += 1;
-        }
-        if runs <= 1 || runs < RUNS_MAX && ids.len() >= runs * RUN_IDS_MIN {
+        let runs = 0..(ids.len() / RUN_IDS_MIN).clamp(1, RUNS_MAX);
+        if runs
+            .fold(ids, |rest, _| &rest[length_of_run(rest)..])
+            .is_empty()
+        {
             return self.properties(space, ids, key, out);
         }
         let listed = self.replica.images.column_pages(space, key, self.rows);
@@ -248,22 +250,21 @@ impl GraphRead {
         ids: &[T],
     ) -> Option<Column> {
         let numbers = ids.iter().map(|id| id_of(*id));
-        let local = |row: usize| (id_of(ids[row]) % BLOCK_IDS) as u32;
-        let (version, no_page) = (self.rows.0, |_| Value::Null);
-        let blocks = shared_blocks(numbers.clone());
-        let mut pages = vec![None; blocks.clone().map_or(ids.len(), Iterator::count)];
-        match blocks {
-            Some(Range { start, .. }) => listed.fill(start.., &mut pages).then(|| {
-                let place = |row: usize| ((id_of(ids[row]) / BLOCK_IDS - start) as u32, local(row));
-                scattered::gather(&pages, ids.len(), place, version, no_page)
-            }),
-            None => listed
-                .fill(numbers.map(|id| id / BLOCK_IDS), &mut pages)
-                .then(|| {
-                    let place = |row: usize| (row as u32, local(row));
-                    scattered::gather(&pages, ids.len(), place, version, no_page)
-                }),
-        }
+        let Some(blocks) = shared_blocks(numbers.clone()) else {
+            return scattered::gather_listed(listed, numbers, self.rows.0);
+        };
+        let mut pages = Vec::with_capacity(blocks.clone().count());
+        let slots = blocks.clone().map(|block| (block, ()));
+        let place = |row: usize| {
+            let id = id_of(ids[row]);
+            (
+                (id / BLOCK_IDS - blocks.start) as u32,
+                (id % BLOCK_IDS) as u32,
+            )
+        };
+        listed
+            .each(slots, |(), listed| pages.push(Some(listed.page)))
+            .then(|| scattered::gather(&pages, ids.len(), place, self.rows.0, |_| Value::Null))
     }
 
     /// A value for each id: the property in some rows, which are read in the order of their ids, and null in the others.

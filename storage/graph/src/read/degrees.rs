@@ -90,6 +90,11 @@ impl GraphRead {
     ) -> Result<Option<u64>> {
         let ((first, second), mut count) = (Counted::parts(direction, types), 0);
         for counted in std::iter::once(first).chain(second) {
+            // To find the loops would take a search of the list.
+            let counted = Counted {
+                with_loops: true,
+                ..counted
+            };
             let mut more = [0];
             match self.images().adjacency(node, counted.direction, self.rows) {
                 Some(found) => self.count_by_page(&found, &[node], counted, &mut more),

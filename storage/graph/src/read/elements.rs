@@ -397,9 +397,7 @@ impl GraphRead {
         unsure.retain(|at| std::mem::take(&mut has[*at]));
         let asked = ids.iter().zip(&*has).filter(|(_, has)| **has);
         self.note_ids(IdFact::HasLabel(label), asked.map(|(id, _)| id.0));
-        for (id, has) in ids.iter().zip(&mut *has).filter(|(_, has)| **has) {
-            *has = found.page.contains(*id, self.rows.0);
-        }
+        found.page.keep_members(ids, self.rows.0, has);
         for at in unsure {
             has[at] = self.has_label(ids[at], label)?;
         }

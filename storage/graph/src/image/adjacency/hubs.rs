@@ -103,7 +103,8 @@ impl AdjacencyPage {
 
     fn against_base(&self, local: u64, (row, is_there): (Row, bool)) -> i64 {
         let at = (local - self.first) as usize;
-        i64::from(is_there) - i64::from(self.of(&[row.0]).any(|lists| lists.contains(at, row)))
+        i64::from(is_there)
+            - i64::from(self.lists.of(&[row.0]).any(|lists| lists.contains(at, row)))
     }
 
     /// The changes of a node behind a summary up to a version, the newest first.

@@ -80,13 +80,7 @@ impl Lists {
         self.entries() * PAIR_BYTES
     }
 
-    /// Whether they may have one of some types, or any if none is given.
-    #[inline]
-    pub fn may_have(&self, wanted: &[TypeId]) -> bool {
-        !matches!(&self.types, Types::One(own) if !wanted.is_empty() && !wanted.contains(own))
-    }
-
-    /// The list of a node, type by type, as far as it is wanted. They must be lists that [may have](Self::may_have) such types.
+    /// The list of a node, type by type, as far as it is wanted. They must be lists that may have such types.
     #[inline]
     pub fn runs(
         &self,
@@ -101,6 +95,7 @@ impl Lists {
         })
     }
 
+    #[inline]
     pub fn range(&self, local: usize) -> Range<usize> {
         match self.starts.get(local..local + 2) {
             Some(&[start, end]) => start as usize..end as usize,
@@ -191,7 +186,7 @@ impl Lists {
         }
     }
 
-    /// Whether the list of a node has a relationship, of a type that they [may have](Self::may_have).
+    /// Whether the list of a node has a relationship, of a type that they may have.
     pub fn contains(&self, local: usize, (type_id, neighbour, id): Row) -> bool {
         self.runs(local, &[type_id])
             .any(|(_, run)| !self.place(run, neighbour, id).is_empty())

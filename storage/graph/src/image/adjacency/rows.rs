@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::by_type::ByType;
 use super::lists::{Lists, Past};
 use super::{AdjacencyChange, AdjacencyPage, TYPES_APART_MAX};
 use crate::ids::{NodeId, RelationshipId, TypeId};
@@ -61,7 +62,7 @@ impl AdjacencyRows {
                 .into_iter()
                 .map(|(type_id, rows)| rows.finish(Types::One(type_id), stretch))
                 .collect(),
-            _ => vec![together(by_type, stretch)],
+            _ => ByType::from_iter([together(by_type, stretch)]),
         };
         AdjacencyPage {
             lists,

@@ -145,7 +145,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
         for (at, slot) in numbered(&self.slots.load()) {
             let bytes = writing.count(slot);
             if bytes > 0 {
-                let (tick, rest) = (slot.used.load(Ordering::Relaxed), self.rest_bytes(slot));
+                let (tick, rest) = (slot.last_use(), self.rest_bytes(slot));
                 let has_past = slot.past.load().iter().any(|dated| !is_replaced(dated));
                 visit(
                     at,

@@ -2,21 +2,23 @@
 //!
 //! Borrowing a page from its slot takes atomic operations, and the processor waits for memory at each of them. Ids that jump from
 //! block to block need dozens of pages, so their reader borrows the listing once. It is never changed: whoever replaces a page copies
-//! the table that has it, and the list of tables.
+//! the table that has it, and the list of tables. Of a page without changes its reader touches neither the slot nor the delta, each
+//! of which lies somewhere else in memory.
 
 use std::ops::Deref;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use arc_swap::Guard;
 
-use super::{Dated, Directory, Found, Page, Slot};
+use super::{Dated, Directory, Found, Page, Slot, note_use};
 use crate::ids::Version;
-use crate::reads::count_page;
+use crate::reads::count_pages;
 
 /// The slots of a table.
-const TABLE_SLOTS: usize = 32;
+const TABLE_SLOTS: usize = 64;
 
-type Table<P> = [Option<(Arc<Dated<P>>, Arc<Slot<P>>)>; TABLE_SLOTS];
+type Table<P> = [Option<Arc<Dated<P>>>; TABLE_SLOTS];
 
 /// See the module.
 pub(super) type Listing<P> = Vec<Option<Arc<Table<P>>>>;
@@ -27,6 +29,13 @@ pub(crate) struct Pages<P> {
     version: Version,
     is_latest: bool,
     tick: u64,
+}
+
+/// A page of a listing.
+pub(crate) struct Listed<'p, P> {
+    pub page: &'p P,
+    /// If not, its delta need not be looked at.
+    pub has_changes: bool,
 }
 
 /// A page in use, however it was come by.
@@ -59,12 +68,17 @@ impl<P: Page> Directory<P> {
     }
 
     /// Gives a slot its page of the present, or none. The lock must be held.
-    pub(super) fn set_present(&self, at: u64, slot: &Arc<Slot<P>>, page: Option<Arc<Dated<P>>>) {
+    pub(super) fn set_present(&self, at: u64, slot: &Slot<P>, page: Option<Arc<Dated<P>>>) {
+        slot.used.store(slot.last_use(), Ordering::Relaxed);
+        if let Some(dated) = &page {
+            let has_changes = !dated.page.delta().is_empty();
+            dated.has_changes.store(has_changes, Ordering::Relaxed);
+        }
         let (number, place) = (at as usize / TABLE_SLOTS, at as usize % TABLE_SLOTS);
         let mut listing = Listing::clone(&self.listing.load());
         listing.resize(listing.len().max(number + 1), None);
-        let table = listing[number].get_or_insert_default();
-        Arc::make_mut(table)[place] = page.clone().map(|page| (page, Arc::clone(slot)));
+        let table = listing[number].get_or_insert_with(|| Arc::new([const { None }; _]));
+        Arc::make_mut(table)[place].clone_from(&page);
         self.listing.store(Arc::new(listing));
         slot.present
             .store(page.unwrap_or_else(|| Arc::clone(&self.absent)));
@@ -91,38 +105,50 @@ impl<P: Page> Pages<P> {
         }
     }
 
-    /// Puts the page of each of some slots into its place. False once one is not [listed](Self::listed).
-    #[inline]
-    pub fn fill<'p>(
-        &'p self,
-        slots: impl Iterator<Item = u64>,
-        pages: &mut [Option<&'p P>],
-    ) -> bool {
-        pages.iter_mut().zip(slots).all(|(page, at)| {
-            *page = self.listed(at);
-            page.is_some()
-        })
-    }
-
     /// The listed page of a slot, if there is no more to it.
     #[inline]
     pub fn listed(&self, at: u64) -> Option<&P> {
-        let at = usize::try_from(at).ok()?;
-        let table = self.listing.as_ref()?.get(at / TABLE_SLOTS)?.as_ref()?;
-        let (dated, slot) = table[at % TABLE_SLOTS].as_ref()?;
-        if !dated.covers(self.version) {
-            return None;
-        }
-        if !dated.page.delta().is_empty() {
-            // Whether a page with changes is to get a better one is looked at where it is found.
-            if !self.is_latest || dated.is_due() {
-                return None;
+        let mut page = None;
+        self.each([(at, ())], |(), listed| page = Some(listed.page));
+        page
+    }
+
+    /// Visits some items, each with the page of its slot. False once one is not [listed](Self::listed).
+    #[inline(always)]
+    pub fn each<'p, T>(
+        &'p self,
+        items: impl IntoIterator<Item = (u64, T)>,
+        mut visit: impl FnMut(T, Listed<'p, P>),
+    ) -> bool {
+        let tables = self.listing.as_ref().map_or(&[][..], |tables| tables);
+        let (version, is_latest, tick) = (self.version, self.is_latest, self.tick);
+        let listed = |at: u64| {
+            let at = usize::try_from(at).ok()?;
+            let dated = tables.get(at / TABLE_SLOTS)?.as_ref()?[at % TABLE_SLOTS].as_deref();
+            let dated = dated.filter(|dated| dated.covers(version))?;
+            let has_changes = dated.has_changes.load(Ordering::Relaxed);
+            if has_changes {
+                // Whether a page with changes is to get a better one is looked at where it is found.
+                if !is_latest || dated.is_due() {
+                    return None;
+                }
+                dated.hit();
             }
-            dated.hit();
+            note_use(&dated.used, tick);
+            let page = &dated.page;
+            Some(Listed { page, has_changes })
+        };
+        let mut count = 0;
+        for (at, item) in items {
+            let Some(listed) = listed(at) else {
+                count_pages(count);
+                return false;
+            };
+            visit(item, listed);
+            count += 1;
         }
-        slot.note_use(self.tick);
-        count_page();
-        Some(&dated.page)
+        count_pages(count);
+        true
     }
 }
 
@@ -131,6 +157,7 @@ mod tests {
     use super::*;
     use crate::image::column::ColumnPage;
     use crate::image::directory::{AnyDirectory, Room};
+    use crate::image::spill::SpillFile;
     use crate::value::Value;
 
     const AT: u64 = 2 * TABLE_SLOTS as u64 + 1;
@@ -170,6 +197,44 @@ mod tests {
         assert_eq!(value(&pages(5), AT + 1), Some(Value::Int(3)));
         directory.clear();
         assert_eq!(value(&pages(5), AT + 1), None);
+    }
+
+    #[test]
+    fn a_listed_page_is_known_to_have_changes_however_it_came_by_them() {
+        let directory = Directory::default();
+        let change =
+            |version| directory.record(AT, 0, |delta| _ = delta.append(0, version, Value::Null));
+        let has_changes = || {
+            let mut found = None;
+            let pages = directory.pages(Version(9), true, 7);
+            pages.each([(AT, ())], |(), listed| found = Some(listed.has_changes));
+            found
+        };
+        install(&directory, AT, 1);
+        assert_eq!(has_changes(), Some(false));
+        change(2);
+        assert_eq!(has_changes(), Some(true));
+
+        let built = ColumnPage::new(vec![Value::Int(2)], directory.begin(AT));
+        change(3);
+        assert!(directory.install(AT, Version(2), Version(3), built));
+        assert_eq!(has_changes(), Some(true), "while it was built");
+
+        install(&directory, AT, 4);
+        directory.usage(&mut |_, usage| assert_eq!(usage.tick, 7, "that of the page before"));
+        let folder = tempfile::tempdir().unwrap();
+        let file = &|| SpillFile::create(folder.path()).ok();
+        directory.evict(
+            AT,
+            &Room {
+                bytes: usize::MAX,
+                file,
+            },
+        );
+        change(5);
+        assert_eq!(has_changes(), None);
+        assert!(directory.restore(AT));
+        assert_eq!(has_changes(), Some(true), "while it was in the file");
     }
 
     #[test]
