@@ -73,7 +73,18 @@ pub trait RowSink {
     /// # Errors
     /// What this returns ends the query.
     fn row(&mut self, row: &[Value], views: &Views) -> Result<Control, QueryError>;
+
+    /// Called in its place for a row that is not read again: a sink that keeps the values may take them out.
+    ///
+    /// # Errors
+    /// What this returns ends the query.
+    fn take_row(&mut self, row: &mut [Value], views: &Views) -> Result<Control, QueryError> {
+        self.row(row, views)
+    }
 }
+
+/// For how many rows there is room with the first.
+const ROWS_EXPECTED: usize = 32;
 
 /// A sink that keeps all rows, elements spelled out.
 #[derive(Clone, Debug, Default)]
@@ -91,15 +102,22 @@ impl RowSink for Collected {
     }
 
     fn row(&mut self, row: &[Value], views: &Views) -> Result<Control, QueryError> {
+        self.take_row(&mut row.to_vec(), views)
+    }
+
+    fn take_row(&mut self, row: &mut [Value], views: &Views) -> Result<Control, QueryError> {
         // With `collect` it would begin small, and be moved as it grows.
         let mut outputs = Vec::with_capacity(row.len());
         match row.iter().all(Output::is_plain) {
-            true => outputs.extend(row.iter().cloned().map(Output::Value)),
+            true => outputs.extend(row.iter_mut().map(std::mem::take).map(Output::Value)),
             false => {
                 for value in row {
                     outputs.push(Output::of(value, views)?);
                 }
             }
+        }
+        if self.rows.is_empty() {
+            self.rows.reserve(ROWS_EXPECTED);
         }
         self.rows.push(outputs);
         Ok(Control::Continue)

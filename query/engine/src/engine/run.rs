@@ -39,11 +39,13 @@ const HONOURED_MAX: Duration = Duration::from_secs(60);
 const PARAMETER_BYTES_FREE: usize = 64 << 10;
 
 /// Takes a result row with the views in which its elements are read.
-type RowConsumer<'s> = dyn FnMut(&[Value], &Views) -> Result<Control, QueryError> + 's;
+type RowConsumer<'s> = dyn FnMut(&mut [Value], &Views) -> Result<Control, QueryError> + 's;
 
 /// Hands rows to a sink as they come.
-fn deliver(sink: &mut dyn RowSink) -> impl FnMut(&[Value], &Views) -> Result<Control, QueryError> {
-    move |row, views| sink.row(row, views)
+fn deliver(
+    sink: &mut dyn RowSink,
+) -> impl FnMut(&mut [Value], &Views) -> Result<Control, QueryError> {
+    move |row, views| sink.take_row(row, views)
 }
 
 /// One run of a compiled statement.

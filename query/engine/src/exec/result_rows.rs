@@ -34,11 +34,11 @@ impl<'p> ResultRows<'p> {
         }
     }
 
-    /// Gives the rows of a batch to `consume`, until that has enough.
+    /// Gives the rows of a batch to `consume`, until that has enough. It may take their values.
     pub(crate) fn each(
         &mut self,
         mut batch: Batch,
-        mut consume: impl FnMut(&[Value]) -> Result<Control, QueryError>,
+        mut consume: impl FnMut(&mut [Value]) -> Result<Control, QueryError>,
     ) -> Result<Flow, QueryError> {
         let flow = |control| match control {
             Control::Continue => Flow::More,
@@ -48,7 +48,7 @@ impl<'p> ResultRows<'p> {
             self.values.clear();
             self.values
                 .extend(self.slots.iter().map(|slot| batch.get(*slot, 0)));
-            return consume(&self.values).map(flow);
+            return consume(&mut self.values).map(flow);
         }
         let (mut columns, width) = (self.columns(&mut batch), self.slots.len());
         for first in (0..batch.rows).step_by(ROWS_MAX) {
@@ -61,7 +61,7 @@ impl<'p> ResultRows<'p> {
                     self.values.chunks_exact_mut(width).map(|row| &mut row[at]),
                 );
             }
-            for row in self.values.chunks_exact(width) {
+            for row in self.values.chunks_exact_mut(width) {
                 if consume(row)? == Control::Stop {
                     return Ok(Flow::Stop);
                 }
