@@ -11,6 +11,9 @@ pub(crate) const BATCH_ROWS_MAX: usize = 2048;
 /// The number of rows of the first batch of a source, so that a LIMIT above it wastes little.
 pub(crate) const BATCH_ROWS_FIRST: usize = 32;
 
+/// A batch that needs room for a column takes that for so many: most steps add some.
+const COLUMNS_SPARE: usize = 8;
+
 /// Which columns of a batch are wanted.
 pub(crate) trait Wanted {
     fn has(&self, slot: Slot) -> bool;
@@ -96,7 +99,12 @@ impl Batch {
             (Ok(at), Vector::Absent) => _ = self.columns.remove(at),
             (Err(_), Vector::Absent) => {}
             (Ok(at), vector) => self.columns[at].1 = vector,
-            (Err(at), vector) => self.columns.insert(at, (slot, vector)),
+            (Err(at), vector) => {
+                if self.columns.len() == self.columns.capacity() {
+                    self.columns.reserve(COLUMNS_SPARE);
+                }
+                self.columns.insert(at, (slot, vector));
+            }
         }
     }
 
@@ -111,14 +119,28 @@ impl Batch {
         self.column(slot).get(row)
     }
 
+    /// What `make` makes of the wanted columns, with room for those of the next steps.
+    #[inline]
+    fn map_columns(
+        &self,
+        wanted: &(impl Wanted + ?Sized),
+        make: impl Fn(&Vector) -> Vector,
+    ) -> Vec<(Slot, Vector)> {
+        let mut columns = Vec::new();
+        for (slot, column) in self.columns(wanted) {
+            if columns.is_empty() {
+                columns = Vec::with_capacity(COLUMNS_SPARE);
+            }
+            columns.push((*slot, make(column)));
+        }
+        columns
+    }
+
     /// The batch of these rows in this order, with the wanted columns.
     pub(crate) fn gather(&self, rows: &[u32], wanted: &(impl Wanted + ?Sized)) -> Self {
-        let columns = self
-            .columns(wanted)
-            .map(|(slot, column)| (*slot, column.gather(rows)));
         let tags = self.tags.as_ref();
         Self {
-            columns: columns.collect(),
+            columns: self.map_columns(wanted, |column| column.gather(rows)),
             rows: rows.len(),
             tags: tags.map(|tags| rows.iter().map(|&r| tags[r as usize]).collect()),
         }
@@ -185,11 +207,8 @@ impl Batch {
 
     /// One row of a batch as a batch.
     pub(crate) fn row(&self, row: usize, wanted: &(impl Wanted + ?Sized)) -> Self {
-        let columns = self
-            .columns(wanted)
-            .map(|(slot, column)| (*slot, Vector::Constant(column.get(row))));
         Self {
-            columns: columns.collect(),
+            columns: self.map_columns(wanted, |column| Vector::Constant(column.get(row))),
             rows: 1,
             tags: None,
         }

@@ -6,7 +6,7 @@ use retrograph_graph::value::Value;
 use super::batch::BATCH_ROWS_MAX;
 use super::vector::{NULL_ID, Nulls, Vector, value_bytes};
 
-/// See the module. It is flat, or has codes, for as long as all that comes allows it.
+/// See the module. It is flat, has codes, or is one node, for as long as all that comes allows it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Column {
     vector: Vector,
@@ -91,8 +91,11 @@ impl Column {
         let is_compact =
             |vector: &Vector| vector.is_flat() || matches!(vector, Vector::Dictionary { .. });
         match &mut self.vector {
-            _ if rows.is_empty() => {}
+            own if rows.is_empty() || own.is_same_node(from) => {}
             Vector::Absent if is_compact(from) => self.vector = from.gather(rows),
+            Vector::Absent if matches!(from, Vector::Constant(Value::Node(_))) => {
+                self.vector = from.clone()
+            }
             own if is_compact(own) && is_compact(from) => {
                 own.append(self.rows, &from.gather(rows), rows.len())
             }
@@ -143,7 +146,7 @@ impl Column {
         shares: impl Fn(&Value, &Value) -> bool,
     ) -> usize {
         let (vector, mut rows) = (&self.vector, first..self.rows);
-        if vector.is_flat() {
+        if vector.is_flat() || matches!(vector, Vector::Constant(Value::Node(_))) {
             let known = rows
                 .find(|row| !vector.is_null(*row))
                 .map(|row| vector.get(row));

@@ -259,7 +259,7 @@ fn check_by(
 
 /// Whether two rows of a column have equivalent values.
 #[inline]
-fn are_alike(column: &Vector, one: usize, other: usize) -> bool {
+pub(super) fn are_alike(column: &Vector, one: usize, other: usize) -> bool {
     match column {
         Vector::Absent | Vector::Constant(_) => true,
         Vector::Nodes { ids, .. } => ids[one] == ids[other],
@@ -290,6 +290,7 @@ fn are_equivalent(left: &Value, right: &Value) -> bool {
 #[cfg(test)]
 pub(super) mod tests {
     use retrograph_graph::ids::{NodeId, RelationshipId};
+    use retrograph_graph::value::NodeRef;
     use retrograph_graph::value::temporal::{Scale, Zone};
 
     use super::*;
@@ -301,9 +302,18 @@ pub(super) mod tests {
         let of = |value: fn(i64) -> Value| {
             Vector::from_values(values.iter().copied().map(value).collect())
         };
+        let node = |id, view| {
+            Vector::Constant(Value::Node(NodeRef {
+                id: NodeId(id),
+                view,
+            }))
+        };
         let mut all = vec![
             Vector::Absent,
             Vector::Constant(Value::Int(1)),
+            node(1, 0),
+            node(1, 1),
+            node(2, 0),
             Vector::Dictionary {
                 codes: (0..rows)
                     .map(|row| [0, 1, 2, retrograph_graph::NULL_CODE][row % 4])

@@ -243,6 +243,12 @@ impl Vector {
         )
     }
 
+    /// Whether all its rows and all of another have one node, in one view.
+    pub(super) fn is_same_node(&self, other: &Self) -> bool {
+        matches!((self, other), (Self::Constant(Value::Node(own)), Self::Constant(Value::Node(other)))
+            if (own.id, own.view) == (other.id, other.view))
+    }
+
     /// Whether it has a plain number for each row.
     pub(crate) const fn is_flat(&self) -> bool {
         self.has_elements() || self.nulls().is_some()
@@ -450,6 +456,7 @@ impl Vector {
             return;
         }
         match self {
+            _ if self.is_same_node(other) => return,
             Self::Constant(value) => *self = Self::spread(value, own),
             Self::NodeRange { first, view } => *self = Self::listed(*first, own, *view),
             _ => {}
