@@ -6,7 +6,7 @@
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
 //! | `scan`, `scan_relationships`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
-//! | `aggregate`, `groups`, `distinct`, `sort`, `held` | operators that hold rows back |
+//! | `aggregate`, `groups`, `distinct`, `sort`, `best_rows`, `held` | operators that hold rows back |
 //! | `memo`, `repeated` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
@@ -25,6 +25,7 @@ pub(crate) mod account;
 mod aggregate;
 mod alike;
 pub(crate) mod batch;
+mod best_rows;
 mod bidirectional;
 mod bound;
 mod by_length;

@@ -12,7 +12,10 @@ use super::batch::all_rows;
 use super::vector::{Nulls, Vector};
 
 /// Fewer rows are compared as they are.
-const ABBREVIATED_ROWS_MIN: usize = 16;
+const ABBREVIATED_ROWS_MIN: usize = 8;
+
+/// So many rows beyond a limit are sorted with the others: to pick them out takes longer.
+const SORTED_SPARE_MAX: usize = 32;
 
 /// Up to so many rows are sorted by key and row as one number. More are sorted by the key, which is quick where many are equal.
 const WHOLE_ENTRIES_MAX: usize = 2_048;
@@ -30,7 +33,7 @@ pub(super) fn first_rows<'c>(
         descends,
     }));
     let mut order = all_rows(rows);
-    if limit < rows {
+    if limit.saturating_add(SORTED_SPARE_MAX) < rows {
         order.select_nth_unstable_by(limit, |left, right| compare(&keys, *left, *right));
         order.truncate(limit);
     }
@@ -66,6 +69,7 @@ pub(super) fn first_rows<'c>(
             }
         }
     }
+    order.truncate(limit);
     order
 }
 
@@ -75,12 +79,39 @@ pub(super) fn ties(column: &Vector, order: &[u32]) -> Vec<Range<usize>> {
         values: Values::new(column, order.len()),
         descends: false,
     };
-    let (mut ties, mut start) = (Vec::new(), 0);
-    for run in order.chunk_by(|one, next| key.compare(*one, *next).is_eq()) {
-        ties.extend((run.len() > 1).then_some(start..start + run.len()));
+    match &key.values {
+        Values::Numbers(numbers, None) => runs(order, |one, next| {
+            numbers[one as usize] == numbers[next as usize]
+        }),
+        _ => runs(order, |one, next| key.compare(one, next).is_eq()),
+    }
+}
+
+/// The places of the runs of two rows or more that are equal.
+fn runs(order: &[u32], are_equal: impl Fn(u32, u32) -> bool) -> Vec<Range<usize>> {
+    let (mut runs, mut start) = (Vec::new(), 0);
+    for run in order.chunk_by(|one, next| are_equal(*one, *next)) {
+        if run.len() > 1 {
+            runs.push(start..start + run.len());
+        }
         start += run.len();
     }
-    ties
+    runs
+}
+
+/// The abbreviated keys of the rows of a column, with room for one more; none if a row has no such key.
+pub(super) fn ranks(column: &Vector, rows: usize, descends: bool) -> Option<Vec<u64>> {
+    let values = Values::new(column, rows);
+    let (key, mut ranks) = (Key { values, descends }, Vec::with_capacity(rows + 1));
+    match &key.values {
+        Values::Numbers(numbers, None) => ranks.extend(numbers.iter().map(|it| key.ranked(*it))),
+        _ => {
+            for row in 0..rows {
+                ranks.push(key.abbreviated(row)?);
+            }
+        }
+    }
+    Some(ranks)
 }
 
 fn compare(keys: &[Key<'_>], left: u32, right: u32) -> Ordering {
@@ -161,25 +192,37 @@ impl Key<'_> {
         }
     }
 
+    /// The abbreviated key of a row, if it has one. A row with a lower one comes before.
+    #[inline(always)]
+    fn abbreviated(&self, row: usize) -> Option<u64> {
+        let key = match &self.values {
+            Values::Numbers(numbers, nulls) => number(numbers, nulls, row).1,
+            Values::Other(values) => match &values[row] {
+                Value::String(text) => {
+                    i64::from_be_bytes(std::array::from_fn(|at| {
+                        text.as_bytes().get(at).copied().unwrap_or(0)
+                    })) ^ i64::MIN
+                }
+                Value::Null => i64::MAX,
+                _ => return None,
+            },
+        };
+        Some(self.ranked(key))
+    }
+
+    /// That of a number.
+    #[inline(always)]
+    const fn ranked(&self, number: i64) -> u64 {
+        (if self.descends { !number } else { number } ^ i64::MIN).cast_unsigned()
+    }
+
     /// Some rows with their abbreviated keys, in the order of these; none if the rows are few, or one has no such key.
     fn sorted(&self, rows: &[u32]) -> Option<Abbreviated> {
         let (mut least, mut greatest, mut all_rows) = (u64::MAX, 0, 0);
         let mut entries =
             Vec::with_capacity(Some(rows.len()).filter(|count| *count >= ABBREVIATED_ROWS_MIN)?);
         for &row in rows {
-            let key = match &self.values {
-                Values::Numbers(numbers, nulls) => number(numbers, nulls, row as usize).1,
-                Values::Other(values) => match &values[row as usize] {
-                    Value::String(text) => {
-                        i64::from_be_bytes(std::array::from_fn(|at| {
-                            text.as_bytes().get(at).copied().unwrap_or(0)
-                        })) ^ i64::MIN
-                    }
-                    Value::Null => i64::MAX,
-                    _ => return None,
-                },
-            };
-            let key = (if self.descends { !key } else { key } ^ i64::MIN).cast_unsigned();
+            let key = self.abbreviated(row as usize)?;
             (least, greatest, all_rows) = (least.min(key), greatest.max(key), all_rows | row);
             entries.push(key);
         }

@@ -4,14 +4,15 @@
 //! limit, whatever cannot be among the first rows any more is dropped now and then; from then on, rows whose first key
 //! is a number, a string or a time behind that of the last row kept are not taken in, nor their other properties read.
 //! Integers and times tell that within the first batch. Without a limit, properties that only break ties are read for the rows that tie.
+//! If only the [best row of each group](super::best_rows) is taken behind the sort, most others are left out.
 
-use std::borrow::Cow;
 use std::iter::repeat_n;
 
 use retrograph_graph::value::Value;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
+use super::best_rows::candidates;
 use super::context::Context;
 use super::expression::{cannot_fail, eval, eval_on, used};
 use super::held::bytes_behind;
@@ -21,9 +22,9 @@ use super::ordering::{first_rows, ties};
 use super::pipeline::{Flow, Rest, row_count};
 use super::vector::Vector;
 use crate::base::error::QueryError;
-use crate::plan::Expression;
 use crate::plan::expression::Comparison;
 use crate::plan::operator::SortKey;
+use crate::plan::{Expression, Step};
 
 /// The rows to be sorted.
 #[derive(Default)]
@@ -33,6 +34,8 @@ pub(crate) struct SortState {
     limit: Option<usize>,
     /// The first key of the last row that was within the limit when rows were dropped, or left out of a batch.
     last_kept: Option<Value>,
+    /// Whether the rows are those of one batch, which was searched for [the best of each group](super::best_rows) as it came.
+    are_candidates: bool,
     charged: usize,
 }
 
@@ -77,12 +80,12 @@ impl SortState {
         *self = Self::default();
     }
 
-    /// Takes the rows of a batch.
+    /// Takes the rows of a batch. `next` is the step that gets them in the end, if it is known.
     pub(crate) fn push(
         &mut self,
-        keys: &[SortKey],
-        limit: Option<&Expression>,
-        batch: &Batch,
+        (keys, limit): (&[SortKey], Option<&Expression>),
+        next: Option<&Step>,
+        mut batch: Batch,
         live: &Live,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
@@ -104,47 +107,63 @@ impl SortState {
             let rows = all_rows(batch.rows);
             let parts = <[_; 2]>::from(rows.split_at(rows_max + 1));
             let mut parts = parts.into_iter().map(|rows| batch.gather_all(rows));
-            return parts.try_for_each(|part| self.push(keys, limit, &part, live, context));
+            return parts.try_for_each(|part| self.push((keys, limit), next, part, live, context));
         }
-        let mut values: SmallVec<[_; 4]> = smallvec![eval(&first.expression, batch, context)?];
+        let first_values = eval(&first.expression, &batch, context)?;
         if let (None, Some(limit)) = (&self.last_kept, self.limit)
             && batch.rows > limit.saturating_add(DROPPED_ROWS_MIN)
         {
-            self.last_kept = last_of_first(&values[0], limit, first.descending);
+            self.last_kept = last_of_first(&first_values, limit, first.descending);
         }
-        let batch = match self.within_limit(first, &values[0], batch.rows)? {
+        let mut values = SmallVec::<[Vector; 4]>::new();
+        let selected = match self.limit {
+            Some(_) => self.within_limit(first, &first_values, batch.rows)?,
+            None => candidates(&batch, (first, &first_values), next, context)
+                .map_or(Selected::All, Selected::Some),
+        };
+        self.are_candidates = self.rows.rows == 0 && next.is_some();
+        match selected {
             Selected::All => {
+                values.push(first_values.into_owned());
                 for (place, key) in (1..).zip(others) {
-                    if place < self.keys.len() || !cannot_fail(&key.expression, batch, context) {
-                        values.push(eval(&key.expression, batch, context)?);
+                    if place < self.keys.len() || !cannot_fail(&key.expression, &batch, context) {
+                        values.push(eval(&key.expression, &batch, context)?.into_owned());
                     }
                 }
-                Cow::Borrowed(batch)
             }
             Selected::Some(rows) => {
-                values[0] = Cow::Owned(values[0].gather(&rows));
-                for SortKey { expression, .. } in others {
-                    values.push(Cow::Owned(match cannot_fail(expression, batch, context) {
-                        true if rows.is_empty() => continue,
-                        true => eval_on(expression, batch, &rows, context)?,
-                        false => eval(expression, batch, context)?.gather(&rows),
-                    }));
+                values.push(first_values.gather(&rows));
+                for (place, SortKey { expression, .. }) in (1..).zip(others) {
+                    values.push(match cannot_fail(expression, &batch, context) {
+                        true if rows.is_empty() || place >= self.keys.len() => continue,
+                        true => eval_on(expression, &batch, &rows, context)?,
+                        false => eval(expression, &batch, context)?.gather(&rows),
+                    });
                 }
                 if rows.is_empty() {
                     return Ok(());
                 }
-                Cow::Owned(batch.gather(&rows, live))
+                batch = batch.gather(&rows, live);
             }
-        };
+        }
         let mut bytes = batch.rows * 4;
-        for (column, values) in self.keys.iter_mut().zip(&values) {
+        for (column, values) in self.keys.iter_mut().zip(values) {
             bytes += values.bytes_behind(column, batch.rows);
-            column.append(self.rows.rows, values, batch.rows);
+            match self.rows.rows {
+                0 => *column = values,
+                held => column.append(held, &values, batch.rows),
+            }
         }
         bytes += bytes_behind(&self.rows, &batch, live, context);
         context.charge("Sort", bytes)?;
         self.charged += bytes;
-        self.rows.append(&batch, live);
+        match self.rows.rows {
+            0 => {
+                batch.retain(live);
+                self.rows = batch;
+            }
+            _ => self.rows.append(&batch, live),
+        }
         if let Some(limit) = self.limit
             && self.rows.rows > rows_max
         {
@@ -165,6 +184,7 @@ impl SortState {
             *self = other;
         } else if other.rows.rows > 0 {
             self.charged += other.charged;
+            self.are_candidates = false;
             for (column, values) in self.keys.iter_mut().zip(&other.keys) {
                 column.append(self.rows.rows, values, other.rows.rows);
             }
@@ -276,12 +296,7 @@ impl SortState {
         self.last_kept = last.map(|(row, first)| first.get(*row as usize));
         // Back to the order of arrival, so that ties still resolve by it.
         order.sort_unstable();
-        self.keys = self
-            .keys
-            .iter()
-            .map(|column| column.gather(&order))
-            .collect();
-        self.rows = self.rows.gather(&order, live);
+        self.keep(&order, live);
         let bytes = self.rows.bytes()
             + self
                 .keys
@@ -292,6 +307,14 @@ impl SortState {
         self.charged = self.charged.min(bytes);
     }
 
+    /// Forgets all rows but some.
+    fn keep(&mut self, rows: &[u32], live: &Live) {
+        for column in &mut self.keys {
+            *column = column.gather(rows);
+        }
+        self.rows = self.rows.gather(rows, live);
+    }
+
     /// Pushes the rows on in order.
     pub(crate) fn finish(
         &mut self,
@@ -300,6 +323,12 @@ impl SortState {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
+        if let ([key, ..], [values, ..], None) = (keys, &self.keys[..], self.limit)
+            && !self.are_candidates
+            && let Some(rows) = candidates(&self.rows, (key, values), rest.steps().first(), context)
+        {
+            self.keep(&rows, live);
+        }
         let mut order = self.order(keys);
         if (1..keys.len()).contains(&self.keys.len()) {
             self.break_ties(&mut order, keys, context)?;

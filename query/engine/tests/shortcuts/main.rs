@@ -4,6 +4,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod best_rows;
 mod blocks;
 mod first_items;
 mod index_pages;

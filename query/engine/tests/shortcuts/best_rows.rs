@@ -1,0 +1,105 @@
+//! A sort leaves out the rows that cannot be the first of their groups, if nothing else is taken of these.
+
+use retrograph_engine::RunOptions;
+
+use crate::Runner;
+
+/// 40 people with 5,000 messages. Times tie, some are missing, and texts begin alike.
+fn messages() -> Runner {
+    Runner::new(&[
+        "UNWIND range(0, 39) AS i CREATE (:P {i: i, town: 't' + i % 3})",
+        "MATCH (p:P) WITH collect(p) AS people UNWIND range(0, 4999) AS i
+         WITH people[i * i % 40] AS p, i, i * 7919 % 1009 AS n
+         CREATE (p)-[:WROTE]->(:M {i: i, n: n, few: n % 5, half: n / 2.0, day: date('2020-01-01') + duration({days: n}),
+           text: 'number ' + n, some: CASE WHEN n % 4 > 0 THEN n END, any: CASE WHEN n % 2 = 0 THEN n ELSE toString(n) END})",
+    ])
+}
+
+/// The rows that leave the sort of a query.
+fn sorted_rows(runner: &Runner, text: &str) -> u64 {
+    let text = format!("PROFILE {text}");
+    let (_, summary) = runner.run(&text, &RunOptions::default()).unwrap();
+    let plan = summary.plan.unwrap();
+    let mut steps = plan.lines().skip(1).zip(summary.profile.iter().flatten());
+    let (_, sort) = steps.find(|(line, _)| line.starts_with("Sort")).unwrap();
+    sort.rows
+}
+
+#[test]
+fn groups_and_their_order_are_those_of_all_rows() {
+    let runner = messages();
+    let orders = [
+        "m.n",
+        "m.day DESC, m.i DESC",
+        "m.few, m.n % 7",
+        "m.half DESC",
+        "m.text, m.i",
+        "m.some",
+        "m.some DESC, m.n",
+        "m.any",
+    ];
+    let groups = ["", "p,", "p.town AS town,", "k,", "p, k, one,", "w,", "m,"];
+    let items = ["m", "{m: m, n: m.n}", "[m.some]", "some", "m.some"];
+    for (at, order) in orders.into_iter().enumerate() {
+        for (group, item) in groups
+            .iter()
+            .flat_map(|group| items.map(|item| (group, item)))
+        {
+            // One batch, and many.
+            let count = [300, 5_000][(at + item.len()) % 2];
+            let text = |more| {
+                format!(
+                    "MATCH (one:P {{i: 0}}) MATCH (p:P)-[w:WROTE]->(m:M) WHERE m.i < {count}
+                     WITH one, p, w, m, m.some AS some, [null, 1, 1.0, 'a'][m.i % 4] AS k ORDER BY {order}
+                     WITH {group} head(collect({item}){more}) AS best RETURN *"
+                )
+            };
+            let (found, expected) = (runner.rows(&text("")), runner.rows(&text(" + []")));
+            assert!(
+                format!("{found:?}") == format!("{expected:?}"),
+                "{}",
+                text("")
+            );
+        }
+    }
+}
+
+#[test]
+fn rows_are_left_out_only_if_nothing_but_the_first_is_taken() {
+    let runner = messages();
+    let text = |taken| {
+        format!(
+            "MATCH (p:P)-[:WROTE]->(m:M) WITH p, m, m.some AS some ORDER BY m.day DESC RETURN {taken}"
+        )
+    };
+    for taken in [
+        "p, head(collect(m))",
+        "p.town, collect([m.i])[0]",
+        "p, head(collect({m: m, n: m.n})).n",
+    ] {
+        assert!(sorted_rows(&runner, &text(taken)) < 100, "{taken}");
+    }
+    for taken in [
+        "p, head(collect(m)), count(*)",
+        "p, collect(m)[1]",
+        "p, head(collect(some))",
+        "p, head(collect(m.some))",
+        "p, head(collect({q: 1 / (m.i + 1)})).q",
+        "m.i % 2, head(collect(m))",
+    ] {
+        assert_eq!(sorted_rows(&runner, &text(taken)), 5_000, "{taken}");
+    }
+}
+
+#[test]
+fn a_row_that_is_not_the_best_still_fails() {
+    let runner = messages();
+    for rest in [
+        "ORDER BY m.i, 1 / (m.i - 4000) RETURN p, head(collect(m))",
+        "ORDER BY m.i RETURN p, head(collect({q: 1 / (m.i - 4000)})).q",
+        "ORDER BY m.i RETURN 1 / (m.i - 4000), head(collect(m))",
+    ] {
+        let text = format!("MATCH (p:P)-[:WROTE]->(m:M) WITH p, m {rest}");
+        assert!(runner.run(&text, &RunOptions::default()).is_err(), "{rest}");
+    }
+}
