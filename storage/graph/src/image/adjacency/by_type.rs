@@ -28,12 +28,13 @@ impl Default for ByType {
 impl FromIterator<Lists> for ByType {
     fn from_iter<I: IntoIterator<Item = Lists>>(lists: I) -> Self {
         let all: Box<[Lists]> = lists.into_iter().collect();
-        let firsts = std::array::from_fn(|remainder| {
-            let others = all.iter().take_while(|lists| {
-                matches!(lists.types, Types::One(own) if own.0 as usize % FIRSTS != remainder)
-            });
-            others.count() as u8
-        });
+        let mut firsts = [all.len() as u8; FIRSTS];
+        for (at, lists) in all.iter().enumerate().rev() {
+            match lists.types {
+                Types::One(own) => firsts[own.0 as usize % FIRSTS] = at as u8,
+                Types::Each(_) => firsts.fill(at as u8),
+            }
+        }
         let is_plain = |lists: &Lists| lists.past.is_none() && matches!(lists.types, Types::One(_));
         Self {
             are_plain: all.iter().all(is_plain),
