@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use retrograph_graph::ids::{ElementId, NodeId, Version};
+use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_graph::{Graph, GraphError, ScanCursor};
+use retrograph_graph::{Graph, GraphError};
 
 use crate::change::IdRef;
 use crate::ids::IdMap;
@@ -45,8 +45,6 @@ impl ExistingSpace {
     }
 }
 
-const SCAN_BATCH: usize = 4_096;
-
 /// Adds the nodes of a space to the map, as they were before a job began. Returns how many there are.
 pub(crate) fn preload(
     graph: &Arc<Graph>,
@@ -63,21 +61,16 @@ pub(crate) fn preload(
         return Ok(0);
     };
     let mut count = 0;
-    let mut cursor = ScanCursor::default();
-    let mut nodes: Vec<NodeId> = Vec::new();
-    while !cursor.is_done() {
-        nodes.clear();
-        read.scan_label(label, &mut cursor, SCAN_BATCH, &mut nodes)?;
-        for &node in &nodes {
-            let id = match read.property(ElementId::Node(node), key)? {
-                Value::String(id) => id,
-                Value::Int(id) => id.to_string().into(),
-                _ => continue,
-            };
-            count += 1;
-            let space = &space.space;
-            ids.insert(IdRef { space, id: &id }, node);
-        }
-    }
+    read.pass_nodes_of(Some(label), |node, data| {
+        let id = match data.property(key)? {
+            Value::String(id) => id,
+            Value::Int(id) => id.to_string().into(),
+            _ => return Ok(()),
+        };
+        count += 1;
+        let space = &space.space;
+        ids.insert(IdRef { space, id: &id }, node);
+        Ok::<_, GraphError>(())
+    })?;
     Ok(count)
 }

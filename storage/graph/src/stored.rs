@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::blocks::BLOCK_IDS;
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::ids::{ElementId, NodeId, Version};
+use crate::ids::{ElementId, LabelId, NodeId, Version};
 use crate::kv::{Family, OrderedStore, RowCursor};
 use crate::read::place;
 use crate::rows::closed::{
@@ -22,14 +22,15 @@ use crate::rows::closed::{
     version_in,
 };
 use crate::rows::{
-    ELEMENT_KEY_BYTES, Key, VERSION_BYTES, element_key, prefix_end, read_element_key, read_from,
-    version_bytes,
+    ELEMENT_KEY_BYTES, Key, VERSION_BYTES, element_key, label_prefix, prefix_end, read_element_key,
+    read_from, read_trailing_node, version_bytes,
 };
 
 type Result<T> = std::result::Result<T, GraphError>;
 
 /// Is handed elements with their records, and says whether it wants more.
-type VisitElement<'v> = dyn FnMut(ElementId, &RecordRef<'_>) -> Result<ControlFlow<()>> + 'v;
+pub(crate) type VisitElement<'v> =
+    dyn FnMut(ElementId, &RecordRef<'_>) -> Result<ControlFlow<()>> + 'v;
 
 /// Whether a scan goes on, and from which later row if not from the next.
 pub(crate) type Skipping = ControlFlow<(), Option<Vec<u8>>>;
@@ -279,6 +280,21 @@ impl<'a> Stored<'a> {
     pub fn scan_block(&self, first: ElementId, visit: &mut VisitElement<'_>) -> Result<()> {
         let (space, id) = place(first);
         self.scan_between(first, space.element(id | (BLOCK_IDS - 1)), visit)
+    }
+
+    /// Visits the nodes of a label, ascending by id.
+    pub fn scan_label(&self, label: LabelId, visit: &mut VisitElement<'_>) -> Result<()> {
+        let set = SetRange::new(Family::Index, label_prefix(label));
+        let mut current = Ascending::new(self.store, NodeId(0))?;
+        self.scan_set(&set, &[], None, &mut |rest| {
+            let node = read_trailing_node(rest)?;
+            let (record, node) = (current.record(node)?, node.into());
+            if let Some(record) = record.filter(|record| record.from() <= self.version) {
+                return visit(node, &record);
+            }
+            let found = self.element(node, |record| visit(node, record))?;
+            Ok(found.unwrap_or(ControlFlow::Continue(())))
+        })
     }
 
     fn scan_between(

@@ -1,4 +1,4 @@
-//! All elements of a view, each whole and once, as an export wants them.
+//! All elements of a view or a label, each whole and once, as exports and imports want them.
 //!
 //! Where the view shows them as they are stored, this is one pass over the rows, and no read images are built for it.
 
@@ -7,7 +7,8 @@ use std::ops::ControlFlow;
 use super::{GraphRead, NodeData, RelationshipData, ScanCursor, id_of};
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::ids::{ElementId, NodeId, RelationshipId};
+use crate::ids::{LabelId, NodeId, RelationshipId};
+use crate::stored::VisitElement;
 
 /// Other views are scanned for so many ids at a time.
 const IDS_TOGETHER: usize = 4_096;
@@ -16,16 +17,30 @@ impl GraphRead {
     /// Visits all nodes in the order of their ids.
     pub fn pass_nodes<E: From<GraphError>>(
         &self,
+        visit: impl FnMut(NodeId, NodeData) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.pass_nodes_of(None, visit)
+    }
+
+    /// The same for those of a label, if one is given.
+    pub fn pass_nodes_of<E: From<GraphError>>(
+        &self,
+        label: Option<LabelId>,
         mut visit: impl FnMut(NodeId, NodeData) -> Result<(), E>,
     ) -> Result<(), E> {
         if self.shows_rows() {
-            return self.pass_records(NodeId(0).into(), |id, record| {
-                visit(NodeId(id), NodeData::of(record))
-            });
+            let scan = |visit: &mut VisitElement<'_>| match label {
+                Some(label) => self.stored().scan_label(label, visit),
+                None => self.stored().scan_elements(NodeId(0).into(), visit),
+            };
+            return pass_records(scan, |id, record| visit(NodeId(id), NodeData::of(record)));
         }
         let (mut cursor, mut ids) = (ScanCursor::default(), Vec::new());
         while !cursor.is_done() {
-            self.scan_nodes(&mut cursor, IDS_TOGETHER, &mut ids)?;
+            match label {
+                Some(label) => self.scan_label(label, &mut cursor, IDS_TOGETHER, &mut ids)?,
+                None => self.scan_nodes(&mut cursor, IDS_TOGETHER, &mut ids)?,
+            }
             for id in ids.drain(..) {
                 self.node(id)?.map_or(Ok(()), |data| visit(id, data))?;
             }
@@ -39,7 +54,9 @@ impl GraphRead {
         mut visit: impl FnMut(RelationshipData) -> Result<(), E>,
     ) -> Result<(), E> {
         if self.shows_rows() {
-            return self.pass_records(RelationshipId(0).into(), |id, record| {
+            let first = RelationshipId(0).into();
+            let scan = |visit: &mut VisitElement<'_>| self.stored().scan_elements(first, visit);
+            return pass_records(scan, |id, record| {
                 visit(RelationshipData::of(RelationshipId(id), record)?)
             });
         }
@@ -57,20 +74,20 @@ impl GraphRead {
     const fn shows_rows(&self) -> bool {
         self.own.is_none() && self.moment.is_none()
     }
+}
 
-    fn pass_records<E: From<GraphError>>(
-        &self,
-        first: ElementId,
-        mut visit: impl FnMut(u64, &RecordRef<'_>) -> Result<(), E>,
-    ) -> Result<(), E> {
-        let mut visited = Ok(());
-        self.stored().scan_elements(first, &mut |element, record| {
-            visited = visit(id_of(element), record);
-            Ok(match visited {
-                Ok(()) => ControlFlow::Continue(()),
-                Err(_) => ControlFlow::Break(()),
-            })
-        })?;
-        visited
-    }
+/// Has a scan of rows visit with errors of another kind.
+fn pass_records<E: From<GraphError>>(
+    scan: impl FnOnce(&mut VisitElement<'_>) -> Result<(), GraphError>,
+    mut visit: impl FnMut(u64, &RecordRef<'_>) -> Result<(), E>,
+) -> Result<(), E> {
+    let mut visited = Ok(());
+    scan(&mut |element, record| {
+        visited = visit(id_of(element), record);
+        Ok(match visited {
+            Ok(()) => ControlFlow::Continue(()),
+            Err(_) => ControlFlow::Break(()),
+        })
+    })?;
+    visited
 }

@@ -16,12 +16,9 @@ use super::{Result, Transaction};
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
-use crate::kv::Family;
-use crate::rows::closed::SetRange;
-use crate::rows::{Key, label_prefix, read_trailing_node};
+use crate::ids::{ElementId, KeyId, RelationshipId};
+use crate::rows::Key;
 use crate::rule::{RuleDefinition, Target};
-use crate::stored::Ascending;
 
 /// Asked whether a check may go on, for each element once, with the bytes that it takes from now on.
 pub type GoOn<'a> = &'a mut dyn FnMut(usize) -> bool;
@@ -142,17 +139,9 @@ impl Transaction {
                     continue;
                 }
             };
-            let set = SetRange::new(Family::Index, label_prefix(label));
-            let mut current = Ascending::new(stored.store, NodeId(0))?;
-            stored.scan_set(&set, &[], None, &mut |rest| {
+            stored.scan_label(label, &mut |node, record| {
                 ask(go_on, 0)?;
-                let node = read_trailing_node(rest)?;
-                let (record, node) = (current.record(node)?, node.into());
-                if let Some(record) = record.filter(|record| record.from() <= stored.version) {
-                    return visit(node, &record, go_on);
-                }
-                let found = stored.element(node, |record| visit(node, record, go_on))?;
-                Ok(found.unwrap_or(ControlFlow::Continue(())))
+                visit(node, record, go_on)
             })?;
         }
         if types.is_empty() {
