@@ -30,10 +30,12 @@ mod batch;
 mod checksums;
 mod conflicts;
 mod draft;
+mod ends;
 mod files;
 mod ingest;
 mod room;
 mod root;
+mod taken;
 mod unique;
 
 use std::sync::Arc;
@@ -45,16 +47,15 @@ use smallvec::SmallVec;
 use crate::background;
 use crate::blocks::Space;
 use crate::catalog::Catalog;
-use crate::column::Bitmap;
 use crate::commit::{CommitInfo, Committed};
 use crate::encoding::record::{Shape, normalize_properties};
 use crate::error::{CommitError, GraphError};
+use crate::footprint::fact;
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::leader::Leader;
-use crate::rows::meta::{Statistic, TokenKind};
+use crate::rows::meta::TokenKind;
 use crate::rule::fulltext::text_fact;
-use crate::rule::rows::Rows;
 use crate::rule::{RuleDefinition, Target};
 use crate::transaction::rules::{check_alone, check_length, not_unique};
 use crate::value::Value;
@@ -63,6 +64,8 @@ use batch::Batch;
 pub(crate) use checksums::Checksums;
 use conflicts::View;
 use draft::Draft;
+use ends::KnownEnds;
+use taken::TakenValues;
 
 /// The most bytes of records in one batch.
 pub const BATCH_BYTES_MAX: usize = 512 << 20;
@@ -90,8 +93,8 @@ pub struct BulkLoader {
     /// Whether a batch is lost, whose nodes and names later ones may use.
     has_failed: bool,
     catalog: Arc<Catalog>,
-    /// Nodes that are known to exist in the view, or are of these batches.
-    known: Bitmap,
+    ends: KnownEnds,
+    taken: TakenValues,
     /// Whether it has sent a batch, so that the store expects more.
     is_loading: bool,
 }
@@ -131,7 +134,8 @@ impl Graph {
             expected: Version(0),
             done: Vec::new(),
             has_failed: false,
-            known: Bitmap::default(),
+            ends: KnownEnds::default(),
+            taken: TakenValues::default(),
             is_loading: false,
         })
     }
@@ -142,6 +146,11 @@ fn borrowed(properties: &[(KeyId, Value)]) -> SmallVec<[(KeyId, &Value); 8]> {
         .iter()
         .map(|(key, value)| (*key, value))
         .collect()
+}
+
+/// A row of a rule without its element.
+fn values_of(row: &[u8]) -> &[u8] {
+    &row[..row.len().saturating_sub(8)]
 }
 
 impl BulkLoader {
@@ -251,10 +260,27 @@ impl BulkLoader {
                 .iter()
                 .collect(),
         };
+        let (replica, view) = (&*self.leader.replica, self.view.version);
+        let names = || replica.catalog_at(Version::MAX);
+        let property = |key| {
+            let at = properties
+                .binary_search_by_key(&key, |(key, _)| *key)
+                .ok()?;
+            Some(properties[at].1.clone())
+        };
         let mut rows = SmallVec::<[_; 2]>::new();
         for rule in rules.iter().copied() {
-            let of_rule = self.checked_rows(rule, element, properties)?;
-            rows.extend(of_rule.into_iter().map(|row| (rule, row)));
+            check_alone(rule, element, &names, property)?;
+            for row in rule.rows(element, |key| Ok::<_, GraphError>(property(key)))? {
+                check_length(rule, element, &names, &row)?;
+                if rule.kind.is_unique()
+                    && self.taken.may_have(replica, view, rule, values_of(&row))?
+                    && let Some(existing) = self.having(rule, values_of(&row))?
+                {
+                    return Err(not_unique(rule, element, existing, &names, property));
+                }
+                rows.push((rule, row));
+            }
         }
         self.batch.push_record(element, shape, properties)?;
         for (rule, row) in rows {
@@ -262,7 +288,8 @@ impl BulkLoader {
                 *self.batch.counts.entry(statistic).or_default() += by;
             }
             if rule.kind.is_unique() {
-                self.batch.unique.insert(&row[..row.len() - 8], element);
+                self.batch.unique.insert(values_of(&row), element);
+                self.taken.insert(values_of(&row));
             }
             self.batch.index.push(row);
         }
@@ -273,40 +300,11 @@ impl BulkLoader {
         Ok(())
     }
 
-    /// The rows of an element under a rule, if it is as that demands.
-    fn checked_rows(
-        &self,
-        rule: &RuleDefinition,
-        element: ElementId,
-        properties: &[(KeyId, &Value)],
-    ) -> Result<Rows, GraphError> {
-        let replica = &self.leader.replica;
-        let names = || replica.catalog_at(Version::MAX);
-        let property = |key| {
-            let at = properties
-                .binary_search_by_key(&key, |(key, _)| *key)
-                .ok()?;
-            Some(properties[at].1.clone())
-        };
-        check_alone(rule, element, &names, property)?;
-        let rows = rule.rows(element, |key| Ok::<_, GraphError>(property(key)))?;
-        for row in &rows {
-            check_length(rule, element, &names, row)?;
-            if rule.kind.is_unique()
-                && let Some(existing) = self.having(rule, &row[..row.len() - 8])?
-            {
-                return Err(not_unique(rule, element, existing, &names, property));
-            }
-        }
-        Ok(rows)
-    }
-
     /// The element of a batch or of the view that has a row with this start.
     fn having(&self, rule: &RuleDefinition, start: &[u8]) -> Result<Option<ElementId>, GraphError> {
         let replica = &self.leader.replica;
-        let has_rows = replica.counts.read().get(&Statistic::Index(rule.id)) > Some(&0);
         match self.batches().find_map(|batch| batch.unique.get(start)) {
-            None if has_rows => replica.having(rule, start, self.view.version, |_| true),
+            None => replica.having(rule, start, self.view.version, |_| true),
             of_batch => Ok(of_batch),
         }
     }
@@ -341,7 +339,7 @@ impl BulkLoader {
         self.batch
             .labels
             .extend(labels.iter().map(|label| (*label, id)));
-        self.known.set(id.0 as usize);
+        self.ends.insert(id);
         Ok(id)
     }
 
@@ -365,13 +363,8 @@ impl BulkLoader {
         properties: &[(KeyId, &Value)],
     ) -> Result<RelationshipId, GraphError> {
         for node in [start, end] {
-            if !self.known.contains(node.0 as usize) {
-                let stored = self.leader.replica.stored(self.view.version);
-                if stored.element(node.into(), |_| Ok(()))?.is_none() {
-                    return Err(GraphError::NoSuchEnd(node));
-                }
-                self.known.set(node.0 as usize);
-            }
+            self.ends
+                .check(&self.leader.replica, self.view.version, node)?;
         }
         let id = self.leader.allocate(Space::Relationships, &[type_id.0])?;
         let id = RelationshipId(id);
@@ -480,9 +473,18 @@ impl BulkLoader {
     /// Takes the view of the next batch. Gives that of the closed one, whose version is known if it is committed.
     fn renew_view(&mut self, committed: Option<Version>) -> View {
         let view = std::mem::replace(&mut self.view, View::latest(&self.leader));
-        match view.nodes_changed_by_others(committed) {
-            Some(nodes) => nodes.iter().for_each(|id| self.known.unset(id.0 as usize)),
-            None if committed.is_some() => self.known = Bitmap::default(),
+        match view.commits_of_others() {
+            Some(commits) => {
+                let others = commits.iter().filter(|it| Some(it.version) != committed);
+                for key in others.flat_map(|commit| commit.keys.iter()) {
+                    if let Some(node) = fact::read_node(key) {
+                        self.ends.remove(node);
+                    } else if let Some(row) = fact::read_index(key) {
+                        self.taken.note_row(row);
+                    }
+                }
+            }
+            None if committed.is_some() => (self.ends, self.taken) = Default::default(),
             // Its view is too old, so neither it nor the next will be committed.
             None => {}
         }

@@ -259,12 +259,7 @@ impl GraphRead {
     #[must_use]
     pub fn estimate_nodes(&self, label: Option<LabelId>) -> u64 {
         let statistic = label.map_or(Statistic::Nodes, Statistic::Label);
-        self.replica
-            .counts
-            .read()
-            .get(&statistic)
-            .copied()
-            .unwrap_or(0)
+        self.replica.count_now(statistic)
     }
 
     /// Sizes for the planner. Those of the latest version, whatever the view: cheap, and near

@@ -47,12 +47,14 @@ pub struct IndexEstimate {
 }
 
 impl Replica {
+    /// How many there are of something at the latest version.
+    pub(crate) fn count_now(&self, statistic: Statistic) -> u64 {
+        self.counts.read().get(&statistic).copied().unwrap_or(0)
+    }
+
     /// The size of the rows of a rule that exists.
     pub(crate) fn index_estimate(&self, rule: &RuleDefinition) -> IndexEstimate {
-        let counts = self.counts.read();
-        let entries = counts.get(&Statistic::Index(rule.id)).copied();
-        let entries = entries.unwrap_or(0);
-        drop(counts);
+        let entries = self.count_now(Statistic::Index(rule.id));
         let prefix = rule.prefix();
         let count = rule.keys.len();
         let distinct = (1..=count).map(|keys| {

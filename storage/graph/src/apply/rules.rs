@@ -166,9 +166,7 @@ impl Application<'_> {
         self.batch.delete_range(Family::Closed, &first, &end);
         self.machine.segments.forget(&set);
         for statistic in rule.statistics() {
-            let counts = self.replica.counts.read();
-            let count = counts.get(&statistic).copied().unwrap_or(0) as i64;
-            drop(counts);
+            let count = self.replica.count_now(statistic) as i64;
             self.count(statistic, -count);
         }
         self.put_rule(RuleDefinition {

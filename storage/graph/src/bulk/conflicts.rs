@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::batch::Batch;
 use crate::footprint::{Footprint, ReadRanges, Recent, WriteKeys, fact};
-use crate::ids::{ElementId, NodeId, Version};
+use crate::ids::{ElementId, Version};
 use crate::key_list::KeyList;
 use crate::leader::Leader;
 use crate::rows::label_key;
@@ -35,18 +35,10 @@ impl View {
     }
 
     /// The commits after it, but for that of the batch before; `None` if some are forgotten.
-    fn commits_of_others(&self) -> Option<Vec<Recent>> {
+    pub fn commits_of_others(&self) -> Option<Vec<Recent>> {
         let mut commits = self.leader.commits_after(self.version)?;
         commits.retain(|commit| Some(commit.version) != self.ahead);
         Some(commits)
-    }
-
-    /// The nodes that others than the batch have made or deleted since, unless that is not known.
-    pub fn nodes_changed_by_others(&self, own: Option<Version>) -> Option<Vec<NodeId>> {
-        let commits = self.commits_of_others()?;
-        let others = commits.iter().filter(|commit| Some(commit.version) != own);
-        let keys = others.flat_map(|commit| commit.keys.iter());
-        Some(keys.filter_map(fact::read_node).collect())
     }
 }
 
