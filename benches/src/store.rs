@@ -91,7 +91,7 @@ const COMMIT: i64 = 100;
 /// How often each store is read.
 const TURNS: usize = 16;
 
-/// How many batches a bulk load has. With the commits between them it makes about as many files as may lie unmerged.
+/// How many batches a bulk load has. With the commits between them it makes twice as many files.
 const BULK_BATCHES: u32 = 16;
 
 /// Each is asked for all people, in commits.
@@ -220,6 +220,7 @@ fn load(stores: &[Store]) -> anyhow::Result<Vec<[Duration; 2]>> {
     for ((store, load), times) in stores.iter().zip(loads).zip(&mut times) {
         let begun = Instant::now();
         drop(load);
+        store.graph.end_idle_load(Duration::ZERO);
         store.wait_for_merges();
         times[0] += begun.elapsed();
     }
@@ -239,6 +240,7 @@ impl Store {
         let options = RocksOptions {
             resources: RocksResources::new(people as usize * 400, 192 << 20),
             changes: changes.to_owned(),
+            ..RocksOptions::default()
         };
         let rows = Arc::new(RocksStore::open(directory.path(), &options)?);
         let images = ImageOptions {

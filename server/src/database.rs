@@ -375,6 +375,7 @@ impl Database {
             clock: &clock,
             closer: &closer,
             levels: &levels,
+            is_loading: false,
         };
         let system = opening.open(SYSTEM_GROUP, SYSTEM)?;
         let groups: Groups = Arc::default();
@@ -502,6 +503,20 @@ impl Database {
         self.open_graph(self.list()?.named(name)?)
     }
 
+    /// The same for an import. If the graph is opened for it, the files of earlier imports are not merged beside it.
+    ///
+    /// # Errors
+    /// As [`Self::graph`].
+    pub fn graph_to_load(&self, name: &str) -> Result<Arc<Graph>, DatabaseError> {
+        if name == SYSTEM {
+            return self.graph(name);
+        }
+        let _opening = self.opening.lock();
+        let graph = self.open_graph_for(self.list()?.named(name)?, true)?;
+        graph.expect_load();
+        Ok(graph)
+    }
+
     /// The graph that describes the others.
     #[must_use]
     pub fn system_graph(&self) -> &Arc<Graph> {
@@ -577,6 +592,14 @@ impl Database {
     }
 
     pub(crate) fn open_graph(&self, info: &GraphInfo) -> Result<Arc<Graph>, DatabaseError> {
+        self.open_graph_for(info, false)
+    }
+
+    fn open_graph_for(
+        &self,
+        info: &GraphInfo,
+        is_loading: bool,
+    ) -> Result<Arc<Graph>, DatabaseError> {
         let id = GroupId(info.group);
         if let Some(group) = self.groups.lock().get(&id) {
             return Ok(group.graph().clone());
@@ -591,6 +614,7 @@ impl Database {
             clock: &self.clock,
             closer: &self.closer,
             levels: &self.levels,
+            is_loading,
         };
         let group = opening.open(id, &info.name)?;
         self.groups.lock().insert(id, group.clone());
@@ -612,6 +636,7 @@ struct Opening<'a> {
     clock: &'a Arc<MemberClock>,
     closer: &'a SharedCloser,
     levels: &'a Levels,
+    is_loading: bool,
 }
 
 impl Opening<'_> {
@@ -622,6 +647,7 @@ impl Opening<'_> {
         };
         let options = RocksOptions {
             resources: self.caches.rows.clone(),
+            is_loading: self.is_loading,
             ..RocksOptions::default()
         };
         let place = Place::new(self.directory.groups(), id, options);

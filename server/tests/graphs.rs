@@ -193,3 +193,24 @@ fn graphs_are_made_dropped_and_renamed_by_procedure() {
         }
     }
 }
+
+#[test]
+fn a_graph_that_is_opened_for_an_import_merges_seldom_from_the_start() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("data");
+    // RocksDB keeps its last two options. They are set family by family, so both are whole only if it was opened with them.
+    let is_seldom = |graph: Arc<Graph>| {
+        let files = fs::read_dir(graph.store().directory().unwrap()).unwrap();
+        let paths = files.map(|file| file.unwrap().path());
+        let mut options = paths.filter(|path| path.to_string_lossy().contains("/OPTIONS-"));
+        options.all(|path| {
+            let written = fs::read_to_string(path).unwrap();
+            written.matches("num_compaction_trigger=128").count() == 2
+        })
+    };
+    let database = open(&path);
+    assert!(!is_seldom(database.create_graph("a").unwrap()));
+    drop(database);
+    let database = open(&path);
+    assert!(is_seldom(database.graph_to_load("a").unwrap()));
+}

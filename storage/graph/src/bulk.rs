@@ -95,23 +95,22 @@ pub struct BulkLoader {
     catalog: Arc<Catalog>,
     ends: KnownEnds,
     taken: TakenValues,
-    /// Whether it has sent a batch, so that the store expects more.
-    is_loading: bool,
 }
 
 impl Drop for BulkLoader {
     fn drop(&mut self) {
         // Whoever wants to know what became of it has asked.
         let _ = self.settle();
-        if self.is_loading {
-            self.leader.replica.end_load(Duration::ZERO);
-        }
     }
 }
 
 impl Graph {
-    /// Has the files of a bulk load merged if no batch has come for so long. Only the member that has its loader knows
-    /// when it is over.
+    /// Says that bulk batches are coming, so that files are merged seldom until [`end_idle_load`](Self::end_idle_load).
+    pub fn expect_load(&self) {
+        self.replica().note_batch();
+    }
+
+    /// Has the files of bulk loads merged if no batch has come for so long. Loads that follow each other sooner count as one.
     pub fn end_idle_load(&self, idle: Duration) {
         self.replica().end_load(idle);
     }
@@ -136,7 +135,6 @@ impl Graph {
             has_failed: false,
             ends: KnownEnds::default(),
             taken: TakenValues::default(),
-            is_loading: false,
         })
     }
 }
@@ -434,7 +432,6 @@ impl BulkLoader {
 
     /// Ends the batch, and waits for the one before. Meanwhile this one is hashed and, unless others write too, drafted.
     fn close(&mut self) -> Result<(Arc<Batch>, Option<Draft>), CommitError> {
-        self.is_loading = true;
         let (next, links) = (self.batch.empty_alike(), room::empty_alike(&self.links));
         let links = std::mem::replace(&mut self.links, links);
         let batch = std::mem::replace(&mut self.batch, next).close(links);

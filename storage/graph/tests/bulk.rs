@@ -245,7 +245,7 @@ fn merges_seldom(store: &Path) -> bool {
         .map(|file| file.unwrap().path());
     let options = files.filter(|path| path.to_string_lossy().contains("/OPTIONS-"));
     let latest = std::fs::read_to_string(options.max().unwrap()).unwrap();
-    latest.contains("level0_file_num_compaction_trigger=32")
+    latest.contains("level0_file_num_compaction_trigger=128")
 }
 
 #[test]
@@ -555,6 +555,9 @@ fn the_files_of_a_load_are_merged_when_it_is_over() {
     };
     let loaded = bytes();
     drop(loader);
+    // Another one may follow.
+    assert!(merges_seldom(directory.path()));
+    graph.end_idle_load(Duration::ZERO);
     // Merged files are packed tighter.
     let mut pauses = (0..6_000).map(|_| std::thread::sleep(Duration::from_millis(10)));
     assert!(

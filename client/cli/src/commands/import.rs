@@ -192,7 +192,7 @@ fn tell(report: &LoadReport, rejects: &Rejects) -> Result<(), Failure> {
 
 /// The graph of a name, made if there is none.
 fn graph(database: &Database, name: &str) -> Result<Arc<Graph>, Failure> {
-    match database.graph(name) {
+    match database.graph_to_load(name) {
         Err(DatabaseError::NoSuchGraph { .. }) => Ok(database.create_graph(name)?),
         result => Ok(result?),
     }

@@ -49,7 +49,10 @@ const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=capped:2"
 /// How many files that overlap are merged: as RocksDB has it, and during a bulk load, whose files would else be rewritten
 /// again and again.
 const FILES_MERGED: i32 = 4;
-const FILES_MERGED_IN_BULK: i32 = 32;
+const FILES_MERGED_IN_BULK: i32 = 128;
+/// From how many files that overlap on writers are slowed, and stopped. Those of a bulk load come on top.
+const FILES_SLOWING: i32 = 48;
+const FILES_STOPPING: i32 = 64;
 const FILES_MERGED_OPTION: &str = "level0_file_num_compaction_trigger";
 /// The families in which the files of bulk batches overlap. Those of elements follow one another, and stay as they are.
 const OVERLAPPING: [Family; 2] = [Family::Adjacency, Family::Index];
@@ -91,6 +94,8 @@ pub struct RocksOptions {
     pub resources: RocksResources,
     /// Other options for all families, as RocksDB reads them from text; for measuring what ours are worth.
     pub changes: String,
+    /// Whether it is opened for a bulk load, as if [told so](OrderedStore::set_loading). A merge that has begun cannot be stopped.
+    pub is_loading: bool,
 }
 
 /// A store on disk.
@@ -198,6 +203,16 @@ fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb:
     if matches!(family, Family::Entry | Family::Meta) {
         options = options.get_options_from_string(INSERT_HINTS)?;
     }
+    let is_overlapping = OVERLAPPING.contains(&family);
+    let of_load = if is_overlapping {
+        FILES_MERGED_IN_BULK
+    } else {
+        0
+    };
+    options
+        .set_level_zero_file_num_compaction_trigger(files_merged(is_overlapping && of.is_loading));
+    options.set_level_zero_slowdown_writes_trigger(FILES_SLOWING + of_load);
+    options.set_level_zero_stop_writes_trigger(FILES_STOPPING + of_load);
     options.set_block_based_table_factory(&blocks);
     if is_history(family) {
         options.set_bottommost_compression_options(
@@ -211,6 +226,13 @@ fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb:
     match of.changes.is_empty() {
         true => Ok(options),
         false => options.get_options_from_string(&of.changes),
+    }
+}
+
+const fn files_merged(is_loading: bool) -> i32 {
+    match is_loading {
+        true => FILES_MERGED_IN_BULK,
+        false => FILES_MERGED,
     }
 }
 
@@ -249,10 +271,6 @@ fn family_base_options() -> Options {
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_bottommost_compression_type(DBCompressionType::Zstd);
     options.set_level_compaction_dynamic_level_bytes(true);
-    options.set_level_zero_file_num_compaction_trigger(FILES_MERGED);
-    // What a bulk load leaves is to slow no writer; the distances are RocksDB's.
-    options.set_level_zero_slowdown_writes_trigger(FILES_MERGED_IN_BULK + 16);
-    options.set_level_zero_stop_writes_trigger(FILES_MERGED_IN_BULK + 32);
     options
 }
 
@@ -385,10 +403,7 @@ impl OrderedStore for RocksStore {
         if self.options.changes.contains(FILES_MERGED_OPTION) {
             return Ok(());
         }
-        let files = match is_loading {
-            true => FILES_MERGED_IN_BULK.to_string(),
-            false => FILES_MERGED.to_string(),
-        };
+        let files = files_merged(is_loading).to_string();
         let option = [(FILES_MERGED_OPTION, files.as_str())];
         let set = |family| self.db.set_options_cf(self.family(family), &option);
         OVERLAPPING
