@@ -1,0 +1,121 @@
+"""Imports files of one size into a graph, one right after the other, and prints how their times compare in Markdown.
+
+    REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/imports.py --binary PROGRAM
+"""
+import argparse
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from random import Random
+from statistics import median
+from time import perf_counter
+
+from past import figure
+from present import row
+from present_bolt import CONSTRAINT
+
+COUNTS = "RETURN COUNT { (:Person) } + COUNT { ()-[:KNOWS]->() } AS elements"
+
+
+@dataclass
+class Import:
+    """The arguments of an import, and how many elements it makes."""
+
+    arguments: list[str]
+    elements: int
+
+
+class Files:
+    """Writes the files of imports into a folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.rng, self.count = folder, Random(42), 0
+        (folder / "schema.cypher").write_text(CONSTRAINT)
+
+    def write(self, header: str, lines: Iterable[str]) -> Path:
+        self.count += 1
+        path = self.folder / f"{self.count}.csv"
+        path.write_text("\n".join([header, *lines, ""]))
+        return path
+
+    def people(self, ids: list[int] | range) -> Import:
+        path = self.write("id:ID{id-type:long},name,age:int,city", (f"{id},Person {id},{18 + id % 72},City {id % 100}" for id in ids))
+        return Import([f"--schema={self.folder}/schema.cypher", f"--nodes=Person={path}"], len(ids))
+
+    def relationships(self, ids: range) -> Import:
+        """Twenty from each of some people to others of them."""
+        lines = (f"{id},{other},{other % 9973}" for id in ids for other in self.rng.choices(ids, k=20))
+        return Import([f"--relationships=KNOWS={self.write(':START_ID,:END_ID,since:int', lines)}"], 20 * len(ids))
+
+    def both(self, ids: range) -> Import:
+        people, known = self.people(ids), self.relationships(ids)
+        return Import(people.arguments + known.arguments, people.elements + known.elements)
+
+    def kinds(self, people: int, count: int) -> Iterator[tuple[str, list[Import]]]:
+        """So many imports of each kind."""
+        both = [self.both(range(at * people, (at + 1) * people)) for at in range(count)]
+        yield f"{people:,} new people, and {20 * people:,} relationships between them", both
+        later = (self.relationships(range(people)) for _ in range(count - 1))
+        yield "as many between the first people", [both[0], *(Import([*it.arguments, "--existing=Person.id"], it.elements) for it in later)]
+        many = 10 * people
+        ids = list(range(count * many))
+        yield f"{many:,} people whose keys ascend", [self.people(ids[at * many:][:many]) for at in range(count)]
+        self.rng.shuffle(ids)
+        yield "as many with keys in no order", [self.people(ids[at * many:][:many]) for at in range(count)]
+
+
+def load(program: Path, imports: list[Import], place: Path) -> list[float]:
+    """The seconds of each import into one new graph, opening and closing the store included."""
+    with tempfile.TemporaryDirectory(dir=place) as folder:
+
+        def run(*arguments: str) -> str:
+            done = subprocess.run([program, *arguments, "--data", "data"], cwd=folder, check=False, capture_output=True, text=True)
+            if done.returncode != 0:
+                sys.exit(f"{' '.join(arguments)}: {done.stderr}")
+            return done.stdout
+
+        times = []
+        for one in imports:
+            # What the one before has left to be written is not to count.
+            os.sync()
+            begin = perf_counter()
+            run("import", "csv", "--graph", "people", *one.arguments)
+            times.append(perf_counter() - begin)
+        found = json.loads(run("query", "people", COUNTS, "--output", "json"))["elements"]
+    if found != (expected := sum(one.elements for one in imports)):
+        sys.exit(f"{program} has loaded {found} elements of {expected}")
+    return times
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
+    parser.add_argument("--binary", required=True, type=Path, help="the program retrograph")
+    parser.add_argument("--beside", default=[], nargs="+", type=Path, help="other builds of it")
+    parser.add_argument("--place", default=Path("target/peers"), type=Path, help="where the data is meanwhile")
+    parser.add_argument("--people", default=100_000, type=int, help="each of whom knows 20")
+    parser.add_argument("--imports", default=4, type=int, help="how many follow each other")
+    parser.add_argument("--rounds", default=5, type=int)
+    options = parser.parse_args()
+    if min(options.people, options.imports, options.rounds) < 1:
+        parser.error("it takes at least one person, one import and one round")
+    programs = [path.resolve() for path in [options.binary, *options.beside]]
+    options.place.mkdir(parents=True, exist_ok=True)
+    titles = ["import", "the first, s", *(f"number {number}, × the first" for number in range(2, options.imports + 1))]
+    row(*titles)
+    row(*["---"] * len(titles))
+    with tempfile.TemporaryDirectory(dir=options.place) as name:
+        folder = Path(name).resolve()
+        for kind, imports in Files(folder).kinds(options.people, options.imports):
+            rounds = [[load(program, imports, folder) for program in programs] for _ in range(options.rounds)]
+            for title, runs in zip([kind, *map(str, options.beside)], zip(*rounds, strict=True), strict=True):
+                ratios = (median(times[at] / times[0] for times in runs) for at in range(1, options.imports))
+                row(title, figure(median(times[0] for times in runs)), *map(figure, ratios))
+
+
+if __name__ == "__main__":
+    main()
