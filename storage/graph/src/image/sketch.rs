@@ -2,17 +2,25 @@
 //!
 //! The codes keep the order of the numbers, so only those with the code of a bound have to be looked at (B. Hentschel,
 //! M. Kester, S. Idreos, "Column Sketches", SIGMOD 2018; here with steps of equal width). They lie bit by bit, so that
-//! 64 are compared at once (Y. Li, J. Patel, "BitWeaving", SIGMOD 2013).
+//! many are compared at once (Y. Li, J. Patel, "BitWeaving", SIGMOD 2013).
 
 use std::array::from_fn;
 
 use super::mask::{bits, each_set, is_set};
+use crate::prefetch::prefetch;
 
-/// There are as many codes as a block has elements.
-const CODE_BITS: usize = 12;
+/// There are four times as many codes as a block has elements, so that mostly none has to be looked at: to wait for one from memory
+/// takes about as long as to compare the codes of all.
+const CODE_BITS: usize = 14;
 
 /// If more than one of so many numbers has to be looked at, reading all is quicker.
 const UNSURE_PART_MAX: usize = 8;
+
+/// So many words of one bit of the codes lie side by side, so that an instruction takes several.
+const GROUP_WORDS: usize = 8;
+
+/// A bit for each number of a group.
+type Plane = [u64; GROUP_WORDS];
 
 /// See the module.
 pub(super) struct Sketch {
@@ -20,8 +28,8 @@ pub(super) struct Sketch {
     most: i64,
     /// How many low bits of the distance from the least number are left out.
     shift: u32,
-    /// For each 64 numbers: the lowest bit of their codes, the next one, and so on.
-    planes: Box<[[u64; CODE_BITS]]>,
+    /// For each group: the highest bit of its codes, the next one, and so on.
+    groups: Box<[[Plane; CODE_BITS]]>,
 }
 
 impl Sketch {
@@ -36,36 +44,26 @@ impl Sketch {
             most,
             shift: (u64::BITS - CODE_BITS as u32)
                 .saturating_sub(most.abs_diff(least).leading_zeros()),
-            planes: Box::default(),
+            groups: Box::default(),
         };
         let codes = Vec::from_iter(numbers.iter().map(|number| sketch.code(*number)));
-        let planes: [_; CODE_BITS] = from_fn(|bit| bits(&codes, |code| code >> bit & 1 == 1));
-        sketch.planes = (0..planes[0].len())
-            .map(|word| from_fn(|bit| planes[bit][word]))
+        let plane = |codes: &[u16], place: usize| {
+            let words = bits(codes, |code| has_bit(*code, place));
+            from_fn(|at| words.get(at).copied().unwrap_or_default())
+        };
+        sketch.groups = codes
+            .chunks(64 * GROUP_WORDS)
+            .map(|codes| from_fn(|place| plane(codes, place)))
             .collect();
         sketch
     }
 
     pub const fn bytes(&self) -> usize {
-        size_of_val(&*self.planes)
+        size_of_val(&*self.groups)
     }
 
     fn code(&self, number: i64) -> u16 {
         (number.clamp(self.least, self.most).abs_diff(self.least) >> self.shift) as u16
-    }
-
-    /// For each 64 numbers: those whose code is above that of a bound, and those whose code is the same.
-    fn compared(&self, bound: i64) -> impl Iterator<Item = (u64, u64)> {
-        let code = self.code(bound);
-        let zeros: [u64; CODE_BITS] = from_fn(|bit| u64::from(code >> bit & 1).wrapping_sub(1));
-        self.planes.iter().map(move |planes| {
-            let (mut above, mut same) = (0, u64::MAX);
-            for bit in (0..CODE_BITS).rev() {
-                above |= same & planes[bit] & zeros[bit];
-                same &= planes[bit] ^ zeros[bit];
-            }
-            (above, same)
-        })
     }
 
     /// A bit for each number that is not null and lies between two; `None` if the codes tell too little.
@@ -78,8 +76,12 @@ impl Sketch {
         if least > self.most || most < self.least {
             return Some(Vec::new());
         }
-        let mut words = vec![u64::MAX; self.planes.len()];
-        *words.last_mut()? >>= 64 * self.planes.len() - numbers.len();
+        (0..self.groups.len()).for_each(|group| prefetch(&self.groups, group));
+        let mut words = vec![u64::MAX; self.groups.len() * GROUP_WORDS];
+        if let [last, spare @ ..] = &mut words[numbers.len() / 64..] {
+            *last = (1 << (numbers.len() % 64)) - 1;
+            spare.fill(0);
+        }
         for (word, nulls) in words.iter_mut().zip(nulls) {
             *word &= !nulls;
         }
@@ -89,22 +91,47 @@ impl Sketch {
             (most < self.most).then_some((most, u64::MAX)),
         ];
         for (bound, inverse) in cuts.into_iter().flatten() {
-            for (at, (word, (above, same))) in
-                words.iter_mut().zip(self.compared(bound)).enumerate()
-            {
-                *word &= same | above ^ inverse;
-                let unsure = *word & same;
-                if unsure != 0 {
-                    looks_left = looks_left.checked_sub(unsure.count_ones() as usize)?;
-                    each_set(&[unsure], 0..64, |bit| {
-                        let number = numbers[64 * at + bit];
-                        *word &= !(u64::from((number < least) | (number > most)) << bit);
-                    });
+            let code = self.code(bound);
+            let zeros = from_fn(|place| u64::from(has_bit(code, place)).wrapping_sub(1));
+            let groups = words.as_chunks_mut().0.iter_mut().zip(&self.groups);
+            for ((words, planes), numbers) in groups.zip(numbers.chunks(64 * GROUP_WORDS)) {
+                let unsure = cut(words, planes, &zeros, inverse);
+                if unsure.iter().fold(0, |any, word| any | word) == 0 {
+                    continue;
                 }
+                let looks = unsure.iter().map(|word| word.count_ones() as usize);
+                looks_left = looks_left.checked_sub(looks.sum())?;
+                each_set(&unsure, 0..numbers.len(), |at| {
+                    let is_outside = (numbers[at] < least) | (numbers[at] > most);
+                    words[at / 64] &= !(u64::from(is_outside) << (at % 64));
+                });
             }
         }
         Some(words)
     }
+}
+
+/// Whether a code has the bit at a place, counted from the highest.
+const fn has_bit(code: u16, place: usize) -> bool {
+    code >> (CODE_BITS - 1 - place) & 1 == 1
+}
+
+/// Takes the numbers of a group out of `words` whose code is below that of a bound, or above it if `inverse` has all bits. Returns
+/// those left that have the same code. `zeros` has all bits where the code of the bound has none.
+#[inline(never)]
+fn cut(
+    words: &mut Plane,
+    planes: &[Plane; CODE_BITS],
+    zeros: &[u64; CODE_BITS],
+    inverse: u64,
+) -> Plane {
+    let (mut above, mut same) = ([0; GROUP_WORDS], *words);
+    for (plane, zero) in planes.iter().zip(zeros) {
+        above = from_fn(|at| above[at] | same[at] & plane[at] & zero);
+        same = from_fn(|at| same[at] & (plane[at] ^ zero));
+    }
+    *words = from_fn(|at| words[at] & (same[at] | above[at] ^ inverse));
+    same
 }
 
 #[cfg(test)]
@@ -114,16 +141,23 @@ mod tests {
     #[test]
     fn the_codes_find_what_the_numbers_do() {
         let nulls = [0b1001, 1 << 63];
-        let spread = |step: i64, first: i64| -> Vec<i64> {
-            let number = |at: i64| first.wrapping_add((at * 37 % 301).wrapping_mul(step));
-            (0..301).map(number).collect()
+        let spread = |count: i64, step: i64, first: i64| -> Vec<i64> {
+            let number = |at: i64| first.wrapping_add((at * 37 % count).wrapping_mul(step));
+            (0..count).map(number).collect()
         };
-        let wide = spread(i64::MAX / 150, i64::MIN);
-        for numbers in [spread(1, -7), spread(1_000_003, 1 << 40), wide] {
+        let all = [301, 320, 512, 513, 1_100].into_iter().flat_map(|count| {
+            let wide = spread(count, i64::MAX / (count / 2), i64::MIN);
+            [
+                spread(count, 1, -7),
+                spread(count, 1_000_003, 1 << 40),
+                wide,
+            ]
+        });
+        for numbers in all {
             let sketch = Sketch::new(&nulls, &numbers);
             let near = numbers
                 .iter()
-                .step_by(23)
+                .step_by(numbers.len() / 13)
                 .flat_map(|it| [it.saturating_sub(1), *it]);
             let bounds: Vec<i64> = near.chain([i64::MIN, i64::MAX]).collect();
             for (least, most) in bounds.iter().flat_map(|a| bounds.iter().map(|b| (*a, *b))) {
@@ -132,6 +166,7 @@ mod tests {
                     let expected = !is_set(&nulls, at) && (least..=most).contains(number);
                     assert_eq!(is_set(&found, at), expected, "{number} in {least}..={most}");
                 }
+                assert!(!(numbers.len()..64 * found.len()).any(|at| is_set(&found, at)));
             }
         }
     }
