@@ -3,6 +3,7 @@
 use std::hash::BuildHasher;
 use std::hint::black_box;
 use std::ops::Range;
+use std::slice;
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
@@ -14,6 +15,7 @@ use super::directory::{Absorb, Page};
 use super::ids::{Ids, Life};
 use crate::ids::NodeId;
 use crate::key_list::{KeyList, partition};
+use crate::prefetch::prefetch;
 use crate::rows::Key;
 
 /// A node that got or lost a value.
@@ -236,6 +238,11 @@ impl IndexRows {
 
 impl IndexPage {
     fn entry(&self, key: &[u8], hash: u64) -> Option<&Entry> {
+        // The table waits for its tags before it looks at an entry, which mostly lies in the first bucket of its hash or near it.
+        let first = hash as usize & (self.values.num_buckets() - 1);
+        if let Some(near) = self.values.get_bucket(first) {
+            prefetch(slice::from_ref(near), 0);
+        }
         let short = short_key(key);
         self.values.find(hash, |entry| match entry {
             Entry::Single(own, length, _) => short == Some((*own, *length)),
