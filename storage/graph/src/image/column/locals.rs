@@ -1,0 +1,77 @@
+//! The elements of a block whose values are wanted: a range of them, or some in any order.
+
+use std::ops::Range;
+
+use crate::blocks::BLOCK_IDS;
+use crate::ids::{ElementId, NodeId, RelationshipId};
+
+/// Numbers of elements within their block.
+pub(crate) trait Locals: Clone {
+    /// All of them, if each is one more than the one before.
+    fn range(&self) -> Option<Range<usize>>;
+    /// How many there are.
+    fn count(&self) -> usize;
+    /// Whether all are less than a number.
+    fn are_below(&self, end: usize) -> bool;
+    /// Visits them in order.
+    fn for_each(self, f: impl FnMut(u64));
+    /// Appends what `f` makes of each, in order.
+    fn append<T>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T);
+}
+
+impl Locals for Range<usize> {
+    fn range(&self) -> Option<Range<usize>> {
+        Some(self.clone())
+    }
+
+    fn count(&self) -> usize {
+        self.len()
+    }
+
+    fn are_below(&self, end: usize) -> bool {
+        self.end <= end
+    }
+
+    fn for_each(self, mut f: impl FnMut(u64)) {
+        for local in self {
+            f(local as u64);
+        }
+    }
+
+    fn append<T>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T) {
+        out.extend(self.map(f));
+    }
+}
+
+/// The numbers of some ids, in any order.
+#[derive(Clone, Copy)]
+pub(crate) struct Scattered<'a, T>(pub &'a [T]);
+
+fn local_of<T: Copy + Into<ElementId>>(id: &T) -> u64 {
+    let (ElementId::Node(NodeId(id)) | ElementId::Relationship(RelationshipId(id))) = (*id).into();
+    id % BLOCK_IDS
+}
+
+impl<T: Copy + Into<ElementId>> Locals for Scattered<'_, T> {
+    fn range(&self) -> Option<Range<usize>> {
+        None
+    }
+
+    fn count(&self) -> usize {
+        self.0.len()
+    }
+
+    fn are_below(&self, end: usize) -> bool {
+        // Looking at all is quicker than stopping early.
+        let last = || self.0.iter().map(local_of).fold(0, u64::max);
+        end as u64 >= BLOCK_IDS || self.0.is_empty() || last() < end as u64
+    }
+
+    fn for_each(self, f: impl FnMut(u64)) {
+        self.0.iter().map(local_of).for_each(f);
+    }
+
+    fn append<U>(self, out: &mut Vec<U>, f: impl Fn(usize) -> U) {
+        out.extend(self.0.iter().map(|id| f(local_of(id) as usize)));
+    }
+}
