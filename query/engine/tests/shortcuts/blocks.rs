@@ -113,3 +113,30 @@ fn nodes_from_all_over_many_blocks_have_their_own_properties() {
         );
     }
 }
+
+#[test]
+fn texts_that_mostly_differ_are_found_like_any() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 12999) AS i
+         CREATE (:T {i: i, text: CASE WHEN i % 9 = 0 THEN null WHEN i / 4096 = 1 THEN 't' + i % 7 ELSE 't' + i % 3000 END})",
+    ]);
+    for change in [
+        "RETURN 1",
+        "MATCH (t:T) WHERE t.i % 500 = 0 SET t.text = ['t1', null, 1][t.i % 3]",
+    ] {
+        runner.rows(change);
+        for test in [
+            "t.text = 't1'",
+            "t.text < 't2'",
+            "t.text ENDS WITH '1'",
+            "t.i > 12200 AND t.text >= 't25'",
+        ] {
+            let answer = format!("WHERE {test} RETURN t.i, t.text ORDER BY t.i % 100, t.i");
+            assert_eq!(
+                runner.rows(&format!("MATCH (t:T) {answer}")),
+                runner.rows(&format!("MATCH (t:T) WITH properties(t) AS t {answer}")),
+                "{change} {test}"
+            );
+        }
+    }
+}

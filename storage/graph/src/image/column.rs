@@ -123,12 +123,16 @@ impl ColumnPage {
         mask
     }
 
-    /// Keeps those of some elements that meet a condition. A dictionary is not gone through for a few of them.
+    /// Keeps those of some elements that meet a condition. Not all strings are gone through for a few of them.
     #[inline]
     pub fn keep_meeting(&self, elements: &mut Mask, condition: &Condition, version: u64) {
-        match self.stages.at(version).map(|stage| &stage.entries.values) {
-            Some(Values::Dictionary { values, .. }) if values.len() > 2 * elements.count() => {
-                *elements = self.by_dictionary(elements, version, |value| condition.holds(value))
+        match self
+            .stages
+            .at(version)
+            .map(|stage| stage.entries.values.kept())
+        {
+            Some(kept @ [_, ..]) if kept.len() > 2 * elements.count() => {
+                *elements = self.passing(elements, version, |value| condition.holds(value))
             }
             _ => *elements &= &self.meeting(condition, version),
         }
@@ -136,29 +140,24 @@ impl ColumnPage {
 
     /// Those among some elements that have a string which passes a test.
     pub fn with_text(&self, among: &Mask, version: u64, test: impl Fn(&str) -> bool) -> Mask {
-        self.by_dictionary(
+        self.passing(
             among,
             version,
             |value| matches!(value, Value::String(text) if test(text)),
         )
     }
 
-    /// Those among some elements whose value in the delta or the dictionary passes a test, which is asked once of each that is kept.
-    fn by_dictionary(
-        &self,
-        among: &Mask,
-        version: u64,
-        passes: impl Fn(&Value) -> bool + Copy,
-    ) -> Mask {
+    /// Those among some elements whose value passes a test, which is asked once of each that is [kept](Values::kept) or in the delta.
+    fn passing(&self, among: &Mask, version: u64, passes: impl Fn(&Value) -> bool + Copy) -> Mask {
         let stage = self.stages.at(version);
-        let (codes, values) = match stage.as_ref().map(|stage| &stage.entries.values) {
-            Some(Values::Dictionary { codes, values, .. }) => (&codes[..], &values[..]),
-            _ => Default::default(),
-        };
-        let (mut known, mut found) = (vec![None; values.len()], Mask::default());
+        let array = stage
+            .as_ref()
+            .map_or(&Values::None, |it| &it.entries.values);
+        let kept = array.kept();
+        let (mut known, mut found) = (vec![None; kept.len()], Mask::default());
         let mut of_base = |local| {
-            let code = usize::from(*codes.get(stage.as_ref()?.known(local)?)?);
-            Some(*known[code].get_or_insert_with(|| passes(&values[code])))
+            let place = array.place(stage.as_ref()?.known(local)?)?;
+            Some(*known[place].get_or_insert_with(|| passes(&kept[place])))
         };
         among.all(|local| {
             let changed = self.changed(local as u64, version).map(passes);
@@ -326,7 +325,13 @@ mod tests {
 
     #[test]
     fn values_lie_in_the_narrowest_array_and_come_back() {
-        let cases: [(&str, Vec<Value>); 9] = [
+        let numbered = |count: i32, distinct: i32| {
+            let texts = (0..count).map(|at| text(&(at % distinct).to_string()));
+            Vec::from_iter(texts.chain([Value::Null, Value::Int(1)]))
+        };
+        let cases: [(&str, Vec<Value>); 11] = [
+            ("Each", numbered(1_000, 700)),
+            ("Dictionary", numbered(2_000, 700)),
             ("Int8", vec![Value::Int(-128), Value::Null, Value::Int(127)]),
             ("Int16", vec![Value::Int(128)]),
             ("Int32", vec![Value::Null, Value::Int(-40_000)]),

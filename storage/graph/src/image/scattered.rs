@@ -145,8 +145,9 @@ fn of_entries<'p>(
         },
         Values::Dictionary { is_shared, .. } => {
             let shared = is_shared.then(|| longest(arrays)).flatten();
-            of_dictionaries(shared, entries, &mut open)
+            of_kept(shared, entries, &mut open)
         }
+        Values::Each { .. } => of_kept(None, entries, &mut open),
         Values::None => {
             let mut column = Column::default();
             (0..entries.len()).for_each(|row| column.push(value(row)));
@@ -156,9 +157,9 @@ fn of_entries<'p>(
     mended(column, open, value)
 }
 
-/// The values of pages with dictionaries. Few values for many rows stay codes, if there is a shared one.
+/// Values that pages [keep as they are](Values::kept). Few values for many rows stay codes, if there is a shared dictionary.
 #[inline]
-fn of_dictionaries<'p>(
+fn of_kept<'p>(
     shared: Option<&Arc<[Value]>>,
     entries: impl ExactSizeIterator<Item = Entry<'p>>,
     open: &mut Vec<usize>,
@@ -178,6 +179,7 @@ fn of_dictionaries<'p>(
     }
     let found = read(entries, open, |values, at| match values {
         Values::Dictionary { codes, values, .. } => Some(values.get(usize::from(codes[at]))),
+        Values::Each { values, .. } => Some(values.get(at)),
         Values::None => Some(None),
         _ => None,
     });

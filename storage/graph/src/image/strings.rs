@@ -10,7 +10,7 @@ use super::values::Values;
 use crate::value::Value;
 
 /// The most strings, and the longest. Their bytes are counted for no page.
-const STRINGS_MAX: usize = 512;
+pub(super) const STRINGS_MAX: usize = 512;
 const STRING_BYTES_MAX: usize = 128;
 
 /// So many entries of a page for each new string show that strings repeat.

@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use super::mask::{bits, bits_but, is_set};
 use super::sketch::Sketch;
+use super::strings::STRINGS_MAX;
 use crate::condition::Condition;
 use crate::prefetch::prefetch;
 use crate::value::Value;
@@ -44,6 +45,12 @@ pub(super) enum Values {
         values: Arc<[Value]>,
         /// Whether the values are those that [pages share](super::strings).
         is_shared: bool,
+    },
+    /// Each value at its number, where most differ: a code would only be one more read.
+    Each {
+        values: Box<[Value]>,
+        /// What the distinct ones have elsewhere.
+        heap_bytes: usize,
     },
 }
 
@@ -84,6 +91,7 @@ impl Entries {
                 let heap: usize = own.map(Value::heap_bytes).sum();
                 codes.len() * 2 + size_of_val::<[Value]>(values) + heap
             }
+            Values::Each { values, heap_bytes } => size_of_val::<[Value]>(values) + heap_bytes,
         };
         values
             + self.sketch.get().map_or(0, Sketch::bytes)
@@ -124,7 +132,7 @@ impl Values {
         };
         let like = |value: &Value| std::mem::discriminant(value) == std::mem::discriminant(first);
         if !present.all(like) {
-            return Self::dictionary(values);
+            return Self::of_any_type(values);
         }
         match first {
             Value::Int(_) => Self::integers(values),
@@ -135,7 +143,7 @@ impl Values {
             Value::Bool(_) => Self::Bool(each(values, |value| matches!(value, Value::Bool(true)))),
             _ => Scale::of(first)
                 .and_then(|scale| Self::temporal(values, scale))
-                .unwrap_or_else(|| Self::dictionary(values)),
+                .unwrap_or_else(|| Self::of_any_type(values)),
         }
     }
 
@@ -169,7 +177,7 @@ impl Values {
         }
     }
 
-    fn dictionary(values: &[Value]) -> Self {
+    fn of_any_type(values: &[Value]) -> Self {
         let mut known: HashMap<Arc<str>, u16> = HashMap::new();
         let mut distinct: Vec<Value> = Vec::new();
         let mut codes = Vec::with_capacity(values.len());
@@ -186,6 +194,16 @@ impl Values {
             }
             codes.push(code);
         }
+        if distinct.len() > STRINGS_MAX.max(values.len() / 2) {
+            let shared = |(value, code): (&Value, &u16)| match value {
+                Value::Null => Value::Null,
+                _ => distinct[usize::from(*code)].clone(),
+            };
+            return Self::Each {
+                values: values.iter().zip(&codes).map(shared).collect(),
+                heap_bytes: distinct.iter().map(Value::heap_bytes).sum(),
+            };
+        }
         Self::Dictionary {
             codes: codes.into(),
             values: distinct.into(),
@@ -193,10 +211,11 @@ impl Values {
         }
     }
 
-    /// Appends the bytes of the array. `None` if the values lie beside it, in a dictionary of their own.
+    /// Appends the bytes of the array. `None` if the values lie elsewhere, and are the page's own.
     pub fn write(&self, out: &mut Vec<u8>) -> Option<()> {
         match self {
             Self::None
+            | Self::Each { .. }
             | Self::Dictionary {
                 is_shared: false, ..
             } => return None,
@@ -215,13 +234,13 @@ impl Values {
         Some(())
     }
 
-    /// Values of the same kind, of the bytes of an array.
+    /// Values of the same kind, of the bytes that were [written](Self::write).
     fn with_array(&self, array: &[u8]) -> Self {
         fn read<T, const BYTES: usize>(array: &[u8], value: impl Fn([u8; BYTES]) -> T) -> Box<[T]> {
             array.as_chunks().0.iter().copied().map(value).collect()
         }
         match self {
-            Self::None => Self::None,
+            Self::None | Self::Each { .. } => Self::None,
             Self::Int8(_) => Self::Int8(read(array, i8::from_ne_bytes)),
             Self::Int16(_) => Self::Int16(read(array, i16::from_ne_bytes)),
             Self::Int32(_) => Self::Int32(read(array, i32::from_ne_bytes)),
@@ -252,6 +271,7 @@ impl Values {
             Self::Bool(values) => values.len(),
             Self::Temporal(values, _) => values.len(),
             Self::Dictionary { codes, .. } => codes.len(),
+            Self::Each { values, .. } => values.len(),
         }
     }
 
@@ -267,6 +287,7 @@ impl Values {
             Self::Float(values) => prefetch(values, entry),
             Self::Bool(values) => prefetch(values, entry),
             Self::Dictionary { codes, .. } => prefetch(codes, entry),
+            Self::Each { values, .. } => prefetch(values, entry),
         }
     }
 
@@ -281,6 +302,26 @@ impl Values {
             Self::Bool(values) => Value::Bool(values[entry]),
             Self::Temporal(values, scale) => scale.value(values[entry]),
             Self::Dictionary { codes, values, .. } => values[usize::from(codes[entry])].clone(),
+            Self::Each { values, .. } => values[entry].clone(),
+        }
+    }
+
+    /// The values that are kept as they are, and not as numbers.
+    pub fn kept(&self) -> &[Value] {
+        match self {
+            Self::Dictionary { values, .. } => values,
+            Self::Each { values, .. } => values,
+            _ => &[],
+        }
+    }
+
+    /// The place of an entry among [these](Self::kept), if it is there.
+    #[inline(always)]
+    pub fn place(&self, entry: usize) -> Option<usize> {
+        match self {
+            Self::Dictionary { codes, .. } => Some(codes[entry].into()),
+            Self::Each { .. } => Some(entry),
+            _ => None,
         }
     }
 
@@ -289,6 +330,9 @@ impl Values {
         if let Self::Dictionary { codes, values, .. } = self {
             let meets: Vec<bool> = values.iter().map(|value| condition.holds(value)).collect();
             return bits_but(nulls, codes, |code| meets[usize::from(*code)]);
+        }
+        if let Self::Each { values, .. } = self {
+            return bits(values, |value| condition.holds(value));
         }
         if let Self::Bool(values) = self {
             let [no, yes] = [false, true].map(|truth| condition.holds(&Value::Bool(truth)));

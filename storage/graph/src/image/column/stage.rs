@@ -85,7 +85,10 @@ impl StageAt<'_, Entries> {
                     }
                 }
             }
-            (Values::Dictionary { .. }, Column::Any(_) | Column::Dictionary { .. }) => {
+            (
+                Values::Dictionary { .. } | Values::Each { .. },
+                Column::Any(_) | Column::Dictionary { .. },
+            ) => {
                 let values = out.any();
                 locals.for_each(|local| values.push(self.value(local)));
             }
@@ -132,7 +135,7 @@ impl StageAt<'_, Entries> {
                     values: Arc::clone(values),
                 };
             }
-            Values::None | Values::Dictionary { .. } => {}
+            Values::None | Values::Dictionary { .. } | Values::Each { .. } => {}
         }
     }
 
