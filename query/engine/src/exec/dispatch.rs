@@ -10,8 +10,8 @@ use super::pipeline::{Flow, Kind, Rest, State, row_count};
 use super::scan_relationships::{self, RelationshipScan};
 use super::vector::Vector;
 use super::{
-    bound, create, csv, expand, kernels, merge, nested, path, scan, schema, schema_errors, seek,
-    seek_rows, shortest, trail, unwind, versions, write,
+    bound, create, csv, elements, expand, kernels, merge, nested, path, scan, schema,
+    schema_errors, seek, seek_rows, shortest, trail, unwind, versions, write,
 };
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};
@@ -248,6 +248,11 @@ pub(super) fn operate(
             }
         }
         Operator::Project(parts) => {
+            if batch.rows == 1 {
+                for (_, later) in parts.iter().skip(1) {
+                    elements::prefetch(later, &batch, context);
+                }
+            }
             for (slot, expression) in parts {
                 match eval(expression, &batch, context).map(Cow::into_owned) {
                     Ok(vector) => batch.set(*slot, vector),

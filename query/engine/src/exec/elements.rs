@@ -13,6 +13,7 @@ use super::expression::per_row;
 use super::vector::{NULL_ID, Nulls, Vector};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::property;
+use crate::plan::Expression;
 use crate::plan::expression::{KeyToken, LabelToken, PathPart};
 
 fn nulls_of(bitmap: Option<Bitmap>, rows: usize) -> Nulls {
@@ -133,6 +134,17 @@ pub(crate) fn property(
         }
         Vector::Any(values) => per_row(rows, |row| property_of(&values[row], key, context)),
         of => per_row(rows, |row| property_of(&of.get(row), key, context)),
+    }
+}
+
+/// Prefetches the value of an expression for a single row, if it is a property of a node.
+pub(crate) fn prefetch(expression: &Expression, row: &Batch, context: &Context<'_>) {
+    if let Expression::Property(of, key) = expression
+        && let Expression::Slot(slot) = **of
+        && let Vector::Constant(Value::Node(NodeRef { id, view })) = *row.column(slot)
+        && let Some(key) = context.key_in(view, key)
+    {
+        context.read_in(view).prefetch_property(id.into(), key);
     }
 }
 

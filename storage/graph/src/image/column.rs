@@ -104,11 +104,25 @@ impl ColumnPage {
 
     /// The value of an element; null if it has none.
     pub fn value(&self, local: u64, version: u64) -> Value {
-        if let Some(value) = self.changed(local, version) {
-            return value.clone();
+        match self.changed(local, version) {
+            Some(value) => value.clone(),
+            None => self.unchanged_value(local, version),
         }
+    }
+
+    /// The same without a look at the delta.
+    #[inline]
+    pub fn unchanged_value(&self, local: u64, version: u64) -> Value {
         let stage = self.stages.at(version);
         stage.map_or(Value::Null, |stage| stage.value(local))
+    }
+
+    /// Prefetches the value of an element.
+    #[inline]
+    pub fn prefetch(&self, local: u64, version: u64) {
+        if let Some((entries, _)) = self.stages.constant_at(version) {
+            entries.values.prefetch(local as usize);
+        }
     }
 
     /// The elements that meet a condition.

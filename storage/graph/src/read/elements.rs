@@ -304,17 +304,33 @@ impl GraphRead {
         }
     }
 
-    /// The same as it is stored.
+    /// Prefetches a property of an element, so that the processor waits for it together with what is read before.
+    pub fn prefetch_property(&self, element: ElementId, key: KeyId) {
+        let (space, id) = place(element);
+        let pages = self.images().column_pages(space, key, self.rows);
+        if let Some(page) = pages.peek(id / BLOCK_IDS) {
+            page.prefetch(id % BLOCK_IDS, self.rows.0);
+        }
+    }
+
+    /// A property of an element as it is stored.
     #[inline]
     pub(super) fn stored_property(&self, element: ElementId, key: KeyId) -> Result<Value> {
         self.note_record(element);
         let (space, id) = place(element);
-        if let Some(found) = self
-            .replica
-            .images
-            .column(space, key, id / BLOCK_IDS, self.rows)
+        let (block, local) = (id / BLOCK_IDS, id % BLOCK_IDS);
+        if let Some(listed) = self
+            .images()
+            .column_pages(space, key, self.rows)
+            .listed(block)
         {
-            return Ok(found.page.value(id % BLOCK_IDS, self.rows.0));
+            return Ok(match listed.has_changes {
+                true => listed.page.value(local, self.rows.0),
+                false => listed.page.unchanged_value(local, self.rows.0),
+            });
+        }
+        if let Some(found) = self.images().column(space, key, block, self.rows) {
+            return Ok(found.page.value(local, self.rows.0));
         }
         let value = self.record(element, |record| Ok(column_value(record, key)?))?;
         Ok(value.flatten().unwrap_or_default())
@@ -417,6 +433,7 @@ impl GraphRead {
             let ends = match pages
                 .as_ref()
                 .and_then(|pages| pages.listed(id.0 / BLOCK_IDS))
+                .map(|listed| listed.page)
             {
                 Some(page) => {
                     self.note_record(id.into());

@@ -100,17 +100,23 @@ impl<P: Page> Pages<P> {
     #[inline]
     pub fn get(&self, at: u64, find: impl FnOnce() -> Option<Found<P>>) -> Option<Held<'_, P>> {
         match self.listed(at) {
-            Some(page) => Some(Held::Listed(page)),
+            Some(listed) => Some(Held::Listed(listed.page)),
             None => find().map(Held::Found),
         }
     }
 
     /// The listed page of a slot, if there is no more to it.
     #[inline]
-    pub fn listed(&self, at: u64) -> Option<&P> {
-        let mut page = None;
-        self.each([(at, ())], |(), listed| page = Some(listed.page));
-        page
+    pub fn listed(&self, at: u64) -> Option<Listed<'_, P>> {
+        let mut found = None;
+        self.each([(at, ())], |(), listed| found = Some(listed));
+        found
+    }
+
+    /// The page of the present of a slot, whichever versions it answers. That does not count as a use.
+    #[inline]
+    pub fn peek(&self, at: u64) -> Option<&P> {
+        Some(&dated(self.listing.as_ref()?, at)?.page)
     }
 
     /// Visits some items, each with the page of its slot. False once one is not [listed](Self::listed).
@@ -123,9 +129,7 @@ impl<P: Page> Pages<P> {
         let tables = self.listing.as_ref().map_or(&[][..], |tables| tables);
         let (version, is_latest, tick) = (self.version, self.is_latest, self.tick);
         let listed = |at: u64| {
-            let at = usize::try_from(at).ok()?;
-            let dated = tables.get(at / TABLE_SLOTS)?.as_ref()?[at % TABLE_SLOTS].as_deref();
-            let dated = dated.filter(|dated| dated.covers(version))?;
+            let dated = dated(tables, at).filter(|dated| dated.covers(version))?;
             let has_changes = dated.has_changes.load(Ordering::Relaxed);
             if has_changes {
                 // Whether a page with changes is to get a better one is looked at where it is found.
@@ -152,6 +156,12 @@ impl<P: Page> Pages<P> {
     }
 }
 
+#[inline(always)]
+fn dated<P>(tables: &[Option<Arc<Table<P>>>], at: u64) -> Option<&Dated<P>> {
+    let at = usize::try_from(at).ok()?;
+    tables.get(at / TABLE_SLOTS)?.as_ref()?[at % TABLE_SLOTS].as_deref()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -168,7 +178,7 @@ mod tests {
     }
 
     fn value(pages: &Pages<ColumnPage>, at: u64) -> Option<Value> {
-        Some(pages.listed(at)?.value(0, pages.version.0))
+        Some(pages.listed(at)?.page.value(0, pages.version.0))
     }
 
     #[test]
@@ -205,10 +215,8 @@ mod tests {
         let change =
             |version| directory.record(AT, 0, |delta| _ = delta.append(0, version, Value::Null));
         let has_changes = || {
-            let mut found = None;
             let pages = directory.pages(Version(9), true, 7);
-            pages.each([(AT, ())], |(), listed| found = Some(listed.has_changes));
-            found
+            pages.listed(AT).map(|listed| listed.has_changes)
         };
         install(&directory, AT, 1);
         assert_eq!(has_changes(), Some(false));
