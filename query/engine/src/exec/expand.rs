@@ -39,6 +39,18 @@ impl<'b> Exclusions<'b> {
         }
     }
 
+    /// Those that a row of a batch could come to. Mostly there are none, and then no ids of relationships are read.
+    fn within_reach(walk: &Walk, batch: &'b Batch) -> Self {
+        let from = batch.column(walk.from);
+        let are_apart = |slot: &Slot| differ_in_all_rows(from, batch.column(*slot));
+        match !walk.repeats_from.is_empty() && walk.repeats_from.iter().all(are_apart) {
+            true => Self {
+                columns: SmallVec::new(),
+            },
+            false => Self::new(walk, batch),
+        }
+    }
+
     /// The relationships that a row has used.
     pub(crate) fn of(&self, row: usize) -> Excluded {
         let mut excluded = Excluded::new();
@@ -85,6 +97,24 @@ impl<'b> Exclusions<'b> {
     }
 }
 
+/// Whether two columns are known to have different nodes in each row.
+fn differ_in_all_rows(one: &Vector, other: &Vector) -> bool {
+    match (one, other) {
+        (Vector::Nodes { ids, .. }, Vector::Nodes { ids: others, .. }) => {
+            let pairs = ids.iter().zip(others);
+            pairs.fold(true, |all, (id, other)| all & (id != other))
+        }
+        (Vector::Nodes { ids, .. }, Vector::Constant(Value::Node(node)))
+        | (Vector::Constant(Value::Node(node)), Vector::Nodes { ids, .. }) => {
+            !ids.contains(&node.id)
+        }
+        (Vector::Constant(Value::Node(one)), Vector::Constant(Value::Node(other))) => {
+            one.id != other.id
+        }
+        _ => false,
+    }
+}
+
 fn add_used(value: &Value, excluded: &mut Excluded) {
     match value {
         Value::Relationship(of) => excluded.push(of.id),
@@ -117,7 +147,8 @@ pub(crate) fn expand(
     let Some(types) = context.types(&walk.types) else {
         return Ok(Flow::More);
     };
-    let is_free = !walk.into && walk.distinct_from.is_empty();
+    let exclusions = Exclusions::within_reach(walk, batch);
+    let is_free = !walk.into && exclusions.columns.is_empty();
     if live.is_empty() && is_free && batch.tags.is_none() {
         let from = batch.column(walk.from);
         return count_only(from, walk.direction, &types, batch, context, rest);
@@ -126,7 +157,7 @@ pub(crate) fn expand(
         walk,
         types: &types,
         batch,
-        exclusions: Exclusions::new(walk, batch),
+        exclusions,
         node: Some(walk.to).filter(|slot| !walk.into && live.contains(slot)),
         relationship: relationship.filter(|slot| live.contains(slot)),
         expander: RowExpander::new(batch, live, context.view, Vec::new()).before(rest),
@@ -224,7 +255,7 @@ impl Step<'_> {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
-        let with_ids = self.relationship.is_some() || !self.walk.distinct_from.is_empty();
+        let with_ids = self.relationship.is_some() || !self.exclusions.columns.is_empty();
         let (direction, mut done) = (self.walk.direction, 0);
         if let Some(left) = context.budget_left() {
             self.check_degrees(&starts.nodes, left, context)?;

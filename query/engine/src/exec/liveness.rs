@@ -137,6 +137,7 @@ fn walk_slots(walk: &Walk, slots: &mut Slots) {
         slots.insert(walk.to);
     }
     slots.extend(&walk.distinct_from);
+    slots.extend(&walk.repeats_from);
 }
 
 fn creation_slots(creation: &Creation, slots: &mut Slots) {

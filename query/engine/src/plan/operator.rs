@@ -146,6 +146,9 @@ pub struct Walk {
     pub types: Vec<TypeToken>,
     /// Relationship slots (single or list) of the same MATCH that this walk must not use again.
     pub distinct_from: Vec<Slot>,
+    /// For each of these, the only node from which the walk could use it; empty if that is not known of all. A batch without these
+    /// nodes is walked as if it were empty.
+    pub repeats_from: Vec<Slot>,
 }
 
 /// What every relationship, or every node, of a walk must meet.

@@ -30,6 +30,9 @@ mod walks;
 pub use alternatives::{OtherOrder, has_other_orders};
 use scans::RelationshipSeek;
 
+/// Rows carry an end of no more than so many relationships, so that a walk can tell that it will not come to them.
+const REPEATS_MAX: usize = 4;
+
 /// The steps that find a query graph, and the rows they are estimated to leave.
 #[derive(Debug)]
 pub struct Solution {
@@ -566,6 +569,21 @@ impl<'a> Solver<'a> {
             .collect()
     }
 
+    /// The end of each of some relationships from which a walk in a direction would take it, if they are few and the pattern tells.
+    fn repeats_from(&self, found: &[Slot], direction: Direction) -> Option<Vec<Slot>> {
+        let end = |slot: &Slot| {
+            let mut parts = self.graph.relationships.iter().zip(&self.found);
+            let (part, _) = parts.find(|(part, is_found)| part.slot == *slot && **is_found)?;
+            let is_left = part.direction? == direction;
+            matches!(part.length, Length::One).then_some(if is_left {
+                part.left
+            } else {
+                part.right
+            })
+        };
+        (found.len() <= REPEATS_MAX).then(|| found.iter().map(end).collect())?
+    }
+
     fn walk(&mut self, place: usize, backwards: bool) {
         let part = &self.graph.relationships[place];
         let (from, to) = if backwards {
@@ -580,13 +598,19 @@ impl<'a> Solver<'a> {
         };
         // A walk from a node to itself finds it bound; BindEnds binds both ends at once.
         let into = self.is_bound(to) || (from == to && !part.is_bound);
+        let distinct_from = self.distinct_from(place);
+        let repeats_from = direction
+            .filter(|_| !into && !part.is_bound && matches!(part.length, Length::One))
+            .and_then(|direction| self.repeats_from(&distinct_from, direction))
+            .filter(|nodes| !nodes.contains(&from));
         let walk = Walk {
             from,
             to,
             into,
             direction,
             types: part.types.clone(),
-            distinct_from: self.distinct_from(place),
+            distinct_from,
+            repeats_from: repeats_from.unwrap_or_default(),
         };
         let from_bound = self.is_bound(from);
         self.estimate_walk(part, from, walk.into);

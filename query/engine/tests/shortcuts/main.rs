@@ -6,6 +6,7 @@
 
 mod best_rows;
 mod blocks;
+mod chains;
 mod first_items;
 mod index_pages;
 mod joins;
