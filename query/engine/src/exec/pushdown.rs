@@ -1,4 +1,5 @@
-//! What a scan does by itself: comparisons of properties of what it finds with values, and sums of properties.
+//! What a scan does by itself: comparisons of properties of what it finds with values, tests of the labels of ends, and sums of
+//! properties.
 //!
 //! The store makes them on the arrays of a whole block, and what is left goes on behind the filters. A scan begins as usual
 //! and turns to this once its batches are full, so that a LIMIT wastes little. Where the store cannot, it goes on as usual.
@@ -6,7 +7,7 @@
 
 use std::cmp::Ordering;
 
-use retrograph_graph::ids::{KeyId, LabelId, TypeId};
+use retrograph_graph::ids::{Direction, KeyId, LabelId, TypeId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Condition, Filter, Selection};
 use smallvec::SmallVec;
@@ -95,9 +96,15 @@ impl Pushdown {
             return Ok(None);
         };
         let read = context.read();
-        let Some(found) = read.select_relationships(types, conditions, &mut part.cursor) else {
+        let Some(mut found) = read.select_relationships(types, conditions, &mut part.cursor) else {
             return Ok(None);
         };
+        for step in &rest.steps()[found.tested().len()..] {
+            match labels_of_end(&step.operator, scan, context) {
+                Some((end, labels)) if read.pass_labels_of_ends(&mut found, end, &labels) => {}
+                _ => break,
+            }
+        }
         if part.claim().is_some() || self.add_up(&found, context, rest)? {
             return Ok(Some(Flow::More));
         }
@@ -283,6 +290,26 @@ impl Pushdown {
             value,
         }))
     }
+}
+
+/// The end of what a scan finds and the labels that an operator asks of it, if it does nothing else.
+fn labels_of_end(
+    operator: &Operator,
+    scan: &RelationshipScan,
+    context: &Context<'_>,
+) -> Option<(Direction, SmallVec<[LabelId; 4]>)> {
+    let Operator::Filter(Expression::HasLabels(of, labels)) = operator else {
+        return None;
+    };
+    let end = match **of {
+        Expression::Slot(slot) if slot == scan.start => Direction::Outgoing,
+        Expression::Slot(slot) if slot == scan.end => Direction::Incoming,
+        _ => return None,
+    };
+    let labels = labels
+        .iter()
+        .map(|label| context.label_in(context.view, label));
+    Some((end, labels.collect::<Option<_>>()?))
 }
 
 /// The value of an expression, if all rows have the same. What cannot be computed fails in the filter, if a row comes to it.

@@ -115,6 +115,43 @@ fn nodes_from_all_over_many_blocks_have_their_own_properties() {
 }
 
 #[test]
+fn ends_of_whole_blocks_have_their_own_labels() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 99) AS i CREATE (:A:B {i: i})",
+        "UNWIND range(0, 99) AS i CREATE (:C {i: i})",
+        "MATCH (a:A), (c:C) CREATE (a)-[:R {x: a.i + c.i}]->(c)",
+    ]);
+    for change in [
+        "RETURN 1",
+        "MATCH (c:C {i: 5}), (a:A {i: 5}) CREATE (c)-[:R {x: 500}]->(a)",
+        "MATCH (c:C {i: 50}) REMOVE c:C",
+        "MATCH (a:A {i: 99}) REMOVE a:B",
+    ] {
+        runner.rows(change);
+        for (start, end) in [
+            ("A", "C"),
+            ("A:B", "C"),
+            ("C", "A"),
+            ("A", "A"),
+            ("A", "None"),
+        ] {
+            // The plan does not begin with labels that are asked behind a limit.
+            let scan = "MATCH (a)-[r:R]->(c) WHERE r.x > 9";
+            let labels = format!("a:{start} AND c:{end}");
+            for answer in ["count(*)", "sum(a.i - c.i)"] {
+                assert_eq!(
+                    runner.rows(&format!("{scan} AND {labels} RETURN {answer}")),
+                    runner.rows(&format!(
+                        "{scan} WITH * LIMIT 99999 WHERE {labels} RETURN {answer}"
+                    )),
+                    "{change} {labels}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
 fn texts_that_mostly_differ_are_found_like_any() {
     let runner = Runner::new(&[
         "UNWIND range(0, 12999) AS i

@@ -11,7 +11,8 @@ use super::directory::{Absorb, Page};
 use super::ids::{Ids, Life, Types, joined_pairs, split_pairs};
 use super::mask::{Mask, bits, is_set};
 use super::stages::{Stages, changes};
-use crate::ids::{NodeId, TypeId};
+use crate::ids::{Direction, NodeId, TypeId};
+use crate::read::elements::bounds;
 
 /// Type, start and end of a relationship.
 pub(crate) type Ends = (TypeId, NodeId, NodeId);
@@ -25,6 +26,8 @@ pub(crate) struct EndsPage {
     types: Types,
     starts: Ids,
     ends: Ids,
+    /// The least and the greatest of the starts, and of the ends.
+    bounds: Option<[(u64, u64); 2]>,
     there: Stages<Vec<u64>>,
     delta: Arc<Delta<EndsChange>>,
 }
@@ -90,14 +93,16 @@ impl EndsRows {
         };
         // Where nothing is, something stands that makes nothing wider.
         let rows = || self.0.iter().map(|row| row.unwrap_or(first));
-        let ids = |of: fn(Ends) -> u64| Ids::new(&rows().map(of).collect::<Vec<_>>());
+        let (starts, ends): (Vec<_>, Vec<_>) =
+            rows().map(|(_, start, end)| (start.0, end.0)).unzip();
         EndsPage {
             types: match rows().all(|(type_id, ..)| type_id == first.0) {
                 true => Types::One(first.0),
                 false => Types::Each(rows().map(|(type_id, ..)| type_id).collect()),
             },
-            starts: ids(|(_, start, _)| start.0),
-            ends: ids(|(.., end)| end.0),
+            starts: Ids::new(&starts),
+            ends: Ids::new(&ends),
+            bounds: Some([starts, ends].map(|ids| bounds(ids.iter().copied()))),
             there,
             delta,
         }
@@ -122,6 +127,7 @@ impl EndsPage {
             types: self.types.clone(),
             starts,
             ends,
+            bounds: self.bounds,
             there: self.there.with_entries(|words| Some(words.clone()))?,
             delta: Arc::clone(&self.delta),
         })
@@ -178,6 +184,16 @@ impl EndsPage {
         }
         of.extend(limit, |local| self.known(local, version).1, starts);
         of.extend(limit, |local| self.known(local, version).2, ends);
+    }
+
+    /// Two nodes between which lie all that its relationships are of in a direction, up to a version; none if it has none.
+    pub fn bounds(&self, direction: Direction, version: u64) -> Option<(NodeId, NodeId)> {
+        let changes = self.delta.all(version).filter_map(|(_, ends)| *ends);
+        let changed = changes.map(|(_, start, end)| [start.0, end.0][direction as usize]);
+        let base = self.bounds.map(|bounds| bounds[direction as usize]);
+        let all = changed.map(|node| (node, node)).chain(base);
+        let (least, most) = all.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)))?;
+        Some((NodeId(least), NodeId(most)))
     }
 
     /// The relationships of some types, of all if none is given, from a number on.
@@ -255,6 +271,12 @@ mod tests {
         let mask = page.mask(first, &types, version);
         page.copy(&mask, usize::MAX, version, [&mut starts, &mut ends]);
         let expected = found.iter().map(|(_, (_, start, end))| (*start, *end));
+        for (direction, nodes) in Direction::ALL.into_iter().zip([&starts, &ends]) {
+            let bounds = page.bounds(direction, version);
+            let is_within =
+                |node| bounds.is_some_and(|(least, most)| (least..=most).contains(node));
+            assert!(nodes.iter().all(is_within));
+        }
         assert!(starts.into_iter().zip(ends).eq(expected));
         found
     }

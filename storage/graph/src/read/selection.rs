@@ -10,7 +10,7 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::IntegerSum;
 use crate::condition::Filter;
 use crate::footprint::fact;
-use crate::ids::{KeyId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{Direction, KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::image::directory::Found;
 use crate::image::ends::EndsPage;
 use crate::image::mask::Mask;
@@ -119,6 +119,32 @@ impl GraphRead {
     ) -> Option<Selection> {
         let all = self.next_relationships(types, cursor)?;
         self.select(Space::Relationships, all, conditions, cursor)
+    }
+
+    /// Has some relationships pass one more condition, that their starts or their ends have some labels, if that is known at a
+    /// glance: so have all ids between the least and the greatest of their block. Returns whether it is.
+    pub fn pass_labels_of_ends(
+        &self,
+        selection: &mut Selection,
+        direction: Direction,
+        labels: &[LabelId],
+    ) -> bool {
+        // A transaction has to note each node.
+        let is_plain = !self.notes_reads() && self.is_plain(Space::Nodes);
+        let ends = selection.ends.as_ref().filter(|_| is_plain);
+        let bounds = ends.and_then(|(found, version)| found.page.bounds(direction, *version));
+        let have = |label: &LabelId| {
+            let Some((least, most)) = bounds else {
+                return false;
+            };
+            let found = self.images().label(*label, self.rows);
+            found.is_some_and(|found| found.page.covers(least, most))
+        };
+        let passes = labels.iter().all(have);
+        if passes {
+            selection.tested.push(selection.count());
+        }
+        passes
     }
 
     /// The sum of a property of what was selected; `None` unless a page has it as integers.
