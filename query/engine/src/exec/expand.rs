@@ -472,6 +472,9 @@ impl Neighbours {
     }
 }
 
+/// Rows without columns go on by so many: they take no memory, but a later step may compute something for each.
+const COUNTED_ROWS_MAX: usize = 1 << 16;
+
 /// When nothing of the rows is needed, their number is: the sum of degrees.
 fn count_only(
     from: &Vector,
@@ -487,8 +490,14 @@ fn count_only(
         .read()
         .degrees(&nodes, direction, types, &mut degrees)?;
     context.tick(batch.rows)?;
-    let rows = usize::try_from(degrees.iter().sum::<u64>()).unwrap_or(usize::MAX);
-    rest.push(context, Batch::of_rows(rows))
+    let rows = degrees.iter().sum::<u64>();
+    for done in (0..rows).step_by(COUNTED_ROWS_MAX) {
+        let part = (rows - done).min(COUNTED_ROWS_MAX as u64);
+        if rest.push(context, Batch::of_rows(part as usize))? == Flow::Stop {
+            return Ok(Flow::Stop);
+        }
+    }
+    Ok(Flow::More)
 }
 
 /// How many rows a walk makes of each row, where it excludes nothing.

@@ -39,3 +39,15 @@ fn a_pattern_uses_no_relationship_twice() {
         }
     }
 }
+
+#[test]
+fn rows_that_are_only_counted_go_on_in_parts() {
+    let runner = Runner::new(&[
+        "CREATE (hub:Hub) WITH hub UNWIND range(1, 500) AS i CREATE (:Spoke)-[:R]->(hub)-[:R]->()",
+    ]);
+    let chain = "MATCH (:Spoke)-[:R]->(hub) WITH hub ORDER BY id(hub) MATCH (hub)-[:R]->()";
+    let all = runner.rows(&format!("{chain} RETURN count(*), sum(2)"));
+    assert_eq!(all, runner.rows("RETURN 250000, 500000"));
+    let (_, most) = runner.profile(&format!("{chain} WITH 1 AS one LIMIT 5 RETURN count(*)"));
+    assert!(most < 100_000, "{most}");
+}
