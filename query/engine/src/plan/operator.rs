@@ -146,8 +146,8 @@ pub struct Walk {
     pub types: Vec<TypeToken>,
     /// Relationship slots (single or list) of the same MATCH that this walk must not use again.
     pub distinct_from: Vec<Slot>,
-    /// For each of these, the only node from which the walk could use it; empty if that is not known of all. A batch without these
-    /// nodes is walked as if it were empty.
+    /// For each of these, the only node from which the walk could use it; empty if that is not known of all. The nodes spare work
+    /// and decide nothing: a batch that lacks them has its relationships compared.
     pub repeats_from: Vec<Slot>,
 }
 
