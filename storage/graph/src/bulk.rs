@@ -260,6 +260,7 @@ impl BulkLoader {
         };
         let (replica, view) = (&*self.leader.replica, self.view.version);
         let names = || replica.catalog_at(Version::MAX);
+        self.taken.coming = self.taken.coming.saturating_sub(1);
         let property = |key| {
             let at = properties
                 .binary_search_by_key(&key, |(key, _)| *key)
@@ -311,6 +312,11 @@ impl BulkLoader {
     pub fn reserve_times(&mut self, times: usize) {
         self.batch.reserve_times(times);
         room::reserve_times(&mut self.links, times);
+    }
+
+    /// Says that so many elements come next. If their unique values are many, those of the graph are read at once and not looked up.
+    pub const fn expect(&mut self, elements: usize) {
+        self.taken.coming = elements as u64;
     }
 
     /// Creates a node.

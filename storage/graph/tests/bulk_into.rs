@@ -28,7 +28,8 @@ struct People {
 }
 
 impl People {
-    fn new() -> Self {
+    /// They have the even numbers below one.
+    fn new(numbers: i64) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let store = RocksStore::open(directory.path(), &RocksOptions::default()).unwrap();
         let graph = Graph::loopback(Arc::new(store), GraphOptions::default()).unwrap();
@@ -47,7 +48,7 @@ impl People {
             by_number: BTreeMap::new(),
             _directory: directory,
         };
-        for number in (0..NUMBERS).step_by(2) {
+        for number in (0..numbers).step_by(2) {
             people.load(&mut loader, number);
         }
         loader.commit(CommitInfo::default()).unwrap();
@@ -88,7 +89,7 @@ impl People {
 #[test]
 fn values_and_ends_are_judged_rightly_while_others_change_them() {
     for seed in 0..4 {
-        let (mut people, mut rng) = (People::new(), StdRng::seed_from_u64(seed));
+        let (mut people, mut rng) = (People::new(NUMBERS), StdRng::seed_from_u64(seed));
         let mut loader = people.graph.bulk().unwrap();
         let knows = loader.type_id("KNOWS");
         // These get relationships, and others leave them alone.
@@ -128,7 +129,7 @@ fn new_values_are_not_looked_up_one_by_one() {
     const NEW: i64 = 10_000;
     // Behind all that are there they need no rows; else those are read once.
     for (first, rows_max) in [(NUMBERS, 50), (-NEW, NUMBERS as u64 / 2 + 200)] {
-        let mut people = People::new();
+        let mut people = People::new(NUMBERS);
         let mut loader = people.graph.bulk().unwrap();
         let mut rows = 0;
         for batch in 0..4 {
@@ -144,8 +145,29 @@ fn new_values_are_not_looked_up_one_by_one() {
 }
 
 #[test]
+fn stored_values_are_read_early_if_many_are_expected_and_none_is_left_out() {
+    const MANY: i64 = 200_000;
+    let mut people = People::new(MANY);
+    // To read the rows takes about as long as 100 lookups.
+    for (expected, are_read) in [(0, false), (MANY as usize, true)] {
+        let mut loader = people.graph.bulk().unwrap();
+        loader.expect(expected);
+        let mut rows_of = |numbers: &mut dyn Iterator<Item = i64>| {
+            let before = Reads::of_thread().rows;
+            numbers.for_each(|number| people.load(&mut loader, number));
+            Reads::of_thread().rows - before
+        };
+        rows_of(&mut (0..40).map(|at| at * 2 * 7_919 % MANY));
+        let first = i64::from(are_read) * 100 + 1;
+        let rows = rows_of(&mut (first..first + 40).step_by(2));
+        assert_eq!(rows < 10, are_read, "{rows}");
+        rows_of(&mut (0..MANY).step_by(2));
+    }
+}
+
+#[test]
 fn a_label_is_passed_as_of_its_view_without_read_images() {
-    let mut people = People::new();
+    let mut people = People::new(NUMBERS);
     let mut views = Vec::new();
     for step in [3, 5, 7] {
         views.push((people.graph.latest(), people.by_number.clone()));

@@ -417,7 +417,8 @@ impl Loader<'_> {
         };
         let mut bulk = None;
         let writer = if in_bulk {
-            let loader = self.bulk.take().map_or_else(|| self.graph.bulk(), Ok)?;
+            let mut loader = self.bulk.take().map_or_else(|| self.graph.bulk(), Ok)?;
+            loader.expect(events.len());
             Writer::Bulk(bulk.insert(loader))
         } else {
             // A loader keeps its view from batch to batch, so it ends where a transaction comes between.

@@ -3,10 +3,14 @@
 //! A value that is said to be free is free. One that may be taken is looked up.
 
 use std::hash::BuildHasher;
+use std::thread::Builder;
 
 use foldhash::quality::RandomState;
+use parking_lot::Mutex;
 
+use super::files::panicked;
 use super::values_of;
+use crate::background::side_by_side;
 use crate::error::GraphError;
 use crate::ids::{IndexId, Version};
 use crate::kv::Family;
@@ -16,11 +20,14 @@ use crate::rows::{Key, prefix_end};
 use crate::rule::RuleDefinition;
 
 /// So many rows of a rule are read in about the time that it takes to seek one in the files of some loads, which all overlap. Once
-/// lookups have cost as much as all of them, they are read.
+/// lookups have cost as much as all of them, or are going to, they are read.
 const ROWS_PER_LOOKUP: u64 = 1_024;
 
+/// So many lookups tell how many more will come, and their values cut the rows into ranges for two threads.
+const SAMPLED_LOOKUPS: usize = 32;
+
 /// So many hashes go into a filter together, so that the processor waits for their words at once.
-const HASHES_TOGETHER: usize = 256;
+const HASHES_TOGETHER: usize = 1_024;
 
 /// See the module. Values are given as their row begins.
 #[derive(Default)]
@@ -29,6 +36,8 @@ pub(super) struct TakenValues {
     added: foldhash::HashSet<u32>,
     stored: Vec<StoredValues>,
     hasher: RandomState,
+    /// How many elements are known to come.
+    pub coming: u64,
 }
 
 /// What is known of the values that a rule had when it was first asked about.
@@ -37,8 +46,10 @@ struct StoredValues {
     prefix: Key,
     /// The greatest; empty if there was none.
     last: Key,
-    /// How many were looked up in rows for want of a filter.
+    /// How many were asked about, how many of them were looked up in rows for want of a filter, and the first of those.
+    asked: u64,
     lookups: u64,
+    sample: Vec<Key>,
     filter: Option<Filter>,
 }
 
@@ -74,6 +85,7 @@ impl TakenValues {
         }
         let at = at.unwrap_or(self.stored.len() - 1);
         let stored = &mut self.stored[at];
+        stored.asked += 1;
         if values > &stored.last[..] {
             return Ok(false);
         }
@@ -81,10 +93,10 @@ impl TakenValues {
             return Ok(filter.may_have(hash));
         }
         if replica.images.built_index(rule, view).is_none() {
-            stored.lookups += 1;
+            let lookups = stored.note_lookup(values, self.coming);
             let rows = replica.count_now(Statistic::Index(rule.id));
-            if stored.lookups * ROWS_PER_LOOKUP >= rows {
-                stored.read_filter(replica, rows, &self.hasher)?;
+            if lookups.saturating_mul(ROWS_PER_LOOKUP) >= rows {
+                stored.filter = Some(stored.read_filter(replica, rows, &self.hasher)?);
             }
         }
         Ok(true)
@@ -103,31 +115,57 @@ impl StoredValues {
             rule: rule.id,
             last: last.unwrap_or_default(),
             prefix,
+            asked: 0,
             lookups: 0,
+            sample: Vec::new(),
             filter: None,
         })
     }
 
+    /// Gives the number of lookups so far and, once that can be told, among some elements to come.
+    fn note_lookup(&mut self, values: &[u8], coming: u64) -> u64 {
+        self.lookups += 1;
+        if self.sample.len() < SAMPLED_LOOKUPS {
+            self.sample.push(Key::from_slice(values));
+            return self.lookups;
+        }
+        self.lookups + coming.saturating_mul(self.lookups) / self.asked
+    }
+
+    /// The load waits for this, so a second core is free.
     fn read_filter(
-        &mut self,
+        &self,
         replica: &Replica,
         count: u64,
         hasher: &RandomState,
-    ) -> Result<(), GraphError> {
-        let end = prefix_end(&self.prefix);
-        let mut rows = replica.store.scan_once(Family::Index, &self.prefix, &end)?;
-        let mut filter = Filter::for_values(count as usize);
-        let mut hashes = Vec::with_capacity(HASHES_TOGETHER);
-        while rows.valid() {
-            while rows.valid() && hashes.len() < HASHES_TOGETHER {
-                hashes.push(hasher.hash_one(values_of(rows.key())));
-                rows.next();
+    ) -> Result<Filter, GraphError> {
+        let mut bounds = self.sample.clone();
+        bounds.extend([self.prefix.clone(), prefix_end(&self.prefix)]);
+        bounds.sort_unstable();
+        bounds.dedup();
+        let ranges = Mutex::new(bounds.windows(2));
+        let filter = Mutex::new(Filter::for_values(count as usize));
+        let read = || {
+            let mut hashes = Vec::with_capacity(HASHES_TOGETHER);
+            for range in std::iter::from_fn(|| ranges.lock().next()) {
+                let mut rows = replica
+                    .store
+                    .scan_once(Family::Index, &range[0], &range[1])?;
+                while rows.valid() {
+                    while rows.valid() && hashes.len() < HASHES_TOGETHER {
+                        hashes.push(hasher.hash_one(values_of(rows.key())));
+                        rows.next();
+                    }
+                    let mut filter = filter.lock();
+                    hashes.drain(..).for_each(|hash| filter.insert(hash));
+                }
+                rows.status()?;
             }
-            hashes.drain(..).for_each(|hash| filter.insert(hash));
-        }
-        rows.status()?;
-        self.filter = Some(filter);
-        Ok(())
+            Ok::<_, GraphError>(())
+        };
+        let (other, own) = side_by_side(Builder::new(), read, read);
+        other.map_err(|_| panicked())?.and(own)?;
+        Ok(filter.into_inner())
     }
 }
 
