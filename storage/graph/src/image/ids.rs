@@ -53,6 +53,20 @@ impl Ids {
         }
     }
 
+    /// What is left when, at each of some ascending places, an id or nothing stands for those that are there.
+    pub fn spliced(&self, splices: &[(Range<usize>, Option<u64>)]) -> Self {
+        if let Self::Narrow { base, ref values } = *self
+            && let Some(values) = spliced(values, splices, |id| {
+                u32::try_from(id.checked_sub(base)?).ok()
+            })
+        {
+            return Self::Narrow { base, values };
+        }
+        let mut ids = Vec::new();
+        self.extend(0..self.len(), |id| id, &mut ids);
+        Self::new(&spliced(&ids, splices, Some).unwrap_or_default())
+    }
+
     /// Prefetches those at two places.
     #[inline]
     pub fn prefetch(&self, places: [usize; 2]) {
@@ -73,6 +87,27 @@ impl Ids {
             Self::Wide(values) => out.extend(values[range].iter().map(|id| make(*id))),
         }
     }
+}
+
+/// As [`Ids::spliced`]; none if a new id does not fit.
+fn spliced<T: Copy>(
+    values: &[T],
+    splices: &[(Range<usize>, Option<u64>)],
+    fit: impl Fn(u64) -> Option<T>,
+) -> Option<Box<[T]>> {
+    let length = splices.iter().fold(values.len(), |length, (place, id)| {
+        length - place.len() + usize::from(id.is_some())
+    });
+    let (mut all, mut copied) = (Vec::with_capacity(length), 0);
+    for (place, id) in splices {
+        all.extend_from_slice(&values[copied..place.start]);
+        copied = place.end;
+        if let Some(id) = id {
+            all.push(fit(*id)?);
+        }
+    }
+    all.extend_from_slice(&values[copied..]);
+    Some(all.into())
 }
 
 /// The types of some relationships.

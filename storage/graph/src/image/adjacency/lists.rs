@@ -149,39 +149,27 @@ impl Lists {
     /// Lists of one type and of the present after changes, which are in the order of the lists and each of another relationship. What lies
     /// between two of them is copied at once.
     pub fn changed(&self, type_id: TypeId, changes: &[(u64, AdjacencyChange)]) -> Self {
-        let copy = |range: Range<usize>, columns: &mut [Vec<u64>; 2]| {
-            for (ids, column) in self.ids().into_iter().zip(columns) {
-                ids.extend(range.clone(), |id| id, column);
-            }
-        };
-        let rows = self.neighbours.len();
-        let mut columns = [(); 2].map(|()| Vec::with_capacity(rows + changes.len()));
         let mut starts = self.starts.to_vec();
         let reach = changes.last().map_or(0, |(local, _)| *local as usize + 2);
-        starts.resize(starts.len().max(reach), rows as u32);
-        let (mut copied, mut growth) = (0, vec![0; starts.len()]);
+        starts.resize(starts.len().max(reach), self.entries() as u32);
+        let (mut neighbours, mut relationships) = (Vec::new(), Vec::new());
+        let mut growth = vec![0; starts.len()];
         for (local, change) in changes {
             let list = starts[*local as usize] as usize..starts[*local as usize + 1] as usize;
             let place = self.place(list, change.neighbour, change.relationship);
-            copy(copied..place.start, &mut columns);
-            copied = place.end;
-            if change.is_there {
-                columns[0].push(change.neighbour.0);
-                columns[1].push(change.relationship.0);
-            }
             growth[*local as usize + 1] += i32::from(change.is_there) - place.len() as i32;
+            neighbours.push((place.clone(), change.is_there.then_some(change.neighbour.0)));
+            relationships.push((place, change.is_there.then_some(change.relationship.0)));
         }
-        copy(copied..rows, &mut columns);
         let starts = starts.iter().zip(growth).scan(0, |grown, (start, growth)| {
             *grown += growth;
             Some(start.wrapping_add_signed(*grown))
         });
-        let [neighbours, relationships] = columns.map(|ids| Ids::new(&ids));
         Self {
             types: Types::One(type_id),
             starts: starts.collect(),
-            neighbours,
-            relationships,
+            neighbours: self.neighbours.spliced(&neighbours),
+            relationships: self.relationships.spliced(&relationships),
             past: None,
         }
     }
