@@ -1,9 +1,13 @@
 //! One property of many elements, in one typed vector.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use crate::value::Value;
 use crate::value::temporal::Scale;
+
+/// So many addresses are compared in the time of two strings.
+const ADDRESSES_PER_STRING: usize = 8;
 
 /// Which rows of a column are null: one bit a row.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -243,22 +247,29 @@ impl Column {
     }
 
     /// The same for some rows, one after the other. A dictionary stays one, with more values if need be.
-    pub(crate) fn set_all(&mut self, changes: impl Iterator<Item = (usize, Value)>) {
+    pub(crate) fn set_all<'v>(&mut self, changes: impl Iterator<Item = (usize, Cow<'v, Value>)>) {
         let Self::Dictionary { codes, values } = self else {
-            return changes.for_each(|(row, value)| self.set(row, value));
+            return changes.for_each(|(row, value)| self.set(row, value.into_owned()));
         };
-        // Readers know the values of a dictionary that stays the same, which is worth a comparison for each row.
-        let (mut searches, mut added) = (0..codes.len() / values.len().max(1), Vec::new());
+        // Readers know the values of a dictionary that stays the same, which is worth a comparison of strings for each row.
+        let count = codes.len() / values.len().max(1);
+        let (mut by_address, mut by_string) = (0..count * ADDRESSES_PER_STRING, 0..count);
+        let mut added = Vec::new();
         for (row, value) in changes {
-            let known = match &value {
+            let known = match &*value {
                 Value::Null => Some(NULL_CODE as usize),
-                Value::String(text) if searches.next().is_some() => values
-                    .iter()
-                    .position(|known| matches!(known, Value::String(known) if known == text)),
+                Value::String(text) => by_address
+                    .next()
+                    .and_then(|_| position(values, |known| Arc::ptr_eq(known, text)))
+                    .or_else(|| {
+                        by_string
+                            .next()
+                            .and_then(|_| position(values, |known| known == text))
+                    }),
                 _ => None,
             };
             codes[row] = known.unwrap_or_else(|| {
-                added.push(value);
+                added.push(value.into_owned());
                 values.len() + added.len() - 1
             }) as u32;
         }
@@ -301,6 +312,13 @@ impl Column {
             _ => Self::Any(vec![Value::Null; rows]),
         }
     }
+}
+
+/// The place of the first string among some values that passes a test.
+#[inline]
+fn position(values: &[Value], test: impl Fn(&Arc<str>) -> bool) -> Option<usize> {
+    let passes = |value: &Value| matches!(value, Value::String(text) if test(text));
+    values.iter().position(passes)
 }
 
 #[cfg(test)]

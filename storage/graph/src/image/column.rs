@@ -3,6 +3,7 @@
 mod locals;
 mod stage;
 
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -261,7 +262,11 @@ impl ColumnPage {
                 });
             }
         }
-        out.set_all(changes.into_iter().map(|(row, value)| (row, value.clone())));
+        out.set_all(
+            changes
+                .into_iter()
+                .map(|(row, value)| (row, Cow::Borrowed(value))),
+        );
     }
 
     /// The array that has most values at a version; none if no element has anything yet.

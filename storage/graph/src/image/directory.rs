@@ -24,6 +24,7 @@ use smallvec::SmallVec;
 use super::delta::Delta;
 use super::strings::SharedStrings;
 use crate::ids::Version;
+use crate::value::Value;
 use eviction::Spilled;
 pub(super) use eviction::{AnyDirectory, Room, Usage};
 use listing::Listing;
@@ -415,6 +416,14 @@ impl<P: Page> Directory<P> {
             return false;
         };
         writing.change(&slot, || put_past(&slot, Arc::new(dated)))
+    }
+
+    /// As [`SharedStrings::intern`].
+    pub fn intern(&self, value: Value) -> Value {
+        match value {
+            Value::String(_) => self.strings.lock().intern(value),
+            _ => value,
+        }
     }
 
     fn known_slot(&self, at: u64) -> Option<Arc<Slot<P>>> {

@@ -339,7 +339,8 @@ impl Shared {
                     let [before, after] = [change.before, change.after]
                         .map(|record| record?.property_bytes(key).ok().flatten());
                     let value = || column_value(&change.after?, column).ok().flatten();
-                    (before != after).then(|| (local(change), value().unwrap_or_default()))
+                    (before != after)
+                        .then(|| (local(change), directory.intern(value().unwrap_or_default())))
                 };
                 let what = || What::Column(space, column, block);
                 self.append(&directory, block, version, what, || {

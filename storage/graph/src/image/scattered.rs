@@ -3,6 +3,7 @@
 //! The loop over them is short, so that the processor waits for the memory of many at once. Where each has a page of its own to be
 //! looked up, that is done first, and its value is [prefetched](crate::prefetch) meanwhile.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use super::at_hand::Place;
@@ -102,7 +103,7 @@ fn entry<'p>(bases: &[Option<Base<'p>>], (page, local): Place) -> Entry<'p> {
 /// A column with the values of the rows that were left open.
 fn mended(mut column: Column, open: Vec<usize>, value: impl Fn(usize) -> Value) -> Column {
     if !open.is_empty() {
-        column.set_all(open.into_iter().map(|row| (row, value(row))));
+        column.set_all(open.into_iter().map(|row| (row, Cow::Owned(value(row)))));
     }
     column
 }

@@ -24,6 +24,15 @@ pub(crate) struct SharedStrings {
 }
 
 impl SharedStrings {
+    /// A value, as the string of the dictionary if that has it. Readers find its code by the address.
+    pub(super) fn intern(&self, value: Value) -> Value {
+        let code = match &value {
+            Value::String(text) if text.len() <= STRING_BYTES_MAX => self.codes.get(text),
+            _ => None,
+        };
+        code.map_or(value, |code| self.values[usize::from(*code)].clone())
+    }
+
     /// Gives values the shared codes, if they are strings for which there is room.
     pub(super) fn adopt(&mut self, of: &mut Values) {
         let Values::Dictionary {

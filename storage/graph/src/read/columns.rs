@@ -4,6 +4,7 @@
 //! neighbours do, are read one by one from pages that are looked up once. A long run without a page is one
 //! pass over its rows. [Exceptions](super::exceptions) are read one by one.
 
+use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::iter::Peekable;
 use std::ops::{ControlFlow, Range};
@@ -141,7 +142,8 @@ impl GraphRead {
         let seen = others
             .into_iter()
             .map(|at| Ok((at, self.property(ids[at].into(), key)?)));
-        out.set_all(seen.collect::<Result<Vec<_>>>()?.into_iter());
+        let seen = seen.collect::<Result<Vec<_>>>()?.into_iter();
+        out.set_all(seen.map(|(row, value)| (row, Cow::Owned(value))));
         Ok(())
     }
 
