@@ -7,10 +7,10 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::delta::Delta;
+use super::delta::{Delta, Touched};
 use super::directory::{Absorb, Page};
 use super::ids::Life;
-use super::mask::{Mask, is_set};
+use super::mask::Mask;
 use super::stages::{StageAt, Stages, changes};
 use super::strings::SharedStrings;
 use super::values::{Entries, Values};
@@ -20,6 +20,9 @@ use crate::condition::Condition;
 use crate::value::Value;
 use locals::Locals;
 pub(crate) use locals::Scattered;
+
+/// To find the change of one element takes as long as to pass so many in their order.
+const SCATTERED_COST: usize = 8;
 
 /// One property of the elements of a block.
 #[derive(Default)]
@@ -98,7 +101,10 @@ impl ColumnPage {
     #[inline]
     fn changed(&self, local: u64, version: u64) -> Option<&Value> {
         match self.delta.touches(local) {
-            true => self.delta.changes(local, version).next(),
+            true => {
+                self.delta.note_passed(SCATTERED_COST);
+                self.delta.changes(local, version).next()
+            }
             false => None,
         }
     }
@@ -253,7 +259,7 @@ impl ColumnPage {
             _ => {
                 let (mut row, touched) = (first, self.delta.touched());
                 locals.for_each(|local| {
-                    if is_set(&touched, local as usize)
+                    if touched.has(local)
                         && let Some(value) = self.changed(local, version)
                     {
                         changes.push((row, value));
@@ -308,9 +314,14 @@ impl<'p> Base<'p> {
         &self.stage.entries.values
     }
 
-    /// Whether every element for which there is a value has it at its number.
+    /// Whether every element for which there is a value has it at its number, unless it is [touched](Self::touched).
     pub const fn has_all(&self) -> bool {
-        self.stage.is_constant() && self.stage.entries.nulls.is_none() && self.delta.is_none()
+        self.stage.is_constant() && self.stage.entries.nulls.is_none()
+    }
+
+    /// The elements of which the delta has something; none if it is empty.
+    pub fn touched(&self) -> Option<Touched<'p>> {
+        self.delta.map(Delta::touched)
     }
 
     /// The array in which the value of an element surely stands at its number, or [none](Values::None) if it is surely null.

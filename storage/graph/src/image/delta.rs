@@ -33,6 +33,10 @@ const CHUNKS: usize = 3;
 /// A page is built anew when it has more than one change for so many rows.
 const ROWS_PER_CHANGE: usize = 32;
 
+/// To make the successor of a page takes about as long as to pass a change for so many of its rows, and so many changes more.
+const ROWS_PER_PASSED: usize = 8;
+const PASSED_PER_BUILD: usize = 16_384;
+
 /// Changes that hold more than this are many, whatever their number.
 const HEAP_BYTES_MAX: usize = 8 << 20;
 
@@ -46,30 +50,49 @@ struct Entry<T> {
 
 type Chunk<T> = Box<[OnceLock<Entry<T>>]>;
 
+type Bits = [AtomicU64; BUCKETS.div_ceil(64)];
+
 struct Inner<T> {
     /// One more than the number of the newest entry of each bucket; 0 if there is none.
     heads: Box<[AtomicU32]>,
     chunks: [OnceLock<Chunk<T>>; CHUNKS],
     /// A bit for each of the least number of buckets that has a change. Other than the heads, those of many pages fit into
     /// the cache of a processor.
-    touched: [AtomicU64; BUCKETS.div_ceil(64)],
+    touched: Bits,
     /// The least and the greatest place.
     least: AtomicU64,
     greatest: AtomicU64,
+    passed: Passed,
 }
+
+/// How many changes readers have gone through. They write it, so it has a cache line to itself.
+#[derive(Default)]
+#[repr(align(64))]
+struct Passed(AtomicUsize);
 
 impl<T> Inner<T> {
     #[inline]
-    const fn touched(&self, place: u64) -> (&AtomicU64, u64) {
-        (
-            &self.touched[place as usize % BUCKETS / 64],
-            1 << (place % 64),
-        )
-    }
-
-    #[inline]
     fn head(&self, place: u64) -> &AtomicU32 {
         &self.heads[place as usize & (self.heads.len() - 1)]
+    }
+}
+
+/// Which elements of a block have a change, by their numbers.
+#[derive(Clone, Copy)]
+pub(crate) struct Touched<'d>(&'d Bits);
+
+impl Default for Touched<'_> {
+    fn default() -> Self {
+        static NONE: Bits = [const { AtomicU64::new(0) }; _];
+        Self(&NONE)
+    }
+}
+
+impl Touched<'_> {
+    #[inline]
+    pub fn has(self, local: u64) -> bool {
+        let word = self.0[local as usize % BUCKETS / 64].load(Ordering::Relaxed);
+        word & 1 << (local % 64) != 0
     }
 }
 
@@ -119,9 +142,13 @@ impl<T> Delta<T> {
                 touched: std::array::from_fn(|_| AtomicU64::new(0)),
                 least: AtomicU64::new(place),
                 greatest: AtomicU64::new(place),
+                passed: Passed::default(),
             })
         });
-        let (word, bit) = inner.touched(place);
+        let (word, bit) = (
+            &inner.touched[place as usize % BUCKETS / 64],
+            1 << (place % 64),
+        );
         word.store(word.load(Ordering::Relaxed) | bit, Ordering::Relaxed);
         if place < inner.least.load(Ordering::Relaxed) {
             inner.least.store(place, Ordering::Relaxed);
@@ -187,6 +214,23 @@ impl<T> Delta<T> {
             || self.heap.load(Ordering::Relaxed) > HEAP_BYTES_MAX
     }
 
+    /// Notes that a reader has spent as long on changes as it takes to pass so many in their order.
+    #[inline]
+    pub fn note_passed(&self, changes: usize) {
+        if let Some(Passed(passed)) = self.inner.get().map(|inner| &inner.passed) {
+            // Of notes at the same time one may be lost.
+            let all = passed.load(Ordering::Relaxed).saturating_add(changes);
+            passed.store(all, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether readers have spent longer on the changes than it takes to build a page of so many rows anew.
+    pub fn has_cost_much(&self, rows: usize) -> bool {
+        let passed = |inner: &Inner<T>| inner.passed.0.load(Ordering::Relaxed);
+        self.inner.get().map_or(0, |inner| passed(inner))
+            > rows / ROWS_PER_PASSED + PASSED_PER_BUILD
+    }
+
     /// Whether nothing has changed.
     #[inline]
     pub fn is_empty(&self) -> bool {
@@ -198,21 +242,14 @@ impl<T> Delta<T> {
     pub fn touches(&self, place: u64) -> bool {
         !self.is_empty()
             && self.inner.get().is_some_and(|inner| {
-                let (word, bit) = inner.touched(place);
-                word.load(Ordering::Relaxed) & bit != 0
-                    && inner.head(place).load(Ordering::Acquire) != 0
+                Touched(&inner.touched).has(place) && inner.head(place).load(Ordering::Acquire) != 0
             })
     }
 
-    /// For the page of a block: a bit for each element that has a change.
-    pub fn touched(&self) -> [u64; BUCKETS.div_ceil(64)] {
-        let words = |inner: &Inner<T>| {
-            inner
-                .touched
-                .each_ref()
-                .map(|word| word.load(Ordering::Relaxed))
-        };
-        self.inner.get().map_or([0; _], |inner| words(inner))
+    /// For the page of a block: the elements that have a change.
+    pub fn touched(&self) -> Touched<'_> {
+        let inner = self.inner.get();
+        inner.map_or_else(Touched::default, |inner| Touched(&inner.touched))
     }
 
     /// The part of a range that lies between the least and the greatest place with a change.
@@ -288,6 +325,7 @@ impl<T> Delta<T> {
 
     /// The same with the version of each, behind its place.
     pub fn dated(&self, version: u64) -> impl Iterator<Item = (u64, u64, &T)> {
+        self.note_passed(self.len() as usize);
         self.entries()
             .take_while(move |entry| entry.version <= version)
             .map(|entry| (entry.place, entry.version, &entry.item))

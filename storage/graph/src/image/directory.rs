@@ -8,11 +8,14 @@
 //! commits are appended from then on; only after that the rows are read. So whatever the rows lack
 //! is in the delta. They may also hold more than the delta starts with: changes are stated so that
 //! stating them twice does no harm.
+//!
+//! A page that is read much while it changes is replaced many times a second. So that older views need not have all these pages, the
+//! first of them is *followed*: commits are appended to it for some time more, and those behind it are dropped as they are replaced.
 
 mod eviction;
 mod listing;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Instant;
@@ -108,6 +111,8 @@ pub(crate) struct Dated<P> {
     has_changes: AtomicBool,
     /// Whether it was read lately; noted for pages of the past.
     was_read: AtomicBool,
+    /// Whether a page of a moment was made beside it; noted for that of the present.
+    has_moments: AtomicBool,
     /// Whether the entries of the page have intervals of their own.
     pub is_interval: bool,
     pub page: P,
@@ -128,6 +133,7 @@ impl<P> Dated<P> {
             calm: AtomicU64::new(0),
             favourite: AtomicU64::new(0),
             was_read: AtomicBool::new(true),
+            has_moments: AtomicBool::new(false),
             is_interval,
             page,
         }
@@ -175,6 +181,11 @@ impl<P: Page> Dated<P> {
         self.favourite
             .store(lead << 48 | favourite, Ordering::Relaxed);
         has_won
+    }
+
+    /// Whether its changes have cost readers more than a successor would.
+    pub fn has_cost_much(&self) -> bool {
+        P::KEEPS_PAST && self.page.delta().has_cost_much(self.page.rows())
     }
 
     /// Whether nothing has been changed for a while. Asked now and then: the first time it is not known yet.
@@ -243,14 +254,44 @@ impl<P: Page> Slot<P> {
     }
 }
 
+/// A replaced page to which commits are still appended.
+struct Followed<P> {
+    dated: Arc<Dated<P>>,
+    /// How often replaced pages were looked at since.
+    looks: u32,
+}
+
 struct Writing<P: Page> {
     pending: HashMap<u64, Arc<Delta<P::Change>>>,
+    followed: BTreeMap<u64, Followed<P>>,
     /// The slots that may have replaced pages.
     replaced: BTreeSet<u64>,
     bytes: usize,
 }
 
 impl<P: Page> Writing<P> {
+    /// Keeps a page that is being replaced for the versions up to `recorded`, unless a followed one has them.
+    fn retire(&mut self, at: u64, slot: &Slot<P>, dated: Arc<Dated<P>>, recorded: Version) {
+        let is_covered = self.followed.contains_key(&at);
+        if !is_covered && dated.has_cost_much() {
+            let dated = Arc::clone(&dated);
+            self.followed.insert(at, Followed { dated, looks: 0 });
+        } else {
+            dated.to.store(recorded.0 + 1, Ordering::Release);
+        }
+        if !is_covered && P::KEEPS_PAST {
+            put_past(slot, dated);
+        }
+    }
+
+    /// Lets the followed page of a slot answer the versions before one only. It is kept like one that was just replaced.
+    fn unfollow(&mut self, at: u64, to: Version) {
+        if let Some(Followed { dated, .. }) = self.followed.remove(&at) {
+            dated.to.store(to.0, Ordering::Release);
+            dated.was_read.store(true, Ordering::Relaxed);
+        }
+    }
+
     /// Has the pages of a slot changed, and counts their bytes.
     fn change<T>(&mut self, slot: &Slot<P>, change: impl FnOnce() -> T) -> T {
         let changed = change();
@@ -285,6 +326,7 @@ impl<P: Page> Default for Directory<P> {
             absent: Arc::new(Dated::new(Version::MAX, Version(0), false, P::default())),
             writing: Mutex::new(Writing {
                 pending: HashMap::new(),
+                followed: BTreeMap::new(),
                 replaced: BTreeSet::new(),
                 bytes: 0,
             }),
@@ -303,12 +345,12 @@ impl<P: Page> Directory<P> {
         note_use(&slot.used, tick);
         let present = slot.present.load();
         let is_present = present.covers(version);
-        if is_present && (is_latest || present.page.delta().is_empty()) {
+        if is_present && (is_latest || !present.has_moments.load(Ordering::Relaxed)) {
             return Some(present);
         }
         let past = slot.past.load();
         match past.iter().find(|dated| dated.covers(version)) {
-            Some(found) if !(is_present && found.is_interval) => {
+            Some(found) if !(is_present && (found.is_interval || is_replaced(found))) => {
                 if !found.was_read.load(Ordering::Relaxed) {
                     found.was_read.store(true, Ordering::Relaxed);
                 }
@@ -393,18 +435,14 @@ impl<P: Page> Directory<P> {
             return false;
         };
         writing.replaced.insert(at);
-        writing.change(&slot, || {
-            slot.spilled.store(None);
-            let old = slot.present.load_full();
-            if !Arc::ptr_eq(&old, &self.absent) {
-                old.to.store(recorded.0 + 1, Ordering::Release);
-                if P::KEEPS_PAST {
-                    put_past(&slot, old);
-                }
-            }
-            let new = Dated::new(from, Version::MAX, false, page);
-            self.set_present(at, &slot, Some(Arc::new(new)));
-        });
+        let old = slot.present.load_full();
+        if !Arc::ptr_eq(&old, &self.absent) {
+            writing.retire(at, &slot, old, recorded);
+        }
+        slot.spilled.store(None);
+        let new = Dated::new(from, Version::MAX, false, page);
+        self.set_present(at, &slot, Some(Arc::new(new)));
+        writing.count(&slot);
         true
     }
 
@@ -415,6 +453,11 @@ impl<P: Page> Directory<P> {
         let Some(slot) = self.slot(at) else {
             return false;
         };
+        if !dated.is_interval
+            && let Some(present) = self.present(at)
+        {
+            present.has_moments.store(true, Ordering::Relaxed);
+        }
         writing.change(&slot, || put_past(&slot, Arc::new(dated)))
     }
 
@@ -451,17 +494,24 @@ impl<P: Page> Directory<P> {
         ))
     }
 
-    /// Hands the deltas that changes of a slot belong to over to `append`. Returns whether that of the
+    /// Hands the deltas that the changes of a version in a slot belong to over to `append`. Returns whether that of the
     /// present page, if there is one, [is long](Delta::is_long).
     pub fn record(
         &self,
         at: u64,
+        version: Version,
         least: u32,
         mut append: impl FnMut(&Delta<P::Change>),
     ) -> Option<bool> {
-        let writing = self.writing.lock();
+        let mut writing = self.writing.lock();
         if let Some(pending) = writing.pending.get(&at) {
             append(pending);
+        }
+        if let Some(page) = writing.followed.get(&at).map(|it| &it.dated.page) {
+            match page.delta().is_long(page.rows(), least) {
+                true => writing.unfollow(at, version),
+                false => append(page.delta()),
+            }
         }
         let slots = self.slots.load();
         let slot = usize::try_from(at)

@@ -162,7 +162,7 @@ impl Shared {
         what: impl FnOnce() -> What,
         changes: impl Fn() -> C,
     ) {
-        let is_long = directory.record(at, self.options.delta_rows, |delta| {
+        let is_long = directory.record(at, version, self.options.delta_rows, |delta| {
             if P::CHANGES_ARE_SCATTERED {
                 delta.fetch(changes().into_iter().map(|(place, _)| place));
             }

@@ -24,6 +24,8 @@ struct Inner {
     tick: AtomicU64,
     /// Whether something had to go once.
     is_short: AtomicBool,
+    /// Whether nearly all was taken when a page was built last.
+    was_full: AtomicBool,
     /// Who has pages. Its lock is held while room is made: one at a time.
     graphs: Mutex<Vec<Weak<Shared>>>,
     periods: Mutex<Periods>,
@@ -55,6 +57,7 @@ impl ImageMemory {
             bytes_max,
             tick: AtomicU64::new(1),
             is_short: AtomicBool::new(false),
+            was_full: AtomicBool::new(false),
             graphs: Mutex::default(),
             periods: Mutex::new(Periods {
                 ticks: [0; 2],
@@ -79,6 +82,11 @@ impl ImageMemory {
     /// Whether pages had to go, so that only those much asked for are worth building.
     pub(super) fn is_short(&self) -> bool {
         self.0.is_short.load(Ordering::Relaxed)
+    }
+
+    /// Whether a page that only saves time is unlikely to take the place of another. It takes no lock, as readers ask.
+    pub(super) fn has_spare(&self) -> bool {
+        !self.is_short() && !self.0.was_full.load(Ordering::Relaxed)
     }
 
     /// Counts the pages of one more graph.
@@ -110,8 +118,11 @@ impl ImageMemory {
         let in_use = self.advance();
         let members = self.0.graphs.lock();
         let graphs = living(&members);
-        let mut displaced = Vec::new();
-        if bytes(&graphs) <= self.0.bytes_max {
+        let (mut displaced, taken) = (Vec::new(), bytes(&graphs));
+        self.0
+            .was_full
+            .store(taken > self.goal(), Ordering::Relaxed);
+        if taken <= self.0.bytes_max {
             return displaced;
         }
         self.0.is_short.store(true, Ordering::Relaxed);

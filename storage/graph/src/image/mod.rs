@@ -16,8 +16,8 @@
 //!
 //! **Pages of the present never go stale.** A page is a base, built from rows by [`scan`], and a
 //! [`delta`] to which [`follow`] appends every commit before its version is published. A reader
-//! takes the base and what the delta has up to its version. When a delta has grown too long, a new
-//! base is made of both, and swapped in ([`directory`]).
+//! takes the base and what the delta has up to its version. When a delta has grown too long, or has cost
+//! readers much, a new base is made of both, and swapped in ([`directory`]).
 //!
 //! **Pages of the past are pages of intervals**: their entries carry the versions from and to which
 //! they held, or lie in [`stages`] where whole blocks are read, so one page answers every version in a stretch of
@@ -552,15 +552,13 @@ impl Images {
         match directory.find(at, version, is_latest, tick) {
             Some(found) => {
                 count_pages(1);
-                let is_dear = found.is_interval || (!is_latest && !found.page.delta().is_empty());
-                if is_dear {
-                    if found.votes_for(version, reads) {
-                        self.ask_for(what(), When::Moment(version), version, Source::Rows);
-                    }
-                } else if !found.page.delta().is_empty() && found.hit() && found.is_calm() {
-                    // Nobody changes it any more, so that what changed need not be looked through for ever.
-                    shared.request(what(), When::Present, version);
-                    self.ensure_thread();
+                let has_changes = !found.page.delta().is_empty();
+                if (found.is_interval || (has_changes && !is_latest))
+                    && found.votes_for(version, reads)
+                {
+                    self.ask_for(what(), When::Moment(version), version, Source::Rows);
+                } else if has_changes && found.hit() {
+                    self.look_at_changes(directory, at, is_latest, what());
                 }
                 Some(found)
             }
@@ -572,6 +570,18 @@ impl Images {
                 self.miss(what(), directory.has_present(at), version);
                 None
             }
+        }
+    }
+
+    /// Has a page of the present absorb its changes if they have cost readers much, or if nobody changes it any more.
+    #[cold]
+    fn look_at_changes<P: Page>(&self, of: &Directory<P>, at: u64, is_latest: bool, what: What) {
+        let has_room = self.shared.options.memory.has_spare();
+        let is_due = |it: Found<P>| (has_room && it.has_cost_much()) || (is_latest && it.is_calm());
+        if of.present(at).is_some_and(is_due) {
+            let shared = &self.shared;
+            shared.request(what, When::Present, shared.recorded());
+            self.ensure_thread();
         }
     }
 

@@ -203,7 +203,7 @@ fn copies(values: &[Option<&Value>]) -> Vec<Value> {
 /// Integers, of which most are in an `array` of one width.
 fn ints<'p, T: Copy + Into<i64> + 'p>(
     bases: &[Option<Base<'p>>],
-    places: impl ExactSizeIterator<Item = Place>,
+    places: impl ExactSizeIterator<Item = Place> + Clone,
     open: &mut Vec<usize>,
     array: impl Fn(&Values) -> &[T],
 ) -> Column {
@@ -213,10 +213,11 @@ fn ints<'p, T: Copy + Into<i64> + 'p>(
     }
 }
 
-/// Where a page is nothing but an `array` of numbers, that is all that is looked at. `other` reads an entry of another one.
+/// Where a page is nothing but an `array` of numbers, that is all that is looked at, and the rows with changes stay open. `other`
+/// reads an entry of another one.
 fn numbers<'p, T: Copy + Into<i64> + 'p>(
     bases: &[Option<Base<'p>>],
-    places: impl ExactSizeIterator<Item = Place>,
+    places: impl ExactSizeIterator<Item = Place> + Clone,
     open: &mut Vec<usize>,
     array: impl Fn(&'p Values) -> &'p [T],
     other: impl Fn(&'p Values, usize) -> Option<i64> + Copy,
@@ -226,6 +227,7 @@ fn numbers<'p, T: Copy + Into<i64> + 'p>(
         _ => &[],
     });
     let arrays: Vec<&[T]> = arrays.collect();
+    open_touched(bases, places.clone(), open);
     let values = places.enumerate().map(|(row, place)| {
         match arrays[place.0 as usize].get(place.1 as usize) {
             Some(value) => (*value).into(),
@@ -233,6 +235,26 @@ fn numbers<'p, T: Copy + Into<i64> + 'p>(
         }
     });
     values.collect()
+}
+
+/// Leaves the rows open that have changed since their pages, which [have all others](Base::has_all), were built.
+#[inline]
+fn open_touched(
+    bases: &[Option<Base<'_>>],
+    places: impl Iterator<Item = Place>,
+    open: &mut Vec<usize>,
+) {
+    let touched = bases
+        .iter()
+        .map(|base| base.as_ref().filter(|base| base.has_all())?.touched());
+    if touched.clone().any(|touched| touched.is_some()) {
+        let touched = Vec::from_iter(touched.map(Option::unwrap_or_default));
+        for (row, (page, local)) in places.enumerate() {
+            if touched[page as usize].has(local.into()) {
+                open.push(row);
+            }
+        }
+    }
 }
 
 #[inline(always)]

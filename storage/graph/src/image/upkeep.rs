@@ -92,7 +92,7 @@ impl Shared {
     /// Forgets the replaced pages that nobody has read since the last call. Returns whether some are left.
     pub(super) fn forget_replaced(&self) -> bool {
         let mut are_left = false;
-        self.each_directory(|directory, _| are_left |= directory.forget_replaced());
+        self.each_directory(|directory, _| are_left |= directory.forget_replaced(self.recorded()));
         are_left
     }
 

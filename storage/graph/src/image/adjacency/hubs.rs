@@ -15,6 +15,9 @@ use crate::ids::{NodeId, TypeId};
 /// A reader passes no more changes of a node one by one.
 const PASSED_MAX: usize = 128;
 
+/// To find a change of one node and its place in the list takes as long as to pass so many of a page in their order.
+const SCATTERED_COST: usize = 24;
+
 /// So many summaries of a node are kept, for readers of different versions.
 const SUMMARIES_MAX: usize = 3;
 
@@ -151,7 +154,10 @@ impl AdjacencyPage {
     /// A summary that leaves few changes of a node to pass; none if it has no more.
     #[inline]
     fn summary(&self, local: u64, version: u64) -> Option<Arc<Summary>> {
-        let (far, _) = self.delta.of_place(local).nth(PASSED_MAX)?;
+        let mut chain = self.delta.of_place(local);
+        let passed = chain.by_ref().take(PASSED_MAX).count();
+        self.delta.note_passed(passed * SCATTERED_COST);
+        let (far, _) = chain.next()?;
         let nearest = self.hubs.read().get(&local).and_then(|all| {
             let earlier = all.iter().filter(|summary| summary.version <= version);
             earlier.max_by_key(|summary| summary.version).cloned()

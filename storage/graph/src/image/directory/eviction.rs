@@ -12,6 +12,9 @@ use super::{Dated, Directory, Found, Page, Slot, is_replaced, numbered};
 use crate::ids::Version;
 use crate::image::spill::{Span, SpillFile};
 
+/// A page is followed while replaced pages are looked at so often.
+const FOLLOWED_LOOKS: u32 = 8;
+
 /// A page of the present whose arrays are in a file.
 pub(crate) struct Spilled<P> {
     pub(super) from: Version,
@@ -103,8 +106,9 @@ pub(in crate::image) trait AnyDirectory {
     /// Brings a spilled page back into memory. Returns whether it did; one that cannot be read is forgotten.
     fn restore(&self, at: u64) -> bool;
 
-    /// Forgets the replaced pages that nobody has read since the last call. Returns whether some are left.
-    fn forget_replaced(&self) -> bool;
+    /// Forgets the replaced pages that nobody has read since the last call, but those that are followed; that ends after some calls,
+    /// with the latest version that is recorded. Returns whether some are left.
+    fn forget_replaced(&self, recorded: Version) -> bool;
 }
 
 impl<P: Page> Directory<P> {
@@ -173,6 +177,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
     fn clear(&self) {
         let mut writing = self.writing.lock();
         writing.pending.clear();
+        writing.followed.clear();
         self.listing.store(Arc::default());
         for (_, slot) in numbered(&self.slots.load()) {
             slot.spilled.store(None);
@@ -192,6 +197,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
             .then(|| Spilled::new(&present, room))
             .flatten();
         let mut writing = self.writing.lock();
+        writing.followed.remove(&at);
         writing.change(&slot, || {
             if let Some(new) = new.filter(|_| Arc::ptr_eq(&slot.present.load(), &present)) {
                 slot.spilled.store(Some(Arc::new(new)));
@@ -227,15 +233,25 @@ impl<P: Page> AnyDirectory for Directory<P> {
         is_read
     }
 
-    fn forget_replaced(&self) -> bool {
+    fn forget_replaced(&self, recorded: Version) -> bool {
         let mut writing = self.writing.lock();
         let mut slots = std::mem::take(&mut writing.replaced);
         slots.retain(|at| {
             let Some(slot) = self.known_slot(*at) else {
                 return false;
             };
+            if let Some(followed) = writing.followed.get_mut(at) {
+                followed.looks += 1;
+                if followed.looks == FOLLOWED_LOOKS {
+                    writing.unfollow(*at, Version(recorded.0 + 1));
+                }
+            }
             let mut past = Vec::clone(&slot.past.load());
-            past.retain(|it| !is_replaced(it) || it.was_read.swap(false, Ordering::Relaxed));
+            past.retain(|it| {
+                !is_replaced(it)
+                    || it.was_read.swap(false, Ordering::Relaxed)
+                    || it.to() == Version::MAX
+            });
             let are_left = past.iter().any(|dated| is_replaced(dated));
             writing.change(&slot, || slot.past.store(Arc::new(past)));
             are_left
@@ -260,7 +276,7 @@ mod tests {
         };
         let replace = || {
             install(0);
-            while directory.forget_replaced() {}
+            while directory.forget_replaced(Version(1)) {}
         };
         let evict = || {
             directory.evict(
@@ -274,11 +290,74 @@ mod tests {
         };
         (0..3).for_each(install);
         for end in [&replace as &dyn Fn(), &evict].repeat(3) {
-            directory.record(0, 0, |delta| _ = delta.append(0, 2, Value::Int(2)));
+            directory.record(0, Version(2), 0, |delta| {
+                _ = delta.append(0, 2, Value::Int(2))
+            });
             end();
             assert_eq!(directory.bytes(), 300);
         }
         directory.clear();
         assert_eq!(directory.bytes(), 0);
+    }
+
+    /// A directory whose page of version 1 has cost much, and was replaced at versions 2 and 3.
+    fn with_followed() -> Directory<ColumnPage> {
+        let directory = Directory::default();
+        for version in (1..=3).map(Version) {
+            change(&directory, version, u32::MAX);
+            let page = ColumnPage::new(
+                vec![Value::Int(version.0.cast_signed())],
+                directory.begin(0),
+            );
+            directory
+                .present(0)
+                .inspect(|old| old.page.delta().note_passed(usize::MAX));
+            assert!(directory.install(0, version, version, page));
+        }
+        directory
+    }
+
+    fn change(directory: &Directory<ColumnPage>, version: Version, least: u32) {
+        directory.record(0, version, least, |delta| {
+            delta.append(0, version.0, Value::Int(version.0.cast_signed()));
+        });
+    }
+
+    /// From and up to when the replaced pages answer.
+    fn replaced(directory: &Directory<ColumnPage>) -> Vec<[u64; 2]> {
+        let past = directory.known_slot(0).unwrap().past.load_full();
+        past.iter().map(|it| [it.from.0, it.to().0]).collect()
+    }
+
+    #[test]
+    fn one_page_is_followed_for_some_looks_and_then_forgotten_like_any() {
+        let directory = with_followed();
+        let found = |version| {
+            directory
+                .find(0, Version(version), false, 0)
+                .unwrap()
+                .from
+                .0
+        };
+        change(&directory, Version(4), u32::MAX);
+        assert_eq!([1, 2, 3, 4].map(found), [1, 1, 3, 3]);
+        for _ in 0..FOLLOWED_LOOKS {
+            assert_eq!(replaced(&directory), [[1, Version::MAX.0]]);
+            assert!(directory.forget_replaced(Version(4)));
+        }
+        assert_eq!(replaced(&directory), [[1, 5]]);
+        assert!(!directory.forget_replaced(Version(4)));
+    }
+
+    #[test]
+    fn a_page_is_not_followed_with_a_long_delta_nor_when_it_has_gone() {
+        let directory = with_followed();
+        change(&directory, Version(4), 1);
+        assert_eq!(replaced(&directory), [[1, 4]]);
+        for end in [Directory::clear, |of: &Directory<_>| of.forget(0)] {
+            let directory = with_followed();
+            end(&directory);
+            assert!(directory.writing.lock().followed.is_empty());
+        }
     }
 }

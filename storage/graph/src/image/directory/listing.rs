@@ -212,8 +212,11 @@ mod tests {
     #[test]
     fn a_listed_page_is_known_to_have_changes_however_it_came_by_them() {
         let directory = Directory::default();
-        let change =
-            |version| directory.record(AT, 0, |delta| _ = delta.append(0, version, Value::Null));
+        let change = |version| {
+            directory.record(AT, Version(version), 0, |delta| {
+                _ = delta.append(0, version, Value::Null)
+            })
+        };
         let has_changes = || {
             let pages = directory.pages(Version(9), true, 7);
             pages.listed(AT).map(|listed| listed.has_changes)
@@ -249,7 +252,7 @@ mod tests {
     fn a_page_with_changes_is_left_to_be_found_when_it_is_due() {
         let directory = Directory::default();
         install(&directory, AT, 3);
-        directory.record(AT, 0, |delta| {
+        directory.record(AT, Version(4), 0, |delta| {
             delta.append(0, 4, Value::Int(4));
         });
         assert_eq!(value(&directory.pages(Version(3), false, 0), AT), None);
