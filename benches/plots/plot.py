@@ -55,13 +55,22 @@ def memory(axes: Axes, lines: list[Line]) -> None:
 
 
 def writes(axes: Axes, lines: list[Line]) -> None:
-    """Time beside writes, by that at rest."""
+    """Time beside writes of each kind, by that at rest."""
     points = [line for line in lines if "at_rest" in line]
-    axes.barh([point["family"] for point in points], [point["median"] / point["at_rest"] for point in points])
+    families = list(by_family(points, "at_rest"))
+    kinds = list(dict.fromkeys(point["writes"] for point in points))
+    height = 0.8 / max(len(kinds), 1)
+    for number, kind in enumerate(kinds):
+        own = [point for point in points if point["writes"] == kind]
+        places = [families.index(point["family"]) + (number + 0.5) * height - 0.4 for point in own]
+        axes.barh(places, [point["ratio"] for point in own], height, label=kind)
+        axes.plot([point["limit_ratio"] for point in own], places, "|", color="black")
+    axes.set_yticks(range(len(families)), families)
     axes.axvline(1.3, color="black", linestyle=":")
     axes.invert_yaxis()
     least = min((point["commits_a_second"] for point in points), default=0)
-    axes.set(xlabel=f"time beside {least:,.0f} commits a second or more / time at rest (dotted: the goal)")
+    axes.set(xlabel=f"time beside {least:,.0f} commits a second or more / time at rest\n(dotted: the goal; marks: if they go to another graph)")
+    axes.legend(title="written", loc="upper left", bbox_to_anchor=(1, 1))
 
 
 def main() -> None:

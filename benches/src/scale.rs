@@ -2,9 +2,10 @@
 //!
 //! Each figure is a line of JSON, which `benches/plots/plot.py` draws. Times are microseconds.
 
+mod writes;
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
@@ -19,22 +20,20 @@ use crate::churn::Churn;
 use crate::draw::{Draw, draws};
 use crate::family::Family;
 use crate::limit::{Answer, Loops, Present};
+use crate::load;
 use crate::measure::{Cap, Times};
 use crate::resources::{directory_bytes, machine};
 use crate::social::Social;
-use crate::{load, write};
+use writes::Twins;
 
 /// How many relationships a person has, on average.
 const DEGREE: usize = 20;
 
-/// How many threads write: each waits for the disk.
-const WRITERS: u32 = 16;
-
 /// In so many turns the sizes are compared.
 const TURNS: usize = 7;
 
-/// So often reads are timed beside writes, between times at rest.
-const WRITING_TURNS: usize = 3;
+/// So many answers to a question are compared.
+const COMPARED: usize = 10;
 
 /// Where memory is too short, images are built for ever.
 const WARMING_ROUNDS_MAX: usize = 4;
@@ -120,8 +119,14 @@ pub fn run(settings: &Settings, tell: &mut Tell<'_>) -> anyhow::Result<()> {
     for (made, image_bytes) in closed {
         if made.social.relationships.len() == settings.pressed {
             with_less_memory(&made.path(), image_bytes, (&made.draws, cap), tell)?;
-            Asked::open(&made.path(), ample(), &made.draws, cap)?
-                .beside_writes(settings.rate, tell)?;
+            let again = Made::new(settings.pressed)?;
+            let twins = Twins {
+                written: Asked::open(&made.path(), ample(), &made.draws, cap)?,
+                twin: Asked::open(&again.path(), ample(), &made.draws, cap)?,
+                social: &made.social,
+                rate: settings.rate,
+            };
+            twins.measure(tell)?;
         }
     }
     Ok(())
@@ -266,7 +271,7 @@ impl<'a> Asked<'a> {
         (loops, present): &mut (Loops, Present),
     ) -> anyhow::Result<(Times, Times)> {
         let (mut found, mut expected) = (Answer::default(), Answer::default());
-        for draw in &self.draws[..10] {
+        for draw in &self.draws[..COMPARED] {
             self.ask(family.text(), &family.parameters(draw), &mut found)?;
             loops.answer(family, draw, present, &mut expected);
             ensure!(
@@ -286,67 +291,5 @@ impl<'a> Asked<'a> {
             Ok(())
         })?;
         Ok((times, limit))
-    }
-
-    /// Asks each question at rest and while relationships are added a commit each, in turns. Tells of the turn with the middle ratio.
-    fn beside_writes(&self, rate: u32, tell: &mut Tell<'_>) -> anyhow::Result<()> {
-        self.graph.warm()?;
-        for family in Family::ALL {
-            let (mut before, mut turns) = (self.time(family)?.median_ns, Vec::new());
-            for _ in 0..WRITING_TURNS {
-                let (busy, commits) = self.time_beside_writes(family, rate)?;
-                let after = self.time(family)?.median_ns;
-                let at_rest = u64::midpoint(before, after);
-                turns.push((micros(busy.median_ns), micros(at_rest), commits));
-                before = after;
-            }
-            turns.sort_by(|one, other| (one.0 / one.1).total_cmp(&(other.0 / other.1)));
-            let (busy, at_rest, commits) = turns[WRITING_TURNS / 2];
-            tell(json!({
-                "commits_a_second": commits.round(),
-                "family": family.name(),
-                "median": busy,
-                "at_rest": at_rest,
-            }))?;
-        }
-        Ok(())
-    }
-
-    /// The times of a question beside writers, and the commits a second that these have reached.
-    fn time_beside_writes(&self, family: Family, rate: u32) -> anyhow::Result<(Times, f64)> {
-        let (is_over, begun) = (AtomicBool::new(false), Instant::now());
-        let first = self.graph.latest();
-        let busy = std::thread::scope(|scope| {
-            let is_over = &is_over;
-            let start = |writer| scope.spawn(move || self.write(writer, rate, is_over));
-            let writers: Vec<_> = (0..WRITERS).map(start).collect();
-            let busy = self.time(family);
-            is_over.store(true, Ordering::Relaxed);
-            for writer in writers {
-                writer.join().ok().context("a writer has panicked")??;
-            }
-            busy
-        })?;
-        let commits = self.graph.latest().0 - first.0;
-        Ok((busy, commits as f64 / begun.elapsed().as_secs_f64()))
-    }
-
-    /// Makes the commits of one writer when they are due.
-    fn write(&self, writer: u32, rate: u32, is_over: &AtomicBool) -> anyhow::Result<()> {
-        let (begun, pause) = (Instant::now(), Duration::from_secs(1) / rate);
-        let mut number = writer;
-        while !is_over.load(Ordering::Relaxed) {
-            std::thread::sleep((pause * number).saturating_sub(begun.elapsed()));
-            // Between people who are not asked about, so that answers stay as large.
-            let draw = |at: u32| self.draws[at as usize % self.draws.len()];
-            let between = Draw {
-                id: draw(number + 1).other,
-                ..draw(number)
-            };
-            let parameters = write::parameters(write::fields(&between));
-            self.ask(write::RELATIONSHIP.1, &parameters, &mut Answer::default())?;
-            number += WRITERS;
-        }
-        Ok(())
     }
 }

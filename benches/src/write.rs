@@ -105,10 +105,7 @@ pub fn measure(
                                 ..draw(number.wrapping_mul(BATCH) + row)
                             })
                         })
-                        .map(|fields| {
-                            let entry = |(key, value): (&str, Value)| (Arc::from(key), value);
-                            Value::Map(Arc::new(fields.into_iter().map(entry).collect()))
-                        })
+                        .map(row)
                         .collect();
                     parameters([("rows", Value::list(rows))])
                 }
@@ -162,7 +159,13 @@ pub fn measure(
     Ok(())
 }
 
-pub(crate) fn fields(draw: &Draw) -> [(&'static str, Value); 3] {
+/// A row of a batch.
+pub(crate) fn row(fields: [(&str, Value); 3]) -> Value {
+    let entry = |(key, value): (&str, Value)| (Arc::from(key), value);
+    Value::Map(Arc::new(fields.into_iter().map(entry).collect()))
+}
+
+fn fields(draw: &Draw) -> [(&'static str, Value); 3] {
     [
         ("id", Value::Int(draw.id)),
         ("other", Value::Int(draw.other)),

@@ -45,5 +45,5 @@ fn reads_are_measured_at_each_size_with_less_memory_and_beside_writes() {
     scale::run(&settings, &mut keep).expect("answers are those of the loops");
     let count = |key: &str| lines.iter().filter(|line| line[key].is_number()).count();
     let counts = ["limit", "memory_part", "at_rest"].map(count);
-    assert_eq!(counts, [12, 36, Family::ALL.len()]);
+    assert_eq!(counts, [12, 36, 3 * Family::ALL.len()]);
 }
