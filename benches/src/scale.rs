@@ -63,6 +63,9 @@ pub struct Settings {
     /// Commits a second beside the reads.
     #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u32).range(1..))]
     pub rate: u32,
+    /// In how many turns each read is timed beside them.
+    #[arg(long, default_value_t = 11, value_parser = clap::value_parser!(u32).range(1..))]
+    pub turns: u32,
     /// Milliseconds for each measurement.
     #[arg(long, default_value_t = 700)]
     pub milliseconds: u64,
@@ -125,6 +128,7 @@ pub fn run(settings: &Settings, tell: &mut Tell<'_>) -> anyhow::Result<()> {
                 twin: Asked::open(&again.path(), ample(), &made.draws, cap)?,
                 social: &made.social,
                 rate: settings.rate,
+                turns: settings.turns,
             };
             twins.measure(tell)?;
         }

@@ -35,6 +35,7 @@ fn reads_are_measured_at_each_size_with_less_memory_and_beside_writes() {
         sizes: vec![2_000, 4_000],
         pressed: 2_000,
         rate: 1_000,
+        turns: 2,
         milliseconds: 5,
     };
     let mut lines = Vec::new();

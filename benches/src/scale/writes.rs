@@ -22,9 +22,11 @@ use crate::write;
 /// How many threads write: each waits for the disk.
 const WRITERS: u32 = 16;
 
-/// In so many turns reads are timed, each of this part of the time of a measurement.
-const TURNS: usize = 11;
+/// A turn at rest takes this part of the time of a measurement.
 const TURN_PART: u32 = 10;
+
+/// A turn has one commit for so many relationships at most. A small graph would outgrow its readers, and their turn never end.
+const RELATIONSHIPS_PER_COMMIT: usize = 100;
 
 /// What is written: each commit makes or changes one element, anywhere in the graph.
 #[derive(Clone, Copy)]
@@ -93,6 +95,7 @@ pub(super) struct Twins<'a> {
     pub social: &'a Social,
     /// Commits a second.
     pub rate: u32,
+    pub turns: u32,
 }
 
 /// Median times in microseconds, and the commits a second that the writers have reached.
@@ -111,12 +114,13 @@ impl Twins<'_> {
         for writes in Writes::ALL {
             for family in Family::ALL {
                 let cap = self.cap(family)?;
-                let turns = (0..TURNS).map(|_| self.turn(writes, family, cap));
+                let turns = (0..self.turns).map(|_| self.turn(writes, family, cap));
                 let turns = turns.collect::<anyhow::Result<Vec<_>>>()?;
                 self.compare(family)?;
                 let middle = |of: fn(&Turn) -> f64| {
                     let mut all = Vec::from_iter(turns.iter().map(of));
-                    *all.select_nth_unstable_by(TURNS / 2, f64::total_cmp).1
+                    *all.select_nth_unstable_by(turns.len() / 2, f64::total_cmp)
+                        .1
                 };
                 tell(json!({
                     "writes": writes.name(),
@@ -183,7 +187,9 @@ impl Twins<'_> {
         let mut rng = ChaCha8Rng::seed_from_u64(self.written.graph.latest().0);
         rng.set_stream(writer.into());
         let (pause, mut done) = (Duration::from_secs(1) / self.rate, Vec::new());
-        while !is_over.load(Ordering::Relaxed) {
+        let commits_max =
+            self.social.relationships.len() / RELATIONSHIPS_PER_COMMIT / WRITERS as usize;
+        while !is_over.load(Ordering::Relaxed) && done.len() < commits_max {
             let due = pause * (writer + WRITERS * done.len() as u32);
             std::thread::sleep(due.saturating_sub(begun.elapsed()));
             let fields = writes.draw(self.social, writer, &mut rng);
