@@ -33,13 +33,15 @@ impl fmt::Display for ExternalId {
 
 /// An [`ExternalId`] whose texts are kept elsewhere.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct IdRef<'i> {
+pub struct IdRef<'i> {
+    /// The id space.
     pub space: &'i Arc<str>,
+    /// The id.
     pub id: &'i str,
 }
 
 impl IdRef<'_> {
-    pub fn to_id(self) -> ExternalId {
+    pub(crate) fn to_id(self) -> ExternalId {
         ExternalId {
             space: self.space.clone(),
             id: self.id.into(),

@@ -3,6 +3,8 @@
 //! An [`Event`] by itself takes some 300 bytes, an allocation for each of its lists and a count of references for each of its
 //! names. Here a name is kept once, and the next batch has the memory of the one before.
 
+mod shape;
+
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,6 +15,7 @@ use retrograph_graph::value::Value;
 use crate::by_name::ByName;
 use crate::change::{Change, IdRef, Mode};
 use crate::source::{Event, Item, Place, Reject, Source, SourceError, Stated};
+pub use shape::Shape;
 
 /// Events that are read one by one keep up to so many names.
 const NAMES_KEPT_MAX: usize = 4_096;
@@ -88,7 +91,7 @@ const HEAD_OF_REJECTS: Head = Head {
 
 /// What an item changes, with names of some type.
 #[derive(Clone, Copy)]
-pub(crate) enum Kind<N> {
+pub enum Kind<N> {
     /// A node, which has all the ids of the item.
     Node,
     /// A relationship of this type. The ids are its own, if it has one, and those of its start and end.
@@ -262,7 +265,7 @@ impl Events {
     }
 
     /// Replaces all by the next event of a source, and gives that.
-    pub(crate) fn read_one(
+    pub fn read_one(
         &mut self,
         source: &mut dyn Source,
     ) -> Result<Option<EventRef<'_>>, SourceError> {
@@ -276,7 +279,7 @@ impl Events {
     }
 
     /// Takes the last event out.
-    pub(crate) fn pop(&mut self) -> Option<Event> {
+    pub fn pop(&mut self) -> Option<Event> {
         let event = match self.last()? {
             Ok(item) => Event::Item(item.to_item()),
             Err(reject) => Event::Reject(reject.clone()),
@@ -360,11 +363,11 @@ static FIRST_STARTS: Ends = Ends {
 };
 
 /// One of some [`Events`].
-pub(crate) type EventRef<'e> = Result<ItemRef<'e>, &'e Reject>;
+pub type EventRef<'e> = Result<ItemRef<'e>, &'e Reject>;
 
 /// An [`Item`] among some [`Events`].
 #[derive(Clone, Copy)]
-pub(crate) struct ItemRef<'e> {
+pub struct ItemRef<'e> {
     events: &'e Events,
     head: &'e Head,
     details: Option<&'e Details>,
@@ -378,6 +381,7 @@ impl<'e> ItemRef<'e> {
         &self.events.names[name.0 as usize]
     }
 
+    /// What it changes.
     #[inline]
     pub fn kind(self) -> Kind<&'e Arc<str>> {
         match self.head.kind {
@@ -387,6 +391,7 @@ impl<'e> ItemRef<'e> {
         }
     }
 
+    /// What it does.
     pub const fn mode(self) -> Mode {
         self.head.mode
     }
@@ -404,6 +409,7 @@ impl<'e> ItemRef<'e> {
         self.starts.ids..self.ends.ids
     }
 
+    /// All its ids.
     #[inline]
     pub fn ids(self) -> impl ExactSizeIterator<Item = IdRef<'e>> {
         self.id_places().map(move |at| self.id(at))
@@ -421,11 +427,13 @@ impl<'e> ItemRef<'e> {
         [self.id(self.ends.ids - 2), self.id(self.ends.ids - 1)]
     }
 
+    /// Of a node: its labels.
     pub fn labels(self) -> impl ExactSizeIterator<Item = &'e Arc<str>> {
         let labels = &self.events.labels[self.starts.labels..self.ends.labels];
         labels.iter().map(move |label| self.name(*label))
     }
 
+    /// Its properties.
     #[inline]
     pub fn properties(self) -> impl ExactSizeIterator<Item = (&'e Arc<str>, &'e Value)> {
         let all = self.events.properties[self.starts.properties..self.ends.properties].iter();
@@ -433,17 +441,24 @@ impl<'e> ItemRef<'e> {
     }
 
     #[inline]
-    pub fn time(self) -> Option<SystemTime> {
+    pub(crate) fn time(self) -> Option<SystemTime> {
         self.details?.time
     }
 
     /// What is stated of it, if anything is.
     #[inline]
-    pub fn stated(self) -> Option<&'e Stated> {
+    pub(crate) fn stated(self) -> Option<&'e Stated> {
         Some(&self.details?.stated).filter(|stated| **stated != Stated::default())
     }
 
-    pub fn place(self) -> Place {
+    /// Its file, line and text, if it has a text and neither a column, a time nor anything stated.
+    #[inline]
+    pub fn as_row(self) -> Option<(&'e str, u64, &'e str)> {
+        let text = self.text().filter(|_| self.details.is_none())?;
+        Some((self.name(self.head.file), self.head.line, text))
+    }
+
+    pub(crate) fn place(self) -> Place {
         Place {
             file: self.name(self.head.file).clone(),
             line: self.head.line,
@@ -451,7 +466,7 @@ impl<'e> ItemRef<'e> {
         }
     }
 
-    pub fn text(self) -> Option<&'e str> {
+    pub(crate) fn text(self) -> Option<&'e str> {
         let has_none = self.details.is_some_and(|it| it.has_no_text);
         (!has_none).then(|| &self.events.text[self.starts.text..self.ends.text])
     }

@@ -28,7 +28,7 @@ mod writer;
 
 pub use change::{Change, ExternalId, Mode};
 pub use digest::Checksum;
-pub use events::Events;
+pub use events::{EventRef, Events, ItemRef, Kind as ItemKind, Shape};
 pub use existing::ExistingSpace;
 pub use folder::ImportFolder;
 pub use jobs::{Consumed, JobName, Loaded, checksum_of, origin_of, other_loads};

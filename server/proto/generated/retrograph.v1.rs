@@ -7163,6 +7163,54 @@ pub struct ImportBatch {
     /// The whole.
     #[prost(uint64, tag = "5")]
     pub total: u64,
+    /// More changes, among `changes`. Only once the server has said that it `takes_tables`: an older one would overlook them.
+    #[prost(message, optional, tag = "6")]
+    pub table: ::core::option::Option<ImportTable>,
+}
+/// Changes of nodes and relationships as rows, which are quicker to send: what they have in common is said once. A row has
+/// a line and a text, and no column, times or source.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ImportTable {
+    /// What rows have in common.
+    #[prost(message, repeated, tag = "1")]
+    pub shapes: ::prost::alloc::vec::Vec<ImportShape>,
+    /// The order of the batch: for a row the number of its shape, from 1 on; 0 for the next of `changes`. The rest of these follow.
+    #[prost(uint32, repeated, tag = "2")]
+    pub order: ::prost::alloc::vec::Vec<u32>,
+    /// The line of each row.
+    #[prost(uint64, repeated, tag = "3")]
+    pub lines: ::prost::alloc::vec::Vec<u64>,
+    /// Of each row the ids, one for each space of its shape, and then the text that it was read from.
+    #[prost(string, tag = "4")]
+    pub texts: ::prost::alloc::string::String,
+    /// The bytes of each of these.
+    #[prost(uint64, repeated, tag = "5")]
+    pub lengths: ::prost::alloc::vec::Vec<u64>,
+    /// Of each row the values, one for each key of its shape.
+    #[prost(message, repeated, tag = "6")]
+    pub values: ::prost::alloc::vec::Vec<Value>,
+}
+/// What rows have in common. It takes 4,096 bytes at most.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ImportShape {
+    /// What to do.
+    #[prost(enumeration = "ImportMode", tag = "1")]
+    pub mode: i32,
+    /// The file where they stand.
+    #[prost(string, tag = "2")]
+    pub file: ::prost::alloc::string::String,
+    /// The type of relationships; absent for nodes.
+    #[prost(string, optional, tag = "3")]
+    pub r#type: ::core::option::Option<::prost::alloc::string::String>,
+    /// The labels of nodes.
+    #[prost(string, repeated, tag = "4")]
+    pub labels: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The spaces of the ids of a node. Of a relationship: that of its own id if it has one, and those of its start and end.
+    #[prost(string, repeated, tag = "5")]
+    pub spaces: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The names of the properties. They do not repeat.
+    #[prost(string, repeated, tag = "6")]
+    pub keys: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A change, or what should be one.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -7309,6 +7357,9 @@ pub struct ImportBegun {
     /// What else was loaded from the same place, under which names; it stays.
     #[prost(string, repeated, tag = "3")]
     pub other_loads: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Whether batches of this call may have a table from now on.
+    #[prost(bool, tag = "4")]
+    pub takes_tables: bool,
 }
 /// What an import has done.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

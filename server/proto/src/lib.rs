@@ -22,3 +22,6 @@ pub const DESCRIPTORS: &[u8] = include_bytes!("../generated/retrograph.v1.binpb"
 
 /// The domain of the `google.rpc.ErrorInfo` that goes with every error.
 pub const ERROR_DOMAIN: &str = "retrograph";
+
+/// The most bytes of a [`v1::ImportShape`]. Each of its rows costs a server by them, however little is sent of the row.
+pub const IMPORT_SHAPE_BYTES_MAX: usize = 4_096;

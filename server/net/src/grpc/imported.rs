@@ -1,13 +1,18 @@
 //! The changes that a client sends, as a source of the loader.
 
+mod table;
+
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use prost_types::Timestamp;
+use retrograph_graph::value::Value;
 use retrograph_ingest::change::Properties;
 use retrograph_ingest::source::{Item, Place, Stated};
-use retrograph_ingest::{Change, Event, ExternalId, Mode, Progress, Reject, Source, SourceError};
+use retrograph_ingest::{
+    Change, Event, Events, ExternalId, Mode, Progress, Reject, Source, SourceError,
+};
 use retrograph_proto::v1;
 use retrograph_proto::v1::import_request::Part as Sent;
 use retrograph_proto::v1::import_response::Part;
@@ -17,6 +22,7 @@ use tonic::Streaming;
 
 use super::responses::ResponseSender;
 use super::{terms, values};
+use table::Table;
 
 /// How often somebody who waits for changes looks whether to go on.
 const LOOK: Duration = Duration::from_millis(50);
@@ -33,6 +39,9 @@ pub struct ImportedSource<'r> {
     /// How often the client was asked to begin again.
     pass: u32,
     changes: std::vec::IntoIter<v1::ImportedChange>,
+    table: Table,
+    /// For an event that is asked for by itself.
+    one: Events,
     /// Whether nothing follows these.
     is_last: bool,
     progress: Progress,
@@ -67,6 +76,8 @@ impl<'r> ImportedSource<'r> {
             may_change_schema,
             pass: 0,
             changes: Vec::new().into_iter(),
+            table: Table::default(),
+            one: Events::default(),
             is_last: false,
             progress: Progress::default(),
             file: "".into(),
@@ -199,13 +210,16 @@ impl<'r> ImportedSource<'r> {
 
     fn properties(&mut self, sent: Vec<v1::ImportedProperty>) -> Result<Properties, String> {
         let properties = sent.into_iter().map(|property| {
-            let value = property.value.unwrap_or_default();
-            let value = values::value(value);
-            let value = value.map_err(|problem| format!("`{}`: {problem}", property.name))?;
+            let value = value(&property.name, property.value.unwrap_or_default())?;
             Ok((self.name(&property.name), value))
         });
         properties.collect()
     }
+}
+
+/// The value of a property, or why it is none.
+fn value(name: &str, sent: v1::Value) -> Result<Value, String> {
+    values::value(sent).map_err(|problem| format!("`{name}`: {problem}"))
 }
 
 fn mode(sent: i32) -> Result<Mode, String> {
@@ -229,12 +243,23 @@ impl Source for ImportedSource<'_> {
     }
 
     fn next(&mut self) -> Result<Option<Event>, SourceError> {
+        let mut one = std::mem::take(&mut self.one);
+        one.read_one(self)?;
+        self.one = one;
+        Ok(self.one.pop())
+    }
+
+    fn append_next(&mut self, events: &mut Events) -> Result<bool, SourceError> {
         loop {
+            if self.table.append_next(events) {
+                return Ok(true);
+            }
             if let Some(change) = self.changes.next() {
-                return Ok(Some(self.event(change)));
+                events.push(self.event(change));
+                return Ok(true);
             }
             if self.is_last {
-                return Ok(None);
+                return Ok(false);
             }
             let batch = self.receive()?;
             // What was on its way when the client was to begin again.
@@ -247,6 +272,8 @@ impl Source for ImportedSource<'_> {
             };
             self.names.clear();
             self.is_last = batch.is_last;
+            self.table = Table::new(batch.table.unwrap_or_default(), batch.changes.len())
+                .map_err(|problem| lost(format!("sent a wrong table: {problem}")))?;
             self.changes = batch.changes.into_iter();
         }
     }
@@ -267,6 +294,7 @@ impl Source for ImportedSource<'_> {
     fn restart(&mut self) -> Result<(), SourceError> {
         self.pass += 1;
         self.changes = Vec::new().into_iter();
+        self.table = Table::default();
         self.is_last = false;
         let begin = v1::ImportResponse {
             part: Some(Part::BeginPass(self.pass)),

@@ -106,6 +106,7 @@ impl Observer for Teller<'_> {
             job: self.job.to_string(),
             before: Some(told(report, Progress::default())),
             other_loads: std::mem::take(&mut self.other_loads),
+            takes_tables: true,
         };
         // The import ends if it cannot be told.
         let _ = self.tell(Part::Begun(begun));

@@ -6,6 +6,7 @@ mod access;
 mod call;
 #[path = "../fixture/mod.rs"]
 mod fixture;
+mod imports;
 mod jobs;
 mod limits;
 mod query;
