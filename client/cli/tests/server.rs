@@ -376,6 +376,63 @@ fn a_server_imports_what_a_data_directory_would() {
     assert!(error.contains("--actor"), "{error}");
 }
 
+/// The files are longer than what is sent before the server says that it takes tables.
+#[test]
+fn rows_of_many_shapes_and_rejects_among_them_arrive_as_in_a_data_directory() {
+    let (server, here) = (Server::start(), Retrograph::empty());
+    let padding = "é".repeat(150);
+    let node = |n: usize| {
+        let cell = |bit: usize, text: String| {
+            if n >> bit & 1 == 0 {
+                text
+            } else {
+                String::new()
+            }
+        };
+        let age = if n.is_multiple_of(997) {
+            "old".to_owned()
+        } else {
+            cell(0, n.to_string())
+        };
+        let (day, tags) = (cell(1, "2026-01-10".into()), cell(2, "a;b".into()));
+        let labels = ["A", "B", "A;B"][n % 3];
+        format!("{n},{age},{day},{tags},{labels},{padding}\n")
+    };
+    let header = "id:ID(people),age:int,day:date,tags:string[],:LABEL,text\n";
+    let nodes = String::from_iter((0..8_000).map(node));
+    let nodes = here.file("nodes.csv", &format!("{header}{nodes}"));
+    let link = |n: usize| format!("{n},{},T{},{}.5\n", n * 7 % 8_000, n % 2, n % 5);
+    let header = ":START_ID(people),:END_ID(people),:TYPE,weight:float\n";
+    let links = String::from_iter((0..4_000).map(link));
+    let links = here.file("links.csv", &format!("{header}{links}"));
+    let rejects = here.directory().join("rejects.csv");
+    let outcome = |run: &dyn Fn(&[&str]) -> Outcome| {
+        let files = ["--nodes", &nodes, "--relationships", &links];
+        let skipped = [
+            "--skip-rejects",
+            "--rejects",
+            rejects.to_str().expect("UTF-8"),
+        ];
+        run(&[
+            &["import", "csv", "--graph", "people"][..],
+            &files,
+            &skipped,
+        ]
+        .concat())
+        .success();
+        let all = "MATCH (a) OPTIONAL MATCH (a)-[r]->(b) WITH * ORDER BY a.id \
+                   RETURN 'A' IN labels(a), a:B, properties(a), type(r), r.weight, b.id";
+        let found = run(&["query", "people", all, "--output", "csv"]).success();
+        let rejected = std::fs::read_to_string(&rejects).expect("there are rejects");
+        std::fs::remove_file(&rejects).expect("it is there");
+        (found, rejected)
+    };
+    let (found, rejected) = outcome(&|arguments| server.run(arguments));
+    assert_eq!(found.lines().count(), 1 + 8_000 - 9);
+    assert!(rejected.lines().count() > 10, "{rejected}");
+    assert!((found, rejected) == outcome(&|arguments| here.run(arguments)));
+}
+
 /// Ctrl-C ends the query at the server, and the command says so.
 #[cfg(unix)]
 #[test]

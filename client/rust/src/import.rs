@@ -1,10 +1,10 @@
 //! Imports: data that this program reads and the server loads.
 
-use prost::Message as _;
+mod batch;
+
 use retrograph_proto::v1;
 use retrograph_proto::v1::import_request::Part as Sent;
 use retrograph_proto::v1::import_response::Part;
-use retrograph_proto::v1::imported_change::Change as Kind;
 use retrograph_proto::v1::imports_client::ImportsClient;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -15,10 +15,7 @@ use crate::graph::Graph;
 use crate::temporal::Timestamp;
 use crate::value::Value;
 use crate::wire;
-
-/// How much is sent at once.
-const CHANGES_MAX: usize = 1_000;
-const BYTES_MAX: usize = 256 << 10;
+pub use batch::{ImportBatch, ImportElement, ImportRow};
 
 /// How a graph takes in data.
 #[derive(Clone, Debug, Default)]
@@ -174,6 +171,15 @@ pub trait ImportSource {
     /// # Errors
     /// It cannot be read.
     fn next(&mut self) -> Result<Option<ImportedChange>, Self::Error>;
+
+    /// Appends the next change to a batch; false at the end. A source of millions of changes is quicker if it does that with
+    /// [`ImportBatch::push_row`].
+    ///
+    /// # Errors
+    /// It cannot be read.
+    fn append_next(&mut self, batch: &mut ImportBatch) -> Result<bool, Self::Error> {
+        Ok(self.next()?.map(|change| batch.push(change)).is_some())
+    }
 
     /// Begins again with the first change.
     ///
@@ -386,7 +392,7 @@ async fn run<S: ImportSource>(
         Ok(answers) => answers.into_inner(),
         Err(status) => return Ok(Ended::Cut(link.error(status))),
     };
-    let (mut pass, mut is_last) = (0, false);
+    let (mut pass, mut is_last, mut takes_tables) = (0, false, false);
     loop {
         let answer = tokio::select! {
             biased;
@@ -394,7 +400,7 @@ async fn run<S: ImportSource>(
             place = sender.reserve(), if !is_last => {
                 match place {
                     Ok(place) => {
-                        let batch = batch(source, pass)?;
+                        let batch = ImportBatch::read(source, pass, takes_tables)?;
                         is_last = batch.is_last;
                         place.send(request(Sent::Batch(batch)));
                     }
@@ -409,11 +415,14 @@ async fn run<S: ImportSource>(
             Err(status) => return Ok(Ended::Cut(link.error(status))),
         };
         match part {
-            Some(Part::Begun(begun)) => watch(ImportNews::Begun {
-                job: begun.job,
-                rejects: begun.before.map_or(0, |before| before.rejects),
-                other_loads: begun.other_loads,
-            }),
+            Some(Part::Begun(begun)) => {
+                takes_tables = begun.takes_tables;
+                watch(ImportNews::Begun {
+                    job: begun.job,
+                    rejects: begun.before.map_or(0, |before| before.rejects),
+                    other_loads: begun.other_loads,
+                });
+            }
             Some(Part::Progress(progress)) => watch(ImportNews::Progress(progress.into())),
             Some(Part::Reject(reject)) => watch(ImportNews::Reject {
                 place: (reject.file, reject.line, reject.column),
@@ -460,115 +469,4 @@ fn message(graph: &str, options: ImportOptions) -> v1::ImportOptions {
         },
         refers_ahead: options.refers_ahead,
     }
-}
-
-/// The next changes of a source.
-fn batch<S: ImportSource>(source: &mut S, pass: u32) -> Result<v1::ImportBatch, S::Error> {
-    let mut batch = v1::ImportBatch {
-        pass,
-        changes: Vec::with_capacity(CHANGES_MAX),
-        ..v1::ImportBatch::default()
-    };
-    let (mut bytes, mut file) = (0, String::new());
-    while batch.changes.len() < CHANGES_MAX && bytes < BYTES_MAX {
-        let Some(change) = source.next()? else {
-            batch.is_last = true;
-            break;
-        };
-        let mut change = change_of(change);
-        if change.file == file {
-            change.file.clear();
-        } else {
-            file.clone_from(&change.file);
-        }
-        bytes += change.encoded_len();
-        batch.changes.push(change);
-    }
-    (batch.done, batch.total) = source.progress();
-    Ok(batch)
-}
-
-fn change_of(change: ImportedChange) -> v1::ImportedChange {
-    let (valid_from, valid_to, source) = match &change.change {
-        Imported::Stated {
-            valid_from,
-            valid_to,
-            source,
-            ..
-        } => (*valid_from, *valid_to, source.clone()),
-        _ => (None, None, None),
-    };
-    let (file, line, column) = change.place;
-    v1::ImportedChange {
-        change: Some(kind_of(change.change)),
-        time: change.time.map(wire::to_timestamp),
-        file,
-        line,
-        column,
-        text: change.text,
-        valid_from: valid_from.map(wire::to_timestamp),
-        valid_to: valid_to.map(wire::to_timestamp),
-        source: source.unwrap_or_default(),
-    }
-}
-
-fn kind_of(change: Imported) -> Kind {
-    match change {
-        Imported::Node {
-            mode,
-            ids,
-            labels,
-            properties,
-        } => Kind::Node(v1::ImportedNode {
-            mode: mode_of(mode).into(),
-            ids: ids.into_iter().map(id_of).collect(),
-            labels,
-            properties: properties_of(properties),
-        }),
-        Imported::Relationship {
-            mode,
-            id,
-            type_name,
-            start,
-            end,
-            properties,
-        } => Kind::Relationship(v1::ImportedRelationship {
-            mode: mode_of(mode).into(),
-            id: id.map(id_of),
-            r#type: type_name,
-            start: Some(id_of(start)),
-            end: Some(id_of(end)),
-            properties: properties_of(properties),
-        }),
-        Imported::Schema(statement) => Kind::Schema(statement),
-        Imported::Reject(reason) => Kind::Reject(reason),
-        Imported::Stated { change, .. } => kind_of(*change),
-    }
-}
-
-const fn mode_of(mode: ImportMode) -> v1::ImportMode {
-    match mode {
-        ImportMode::Create => v1::ImportMode::Create,
-        ImportMode::Merge => v1::ImportMode::Merge,
-        ImportMode::Update => v1::ImportMode::Update,
-        ImportMode::Replace => v1::ImportMode::Replace,
-        ImportMode::Delete => v1::ImportMode::Delete,
-    }
-}
-
-fn id_of(id: ImportId) -> v1::ImportId {
-    v1::ImportId {
-        space: id.space,
-        id: id.id,
-    }
-}
-
-fn properties_of(properties: Vec<(String, Value)>) -> Vec<v1::ImportedProperty> {
-    let properties = properties.into_iter();
-    properties
-        .map(|(name, value)| v1::ImportedProperty {
-            name,
-            value: Some(wire::to_value(value)),
-        })
-        .collect()
 }

@@ -105,8 +105,8 @@ pub use error::{Error, Place, Retry, RowError, ServerError, SetupError};
 pub use feed::{ChangeFeed, Changes, CommitChanges, FeedStream};
 pub use graph::Graph;
 pub use import::{
-    ImportId, ImportMode, ImportNews, ImportOptions, ImportProgress, ImportSource, Imported,
-    ImportedChange, RejectsMax,
+    ImportBatch, ImportElement, ImportId, ImportMode, ImportNews, ImportOptions, ImportProgress,
+    ImportRow, ImportSource, Imported, ImportedChange, RejectsMax,
 };
 pub use jobs::{FollowedJob, Job, JobKind, JobState, Jobs, ManifestPart};
 pub use moment::Moment;

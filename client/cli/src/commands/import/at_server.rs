@@ -4,15 +4,16 @@ use std::path::Path;
 use std::sync::Arc;
 
 use retrograph_client::{
-    Error, ImportId, ImportMode, ImportNews, ImportOptions, ImportProgress, ImportSource, Imported,
-    ImportedChange, RejectsMax, Timestamp,
+    Error, ImportBatch, ImportElement, ImportId, ImportMode, ImportNews, ImportOptions,
+    ImportProgress, ImportRow, ImportSource, Imported, ImportedChange, RejectsMax, Timestamp,
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::Version;
-use retrograph_ingest::change::Properties;
+use retrograph_ingest::change::{IdRef, Properties};
 use retrograph_ingest::source::{Place, Stated};
 use retrograph_ingest::{
-    Change, Event, ExternalId, LoadReport, Mode, Reject, Source, SourceError, origin_of,
+    Change, Event, Events, ExternalId, ItemKind, ItemRef, LoadReport, Mode, Reject, Source,
+    SourceError, origin_of,
 };
 
 use super::rejects::Rejects;
@@ -47,6 +48,8 @@ impl From<SourceError> for Trouble {
 struct Read<'o, S, O> {
     source: S,
     open: &'o O,
+    /// The event that was read last.
+    one: Events,
 }
 
 impl<S: Source, O: Fn() -> Result<S, SourceError>> ImportSource for Read<'_, S, O> {
@@ -55,6 +58,17 @@ impl<S: Source, O: Fn() -> Result<S, SourceError>> ImportSource for Read<'_, S, 
     fn next(&mut self) -> Result<Option<ImportedChange>, Trouble> {
         let event = self.source.next()?;
         event.map(sent).transpose().map_err(Trouble::Source)
+    }
+
+    fn append_next(&mut self, batch: &mut ImportBatch) -> Result<bool, Trouble> {
+        let item = self.one.read_one(&mut self.source)?.and_then(Result::ok);
+        if let Some(row) = item.and_then(row) {
+            batch.push_row(row);
+            return Ok(true);
+        }
+        let change = self.one.pop().map(sent).transpose();
+        let change = change.map_err(Trouble::Source)?;
+        Ok(change.map(|change| batch.push(change)).is_some())
     }
 
     fn restart(&mut self) -> Result<(), Trouble> {
@@ -66,6 +80,35 @@ impl<S: Source, O: Fn() -> Result<S, SourceError>> ImportSource for Read<'_, S, 
         let progress = self.source.progress();
         (progress.done, progress.total)
     }
+}
+
+/// An item as a row, if that can say all of it.
+fn row<'e>(item: ItemRef<'e>) -> Option<ImportRow<'e>> {
+    let (file, line, text) = item.as_row()?;
+    let id = |id: IdRef<'e>| (&**id.space, id.id);
+    let element = match item.kind() {
+        ItemKind::Node => ImportElement::Node {
+            ids: item.ids().map(id).collect(),
+            labels: item.labels().map(|label| &**label).collect(),
+        },
+        ItemKind::Relationship(type_name) => ImportElement::Relationship {
+            id: item.key().map(id),
+            type_name,
+            ends: item.ends().map(id),
+        },
+        ItemKind::Schema(_) => return None,
+    };
+    let mut properties = Vec::with_capacity(item.properties().len());
+    for (name, value) in item.properties() {
+        properties.push((&**name, remote::sent(value).ok()?));
+    }
+    Some(ImportRow {
+        mode: mode(item.mode()),
+        element,
+        properties,
+        place: (file, line),
+        text,
+    })
 }
 
 fn sent(event: Event) -> Result<ImportedChange, Failure> {
@@ -286,7 +329,11 @@ pub fn import<S: Source>(
         commits: 0,
         trouble: None,
     };
-    let mut source = Read { source, open };
+    let mut source = Read {
+        source,
+        open,
+        one: Events::default(),
+    };
     let imported = graph.import(options, &mut source, |news| watcher.hear(news));
     let imported = connection.wait(async { Ok(imported.await) });
     watcher.progress.finish();
