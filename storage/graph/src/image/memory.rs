@@ -13,6 +13,9 @@ use super::{Shared, What};
 /// A page is in use if it was used in this period of time, or in the one before.
 const PERIOD: Duration = Duration::from_secs(1);
 
+/// For so long after a page had to go, memory counts as short.
+const SHORTAGE_TIME: Duration = Duration::from_secs(60);
+
 /// How many bytes the pages of all graphs that are given it may take together. What was used least lately goes
 /// first, whichever graph it is of; labels, indexes and vectors that are in use go last.
 #[derive(Clone)]
@@ -22,8 +25,10 @@ struct Inner {
     bytes_max: usize,
     /// Counts what was built in any graph: the "when" of uses.
     tick: AtomicU64,
-    /// Whether something had to go once.
+    /// Whether something had to go shortly before a page was built last.
     is_short: AtomicBool,
+    /// When something had to go last.
+    evicted: Mutex<Option<Instant>>,
     /// Whether nearly all was taken when a page was built last.
     was_full: AtomicBool,
     /// Who has pages. Its lock is held while room is made: one at a time.
@@ -57,6 +62,7 @@ impl ImageMemory {
             bytes_max,
             tick: AtomicU64::new(1),
             is_short: AtomicBool::new(false),
+            evicted: Mutex::default(),
             was_full: AtomicBool::new(false),
             graphs: Mutex::default(),
             periods: Mutex::new(Periods {
@@ -79,7 +85,7 @@ impl ImageMemory {
         self.0.tick.load(Ordering::Relaxed)
     }
 
-    /// Whether pages had to go, so that only those much asked for are worth building.
+    /// Whether pages had to go lately, so that only those much asked for are worth building.
     pub(super) fn is_short(&self) -> bool {
         self.0.is_short.load(Ordering::Relaxed)
     }
@@ -112,6 +118,19 @@ impl ImageMemory {
         self.0.periods.lock().advance(tick, Instant::now()).max(1)
     }
 
+    /// Notes how many bytes the pages take. Returns whether they fit.
+    fn note_taken(&self, taken: usize, now: Instant) -> bool {
+        let (fits, mut evicted) = (taken <= self.0.bytes_max, self.0.evicted.lock());
+        if !fits {
+            *evicted = Some(now);
+        }
+        let is_short = evicted.is_some_and(|evicted| now < evicted + SHORTAGE_TIME);
+        self.0.is_short.store(is_short, Ordering::Relaxed);
+        let is_full = taken > self.goal();
+        self.0.was_full.store(is_full, Ordering::Relaxed);
+        fits
+    }
+
     /// Notes that pages were built, and lets go of others until all fit again. Returns where those are to be had that were
     /// in use.
     pub(super) fn built(&self) -> Vec<Source> {
@@ -119,13 +138,9 @@ impl ImageMemory {
         let members = self.0.graphs.lock();
         let graphs = living(&members);
         let (mut displaced, taken) = (Vec::new(), bytes(&graphs));
-        self.0
-            .was_full
-            .store(taken > self.goal(), Ordering::Relaxed);
-        if taken <= self.0.bytes_max {
+        if self.note_taken(taken, Instant::now()) {
             return displaced;
         }
-        self.0.is_short.store(true, Ordering::Relaxed);
         let mut used: Vec<(Usage, &Shared, What)> = Vec::new();
         for graph in &graphs {
             graph.usage(|what, usage| used.push((usage, graph, what)));
@@ -204,5 +219,23 @@ mod tests {
         let halves = [1, 2, 3, 4, 5, 40, 42];
         let first = halves.map(|half| periods.advance(half.into(), begun + PERIOD * half / 2));
         assert_eq!(first, [0, 0, 0, 2, 2, 4, 40]);
+    }
+
+    #[test]
+    fn a_shortage_ends_some_time_after_the_last_page_had_to_go() {
+        let (memory, begun) = (ImageMemory::new(160), Instant::now());
+        for (seconds, taken, is_short, has_spare) in [
+            (0, 150, false, true),
+            (1, 160, false, false),
+            (2, 161, true, false),
+            (50, 161, true, false),
+            (100, 10, true, false),
+            (110, 155, false, false),
+            (111, 150, false, true),
+        ] {
+            let fits = memory.note_taken(taken, begun + Duration::from_secs(seconds));
+            let found = (fits, memory.is_short(), memory.has_spare());
+            assert_eq!(found, (taken <= 160, is_short, has_spare), "{seconds}");
+        }
     }
 }
