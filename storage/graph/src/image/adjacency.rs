@@ -390,7 +390,10 @@ impl AdjacencyPage {
             });
             *count = count.wrapping_add_signed(self.growth(local, types, from, version));
         };
-        if counts.len() * CHANGES_PER_LIST < self.delta.len() as usize {
+        // Each node is asked whether it has changes, and its share of them have some.
+        let changes = self.delta.len() as usize;
+        let asked = counts.len() + counts.len() * changes * CHANGES_PER_LIST / BLOCK_IDS as usize;
+        if asked <= changes {
             for (local, count) in (first..).zip(counts) {
                 if self.delta.touches(local) {
                     recount(local, count);
