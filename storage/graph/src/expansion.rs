@@ -69,7 +69,7 @@ struct Wanted<'t> {
 /// listed.
 #[inline(never)]
 fn fill<'p>(
-    listed: &'p Pages<AdjacencyPage>,
+    listed: &'p Pages<'_, AdjacencyPage>,
     nodes: &[NodeId],
     pages: &mut [Option<&'p AdjacencyPage>],
 ) -> Option<u64> {

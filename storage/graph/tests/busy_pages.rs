@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::sync::Arc;
+use std::sync::mpsc::sync_channel;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -10,8 +11,8 @@ use retrograph_graph::ids::{Direction, KeyId, NodeId, RelationshipId, TypeId, Ve
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
-    Column, CommitInfo, Expansion, Graph, GraphOptions, ImageMemory, ImageOptions, Isolation,
-    Reads, Sequence,
+    BLOCK_IDS, Column, CommitInfo, Expansion, Graph, GraphOptions, ImageMemory, ImageOptions,
+    Isolation, Reads, Sequence,
 };
 
 const SEQ: Sequence = Sequence(0);
@@ -25,6 +26,7 @@ struct State {
     links: Vec<(NodeId, RelationshipId)>,
 }
 
+#[derive(Clone)]
 struct Changing {
     graph: Arc<Graph>,
     keys: [KeyId; 2],
@@ -32,7 +34,7 @@ struct Changing {
     nodes: Vec<NodeId>,
     /// Of each version.
     states: Vec<(Version, State)>,
-    rng: StdRng,
+    seed: u64,
 }
 
 fn values(number: i64) -> [Value; 2] {
@@ -42,10 +44,17 @@ fn values(number: i64) -> [Value; 2] {
 
 impl Changing {
     fn new(images: ImageOptions, seed: u64) -> Self {
-        let images = ImageOptions {
-            background: false,
-            ..images
-        };
+        let background = false;
+        Self::with(
+            ImageOptions {
+                background,
+                ..images
+            },
+            seed,
+        )
+    }
+
+    fn with(images: ImageOptions, seed: u64) -> Self {
         let options = GraphOptions {
             images,
             ..GraphOptions::default()
@@ -73,17 +82,18 @@ impl Changing {
             type_id,
             nodes,
             states: vec![(version, State { values, links })],
-            rng: StdRng::seed_from_u64(seed),
+            seed,
         }
     }
 
     fn commit(&mut self) {
-        let (_, mut state) = self.states.last().unwrap().clone();
+        let (version, mut state) = self.states.last().unwrap().clone();
+        let mut rng = StdRng::seed_from_u64(self.seed << 32 | version.0);
         let transaction = self.graph.begin(Isolation::Snapshot);
         for _ in 0..8 {
-            let [at, other] = [(); 2].map(|()| self.rng.random_range(0..NODES));
+            let [at, other] = [(); 2].map(|()| rng.random_range(0..NODES));
             let (node, other) = (self.nodes[at], self.nodes[other]);
-            state.values[at] = match self.rng.random_range(0..20) {
+            state.values[at] = match rng.random_range(0..20) {
                 0 => [Value::Null, Value::Null],
                 1 => [Value::Float(0.5), Value::String("new".into())],
                 number => values(number * 1_000),
@@ -126,9 +136,13 @@ impl Changing {
         Reads::of_thread().rows - before
     }
 
+    fn built(&self) -> u64 {
+        self.graph.image_statistics().built
+    }
+
     /// Commits, and reads the present so often behind each commit. Gives how many pages were built.
     fn run(&mut self, reads: usize) -> u64 {
-        let before = self.graph.image_statistics().built;
+        let before = self.built();
         for _ in 0..COMMITS {
             self.commit();
             for _ in 0..reads {
@@ -136,7 +150,7 @@ impl Changing {
             }
             self.graph.build_images().unwrap();
         }
-        self.graph.image_statistics().built - before
+        self.built() - before
     }
 }
 
@@ -177,12 +191,104 @@ fn no_page_gets_a_successor_early_where_memory_is_full() {
             ..ImageOptions::default()
         };
         let mut changing = Changing::new(images, 1);
-        let before = changing.graph.image_statistics().built;
+        let before = changing.built();
         changing.commit();
         for _ in 0..500 {
             changing.check(changing.states.last().unwrap());
         }
         changing.graph.build_images().unwrap();
-        assert_eq!(changing.graph.image_statistics().built > before, is_early);
+        assert_eq!(changing.built() > before, is_early);
     }
+}
+
+#[test]
+fn the_degrees_of_nodes_without_changes_cost_their_page_no_successor() {
+    for commits in [1, 2, 10] {
+        let mut changing = Changing::new(ImageOptions::default(), 1);
+        (0..commits).for_each(|_| changing.commit());
+        let [(_, first), .., (_, last)] = &changing.states[..] else {
+            panic!("there were commits");
+        };
+        let unchanged = (0..NODES).filter(|at| first.links[*at] == last.links[*at]);
+        let unchanged = Vec::from_iter(unchanged.map(|at| changing.nodes[at]));
+        let (read, before) = (changing.graph.read_latest(), changing.built());
+        for node in unchanged.iter().cycle().take(20_000) {
+            assert_eq!(
+                read.degree(*node, Some(Direction::Outgoing), &[]).unwrap(),
+                1
+            );
+        }
+        changing.graph.build_images().unwrap();
+        assert_eq!(changing.built(), before, "behind {commits} commits");
+    }
+}
+
+#[test]
+fn readers_that_commits_overtake_are_right_while_a_thread_replaces_their_pages() {
+    let mut changing = Changing::with(ImageOptions::default(), 1);
+    let before = changing.built();
+    std::thread::scope(|scope| {
+        let readers = [(); 2].map(|()| {
+            let ((hand_on, states), reader) = (sync_channel(0), changing.clone());
+            scope.spawn(move || {
+                for state in states {
+                    (0..50).for_each(|_| _ = reader.check(&state));
+                }
+            });
+            hand_on
+        });
+        // The next commit is made while the last one is read.
+        while changing.states.len() < 3 * COMMITS || changing.built() < before + COMMITS as u64 {
+            assert!(changing.states.len() < 100 * COMMITS, "no pages are built");
+            changing.commit();
+            for reader in &readers {
+                reader
+                    .send(changing.states.last().unwrap().clone())
+                    .unwrap();
+            }
+        }
+    });
+}
+
+#[test]
+fn ids_of_many_blocks_have_their_pages_looked_up_once_and_replaced_if_they_change() {
+    const BLOCKS: usize = 3;
+    let changing = Changing::new(ImageOptions::default(), 1);
+    let (graph, key) = (Arc::clone(&changing.graph), changing.keys[0]);
+    let transaction = graph.begin(Isolation::Snapshot);
+    let node = |_| transaction.create_node(SEQ, &[], vec![(key, Value::Int(0))]);
+    let nodes: Result<Vec<_>, _> = (0..BLOCKS as u64 * BLOCK_IDS).map(node).collect();
+    let nodes = Vec::from_iter(nodes.unwrap().into_iter().step_by(BLOCK_IDS as usize));
+    transaction.commit(CommitInfo::default()).unwrap();
+    graph.build_images().unwrap();
+    graph.warm().unwrap();
+    let pages = |version, value| {
+        let (read, mut column) = (graph.read_at(version).unwrap(), Column::default());
+        let before = Reads::of_thread().pages;
+        read.node_properties(&nodes, key, &mut column).unwrap();
+        assert!(column.get(BLOCKS - 1).equivalent(&Value::Int(value)));
+        Reads::of_thread().pages - before
+    };
+    let at_rest = pages(graph.latest(), 0);
+
+    let transaction = graph.begin(Isolation::Snapshot);
+    let last = nodes[BLOCKS - 1].into();
+    transaction
+        .set_property(SEQ, last, key, Value::Int(1))
+        .unwrap();
+    let version = transaction.commit(CommitInfo::default()).unwrap().version;
+    let before = changing.built();
+    assert!((0..5_000).all(|_| pages(version, 1) == at_rest));
+    graph.build_images().unwrap();
+    assert_eq!(changing.built(), before + 1);
+
+    // Its page has a change again, and the view is overtaken.
+    let transaction = graph.begin(Isolation::Snapshot);
+    transaction
+        .set_property(SEQ, last, key, Value::Int(2))
+        .unwrap();
+    transaction.commit(CommitInfo::default()).unwrap();
+    assert!((0..500).all(|_| pages(version, 1) == at_rest));
+    graph.build_images().unwrap();
+    assert_eq!(changing.built(), before + 2, "a page of its moment");
 }

@@ -40,8 +40,8 @@ const PAST_MAX: [usize; 3] = [8, 16, 4];
 /// A page that has not been changed for so long is worth building anew if it is read.
 const CALM_SECONDS: u64 = 2;
 
-/// How many uses of a page with changes pass between two looks at whether it is still being changed.
-const HITS_PER_LOOK: u32 = 16;
+/// How many uses of a page with changes pass between two looks at whether it is to get a better one.
+pub(super) const HITS_PER_LOOK: u32 = 16;
 
 /// A page of a moment is missed by a version that leads by one read for so many rows, within these bounds.
 const ROWS_PER_READ: usize = 128;
@@ -148,13 +148,7 @@ impl<P> Dated<P> {
         self.from <= version && version.0 < self.to.load(Ordering::Relaxed)
     }
 
-    /// Whether the next use is one at which it is [looked at](Self::is_calm).
-    #[inline]
-    fn is_due(&self) -> bool {
-        self.hits.load(Ordering::Relaxed) == HITS_PER_LOOK - 1
-    }
-
-    /// Counts a use; returns whether it [was due](Self::is_due).
+    /// Counts a use; returns whether it is one at which the changes are looked at.
     #[inline]
     pub fn hit(&self) -> bool {
         // Of uses at the same time one may be lost.

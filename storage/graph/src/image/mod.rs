@@ -84,7 +84,7 @@ use crate::vector::VectorSettings;
 use adjacency::AdjacencyPage;
 use column::ColumnPage;
 use count::Counts;
-use directory::{Directory, Found, Page, Pages};
+use directory::{Dated, Directory, Found, HITS_PER_LOOK, Page, Pages};
 use ends::EndsPage;
 use index::IndexPage;
 use label::LabelPage;
@@ -159,6 +159,19 @@ enum What {
     Vectors(VectorsOf),
     /// More of the graph of neighbours of a page of vectors.
     Neighbours(IndexId),
+}
+
+impl What {
+    /// The same of another block, if it is of one.
+    const fn of_block(self, block: u64) -> Self {
+        match self {
+            Self::Adjacency(direction, _) => Self::Adjacency(direction, block),
+            Self::Records(space, _) => Self::Records(space, block),
+            Self::Ends(_) => Self::Ends(block),
+            Self::Column(space, key, _) => Self::Column(space, key, block),
+            other => other,
+        }
+    }
 }
 
 /// The values of an index on one property of nodes.
@@ -435,30 +448,45 @@ impl Images {
 
     /// The pages of the present with the relationships in a direction, for a batch of nodes.
     #[inline]
-    pub fn adjacency_pages(&self, direction: Direction, version: Version) -> Pages<AdjacencyPage> {
-        self.pages(&self.shared.adjacency[direction as usize], version)
+    pub fn adjacency_pages(
+        &self,
+        direction: Direction,
+        version: Version,
+    ) -> Pages<'_, AdjacencyPage> {
+        let directory = &self.shared.adjacency[direction as usize];
+        self.pages(directory, What::Adjacency(direction, 0), version)
     }
 
     /// Those with the ends of relationships.
-    pub fn ends_pages(&self, version: Version) -> Pages<EndsPage> {
-        self.pages(&self.shared.ends, version)
+    pub fn ends_pages(&self, version: Version) -> Pages<'_, EndsPage> {
+        self.pages(&self.shared.ends, What::Ends(0), version)
     }
 
     /// Those with a property, for a batch of elements.
     #[inline]
-    pub fn column_pages(&self, space: Space, key: KeyId, version: Version) -> Pages<ColumnPage> {
+    pub fn column_pages(
+        &self,
+        space: Space,
+        key: KeyId,
+        version: Version,
+    ) -> Pages<'_, ColumnPage> {
         let columns = self.shared.columns[space as usize].load();
         let directory = columns.get(&key);
-        directory.map_or_else(Pages::none, |directory| self.pages(directory, version))
+        directory.map_or_else(Pages::none, |directory| {
+            self.pages(directory, What::Column(space, key, 0), version)
+        })
     }
 
     #[inline]
-    fn pages<P: Page>(&self, directory: &Directory<P>, version: Version) -> Pages<P> {
-        directory.pages(
-            version,
-            self.is_latest(version),
-            self.shared.options.memory.tick(),
-        )
+    fn pages<P: Page>(
+        &self,
+        directory: &Directory<P>,
+        first: What,
+        version: Version,
+    ) -> Pages<'_, P> {
+        let tick = self.shared.options.memory.tick();
+        let pages = directory.pages(version, self.is_latest(version), tick);
+        pages.of(self, first)
     }
 
     #[inline]
@@ -557,8 +585,11 @@ impl Images {
                     && found.votes_for(version, reads)
                 {
                     self.ask_for(what(), When::Moment(version), version, Source::Rows);
-                } else if has_changes && found.hit() {
-                    self.look_at_changes(directory, at, is_latest, what());
+                } else if has_changes
+                    && found.hit()
+                    && let Some(present) = directory.present(at)
+                {
+                    self.look_at_changes(&present, is_latest, what());
                 }
                 Some(found)
             }
@@ -573,12 +604,21 @@ impl Images {
         }
     }
 
+    /// Does for the last uses of a listed page with changes what [`find_for`](Self::find_for) would have.
+    #[cold]
+    fn look_at_listed<P: Page>(&self, listed: &Dated<P>, version: Version, what: What) {
+        let is_latest = self.is_latest(version);
+        match !is_latest && listed.votes_for(version, HITS_PER_LOOK.into()) {
+            true => self.ask_for(what, When::Moment(version), version, Source::Rows),
+            false => self.look_at_changes(listed, is_latest, what),
+        }
+    }
+
     /// Has a page of the present absorb its changes if they have cost readers much, or if nobody changes it any more.
     #[cold]
-    fn look_at_changes<P: Page>(&self, of: &Directory<P>, at: u64, is_latest: bool, what: What) {
+    fn look_at_changes<P: Page>(&self, present: &Dated<P>, is_latest: bool, what: What) {
         let has_room = self.shared.options.memory.has_spare();
-        let is_due = |it: Found<P>| (has_room && it.has_cost_much()) || (is_latest && it.is_calm());
-        if of.present(at).is_some_and(is_due) {
+        if (has_room && present.has_cost_much()) || (is_latest && present.is_calm()) {
             let shared = &self.shared;
             shared.request(what, When::Present, shared.recorded());
             self.ensure_thread();

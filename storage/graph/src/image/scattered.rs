@@ -73,7 +73,7 @@ pub(crate) fn gather<'p>(
 /// The column of some ids of which few share a block; none unless all their pages are listed.
 #[inline(never)]
 pub(crate) fn gather_listed(
-    pages: &Pages<ColumnPage>,
+    pages: &Pages<'_, ColumnPage>,
     ids: impl ExactSizeIterator<Item = u64>,
     version: u64,
 ) -> Option<Column> {

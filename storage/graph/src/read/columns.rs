@@ -248,7 +248,7 @@ impl GraphRead {
     /// The same if all pages are listed. Where ids share their blocks, the block tells the page; else each has its own.
     fn of_listed<T: Copy + Into<ElementId>>(
         &self,
-        listed: &Pages<ColumnPage>,
+        listed: &Pages<'_, ColumnPage>,
         ids: &[T],
     ) -> Option<Column> {
         let numbers = ids.iter().map(|id| id_of(*id));
@@ -349,7 +349,7 @@ impl GraphRead {
     #[inline]
     fn page_among<'p>(
         &self,
-        listed: &'p Pages<ColumnPage>,
+        listed: &'p Pages<'_, ColumnPage>,
         space: Space,
         id: u64,
         key: KeyId,

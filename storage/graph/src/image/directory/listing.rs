@@ -13,6 +13,7 @@ use arc_swap::Guard;
 
 use super::{Dated, Directory, Found, Page, Slot, note_use};
 use crate::ids::Version;
+use crate::image::{Images, What};
 use crate::reads::count_pages;
 
 /// The slots of a table.
@@ -24,8 +25,10 @@ type Table<P> = [Option<Arc<Dated<P>>>; TABLE_SLOTS];
 pub(super) type Listing<P> = Vec<Option<Arc<Table<P>>>>;
 
 /// A listing as the reader of a version has it. It keeps all its pages in memory, so it is held for one batch only.
-pub(crate) struct Pages<P> {
+pub(crate) struct Pages<'i, P> {
     listing: Option<Guard<Arc<Listing<P>>>>,
+    /// Who looks at pages with changes now and then, and what the page of the first block shows.
+    owner: Option<(&'i Images, What)>,
     version: Version,
     is_latest: bool,
     tick: u64,
@@ -58,9 +61,10 @@ impl<P> Deref for Held<'_, P> {
 
 impl<P: Page> Directory<P> {
     /// The pages for a reader; the arguments are those of [`find`](Self::find).
-    pub fn pages(&self, version: Version, is_latest: bool, tick: u64) -> Pages<P> {
+    pub fn pages(&self, version: Version, is_latest: bool, tick: u64) -> Pages<'static, P> {
         Pages {
             listing: Some(self.listing.load()),
+            owner: None,
             version,
             is_latest,
             tick,
@@ -85,15 +89,23 @@ impl<P: Page> Directory<P> {
     }
 }
 
-impl<P: Page> Pages<P> {
+impl<'i, P: Page> Pages<'i, P> {
     /// Of no directory.
     pub const fn none() -> Self {
         Self {
             listing: None,
+            owner: None,
             version: Version(0),
             is_latest: false,
             tick: 0,
         }
+    }
+
+    /// The same as pages of some images, which show something of the first block and of those behind it.
+    #[inline]
+    pub(in crate::image) fn of(self, images: &'i Images, first: What) -> Self {
+        let owner = Some((images, first));
+        Self { owner, ..self }
     }
 
     /// The page of a slot: the listed one if there is no more to it, else what `find` finds.
@@ -132,11 +144,15 @@ impl<P: Page> Pages<P> {
             let dated = dated(tables, at).filter(|dated| dated.covers(version))?;
             let has_changes = dated.has_changes.load(Ordering::Relaxed);
             if has_changes {
-                // Whether a page with changes is to get a better one is looked at where it is found.
-                if !is_latest || dated.is_due() {
+                // A page of the moment may answer an older version better.
+                if !is_latest && dated.has_moments.load(Ordering::Relaxed) {
                     return None;
                 }
-                dated.hit();
+                if dated.hit()
+                    && let Some((images, first)) = self.owner
+                {
+                    images.look_at_listed(dated, version, first.of_block(at));
+                }
             }
             note_use(&dated.used, tick);
             let page = &dated.page;
@@ -177,7 +193,7 @@ mod tests {
         assert!(directory.install(at, Version(version), Version(version), page));
     }
 
-    fn value(pages: &Pages<ColumnPage>, at: u64) -> Option<Value> {
+    fn value(pages: &Pages<'_, ColumnPage>, at: u64) -> Option<Value> {
         Some(pages.listed(at)?.page.value(0, pages.version.0))
     }
 
@@ -249,19 +265,18 @@ mod tests {
     }
 
     #[test]
-    fn a_page_with_changes_is_left_to_be_found_when_it_is_due() {
+    fn a_page_with_changes_stays_listed_unless_a_moment_may_answer() {
         let directory = Directory::default();
         install(&directory, AT, 3);
         directory.record(AT, Version(4), 0, |delta| {
             delta.append(0, 4, Value::Int(4));
         });
-        assert_eq!(value(&directory.pages(Version(3), false, 0), AT), None);
-        let latest = directory.pages(Version(4), true, 0);
-        let listed: Vec<_> = std::iter::from_fn(|| value(&latest, AT))
-            .take(100)
-            .collect();
-        assert_eq!(listed, vec![Value::Int(4); 15]);
-        assert!(directory.present(AT).is_some_and(|found| found.hit()));
-        assert_eq!(value(&latest, AT), Some(Value::Int(4)));
+        let values = || [3, 4].map(|at| value(&directory.pages(Version(at), at == 4, 0), AT));
+        for _ in 0..100 {
+            assert_eq!(values(), [3, 4].map(|value| Some(Value::Int(value))));
+        }
+        let moment = Dated::new(Version(3), Version(4), false, ColumnPage::default());
+        directory.install_past(AT, moment);
+        assert_eq!(values(), [None, Some(Value::Int(4))]);
     }
 }
