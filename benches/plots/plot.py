@@ -55,8 +55,17 @@ def memory(axes: Axes, lines: list[Line]) -> None:
 
 
 def writes(axes: Axes, lines: list[Line]) -> None:
+    """Time beside writes on the same cores."""
+    beside_writes(axes, [line for line in lines if line.get("cores") == "shared"])
+
+
+def writes_apart(axes: Axes, lines: list[Line]) -> None:
+    """The same where the reader has a core to itself."""
+    beside_writes(axes, [line for line in lines if line.get("cores") == "apart"])
+
+
+def beside_writes(axes: Axes, points: list[Line]) -> None:
     """Time beside writes of each kind, by that at rest."""
-    points = [line for line in lines if "at_rest" in line]
     families = list(by_family(points, "at_rest"))
     kinds = list(dict.fromkeys(point["writes"] for point in points))
     height = 0.8 / max(len(kinds), 1)
@@ -80,7 +89,7 @@ def main() -> None:
     lines = [json.loads(line) for line in figures.read_text().splitlines()]
     # Text stays text, and the same figures give the same files.
     rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "retrograph"})
-    for draw in (growth, memory, writes):
+    for draw in (growth, memory, writes, writes_apart):
         figure = Figure(figsize=(8, 4), layout="constrained")
         draw(figure.subplots(), lines)
         figure.savefig(figures.with_name(f"{draw.__name__}.svg"), metadata={"Date": None, "Creator": None})

@@ -2,6 +2,7 @@
 //!
 //! Each figure is a line of JSON, which `benches/plots/plot.py` draws. Times are microseconds.
 
+mod cores;
 mod writes;
 
 use std::path::{Path, PathBuf};
@@ -24,6 +25,7 @@ use crate::load;
 use crate::measure::{Cap, Times};
 use crate::resources::{directory_bytes, machine};
 use crate::social::Social;
+use cores::Apart;
 use writes::Twins;
 
 /// How many relationships a person has, on average.
@@ -66,6 +68,9 @@ pub struct Settings {
     /// In how many turns each read is timed beside them.
     #[arg(long, default_value_t = 11, value_parser = clap::value_parser!(u32).range(1..))]
     pub turns: u32,
+    /// Beside them, only the families whose name contains one of these words.
+    #[arg(long, value_delimiter = ',')]
+    pub only: Vec<String>,
     /// Milliseconds for each measurement.
     #[arg(long, default_value_t = 700)]
     pub milliseconds: u64,
@@ -98,10 +103,6 @@ pub fn run(settings: &Settings, tell: &mut Tell<'_>) -> anyhow::Result<()> {
     };
     let sizes = settings.sizes.iter().map(|size| Made::new(*size));
     let sizes = sizes.collect::<anyhow::Result<Vec<_>>>()?;
-    let ample = || Caches {
-        image_bytes_max: AMPLE_BYTES,
-        ..Caches::default()
-    };
     let mut open = Vec::new();
     for made in &sizes {
         let asked = Asked::open(&made.path(), ample(), &made.draws, cap)?;
@@ -122,18 +123,48 @@ pub fn run(settings: &Settings, tell: &mut Tell<'_>) -> anyhow::Result<()> {
     for (made, image_bytes) in closed {
         if made.social.relationships.len() == settings.pressed {
             with_less_memory(&made.path(), image_bytes, (&made.draws, cap), tell)?;
-            let again = Made::new(settings.pressed)?;
-            let twins = Twins {
-                written: Asked::open(&made.path(), ample(), &made.draws, cap)?,
-                twin: Asked::open(&again.path(), ample(), &made.draws, cap)?,
-                social: &made.social,
-                rate: settings.rate,
-                turns: settings.turns,
-            };
-            twins.measure(tell)?;
+            beside_writes(settings, cap, None, tell)?;
+            if let Some(apart) = Apart::begin()? {
+                beside_writes(settings, cap, Some(&apart), tell)?;
+            }
         }
     }
     Ok(())
+}
+
+fn ample() -> Caches {
+    Caches {
+        image_bytes_max: AMPLE_BYTES,
+        ..Caches::default()
+    }
+}
+
+/// Asks a new graph while it is written. If the reader has a core `apart`, its scans find no other.
+fn beside_writes(
+    settings: &Settings,
+    cap: Cap,
+    apart: Option<&Apart>,
+    tell: &mut Tell<'_>,
+) -> anyhow::Result<()> {
+    let (made, again) = (Made::new(settings.pressed)?, Made::new(settings.pressed)?);
+    let twins = Twins {
+        written: Asked::open(&made.path(), ample(), &made.draws, cap)?,
+        twin: Asked::open(&again.path(), ample(), &made.draws, cap)?,
+        social: &made.social,
+        rate: settings.rate,
+        turns: settings.turns,
+        apart,
+    };
+    let mut families = Family::ALL.to_vec();
+    if !settings.only.is_empty() {
+        families.retain(|family| {
+            settings
+                .only
+                .iter()
+                .any(|word| family.name().contains(word))
+        });
+    }
+    twins.measure(&families, tell)
 }
 
 /// A graph on disk.

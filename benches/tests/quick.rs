@@ -36,6 +36,7 @@ fn reads_are_measured_at_each_size_with_less_memory_and_beside_writes() {
         pressed: 2_000,
         rate: 1_000,
         turns: 2,
+        only: Vec::new(),
         milliseconds: 5,
     };
     let mut lines = Vec::new();
@@ -45,6 +46,11 @@ fn reads_are_measured_at_each_size_with_less_memory_and_beside_writes() {
     };
     scale::run(&settings, &mut keep).expect("answers are those of the loops");
     let count = |key: &str| lines.iter().filter(|line| line[key].is_number()).count();
-    let counts = ["limit", "memory_part", "at_rest"].map(count);
-    assert_eq!(counts, [12, 36, 3 * Family::ALL.len()]);
+    assert_eq!(["limit", "memory_part"].map(count), [12, 36]);
+    let has_two_cores = std::thread::available_parallelism().is_ok_and(|cores| cores.get() > 1);
+    let beside = |cores| lines.iter().filter(|line| line["cores"] == cores).count();
+    assert_eq!(beside("shared"), 3 * Family::ALL.len());
+    if cfg!(target_os = "linux") && has_two_cores {
+        assert_eq!(beside("apart"), beside("shared"));
+    }
 }

@@ -1,7 +1,8 @@
 //! Reads beside writes.
 //!
 //! Writers commit to one graph. A twin gets their changes between the turns, and absorbs them at once: it gives the time at rest. Asked
-//! while the writers run, it also gives the limit, which is what sharing the cores and the disk with them costs.
+//! while the writers run, it also gives the limit, which is what sharing the cores and the disk with them costs. With a core apart for the
+//! reader, that is left which the writes do to the graph and to the caches.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -12,7 +13,7 @@ use rand_chacha::ChaCha8Rng;
 use retrograph_graph::value::Value;
 use serde_json::json;
 
-use super::{Asked, COMPARED, Tell, micros};
+use super::{Apart, Asked, COMPARED, Tell, micros};
 use crate::family::Family;
 use crate::limit::Answer;
 use crate::measure::Cap;
@@ -96,6 +97,7 @@ pub(super) struct Twins<'a> {
     /// Commits a second.
     pub rate: u32,
     pub turns: u32,
+    pub apart: Option<&'a Apart>,
 }
 
 /// Median times in microseconds, and the commits a second that the writers have reached.
@@ -108,13 +110,13 @@ struct Turn {
 
 impl Twins<'_> {
     /// Tells of each question the middle ratios of all turns.
-    pub fn measure(&self, tell: &mut Tell<'_>) -> anyhow::Result<()> {
+    pub fn measure(&self, families: &[Family], tell: &mut Tell<'_>) -> anyhow::Result<()> {
         self.written.graph.warm()?;
         self.twin.graph.warm()?;
         for writes in Writes::ALL {
-            for family in Family::ALL {
+            for &family in families {
                 let cap = self.cap(family)?;
-                let turns = (0..self.turns).map(|_| self.turn(writes, family, cap));
+                let turns = (0..self.turns).map(|number| self.turn(number, writes, family, cap));
                 let turns = turns.collect::<anyhow::Result<Vec<_>>>()?;
                 self.compare(family)?;
                 let middle = |of: fn(&Turn) -> f64| {
@@ -123,6 +125,7 @@ impl Twins<'_> {
                         .1
                 };
                 tell(json!({
+                    "cores": self.apart.map_or("shared", |_| "apart"),
                     "writes": writes.name(),
                     "commits_a_second": middle(|turn| turn.commits).round(),
                     "family": family.name(),
@@ -147,22 +150,28 @@ impl Twins<'_> {
         })
     }
 
-    fn turn(&self, writes: Writes, family: Family, cap: Cap) -> anyhow::Result<Turn> {
+    /// The two graphs take turns in being asked first.
+    fn turn(&self, number: u32, writes: Writes, family: Family, cap: Cap) -> anyhow::Result<Turn> {
         let time = |asked: &Asked<'_>| {
             let times = asked.time_within(cap, family);
             times.map(|times| micros(times.median_ns))
         };
-        let at_rest = time(&self.twin)?;
+        let (at_rest, first) = (time(&self.twin)?, number as usize % 2);
         let (is_over, begun) = (&AtomicBool::new(false), Instant::now());
         let (times, took, rows) = std::thread::scope(|scope| {
             let start = |writer| scope.spawn(move || self.write(writes, writer, begun, is_over));
             let writers = Vec::from_iter((0..WRITERS).map(start));
-            let times = [&self.twin, &self.written].map(time);
+            let bound = self.apart.map(Apart::bind).transpose();
+            let mut both = [&self.twin, &self.written];
+            both.rotate_left(first);
+            let mut times = both.map(time);
+            times.rotate_right(first);
             is_over.store(true, Ordering::Relaxed);
             let mut rows = Vec::new();
             for writer in writers {
                 rows.extend(writer.join().ok().context("a writer has panicked")??);
             }
+            bound?;
             anyhow::Ok((times, begun.elapsed(), rows))
         })?;
         let commits = rows.len() as f64 / took.as_secs_f64();
