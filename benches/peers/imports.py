@@ -1,5 +1,7 @@
 """Imports files of one size into a graph, one right after the other, and prints how their times compare in Markdown.
 
+The same is done at a server on this machine.
+
     REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/imports.py --binary PROGRAM
 """
 import argparse
@@ -9,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
@@ -18,6 +21,7 @@ from time import perf_counter
 from past import figure
 from present import row
 from present_bolt import CONSTRAINT
+from serving import free_port, running
 
 COUNTS = "RETURN COUNT { (:Person) } + COUNT { ()-[:KNOWS]->() } AS elements"
 
@@ -69,12 +73,23 @@ class Files:
         yield "as many with keys in no order", [self.people(ids[at * many:][:many]) for at in range(count)]
 
 
-def load(program: Path, imports: list[Import], place: Path) -> list[float]:
-    """The seconds of each import into one new graph, opening and closing the store included."""
-    with tempfile.TemporaryDirectory(dir=place) as folder:
+@contextmanager
+def reaching(program: Path, data: str, is_served: bool) -> Iterator[list[str]]:
+    """The arguments by which a command reaches a data directory, or a server that has it."""
+    if not is_served:
+        yield ["--data", data]
+        return
+    port = free_port()
+    with running([str(program), "serve", "--data", data, "--listen", "127.0.0.1:0", "--grpc-listen", f"127.0.0.1:{port}", "--no-auth"], port):
+        yield ["--server", f"http://127.0.0.1:{port}"]
+
+
+def load(program: Path, imports: list[Import], place: Path, is_served: bool) -> list[float]:
+    """The seconds of each import into one new graph; without a server, opening and closing the store included."""
+    with tempfile.TemporaryDirectory(dir=place) as folder, reaching(program, f"{folder}/data", is_served) as where:
 
         def run(*arguments: str) -> str:
-            done = subprocess.run([program, *arguments, "--data", "data"], cwd=folder, check=False, capture_output=True, text=True)
+            done = subprocess.run([program, *arguments, *where], cwd=folder, check=False, capture_output=True, text=True)
             if done.returncode != 0:
                 sys.exit(f"{' '.join(arguments)}: {done.stderr}")
             return done.stdout
@@ -105,16 +120,18 @@ def main() -> None:
         parser.error("it takes at least one person, one import and one round")
     programs = [path.resolve() for path in [options.binary, *options.beside]]
     options.place.mkdir(parents=True, exist_ok=True)
-    titles = ["import", "the first, s", *(f"number {number}, × the first" for number in range(2, options.imports + 1))]
+    later = (f"number {number}, × the first" for number in range(2, options.imports + 1))
+    titles = ["import", "the first, s", *later, "the first at a server, × that", "all at a server, × all"]
     row(*titles)
     row(*["---"] * len(titles))
     with tempfile.TemporaryDirectory(dir=options.place) as name:
         folder = Path(name).resolve()
         for kind, imports in Files(folder).kinds(options.people, options.imports):
-            rounds = [[load(program, imports, folder) for program in programs] for _ in range(options.rounds)]
+            rounds = [[[load(program, imports, folder, is_served) for is_served in (False, True)] for program in programs] for _ in range(options.rounds)]
             for title, runs in zip([kind, *map(str, options.beside)], zip(*rounds, strict=True), strict=True):
-                ratios = (median(times[at] / times[0] for times in runs) for at in range(1, options.imports))
-                row(title, figure(median(times[0] for times in runs)), *map(figure, ratios))
+                ratios = [median(times[at] / times[0] for times, _ in runs) for at in range(1, options.imports)]
+                ratios += [median(sum(served[:end]) / sum(times[:end]) for times, served in runs) for end in (1, options.imports)]
+                row(title, figure(median(times[0] for times, _ in runs)), *map(figure, ratios))
 
 
 if __name__ == "__main__":
