@@ -175,6 +175,11 @@ peers-loading: bench-programs ## The import of `make peers` and DuckDB's, many t
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/loading.py \
 		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
 
+.PHONY: peers-writing
+peers-writing: bench-programs ## The single writes of `make peers` and SQLite's, in turns
+	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/writing.py \
+		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
+
 .PHONY: imports
 imports: bench-programs ## Imports into a graph that has data beside the first
 	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/imports.py \

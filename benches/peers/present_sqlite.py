@@ -21,11 +21,8 @@ TABLES = """
 """
 
 
-def main() -> None:
-    folder = Path(sys.argv[1])
-    file = folder / "sqlite" / "present"
-    file.parent.mkdir()
-    begin = perf_counter()
+def load(folder: Path, file: Path) -> sqlite3.Connection:
+    """A new database with the files of a folder."""
     database = sqlite3.connect(file, isolation_level=None)
     database.executescript(TABLES)
     database.execute("BEGIN")
@@ -34,6 +31,15 @@ def main() -> None:
         database.executemany("INSERT INTO knows VALUES (?, ?, ?)", csv.reader(knows))
     database.execute("COMMIT")
     database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+    return database
+
+
+def main() -> None:
+    folder = Path(sys.argv[1])
+    file = folder / "sqlite" / "present"
+    file.parent.mkdir()
+    begin = perf_counter()
+    database = load(folder, file)
     seconds, disk = perf_counter() - begin, size(file.parent)
 
     def call(name: str, values: Values) -> Any:
