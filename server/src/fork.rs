@@ -10,7 +10,7 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use retrograph_engine::functions::version_named;
 use retrograph_engine::{Collected, Parameters, QueryError, RunOptions};
@@ -28,6 +28,9 @@ use crate::database::{Database, DatabaseError, OpenOptions};
 use crate::graphs::check_name;
 use crate::registry::{self, GraphInfo, doing};
 use crate::replication::Replication;
+
+/// How long a fork that a majority has waits for the other members.
+const LAST_VOTERS_TIME: Duration = Duration::from_secs(10);
 
 /// Why a graph cannot be forked.
 #[derive(Debug, thiserror::Error)]
@@ -166,8 +169,10 @@ impl Database {
         })
     }
 
-    /// Waits until a majority of the members has a graph and votes on it.
+    /// Waits until a majority of the members has a graph and votes on it, and for some time more until all do that are up: with
+    /// two voters of three, it would have no leader once this member is gone.
     fn until_others_have(&self, id: GroupId) -> Result<(), DatabaseError> {
+        let mut has_majority_since = None;
         loop {
             let group = self.groups.lock().get(&id).cloned();
             let shared = group.as_ref().map(|group| group.replication());
@@ -175,14 +180,21 @@ impl Database {
             let Some(shared) = shared.and_then(Replication::among_members) else {
                 return Ok(());
             };
-            let members = self.holders.get(self.system.graph())?.of(id).len();
-            if let [voters] = &shared.group().members().voters[..]
-                && voters.len() > members / 2
+            let holders = self.holders.get(self.system.graph())?.of(id);
+            if let [voters] = &shared.group().committed_members().voters[..]
+                && voters.len() > holders.len() / 2
             {
-                return Ok(());
+                let absent = self.absent_among(&holders);
+                let is_done = |id| voters.contains(id) || absent.contains(id);
+                let since = has_majority_since.get_or_insert_with(Instant::now);
+                if holders.keys().all(is_done) || since.elapsed() > LAST_VOTERS_TIME {
+                    return Ok(());
+                }
             }
             if !self.leads() {
-                return Err(DatabaseError::ForkInCluster);
+                return has_majority_since
+                    .map(drop)
+                    .ok_or(DatabaseError::ForkInCluster);
             }
             thread::sleep(PAUSE);
         }

@@ -207,7 +207,7 @@ impl Database {
     }
 
     /// The other members that have not answered lately, if this one leads `system`, which never sleeps.
-    fn absent_among(&self, members: &Members) -> BTreeSet<MemberId> {
+    pub(crate) fn absent_among(&self, members: &Members) -> BTreeSet<MemberId> {
         let Some(system) = self.system.replication().among_members() else {
             return BTreeSet::new();
         };

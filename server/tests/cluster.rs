@@ -42,6 +42,8 @@ struct Wires(Arc<Mutex<Ends>>);
 struct Ends {
     databases: BTreeMap<MemberId, Weak<Database>>,
     cut: HashSet<MemberId>,
+    /// Who gets no requests about the groups behind one.
+    late: Option<(MemberId, GroupId)>,
 }
 
 struct Wire {
@@ -54,7 +56,10 @@ impl Transport for Wire {
         let (wires, from) = (self.wires.clone(), self.from);
         let find = move || {
             let ends = wires.0.lock().unwrap();
-            let is_cut = ends.cut.contains(&from) || ends.cut.contains(&to.member);
+            let is_late = |(member, last)| member == to.member && group > last;
+            let is_cut = ends.cut.contains(&from)
+                || ends.cut.contains(&to.member)
+                || ends.late.is_some_and(is_late);
             let database = ends.databases.get(&to.member).and_then(Weak::upgrade);
             database
                 .filter(|_| !is_cut)
@@ -321,6 +326,30 @@ fn a_fork_is_on_all_members() {
         let there = there.filter(|path| path.extension().is_none());
         (there.count() == 3).then_some(())
     });
+}
+
+#[test]
+fn a_fork_is_acknowledged_once_all_members_vote_that_are_up() {
+    let mut cluster = Cluster::of_three();
+    let (leader, database) = cluster.leader();
+    let database = Arc::clone(database);
+    let late = *cluster.running.keys().find(|id| **id != leader).unwrap();
+    let voters = |name| database.voters_of(name).map(|voters| voters.len());
+    let fork = |name| {
+        let made = database.fork_graph_by("old", name, None, CommitInfo::default());
+        made.map(|_| voters(name)).unwrap()
+    };
+    let wires = cluster.wires.clone();
+    wires.0.lock().unwrap().late = Some((late, database.group_named("old").unwrap()));
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            eventually("two vote", || voters("slow").filter(|count| *count >= 2));
+            wires.0.lock().unwrap().late = None;
+        });
+        assert_eq!(fork("slow"), Some(3));
+    });
+    cluster.stop(late);
+    assert_eq!(fork("without"), Some(2));
 }
 
 #[test]

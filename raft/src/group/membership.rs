@@ -47,6 +47,13 @@ impl ReplicatedGroup {
         types::members(self.membership().membership())
     }
 
+    /// The same without a change that a majority may not have yet, and that would be lost with the leader.
+    pub fn committed_members(&self) -> Members {
+        let metrics = self.raft.server_metrics();
+        let metrics = metrics.borrow_watched();
+        types::members(metrics.committed_membership_config.membership())
+    }
+
     /// Brings a member into the group, or says where one of the group is reached from now on. A new one gets all
     /// entries and has no vote. For the leader.
     ///
