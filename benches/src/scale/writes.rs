@@ -2,7 +2,7 @@
 //!
 //! Writers commit to one graph. A twin gets their changes between the turns, and absorbs them at once: it gives the time at rest. Asked
 //! while the writers run, it also gives the limit, which is what sharing the cores and the disk with them costs. With a core apart for the
-//! reader, that is left which the writes do to the graph and to the caches.
+//! reader, only their changes of the graph and of the caches slow it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
