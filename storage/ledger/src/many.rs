@@ -18,9 +18,10 @@ static IS_KERNEL_RIGHT: LazyLock<bool> = LazyLock::new(|| agrees(side_by_side));
 
 fn side_by_side(messages: &[&[u8]], hashes: &mut [[u8; 32]]) {
     // The library compares the prefixes of its messages. That of `hash_many` is empty and points nowhere, and glibc's `memcmp` for
-    // AVX-512 then takes longer than a hash: its masked load has to suppress a fault. This one points to memory.
-    static MEMORY: [u8; 64] = [0; 64];
-    tape_sha256::hash_many_prefixed(std::hint::black_box(&MEMORY[..0]), messages, hashes);
+    // AVX-512 then takes longer than a hash: its masked load has to suppress a fault. This one points to the stack: a static that is
+    // never read would not do, as its page may never be mapped.
+    let memory = [0; 64];
+    tape_sha256::hash_many_prefixed(&std::hint::black_box(&memory)[..0], messages, hashes);
 }
 
 /// Whether a function has the right hashes for messages of all lengths, beside others and beside their like: kernels tell these apart.
