@@ -228,13 +228,9 @@ impl Application<'_> {
     }
 
     fn take_effects(&mut self, effects: &mut Vec<EffectRef<'_>>) -> Result<(), Stop> {
-        let keys: Vec<_> = effects
-            .iter()
-            .filter_map(replaced)
-            .map(element_key)
-            .collect();
-        let records = lookup::values(self.replica.store.as_ref(), Family::Element, &keys)?;
-        let mut records = (0..keys.len()).map(|at| records.get(at));
+        let elements: Vec<_> = effects.iter().filter_map(replaced).collect();
+        let records = lookup::Records::of(self.replica, self.machine.applied.version, &elements)?;
+        let mut records = records.iter();
         for effect in effects.drain(..) {
             let old = replaced(&effect).and_then(|_| records.next());
             self.effect(effect, old.unwrap_or_default())?;

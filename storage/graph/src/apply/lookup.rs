@@ -1,12 +1,58 @@
 //! Looking up many rows at once.
 
+use crate::blocks::BLOCK_IDS;
+use crate::ids::{ElementId, Version};
 use crate::key_list::KeyList;
 use crate::kv::{Family, OrderedStore, StoreError};
+use crate::read::place;
+use crate::replica::Replica;
+use crate::rows::element_key;
 
 /// A cursor reads so many keys or more whose ids follow each other at such a distance or less. The distance also bounds
 /// the deleted rows that it passes.
 const RUN_MIN: usize = 8;
 const DISTANCE_MAX: u64 = 8;
+
+/// The current records of some elements.
+///
+/// A page of the read images holds the same bytes as the rows, and has them sooner.
+pub(super) struct Records {
+    /// Of each element; empty where no page has it.
+    of_pages: KeyList,
+    /// Of the others.
+    of_rows: KeyList,
+}
+
+impl Records {
+    /// At the version that was applied last.
+    pub fn of(
+        replica: &Replica,
+        version: Version,
+        elements: &[ElementId],
+    ) -> Result<Self, StoreError> {
+        let (mut of_pages, mut keys) = (KeyList::default(), Vec::new());
+        for element in elements {
+            let (space, id) = place(*element);
+            let found = replica.images.built_records(space, id / BLOCK_IDS, version);
+            let record = found
+                .as_ref()
+                .and_then(|found| found.page.get(id % BLOCK_IDS, version.0));
+            of_pages.push(record.unwrap_or_default());
+            keys.extend(record.is_none().then(|| element_key(*element)));
+        }
+        let of_rows = values(replica.store.as_ref(), Family::Element, &keys)?;
+        Ok(Self { of_pages, of_rows })
+    }
+
+    /// In the order of the elements; an empty one for each that does not exist.
+    pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
+        let mut of_rows = (0..self.of_rows.len()).map(|at| self.of_rows.get(at));
+        (0..self.of_pages.len()).map(move |at| match self.of_pages.get(at) {
+            [] => of_rows.next().unwrap_or_default(),
+            record => record,
+        })
+    }
+}
 
 /// The values of some rows whose keys end in an id; an empty one where there is no row. Ascending keys are found sooner.
 pub(super) fn values<K: AsRef<[u8]>>(

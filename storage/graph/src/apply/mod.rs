@@ -3,7 +3,7 @@
 //! Everything a commit changes goes into one write batch together with the applied index, so a
 //! crash leaves a state from which replay goes on exactly. Nothing here looks at a clock, at
 //! memory-only state or at options: what is kept in memory (counts, sizes of segments, the edge of
-//! the ledger) is derived from rows and could be rebuilt at any time.
+//! the ledger, pages of records) is derived from rows and could be rebuilt at any time.
 //!
 //! Each effect names the version it replaces. If that is not what this member has, the member has
 //! diverged: the entry is refused and nothing is applied after it.

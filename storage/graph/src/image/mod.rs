@@ -417,6 +417,17 @@ impl Images {
         self.find_for(1, directory, block, version, || What::Records(space, block))
     }
 
+    /// That of the present, if it is there and answers a version. It does not count as missed.
+    pub fn built_records(
+        &self,
+        space: Space,
+        block: u64,
+        version: Version,
+    ) -> Option<Found<RecordPage>> {
+        let found = self.shared.records[space as usize].present(block);
+        found.filter(|found| found.covers(version))
+    }
+
     /// The page with the ends of the relationships of a block.
     #[inline]
     pub fn ends(&self, block: u64, version: Version) -> Option<Found<EndsPage>> {
