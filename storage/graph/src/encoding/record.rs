@@ -594,6 +594,20 @@ impl<'a> RecordRef<'a> {
         (0..table.count).map(move |i| table.key(bytes, i))
     }
 
+    /// The same, each with the bytes of its value; `None` where these cannot be found.
+    pub(crate) fn keys_and_bytes(
+        &self,
+    ) -> impl Iterator<Item = (KeyId, Option<&'a [u8]>)> + use<'a> {
+        let (bytes, table) = (self.bytes, self.layout.section);
+        let value = move |i| {
+            table
+                .span(bytes, i)
+                .ok()
+                .map(|(start, end)| &bytes[start..end])
+        };
+        (0..table.count).map(move |i| (table.key(bytes, i), value(i)))
+    }
+
     /// Decodes everything and checks it.
     pub fn state(&self) -> Result<ElementState, DecodeError> {
         let properties = read_properties(self.bytes, self.layout.section)?;

@@ -323,12 +323,8 @@ impl Shared {
         });
         let mut properties: SmallVec<[(KeyId, usize); 16]> = SmallVec::new();
         for (at, change) in changes.iter().enumerate() {
-            for record in [&change.before, &change.after].into_iter().flatten() {
-                properties.extend(record.keys().map(|key| (key, at)));
-            }
+            each_changed_key(change, |key| properties.push((key, at)));
         }
-        properties.sort_unstable();
-        properties.dedup();
         for (key, properties) in groups(&mut properties, |(key, _)| *key) {
             for &column in columns_of(&key) {
                 let Some(directory) = self.column_directory(space, column) else {
@@ -336,19 +332,34 @@ impl Shared {
                 };
                 let changed = |(_, at): &(KeyId, usize)| {
                     let change = &changes[*at];
-                    let [before, after] = [change.before, change.after]
-                        .map(|record| record?.property_bytes(key).ok().flatten());
-                    let value = || column_value(&change.after?, column).ok().flatten();
-                    (before != after)
-                        .then(|| (local(change), directory.intern(value().unwrap_or_default())))
+                    let value = change
+                        .after
+                        .and_then(|after| column_value(&after, column).ok()?);
+                    (local(change), directory.intern(value.unwrap_or_default()))
                 };
                 let what = || What::Column(space, column, block);
                 self.append(&directory, block, version, what, || {
-                    properties.iter().filter_map(changed)
+                    properties.iter().map(changed)
                 });
             }
         }
     }
+}
+
+/// Visits the keys of the properties that a change adds, alters or removes.
+fn each_changed_key(change: &Change<'_>, mut visit: impl FnMut(KeyId)) {
+    let [before, after] = [&change.before, &change.after]
+        .map(|record| record.iter().flat_map(RecordRef::keys_and_bytes));
+    let mut before = before.peekable();
+    for (key, bytes) in after {
+        while let Some((removed, _)) = before.next_if(|(other, _)| *other < key) {
+            visit(removed);
+        }
+        if before.next_if(|(other, _)| *other == key) != Some((key, bytes)) {
+            visit(key);
+        }
+    }
+    before.for_each(|(removed, _)| visit(removed));
 }
 
 /// The items of each key. A commit changes an element once, so their order does not matter.
