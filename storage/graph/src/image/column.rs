@@ -209,7 +209,7 @@ impl ColumnPage {
             other => are_integers &= other.is_null(),
         };
         // The newest change of an element counts.
-        for (local, value) in Vec::from_iter(self.delta.all(version)).into_iter().rev() {
+        for (local, value) in self.delta.newest_first(version) {
             if is_open(local as usize) {
                 add(value);
             }

@@ -323,7 +323,19 @@ impl<T> Delta<T> {
         self.dated(version).map(|(place, _, item)| (place, item))
     }
 
-    /// The same with the version of each, behind its place.
+    /// The same, the newest first.
+    pub fn newest_first(&self, version: u64) -> impl Iterator<Item = (u64, &T)> {
+        let length = self.len();
+        if length > 0 {
+            self.note_passed(length as usize);
+        }
+        let entries = (0..length).rev().filter_map(|number| self.entry(number));
+        entries
+            .skip_while(move |entry| entry.version > version)
+            .map(|entry| (entry.place, &entry.item))
+    }
+
+    /// As [`Self::all`], with the version of each behind its place.
     pub fn dated(&self, version: u64) -> impl Iterator<Item = (u64, u64, &T)> {
         self.note_passed(self.len() as usize);
         self.entries()
@@ -385,5 +397,6 @@ mod tests {
         );
         let all: Vec<_> = delta.all(2).collect();
         assert_eq!(all, [(1, &1), (4_097, &1_001), (2, &2), (4_097, &1_002)]);
+        assert!(delta.newest_first(2).eq(all.into_iter().rev()));
     }
 }

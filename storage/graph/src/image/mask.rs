@@ -106,7 +106,11 @@ impl Mask {
                 1 => values.iter().map(|it| wide(it) as i16).sum::<i16>().into(),
                 2 => values.iter().map(|it| wide(it) as i32).sum::<i32>().into(),
                 4 => values.iter().map(wide).sum::<i64>().into(),
-                _ => values.iter().map(|it| i128::from(wide(it))).sum::<i128>(),
+                _ => {
+                    let high: i64 = values.iter().map(|it| wide(it) >> 32).sum();
+                    let low: i64 = values.iter().map(|it| wide(it) & 0xffff_ffff).sum();
+                    (i128::from(high) << 32) + i128::from(low)
+                }
             };
             let some = |mut word: u64| {
                 let mut part = 0;
@@ -241,8 +245,21 @@ mod tests {
     use super::*;
 
     #[test]
+    fn wide_integers_are_added_up_exactly() {
+        let values = Vec::from_iter((0..200).map(|at| [i64::MIN, -1, i64::MAX, i64::MAX][at % 4]));
+        for gap in [3, 50, 1_000] {
+            let is_in = |at: &usize| at % gap != 2;
+            let mask = Mask::of(&bits(&Vec::from_iter(0..200), is_in), 200);
+            let expected = (0..200).filter(is_in).map(|at| i128::from(values[at]));
+            assert_eq!(mask.sum(&values), expected.sum());
+        }
+    }
+
+    #[test]
     fn every_way_to_read_a_mask_says_what_was_put_in() {
-        let is_in = |local: &usize| local.is_multiple_of(3) || (128..300).contains(local);
+        let is_in = |local: &usize| {
+            local.is_multiple_of(3) || (128..400).contains(local) && !local.is_multiple_of(32)
+        };
         let locals: Vec<usize> = (0..5_000).collect();
         for count in [0, 1, 63, 64, 65, 1_000, 4_096] {
             let mut mask = Mask::of(&bits(&locals, is_in), count);
