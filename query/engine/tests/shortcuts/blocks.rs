@@ -177,3 +177,24 @@ fn texts_that_mostly_differ_are_found_like_any() {
         }
     }
 }
+
+#[test]
+fn nodes_between_gaps_have_their_own_properties() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 8999) AS i CREATE (:P {i: i, town: 't' + i % 3, some: [i][i % 7]})",
+    ]);
+    let mut left = Vec::from_iter(0..9_000);
+    for distance in [1_000, 100, 64, 31, 5] {
+        runner.rows(&format!("MATCH (p:P) WHERE p.i % {distance} = 0 DELETE p"));
+        left.retain(|i| i % distance != 0);
+        let expected = runner.rows(&format!(
+            "UNWIND {left:?} AS i RETURN i, 't' + i % 3, [i][i % 7]"
+        ));
+        for _ in ["with changes", "with new pages"] {
+            let found = runner.rows("MATCH (p:P) RETURN p.i, p.town, p.some");
+            assert!(found == expected, "{distance}");
+            runner.graph.clear_images();
+            runner.graph.warm().unwrap();
+        }
+    }
+}

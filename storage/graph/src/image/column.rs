@@ -236,7 +236,7 @@ impl ColumnPage {
     }
 
     /// Appends the values of some elements of the block to a column, which will have about `rows`
-    /// rows in the end. Elements that follow one another are given as a range.
+    /// rows in the end. Elements that follow one another are given as ranges.
     pub fn gather<L: Locals>(&self, locals: L, version: u64, rows: usize, out: &mut Column) {
         let first = out.len();
         let stage = self.stages.at(version);
@@ -247,8 +247,8 @@ impl ColumnPage {
             return;
         }
         let mut changes = Vec::new();
-        match locals.range() {
-            Some(range) if range.len() > 4 * self.delta.len() as usize => {
+        match locals.ranges() {
+            Some([range]) if range.len() > 4 * self.delta.len() as usize => {
                 let all = self
                     .delta
                     .all(version)
@@ -353,6 +353,10 @@ mod tests {
         Value::String(text.into())
     }
 
+    fn gather(page: &ColumnPage, range: Range<usize>, version: u64, rows: usize, out: &mut Column) {
+        page.gather(std::slice::from_ref(&range), version, rows, out);
+    }
+
     #[test]
     fn values_lie_in_the_narrowest_array_and_come_back() {
         let numbered = |count: i32, distinct: i32| {
@@ -389,7 +393,7 @@ mod tests {
             let found = format!("{:?}", Entries::new(&values).values);
             assert!(found.starts_with(kind), "{kind} {found}");
             let mut column = Column::default();
-            page.gather(0..values.len() + 2, 1, 8, &mut column);
+            gather(&page, 0..values.len() + 2, 1, 8, &mut column);
             for at in 0..column.len() {
                 let expected = values.get(at).cloned().unwrap_or_default();
                 assert!(page.value(at as u64, 1).equivalent(&expected));
@@ -421,7 +425,7 @@ mod tests {
             let mut column = Column::default();
             for (at, page) in pages[..taken].iter().enumerate() {
                 let locals = 0..[6, 5, 6][at];
-                page.gather(locals, 1, rows, &mut column);
+                gather(page, locals, 1, rows, &mut column);
             }
             assert!(matches!(column, Column::Dictionary { .. }), "{taken}");
             assert_eq!(column.len(), rows);
@@ -434,15 +438,15 @@ mod tests {
             }
         }
         let mut column = Column::default();
-        pages[0].gather(0..6, 1, 6, &mut column);
-        pages[2].gather(0..6, 1, 6, &mut column);
+        gather(&pages[0], 0..6, 1, 6, &mut column);
+        gather(&pages[2], 0..6, 1, 6, &mut column);
         assert!(
             matches!(column, Column::Any(_)),
             "too many values for 6 rows"
         );
         assert!(column.get(11).equivalent(&text("i")));
         let mut column = Column::default();
-        pages[2].gather(0..6, 1, 6, &mut column);
+        gather(&pages[2], 0..6, 1, 6, &mut column);
         assert!(matches!(column, Column::Any(_)));
     }
 
@@ -456,8 +460,8 @@ mod tests {
             let page = ColumnPage::new(values.collect(), Arc::default());
             for range in [0..130, 0..140, 1..2, 63..66, 129..200, 150..155, 4..4] {
                 let mut column = Column::default();
-                page.gather(1..2, 1, 64, &mut column);
-                page.gather(range.clone(), 1, 64, &mut column);
+                gather(&page, 1..2, 1, 64, &mut column);
+                gather(&page, range.clone(), 1, 64, &mut column);
                 let ids: Vec<_> = range.clone().map(|id| NodeId(id as u64)).collect();
                 page.gather(Scattered(&ids), 1, 64, &mut column);
                 assert_eq!(column.len(), 1 + 2 * range.len());
@@ -533,9 +537,11 @@ mod tests {
             for version in 0..90 {
                 let mut column = Column::default();
                 let ids: Vec<_> = (0..520).rev().step_by(3).map(NodeId).collect();
-                page.gather(7..510, version, 1_000, &mut column);
+                gather(&page, 7..510, version, 1_000, &mut column);
                 page.gather(Scattered(&ids), version, 1_000, &mut column);
+                page.gather(&[300..505, 3..90][..], version, 1_000, &mut column);
                 let locals = (7..510).chain(ids.iter().map(|id| id.0));
+                let locals = locals.chain(300..505).chain(3..90);
                 for (row, local) in locals.enumerate() {
                     let expected = page.value(local, version);
                     assert!(column.get(row).equivalent(&expected), "{version} {local}");

@@ -6,6 +6,9 @@ use crate::blocks::BLOCK_IDS;
 
 const WORDS: usize = BLOCK_IDS as usize / 64;
 
+/// A word with so many bits is read by their runs.
+const DENSE_MIN: usize = 61;
+
 /// Some elements of a block, by their numbers within it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Mask([u64; WORDS]);
@@ -152,6 +155,15 @@ impl Mask {
                 continue;
             }
             let mut word = *word;
+            if count >= DENSE_MIN && count == word.count_ones() as usize {
+                while word != 0 {
+                    let start = word.trailing_zeros() as usize;
+                    let end = start + (word >> start).trailing_ones() as usize;
+                    out.extend((at * 64 + start..at * 64 + end).map(&make));
+                    word &= word.wrapping_add(1 << start);
+                }
+                continue;
+            }
             out.extend((0..count).map(|_| {
                 let local = at * 64 + word.trailing_zeros() as usize;
                 word &= word - 1;

@@ -23,6 +23,8 @@ pub(crate) struct RecordPage {
     first: u64,
     /// The elements before this number are known to be in the base.
     gapless: u64,
+    /// Those that are in it, if it has gaps.
+    there: Option<Box<Mask>>,
     /// In a page of an interval: where the entries of each element start, and their lives.
     intervals: Option<Intervals>,
     delta: Arc<Delta<Option<Arc<[u8]>>>>,
@@ -39,6 +41,7 @@ impl Page for RecordPage {
         let intervals = self.intervals.as_ref();
         self.starts.len() * 4
             + self.bytes.len()
+            + self.there.as_deref().map_or(0, size_of_val)
             + intervals.map_or(0, |(starts, lives)| {
                 starts.len() * 4 + size_of_val::<[Life]>(lives)
             })
@@ -70,6 +73,12 @@ impl Page for RecordPage {
         let (starts, bytes) = arrays.split_at_checked(STARTS_BYTES)?;
         Some(self.with_records(0, read_starts(starts), bytes))
     }
+}
+
+/// The entries that are not empty.
+fn there(starts: &[u32]) -> Mask {
+    let are_there = Vec::from_iter(starts.windows(2).map(|entry| entry[0] < entry[1]));
+    Mask::of(&bits(&are_there, |is_there| *is_there), are_there.len())
 }
 
 fn read_starts(bytes: &[u8]) -> Box<[u32]> {
@@ -126,8 +135,11 @@ impl Records {
         delta: Arc<Delta<Option<Arc<[u8]>>>>,
     ) -> RecordPage {
         let is_there = |entry: &&[u32]| intervals.is_none() && entry[0] < entry[1];
+        let gapless = self.starts.windows(2).take_while(is_there).count();
+        let has_gaps = intervals.is_none() && gapless < self.len();
         RecordPage {
-            gapless: self.starts.windows(2).take_while(is_there).count() as u64,
+            gapless: gapless as u64,
+            there: has_gaps.then(|| Box::new(there(&self.starts))),
             starts: self.starts.into(),
             bytes: self.bytes.into(),
             first: 0,
@@ -145,6 +157,7 @@ impl RecordPage {
             bytes: bytes.into(),
             first,
             gapless: 0,
+            there: None,
             intervals: None,
             delta: Arc::clone(&self.delta),
         }
@@ -195,9 +208,7 @@ impl RecordPage {
         } else if self.gapless as usize + 1 >= self.starts.len() {
             mask.set_all(0..self.gapless as usize, true);
         } else {
-            let entries = self.starts.iter().zip(&self.starts[1..]);
-            let are_there: Vec<bool> = entries.map(|(start, end)| start < end).collect();
-            mask = Mask::of(&bits(&are_there, |is_there| *is_there), are_there.len());
+            mask = (self.there.as_deref().cloned()).unwrap_or_else(|| there(&self.starts));
         }
         for (local, record) in self.delta.all(version) {
             mask.set(local as usize, record.is_some());
@@ -207,7 +218,9 @@ impl RecordPage {
 
     /// Whether an element exists. Mostly that takes no look at the arrays.
     pub fn has(&self, local: u64, version: u64) -> bool {
-        (local < self.gapless && !self.delta.touches(local)) || self.get(local, version).is_some()
+        let is_in_base = local < self.gapless
+            || (self.there.as_ref()).is_some_and(|there| there.contains(local as usize));
+        (is_in_base && !self.delta.touches(local)) || self.get(local, version).is_some()
     }
 
     /// The first version behind one in which an element changes, as far as the page knows.

@@ -9,6 +9,8 @@ use std::cell::LazyCell;
 use std::iter::Peekable;
 use std::ops::{ControlFlow, Range};
 
+use smallvec::SmallVec;
+
 use super::{GraphRead, Result, id_of, place, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
@@ -25,6 +27,9 @@ const RUNS_MAX: usize = 7;
 
 /// Unless the runs are shorter than this on average: the processor would wait for the page of each by itself.
 const RUN_IDS_MIN: usize = 16;
+
+/// Ids that follow one another are copied together, if they are so many on average.
+const RANGE_IDS_MIN: usize = 24;
 
 /// Once pages are spilled, a batch has no more than so many at hand that are not listed: each may be a copy from the file, of up
 /// to 32 KiB.
@@ -47,6 +52,35 @@ fn row_of<T: Copy + Into<ElementId>>(ids: &[T]) -> Option<Range<u64>> {
     let ids = ids.iter().zip(first..end);
     let is_row = ids.fold(true, |is_row, (id, next)| is_row & (id_of(*id) == next));
     is_row.then_some(first..end)
+}
+
+/// The numbers of some ids of one block as ranges, if most follow one another, as those of a scan do that has gaps.
+fn ranges_of<T: Copy + Into<ElementId>>(mut ids: &[T]) -> Option<SmallVec<[Range<usize>; 1]>> {
+    let local = |id: &T| (id_of(*id) % BLOCK_IDS) as usize;
+    let span = local(ids.last()?).checked_sub(local(ids.first()?))?;
+    let ranges_max = 1 + ids.len() / RANGE_IDS_MIN;
+    if span >= ids.len() + ranges_max {
+        return None;
+    }
+    let mut ranges = SmallVec::new();
+    while let Some(first) = ids.first().map(local) {
+        if ranges.len() == ranges_max {
+            return None;
+        }
+        let follows = |(id, next): (&T, usize)| local(id) == next;
+        // As above, some at a time.
+        let chunks = ids.as_chunks::<8>().0.iter().zip((first..).step_by(8));
+        let whole = chunks.take_while(|(chunk, next)| {
+            let ids = chunk.iter().zip(*next..);
+            ids.fold(true, |all, id| all & follows(id))
+        });
+        let whole = 8 * whole.count();
+        let rest = ids[whole..].iter().zip(first + whole..);
+        let length = whole + rest.take_while(|id| follows(*id)).count();
+        ranges.push(first..first + length);
+        ids = &ids[length..];
+    }
+    Some(ranges)
 }
 
 /// How many ids from the first on are of its block.
@@ -179,6 +213,7 @@ impl GraphRead {
                     self.note_ids(record_in(space), next..end);
                     let locals = (next % BLOCK_IDS) as usize;
                     let locals = locals..locals + (end - next) as usize;
+                    let locals = std::slice::from_ref(&locals);
                     found.page.gather(locals, self.rows.0, rows, out);
                 }
                 None => {
@@ -376,12 +411,9 @@ impl GraphRead {
             };
             self.note_ids(record_in(space), run.iter().map(|id| id_of(*id)));
             let version = self.rows.0;
-            match row_of(run).is_some() {
-                true => {
-                    let local = (id_of(first) % BLOCK_IDS) as usize;
-                    page.gather(local..local + run.len(), version, rows, out);
-                }
-                false => page.gather(Scattered(run), version, rows, out),
+            match ranges_of(run) {
+                Some(ranges) => page.gather(&ranges[..], version, rows, out),
+                None => page.gather(Scattered(run), version, rows, out),
             }
         }
         Ok(())

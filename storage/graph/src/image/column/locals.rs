@@ -1,4 +1,4 @@
-//! The elements of a block whose values are wanted: a range of them, or some in any order.
+//! The elements of a block whose values are wanted: ranges of them, or some in any order.
 
 use std::ops::Range;
 
@@ -7,8 +7,8 @@ use crate::ids::{ElementId, NodeId, RelationshipId};
 
 /// Numbers of elements within their block.
 pub(crate) trait Locals: Clone {
-    /// All of them, if each is one more than the one before.
-    fn range(&self) -> Option<Range<usize>>;
+    /// All of them, if they are given as ranges.
+    fn ranges(&self) -> Option<&[Range<usize>]>;
     /// How many there are.
     fn count(&self) -> usize;
     /// Whether all are less than a number.
@@ -19,27 +19,26 @@ pub(crate) trait Locals: Clone {
     fn append<T>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T);
 }
 
-impl Locals for Range<usize> {
-    fn range(&self) -> Option<Range<usize>> {
-        Some(self.clone())
+impl Locals for &[Range<usize>] {
+    fn ranges(&self) -> Option<&[Range<usize>]> {
+        Some(self)
     }
 
     fn count(&self) -> usize {
-        self.len()
+        self.iter().map(Range::len).sum()
     }
 
     fn are_below(&self, end: usize) -> bool {
-        self.end <= end
+        self.iter().all(|range| range.end <= end)
     }
 
     fn for_each(self, mut f: impl FnMut(u64)) {
-        for local in self {
-            f(local as u64);
-        }
+        let locals = self.iter().cloned().flatten();
+        locals.for_each(|local| f(local as u64));
     }
 
     fn append<T>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T) {
-        out.extend(self.map(f));
+        out.extend(self.iter().cloned().flatten().map(f));
     }
 }
 
@@ -53,7 +52,7 @@ fn local_of<T: Copy + Into<ElementId>>(id: &T) -> u64 {
 }
 
 impl<T: Copy + Into<ElementId>> Locals for Scattered<'_, T> {
-    fn range(&self) -> Option<Range<usize>> {
+    fn ranges(&self) -> Option<&[Range<usize>]> {
         None
     }
 

@@ -164,11 +164,11 @@ impl StageAt<'_, Entries> {
                 nulls.unset(row);
             }
         };
-        match locals.range() {
-            Some(range) => self.each_change(range.clone(), |local, entry| {
+        match locals.ranges() {
+            Some([range]) => self.each_change(range.clone(), |local, entry| {
                 change(first + (local - range.start), entry);
             }),
-            None => {
+            _ => {
                 let mut row = first;
                 locals.for_each(|local| {
                     if let Some(entry) = self.changed(local as usize) {
@@ -190,21 +190,23 @@ impl StageAt<'_, Entries> {
         values: &mut Vec<B>,
         nulls: &mut Option<Bitmap>,
     ) {
-        if let Some(range) = locals.range() {
-            let known = range.start.min(base.len())..range.end.min(base.len());
-            let first = values.len();
-            values.extend(base[known.clone()].iter().copied().map(widen));
-            if let Some(of_page) = &self.entries.nulls {
-                each_set(of_page, known.clone(), |entry| {
-                    let row = first + (entry - known.start);
+        if let Some(ranges) = locals.ranges() {
+            for range in ranges {
+                let known = range.start.min(base.len())..range.end.min(base.len());
+                let first = values.len();
+                values.extend(base[known.clone()].iter().copied().map(&widen));
+                if let Some(of_page) = &self.entries.nulls {
+                    each_set(of_page, known.clone(), |entry| {
+                        let row = first + (entry - known.start);
+                        nulls.get_or_insert_default().set(row);
+                        values[row] = B::default();
+                    });
+                }
+                for row in values.len()..first + range.len() {
                     nulls.get_or_insert_default().set(row);
-                    values[row] = B::default();
-                });
+                }
+                values.resize(first + range.len(), B::default());
             }
-            for row in values.len()..first + range.len() {
-                nulls.get_or_insert_default().set(row);
-            }
-            values.resize(first + range.len(), B::default());
             return;
         }
         if locals.are_below(base.len()) && !self.has_null(&locals) {
