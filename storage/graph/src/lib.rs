@@ -89,9 +89,9 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Churn, Found, GraphRead, Holding, Life, NextProperty, NodeData, NodeWatch, Noted, OrderedSeek,
-    RelationshipData, RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex,
-    TextSearch, ViewStamp,
+    Churn, EndCheck, EndLabel, Found, GraphRead, Holding, Life, NextProperty, NodeData, NodeWatch,
+    Noted, OrderedSeek, RelationshipData, RelationshipRow, RowsSought, ScanCursor, Selection,
+    Sought, TextIndex, TextSearch, ViewStamp,
 };
 pub use reads::Reads;
 pub use rule::{

@@ -15,6 +15,7 @@ mod columns;
 mod counts;
 mod degrees;
 pub(crate) mod elements;
+mod end_labels;
 mod exceptions;
 mod expands;
 mod fulltext;
@@ -61,6 +62,7 @@ use crate::transaction::{OwnWrites, Sequence};
 
 pub use churn::Churn;
 pub use elements::{NodeData, RelationshipData};
+pub use end_labels::{EndCheck, EndLabel};
 pub(crate) use exceptions::keep_taken;
 pub use fulltext::{TextIndex, TextSearch};
 pub use holdings::Holding;

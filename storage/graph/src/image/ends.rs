@@ -3,19 +3,26 @@
 //! None of the three ever changes, so a relationship is there or it is not. They lie at its number within the block, and
 //! a bit in [stages](super::stages) says whether it is there.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
 use super::ids::{Ids, Life, Types, joined_pairs, split_pairs};
 use super::mask::{Mask, bits, is_set};
 use super::stages::{Stages, changes};
-use crate::ids::{Direction, NodeId, TypeId};
+use crate::ids::{Direction, LabelId, NodeId, TypeId};
 use crate::read::elements::bounds;
 
 /// Type, start and end of a relationship.
 pub(crate) type Ends = (TypeId, NodeId, NodeId);
+
+/// The node whose relationship it is in a direction.
+fn end_of((_, start, end): Ends, direction: Direction) -> NodeId {
+    [start, end][direction as usize]
+}
 
 /// A change of a relationship: its ends if it is there after it.
 pub(crate) type EndsChange = Option<Ends>;
@@ -29,6 +36,8 @@ pub(crate) struct EndsPage {
     /// The least and the greatest of the starts, and of the ends.
     bounds: Option<[(u64, u64); 2]>,
     there: Stages<Vec<u64>>,
+    /// Labels that all starts or all ends were found to have, each with the version at which they were.
+    labelled: Mutex<Vec<((Direction, LabelId), u64)>>,
     delta: Arc<Delta<EndsChange>>,
 }
 
@@ -104,6 +113,7 @@ impl EndsRows {
             ends: Ids::new(&ends),
             bounds: Some([starts, ends].map(|ids| bounds(ids.iter().copied()))),
             there,
+            labelled: Mutex::default(),
             delta,
         }
     }
@@ -129,6 +139,7 @@ impl EndsPage {
             ends,
             bounds: self.bounds,
             there: self.there.with_entries(|words| Some(words.clone()))?,
+            labelled: Mutex::default(),
             delta: Arc::clone(&self.delta),
         })
     }
@@ -178,8 +189,8 @@ impl EndsPage {
         [starts, ends]: [&mut Vec<NodeId>; 2],
     ) {
         if self.delta.is_empty() {
-            of.extend(limit, |local| NodeId(self.starts.get(local)), starts);
-            of.extend(limit, |local| NodeId(self.ends.get(local)), ends);
+            self.starts.extend_by(of, limit, starts);
+            self.ends.extend_by(of, limit, ends);
             return;
         }
         of.extend(limit, |local| self.known(local, version).1, starts);
@@ -189,11 +200,59 @@ impl EndsPage {
     /// Two nodes between which lie all that its relationships are of in a direction, up to a version; none if it has none.
     pub fn bounds(&self, direction: Direction, version: u64) -> Option<(NodeId, NodeId)> {
         let changes = self.delta.all(version).filter_map(|(_, ends)| *ends);
-        let changed = changes.map(|(_, start, end)| [start.0, end.0][direction as usize]);
+        let changed = changes.map(|ends| end_of(ends, direction).0);
         let base = self.bounds.map(|bounds| bounds[direction as usize]);
         let all = changed.map(|node| (node, node)).chain(base);
         let (least, most) = all.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)))?;
         Some((NodeId(least), NodeId(most)))
+    }
+
+    /// Whether all starts, or all ends, were [found](Self::have_all) to have a label at one of some versions.
+    pub fn had_all(&self, wanted: (Direction, LabelId), versions: RangeInclusive<u64>) -> bool {
+        let labelled = self.labelled.lock();
+        let mut found = labelled.iter();
+        found.any(|(of, version)| *of == wanted && versions.contains(version))
+    }
+
+    /// Whether all starts, or all ends, have a label at a version, as `has` says of each. If so, that is remembered.
+    pub fn have_all(
+        &self,
+        wanted: (Direction, LabelId),
+        version: u64,
+        has: impl Fn(NodeId) -> bool,
+    ) -> bool {
+        let have = self.scan(0, &[], version, |_, ends| has(end_of(ends, wanted.0)));
+        if have {
+            let mut labelled = self.labelled.lock();
+            labelled.retain(|(of, _)| *of != wanted);
+            labelled.push((wanted, version));
+        }
+        have
+    }
+
+    /// The same of those alone that the delta has brought.
+    pub fn have_all_new(
+        &self,
+        direction: Direction,
+        version: u64,
+        has: impl Fn(NodeId) -> bool,
+    ) -> bool {
+        self.delta.all(version).all(|(local, ends)| {
+            ends.is_none_or(|ends| has(end_of(ends, direction)))
+                || self.get(local, version).is_none()
+        })
+    }
+
+    /// The type of its relationships up to a version, if they have one.
+    pub fn only_type(&self, version: u64) -> Option<TypeId> {
+        let Types::One(own) = self.types else {
+            return None;
+        };
+        let changed = self.delta.all(version).filter_map(|(_, ends)| *ends);
+        let base = self.bounds.map(|_| own);
+        let mut types = base.into_iter().chain(changed.map(|(type_id, ..)| type_id));
+        let first = types.next()?;
+        types.all(|other| other == first).then_some(first)
     }
 
     /// The relationships of some types, of all if none is given, from a number on.

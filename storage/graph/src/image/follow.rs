@@ -216,6 +216,9 @@ impl Shared {
         if before.is_none() != after.is_none() {
             self.counts.changed(Statistic::Nodes, version);
         }
+        for (label, _) in gone.clone().filter(|_| after.is_some()) {
+            self.unlabelled.note(label, version);
+        }
         relabelled.extend(gone.chain(come).map(|(label, has)| (label, (id, has))));
         let on = |label: &LabelId| {
             &indexes[indexes.partition_point(|of| of.label < *label)

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use crate::ids::TypeId;
+use super::mask::Mask;
+use crate::ids::{NodeId, TypeId};
 use crate::prefetch::prefetch;
 
 /// Ids, as distances from the least of them where that makes them narrow.
@@ -73,6 +74,16 @@ impl Ids {
         match self {
             Self::Narrow { values, .. } => places.into_iter().for_each(|at| prefetch(values, at)),
             Self::Wide(values) => places.into_iter().for_each(|at| prefetch(values, at)),
+        }
+    }
+
+    /// Appends the nodes at the first `limit` numbers of a mask.
+    pub fn extend_by(&self, mask: &Mask, limit: usize, out: &mut Vec<NodeId>) {
+        match self {
+            Self::Narrow { base, values } => {
+                mask.extend(limit, |at| NodeId(base + u64::from(values[at])), out);
+            }
+            Self::Wide(values) => mask.extend(limit, |at| NodeId(values[at]), out),
         }
     }
 

@@ -56,6 +56,7 @@ mod spill;
 mod stages;
 mod strings;
 mod sync;
+mod unlabelled;
 mod upkeep;
 mod values;
 pub(crate) mod vector;
@@ -289,6 +290,7 @@ pub(crate) struct Shared {
     /// The blocks that are known to have had an element.
     used_blocks: Mutex<HashSet<(Space, u64)>>,
     counts: Counts,
+    unlabelled: unlabelled::Unlabelled,
     spill: Mutex<Option<Arc<SpillFile>>>,
     /// How many pages were built.
     built: AtomicU64,
@@ -325,6 +327,7 @@ impl Images {
             vector_definitions: Mutex::default(),
             used_blocks: Mutex::default(),
             counts: Counts::default(),
+            unlabelled: unlabelled::Unlabelled::since(applied),
             spill: Mutex::default(),
             built: AtomicU64::new(0),
             evicted: AtomicU64::new(0),
@@ -432,6 +435,11 @@ impl Images {
     #[inline]
     pub fn ends(&self, block: u64, version: Version) -> Option<Found<EndsPage>> {
         self.find(&self.shared.ends, block, version, || What::Ends(block))
+    }
+
+    /// A version behind which no node has lost a label but by its deletion.
+    pub fn last_unlabelled(&self, label: LabelId) -> Version {
+        self.shared.unlabelled.last(label)
     }
 
     /// The page with a property of the elements of a block.
@@ -636,10 +644,14 @@ impl Images {
         }
     }
 
+    /// Whether a read of a version asks for pages of the present.
+    pub fn is_recent(&self, version: Version) -> bool {
+        version.0 + PRESENT_VERSIONS > self.shared.recorded().0
+    }
+
     #[cold]
     fn miss(&self, what: What, has_present: bool, version: Version) {
-        let recorded = self.shared.recorded.load(Ordering::Acquire);
-        let is_past = has_present || version.0 + PRESENT_VERSIONS <= recorded;
+        let is_past = has_present || !self.is_recent(version);
         let when = if is_past {
             When::Interval
         } else {

@@ -16,6 +16,9 @@ use crate::image::ends::EndsPage;
 use crate::image::mask::Mask;
 use crate::rows::label_key;
 
+/// For fewer relationships not all of their block are tested.
+const SELECTED_FOR_TEST_MIN: usize = 128;
+
 /// The elements of one block that a scan has found.
 pub struct Selection {
     block: u64,
@@ -31,6 +34,26 @@ impl Selection {
     #[must_use]
     pub fn count(&self) -> usize {
         self.mask.count()
+    }
+
+    /// The number of their block.
+    #[must_use]
+    pub const fn block(&self) -> u64 {
+        self.block
+    }
+
+    /// Of relationships: two nodes between which all their starts lie, or all their ends.
+    #[must_use]
+    pub fn bounds(&self, direction: Direction) -> Option<(NodeId, NodeId)> {
+        let (found, version) = self.ends.as_ref()?;
+        found.page.bounds(direction, *version)
+    }
+
+    /// Of relationships: their type, if their block has no other.
+    #[must_use]
+    pub fn only_type(&self) -> Option<TypeId> {
+        let (found, version) = self.ends.as_ref()?;
+        found.page.only_type(*version)
     }
 
     /// For each condition, how many elements had met those before it.
@@ -121,26 +144,21 @@ impl GraphRead {
         self.select(Space::Relationships, all, conditions, cursor)
     }
 
-    /// Has some relationships pass one more condition, that their starts or their ends have some labels, if that is known at a
-    /// glance: so have all ids between the least and the greatest of their block. Returns whether it is.
+    /// Has some relationships pass one more condition, that their starts or their ends have some labels, if that is
+    /// [known of all](super::end_labels) of their block. Returns whether it is.
     pub fn pass_labels_of_ends(
         &self,
         selection: &mut Selection,
         direction: Direction,
         labels: &[LabelId],
     ) -> bool {
-        // A transaction has to note each node.
-        let is_plain = !self.notes_reads() && self.is_plain(Space::Nodes);
-        let ends = selection.ends.as_ref().filter(|_| is_plain);
-        let bounds = ends.and_then(|(found, version)| found.page.bounds(direction, *version));
-        let have = |label: &LabelId| {
-            let Some((least, most)) = bounds else {
-                return false;
-            };
-            let found = self.images().label(*label, self.rows);
-            found.is_some_and(|found| found.page.covers(least, most))
-        };
-        let passes = labels.iter().all(have);
+        let (is_worth_a_test, mut cost) = (selection.count() >= SELECTED_FOR_TEST_MIN, 0);
+        let passes = selection.ends.as_ref().is_some_and(|(found, _)| {
+            labels.iter().all(|label| {
+                let cost = is_worth_a_test.then_some(&mut cost);
+                self.have_all_ends(found, (direction, *label), cost)
+            })
+        });
         if passes {
             selection.tested.push(selection.count());
         }

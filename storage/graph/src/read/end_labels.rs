@@ -1,0 +1,116 @@
+//! Whether relationships all have a label at one end, so that none has to be tested.
+//!
+//! Mostly they do: all who know somebody are people. A page of ends is tested once and remembers it. That holds until the label is
+//! taken from a node, since ends never change and a deleted node takes its relationships along.
+
+use std::ops::ControlFlow;
+
+use super::{GraphRead, Result};
+use crate::blocks::{BLOCK_IDS, Space};
+use crate::ids::{Direction, LabelId, TypeId};
+use crate::image::directory::Dated;
+use crate::image::ends::EndsPage;
+
+/// To ask a page what it remembers takes as long as to test so many ends.
+const PAGE_COST: u64 = 64;
+
+/// An end of relationships, by the direction in which they are of it, and a label.
+pub type EndLabel = (Direction, LabelId);
+
+/// How far the relationships of a view were asked for the labels of their ends. Starts with `default()`.
+#[derive(Debug, Default)]
+pub struct EndCheck {
+    next_block: u64,
+    /// How many ends may be tested; it may be in debt for a page.
+    allowance: i64,
+    /// It goes on all the same, so that all pages that are missed get built.
+    lacks_pages: bool,
+    outcome: Option<bool>,
+}
+
+impl GraphRead {
+    /// Goes on to find out whether all relationships of some types, of all if none is given, have some labels at their ends, for about
+    /// as long as it takes to test `more` ends. Returns whether that is known by now.
+    pub fn check_ends(
+        &self,
+        check: &mut EndCheck,
+        types: &[TypeId],
+        wanted: &[EndLabel],
+        more: u64,
+    ) -> Result<bool> {
+        check.allowance = check.allowance.saturating_add_unsigned(more);
+        let may_know = || self.has_plain_ends() && self.images().is_recent(self.rows);
+        if check.outcome.is_none() && !may_know() {
+            check.outcome = Some(false);
+        }
+        while check.outcome.is_none() && check.allowance > 0 {
+            let blocks = self.replica.blocks.read();
+            let block = blocks.relationships_from(check.next_block, types);
+            drop(blocks);
+            let Some(block) = block else {
+                check.outcome = Some(!check.lacks_pages);
+                break;
+            };
+            let mut cost = PAGE_COST;
+            match self.images().ends(block, self.rows) {
+                Some(found) => {
+                    let have = |wanted: &_| self.have_all_ends(&found, *wanted, Some(&mut cost));
+                    check.outcome = (!wanted.iter().all(have)).then_some(false);
+                }
+                None => {
+                    check.lacks_pages = check.lacks_pages || self.has_relationship_in(block)?;
+                    cost += BLOCK_IDS;
+                }
+            }
+            check.allowance = check.allowance.saturating_sub_unsigned(cost);
+            check.next_block = block + 1;
+        }
+        Ok(check.outcome == Some(true))
+    }
+
+    /// A block that only failed transactions have drawn from gets no page.
+    fn has_relationship_in(&self, block: u64) -> Result<bool> {
+        let (first, mut is_found) = (Space::Relationships.element(block * BLOCK_IDS), false);
+        self.stored().scan_block(first, &mut |_, _| {
+            is_found = true;
+            Ok(ControlFlow::Break(()))
+        })?;
+        Ok(is_found)
+    }
+
+    /// Whether the view is as it is stored, and nothing has to be noted of each node.
+    fn has_plain_ends(&self) -> bool {
+        !self.notes_reads() && Space::ALL.into_iter().all(|space| self.is_plain(space))
+    }
+
+    /// Whether all relationships of a page are known to have a label at one end. Given a `cost` to add to, they are tested if need be.
+    pub(super) fn have_all_ends(
+        &self,
+        ends: &Dated<EndsPage>,
+        wanted @ (direction, label): EndLabel,
+        cost: Option<&mut u64>,
+    ) -> bool {
+        let is_as_stored = !self.notes_reads() && self.is_plain(Space::Nodes);
+        let found = is_as_stored.then(|| self.images().label(label, self.rows));
+        let (Some(Some(labelled)), version) = (found, self.rows.0) else {
+            return false;
+        };
+        let bounds = ends.page.bounds(direction, version);
+        if bounds.is_none_or(|(least, most)| labelled.page.covers(least, most)) {
+            return true;
+        }
+        // In a page of an interval relationships come that its delta does not tell of.
+        let since = self.images().last_unlabelled(label).0;
+        if ends.is_interval || since > version || !self.has_plain_ends() {
+            return false;
+        }
+        let has = |node| labelled.page.contains(node, version);
+        if ends.page.had_all(wanted, since..=version) {
+            return ends.page.have_all_new(direction, version, has);
+        }
+        cost.is_some_and(|cost| {
+            *cost += BLOCK_IDS;
+            ends.page.have_all(wanted, version, has)
+        })
+    }
+}
