@@ -504,7 +504,7 @@ fn node_type_properties(context: &mut CallContext<'_>, sink: Sink<'_>) -> Result
 }
 
 fn rel_type_properties(context: &mut CallContext<'_>, sink: Sink<'_>) -> Result<(), QueryError> {
-    for (type_name, group) in Shape::of(context, 1)?.relationships {
+    for (type_name, group) in Shape::of(context, Some(1))?.relationships {
         let rel_type = text(format!(":{}", quoted(&type_name)));
         property_rows(&group, |key, types, mandatory| {
             sink(vec![rel_type.clone(), key, types, mandatory])
@@ -542,7 +542,7 @@ fn meta_data(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
+    let shape = Shape::of(context, Some(step_of(arguments)?))?.only(config_of(arguments))?;
     let ruled = Ruled::of(context.read);
     let groups = shape
         .by_label()
@@ -629,7 +629,7 @@ fn meta_schema(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
+    let shape = Shape::of(context, Some(step_of(arguments)?))?.only(config_of(arguments))?;
     let ruled = Ruled::of(context.read);
     let properties = |is_relationship: bool, name: &Arc<str>, group: &Group| {
         map(group.properties.iter().map(|(key, (_, types))| {

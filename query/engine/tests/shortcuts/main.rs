@@ -16,6 +16,7 @@ mod long;
 mod reports;
 mod searches;
 mod seeks;
+mod shapes;
 mod texts;
 mod times;
 mod trails;

@@ -14,7 +14,7 @@ use crate::functions::{CallContext, in_use, list, text};
 /// How many relationships there are by type, by type and label of the start, and by type and label of the end.
 fn patterns(context: &CallContext<'_>) -> Result<BTreeMap<String, u64>, QueryError> {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-    for ((starts, name, ends), count) in Shape::of(context, u64::MAX)?.between {
+    for ((starts, name, ends), count) in Shape::of(context, None)?.between {
         let starts = starts
             .iter()
             .map(|label| format!("(:{label})-[:{name}]->()"));

@@ -41,7 +41,7 @@ pub(super) fn nodes(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
+    let shape = Shape::of(context, Some(step_of(arguments)?))?.only(config_of(arguments))?;
     for (labels, group) in &shape.nodes {
         let name: String = labels
             .iter()
@@ -58,7 +58,7 @@ pub(super) fn relationships(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
+    let shape = Shape::of(context, Some(step_of(arguments)?))?.only(config_of(arguments))?;
     let mut labels: BTreeMap<_, (BTreeSet<_>, BTreeSet<_>)> = BTreeMap::new();
     for (starts, type_name, ends) in shape.between.keys() {
         let (sources, targets) = labels.entry(type_name).or_default();

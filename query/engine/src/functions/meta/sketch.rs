@@ -21,7 +21,7 @@ pub(super) fn visualization(
     context: &mut CallContext<'_>,
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context, u64::MAX)?;
+    let shape = Shape::of(context, None)?;
     let (indexes, constraints) = (index_items(context.read), constraint_items(context.read));
     let of_label = |label: &Arc<str>, group: &Group| {
         let on =
@@ -56,7 +56,9 @@ pub(super) fn meta_graph(
     arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let shape = Shape::of(context, step_of(arguments)?)?.only(config_of(arguments))?;
+    // A wrong sample is refused, although none is needed.
+    step_of(arguments)?;
+    let shape = Shape::of(context, None)?.only(config_of(arguments))?;
     let mut starting: BTreeMap<(Arc<str>, Arc<str>), u64> = BTreeMap::new();
     let mut ending = starting.clone();
     for ((starts, type_name, ends), count) in &shape.between {
