@@ -149,6 +149,10 @@ impl Groups {
                     })
                 })
                 .collect(),
+            Vector::Int {
+                values,
+                nulls: None,
+            } => self.of_ints(values),
             Vector::Int { values, nulls } => self.of_flat(values, nulls, Self::of_int),
             Vector::Float { values, nulls } => self.of_flat(values, nulls, Self::of_float),
             Vector::Temporal {
@@ -178,6 +182,18 @@ impl Groups {
         let mut groups = Vec::with_capacity(others.count());
         for (vectors, rows) in batches(others.take_keys()) {
             groups.extend(self.of_rows(&vectors, rows));
+        }
+        groups
+    }
+
+    fn of_ints(&mut self, values: &[i64]) -> Vec<u32> {
+        let Some(mut groups) = self.by_int.known(values, self.next()) else {
+            return values.iter().map(|int| self.of_int(*int)).collect();
+        };
+        for (group, int) in groups.iter_mut().zip(values) {
+            if *group == NO_GROUP {
+                *group = self.of_int(*int);
+            }
         }
         groups
     }

@@ -8,6 +8,9 @@ pub(super) const NO_GROUP: u32 = u32::MAX;
 /// The array is laid out after so many lookups by hash, and whenever these have doubled. It may always have so many places.
 const LOOKUPS_MIN: usize = 512;
 
+/// A table of so many numbers is not in the nearest cache of the processor.
+const LARGE_MIN: usize = 2_048;
+
 /// See the module. The array has up to `PLACES` for each group.
 #[derive(Default)]
 pub(super) struct NumberMap<const PLACES: usize> {
@@ -34,24 +37,39 @@ impl<const PLACES: usize> NumberMap<PLACES> {
         }
     }
 
+    /// The groups that some numbers have so far, [`NO_GROUP`] for the new ones, if many are hashed. The loop is short, so that the
+    /// processor waits for the memory of several at once.
+    pub(super) fn known(&mut self, numbers: &[i64], count: u32) -> Option<Vec<u32>> {
+        if self.hashed.len() < LARGE_MIN {
+            return None;
+        }
+        let group = |number| self.hashed.get(number).copied().unwrap_or(NO_GROUP);
+        let groups = numbers.iter().map(group).collect();
+        self.note_lookups(numbers.len(), count);
+        Some(groups)
+    }
+
     #[inline(never)]
     fn by_hash(&mut self, number: i64, new: u32) -> u32 {
         let group = *self.hashed.entry(number).or_insert(new);
-        self.lookups += 1;
-        if self.lookups >= LOOKUPS_MIN && self.lookups.is_power_of_two() {
-            self.list(LOOKUPS_MIN.max(new as usize * PLACES));
-        }
+        self.note_lookups(1, new);
         group
     }
 
-    /// Puts all into the array, if so many places hold them.
+    /// `count` is how many groups there are.
+    fn note_lookups(&mut self, more: usize, count: u32) {
+        let before = self.lookups;
+        self.lookups += more;
+        if self.lookups >= LOOKUPS_MIN && self.lookups.leading_zeros() < before.leading_zeros() {
+            self.list(LOOKUPS_MIN.max(count as usize * PLACES));
+        }
+    }
+
+    /// Puts all into the array, if so many places hold them. It has room for greater ones, as numbers often ascend.
     #[cold]
     fn list(&mut self, places_max: usize) {
-        let ends = self
-            .listed
-            .len()
-            .checked_sub(1)
-            .map(|last| [self.first, self.first + last as i64]);
+        let last = self.listed.iter().rposition(|group| *group != NO_GROUP);
+        let ends = last.map(|last| [self.first, self.first + last as i64]);
         let all = self
             .hashed
             .keys()
@@ -64,9 +82,11 @@ impl<const PLACES: usize> NumberMap<PLACES> {
             return;
         }
         let place = |number: i64| number.abs_diff(least) as usize;
-        let mut listed = vec![NO_GROUP; place(most) + 1];
+        let room = most.abs_diff(i64::MAX).min(2 * place(most) as u64) as usize;
+        let mut listed = vec![NO_GROUP; places_max.min(place(most) + room + 1)];
         if let Some([first, last]) = ends {
-            listed[place(first)..=place(last)].copy_from_slice(&self.listed);
+            let used = &mut listed[place(first)..=place(last)];
+            used.copy_from_slice(&self.listed[..used.len()]);
         }
         for (number, group) in self.hashed.drain() {
             listed[place(number)] = group;
@@ -97,6 +117,12 @@ mod tests {
                 let number = middle
                     .wrapping_add((at * at % 10_007) % (at / 4 + 1) * step * (1 - at % 2 * 2));
                 let new = expected.len() as u32;
+                if let Some(known) = map.known(&[number], new) {
+                    assert!(
+                        [&NO_GROUP, expected.get(&number).unwrap_or(&NO_GROUP)]
+                            .contains(&&known[0])
+                    );
+                }
                 assert_eq!(
                     map.group(number, new),
                     *expected.entry(number).or_insert(new)
