@@ -173,10 +173,11 @@ fn the_first_rows_of_an_order_are_those_of_the_whole() {
 }
 
 /// Beside those above: what depends on the order of rows, what fails, and what other threads cannot do.
-const IN_ORDER: [&str; 13] = [
+const IN_ORDER: [&str; 14] = [
     "MATCH (n:N) RETURN collect(n.i), collect(DISTINCT n.s), count(DISTINCT n.x), stDev(n.f)",
     "MATCH (n) RETURN n.i % 1013, n.s, collect(n.x), percentileDisc(DISTINCT n.i, 0.5), min(n.t)",
     "MATCH (n:N)-[r:R]->(m) RETURN count(DISTINCT m), count(DISTINCT r), count(DISTINCT CASE WHEN n.i > 7000 THEN n.s ELSE r END), count(DISTINCT CASE WHEN n.i > 7000 THEN 1 ELSE m END)",
+    "MATCH (n:N)-[:R]->(m) RETURN n.i % 13, count(DISTINCT m), count(DISTINCT CASE WHEN n.i > 7000 THEN n.s ELSE m END), count(DISTINCT CASE WHEN n.i < 10 THEN n.s ELSE m END)",
     "MATCH (n) RETURN count(DISTINCT CASE WHEN n.i < 10 THEN n.i ELSE n END), count(DISTINCT CASE WHEN n.i < 10 THEN n.s ELSE n END), count(DISTINCT CASE WHEN n.i > 7000 THEN n.i / 2.0 ELSE n.i END)",
     "MATCH (a)-[r]-(b) RETURN b, count(*), sum(r.x)",
     "MATCH (n:N) OPTIONAL MATCH (n)-[:S]->(m) RETURN m.i % 3, count(n), max(COUNT { (n)--() })",

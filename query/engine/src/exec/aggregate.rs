@@ -10,6 +10,7 @@ mod counted;
 mod extremes;
 mod firsts;
 mod lists;
+mod node_lists;
 mod rows;
 mod sums;
 

@@ -301,3 +301,24 @@ fn held_rows_are_charged_for_the_values_of_their_codes() {
         );
     }
 }
+
+#[test]
+fn distinct_nodes_are_counted_for_each_group_whatever_comes_between_them() {
+    let runner = runner(3_000);
+    let rows =
+        "MATCH (n:N) UNWIND [1, 2, 3] AS turn OPTIONAL MATCH (m:N {i: n.i * n.i % 3100 / turn})";
+    for key in ["n", "n.i % 7", "n.i / 500, turn"] {
+        for value in [
+            "m",
+            "n",
+            "CASE WHEN n.i > 2500 AND turn = 2 THEN n.i % 5 ELSE m END",
+        ] {
+            let [counted, collected] = ["count(DISTINCT @)", "size(collect(DISTINCT @))"]
+                .map(|call| format!("{rows} RETURN {key}, {}", call.replace('@', value)));
+            assert!(
+                runner.rows(&counted) == runner.rows(&collected),
+                "{counted}"
+            );
+        }
+    }
+}

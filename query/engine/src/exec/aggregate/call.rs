@@ -1,11 +1,13 @@
 //! One aggregating call of an aggregation: its arguments, and which of them its accumulators are given.
 
 use retrograph_graph::IntegerSum;
+use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
 
 use super::accumulators::Accumulators;
 use super::counted::Counted;
 use super::lists::Lists;
+use super::node_lists::NodeLists;
 use super::rows::Rows;
 use crate::base::error::QueryError;
 use crate::exec::batch::{Batch, all_rows};
@@ -30,6 +32,8 @@ enum Seen {
     Ignored,
     /// Of `count(DISTINCT x)` without groups, for as long as they are elements and integers. They are counted at the end.
     Counted(Counted),
+    /// The same with groups, for as long as they are nodes.
+    Nodes(NodeLists),
     /// Each followed by its group, if there are keys.
     Keys(KeyTable),
 }
@@ -41,6 +45,7 @@ impl Aggregate {
             seen: match call.aggregator {
                 _ if !call.distinct => Seen::Ignored,
                 Aggregator::Count if !has_keys => Seen::Counted(Counted::default()),
+                Aggregator::Count => Seen::Nodes(NodeLists::default()),
                 _ => Seen::Keys(KeyTable::new(call.arguments.len() + usize::from(has_keys))),
             },
         }
@@ -51,6 +56,7 @@ impl Aggregate {
         match &mut self.seen {
             Seen::Ignored => {}
             Seen::Counted(counted) => counted.clear(),
+            Seen::Nodes(nodes) => *nodes = NodeLists::default(),
             Seen::Keys(keys) => keys.clear(),
         }
     }
@@ -64,6 +70,7 @@ impl Aggregate {
         match &self.seen {
             Seen::Ignored => of_groups,
             Seen::Counted(counted) => counted.bytes(),
+            Seen::Nodes(nodes) => of_groups + nodes.bytes(),
             Seen::Keys(keys) => of_groups + keys.bytes(),
         }
     }
@@ -124,9 +131,12 @@ impl Aggregate {
     }
 
     fn add(&mut self, rows: Rows<'_>) -> Result<usize, QueryError> {
-        if let Seen::Counted(counted) = &mut self.seen
-            && counted.add(rows.argument, rows.count)
-        {
+        let is_kept = match (&mut self.seen, rows.groups) {
+            (Seen::Counted(counted), _) => counted.add(rows.argument, rows.count),
+            (Seen::Nodes(nodes), Some(groups)) => nodes.add(rows.argument, groups),
+            _ => false,
+        };
+        if is_kept {
             return Ok(0);
         }
         self.make_keys();
@@ -163,6 +173,18 @@ impl Aggregate {
             counted.values().for_each(|value| _ = keys.number(&[value]));
             self.accumulators.count([(0, counted.len())]);
             self.seen = Seen::Keys(keys);
+        } else if let Seen::Nodes(nodes) = &mut self.seen {
+            let mut keys = KeyTable::new(2);
+            for (group, ids) in nodes.take().enumerate() {
+                self.accumulators.count([(group, ids.len() as u64)]);
+                for id in ids {
+                    keys.number(&[
+                        Value::Node(NodeRef { id, view: 0 }),
+                        Value::Int(group as i64),
+                    ]);
+                }
+            }
+            self.seen = Seen::Keys(keys);
         }
     }
 
@@ -175,6 +197,10 @@ impl Aggregate {
     ) -> Result<(), QueryError> {
         if let (Seen::Counted(counted), Seen::Counted(more)) = (&mut self.seen, &other.seen) {
             counted.merge(more);
+            return Ok(());
+        }
+        if let (Seen::Nodes(nodes), Seen::Nodes(more)) = (&mut self.seen, &other.seen) {
+            nodes.merge(more, numbers);
             return Ok(());
         }
         other.accumulators.resize(numbers.len());
@@ -211,8 +237,13 @@ impl Aggregate {
 
     /// Takes out the result of each group.
     pub(super) fn finish(&mut self) -> Result<Column, QueryError> {
-        if let Seen::Counted(counted) = &self.seen {
-            self.accumulators.count([(0, counted.len())]);
+        match &mut self.seen {
+            Seen::Counted(counted) => self.accumulators.count([(0, counted.len())]),
+            Seen::Nodes(nodes) => {
+                let counts = nodes.take().map(|ids| ids.len() as u64);
+                self.accumulators.count(counts.enumerate());
+            }
+            Seen::Ignored | Seen::Keys(_) => {}
         }
         self.accumulators.finish()
     }
