@@ -49,8 +49,11 @@ pub enum Edition {
     /// A pattern over a range of time may begin at ids, at a relationship that is known, or at a list of values of an index.
     Ranges = 6,
     /// It may also begin at an index on several properties, or on relationships.
-    #[default]
     Keys = 7,
+    /// A query about most relationships of a type begins where the steps behind its pattern have least to read. A
+    /// subquery that only counts relationships is a degree.
+    #[default]
+    Reports = 8,
 }
 
 /// The first two moves of the order of a pattern, each by its place among those that are possible then.
@@ -238,6 +241,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         5 => Ok(Edition::Hubs),
         6 => Ok(Edition::Ranges),
         7 => Ok(Edition::Keys),
+        8 => Ok(Edition::Reports),
         found => Err(DecodeError::Unknown {
             what,
             found,

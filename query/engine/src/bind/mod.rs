@@ -195,7 +195,7 @@ fn compile_in(
         step_count: 0,
         slot_names: binder.slots,
     };
-    rewrite::finish(&mut plan, binder.rewrites, binder.schema.edition());
+    rewrite::finish(&mut plan, binder.rewrites, binder.schema);
     Ok(Compiled {
         plan,
         warnings: remarks::first_of_each_kind(binder.warnings),

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::batch::Batch;
 use super::context::Context;
+use super::degree;
 use super::expression::eval;
 use super::kernels::Selected;
 use super::pipeline::{Flow, Kind, Rest, State, row_count};
@@ -120,17 +121,18 @@ pub(super) fn operate(
         }
         Operator::Degree {
             walk,
+            labels,
             slot,
             keeps_all: true,
         } => {
-            let degrees = expand::degrees(walk, &batch, context)?;
+            let degrees = degree::degrees(walk, labels, &batch, context)?;
             batch.retain(live);
             batch.set(*slot, Vector::ints(degrees));
             rest.push(context, batch)
         }
-        Operator::Degree { walk, slot, .. } => {
-            expand::degree(walk, *slot, batch, live, context, rest)
-        }
+        Operator::Degree {
+            walk, labels, slot, ..
+        } => degree::degree((walk, labels), *slot, batch, live, context, rest),
         Operator::Expand { walk, relationship } => {
             expand::expand(walk, *relationship, &batch, live, context, rest)
         }

@@ -12,6 +12,8 @@ use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
+use super::degree::count_only;
+use super::end_labels::are_implied;
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
@@ -147,15 +149,35 @@ pub(crate) fn expand(
     let Some(types) = context.types(&walk.types) else {
         return Ok(Flow::More);
     };
+    let labels = rest
+        .steps()
+        .first()
+        .and_then(|next| next.operator.labels_of(walk.to));
+    if let (false, Some(labels)) = (walk.into, labels)
+        && are_implied(walk, &types, labels, batch.rows, context)?
+        && let Some(live) = rest.live_behind(1).cloned()
+    {
+        let found = (walk, &types[..], relationship);
+        return rest.past_filter(|rest| walk_batch(found, batch, &live, context, rest));
+    }
+    walk_batch((walk, &types, relationship), batch, live, context, rest)
+}
+
+fn walk_batch(
+    (walk, types, relationship): (&Walk, &[TypeId], Option<Slot>),
+    batch: &Batch,
+    live: &Live,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
     let exclusions = Exclusions::within_reach(walk, batch);
     let is_free = !walk.into && exclusions.columns.is_empty();
     if live.is_empty() && is_free && batch.tags.is_none() {
-        let from = batch.column(walk.from);
-        return count_only(from, walk.direction, &types, batch, context, rest);
+        return count_only(walk, types, batch, context, rest);
     }
     let mut step = Step {
         walk,
-        types: &types,
+        types,
         batch,
         exclusions,
         node: Some(walk.to).filter(|slot| !walk.into && live.contains(slot)),
@@ -177,10 +199,10 @@ pub(crate) fn expand(
 }
 
 /// The nodes of a column that are not null, up to the first value that is no node.
-struct Starts<'b> {
-    nodes: Cow<'b, [NodeId]>,
+pub(super) struct Starts<'b> {
+    pub(super) nodes: Cow<'b, [NodeId]>,
     /// Their rows, unless each row has one.
-    rows: Option<Vec<u32>>,
+    pub(super) rows: Option<Vec<u32>>,
     failure: Option<QueryError>,
 }
 
@@ -219,7 +241,7 @@ impl<'b> Starts<'b> {
     }
 
     /// The same if all values are nodes or null.
-    fn of_all(column: &'b Vector, rows: usize) -> Result<Self, QueryError> {
+    pub(super) fn of_all(column: &'b Vector, rows: usize) -> Result<Self, QueryError> {
         let mut starts = Self::of(column, rows);
         starts.failure.take().map_or(Ok(starts), Err)
     }
@@ -227,6 +249,25 @@ impl<'b> Starts<'b> {
     /// The row of the node at a place.
     fn row(&self, at: usize) -> u32 {
         self.rows.as_ref().map_or(at as u32, |rows| rows[at])
+    }
+}
+
+/// Cancels a trial before it reads the list of a hub that it cannot afford: lists are read whole.
+#[inline]
+pub(super) fn check_degrees(
+    nodes: &[NodeId],
+    walk: &Walk,
+    types: &[TypeId],
+    context: &Context<'_>,
+) -> Result<(), QueryError> {
+    let Some(left) = context.budget_left() else {
+        return Ok(());
+    };
+    let (read, mut degrees) = (context.read(), Vec::with_capacity(nodes.len()));
+    read.degrees(nodes, walk.direction, types, &mut degrees)?;
+    match degrees.iter().all(|degree| *degree <= left) {
+        true => Ok(()),
+        false => Err(QueryError::Cancelled),
     }
 }
 
@@ -257,9 +298,7 @@ impl Step<'_> {
     ) -> Result<Flow, QueryError> {
         let with_ids = self.relationship.is_some() || !self.exclusions.columns.is_empty();
         let (direction, mut done) = (self.walk.direction, 0);
-        if let Some(left) = context.budget_left() {
-            self.check_degrees(&starts.nodes, left, context)?;
-        }
+        check_degrees(&starts.nodes, self.walk, self.types, context)?;
         while done < starts.nodes.len() {
             let (nodes, wanted) = (&starts.nodes[done..], self.expander.wanted());
             let mut found = Expansion::default();
@@ -280,22 +319,6 @@ impl Step<'_> {
             }
         }
         Ok(Flow::More)
-    }
-
-    /// Cancels a trial before it reads the list of a hub that it cannot afford: lists are read whole.
-    #[cold]
-    fn check_degrees(
-        &self,
-        nodes: &[NodeId],
-        max: u64,
-        context: &Context<'_>,
-    ) -> Result<(), QueryError> {
-        let (read, mut degrees) = (context.read(), Vec::with_capacity(nodes.len()));
-        read.degrees(nodes, self.walk.direction, self.types, &mut degrees)?;
-        match degrees.iter().all(|degree| *degree <= max) {
-            true => Ok(()),
-            false => Err(QueryError::Cancelled),
-        }
     }
 
     /// Walks to the nodes that the rows have already.
@@ -470,86 +493,4 @@ impl Neighbours {
             .take_while(move |(neighbour, _)| *neighbour == node);
         of_node.map(|(_, id)| *id)
     }
-}
-
-/// Rows without columns go on by so many: they take no memory, but a later step may compute something for each.
-const COUNTED_ROWS_MAX: usize = 1 << 16;
-
-/// When nothing of the rows is needed, their number is: the sum of degrees.
-fn count_only(
-    from: &Vector,
-    direction: Option<Direction>,
-    types: &[TypeId],
-    batch: &Batch,
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let nodes = Starts::of_all(from, batch.rows)?.nodes;
-    let mut degrees = Vec::with_capacity(nodes.len());
-    context
-        .read()
-        .degrees(&nodes, direction, types, &mut degrees)?;
-    context.tick(batch.rows)?;
-    let rows = degrees.iter().sum::<u64>();
-    for done in (0..rows).step_by(COUNTED_ROWS_MAX) {
-        let part = (rows - done).min(COUNTED_ROWS_MAX as u64);
-        if rest.push(context, Batch::of_rows(part as usize))? == Flow::Stop {
-            return Ok(Flow::Stop);
-        }
-    }
-    Ok(Flow::More)
-}
-
-/// How many rows a walk makes of each row, where it excludes nothing.
-pub(crate) fn degrees(
-    walk: &Walk,
-    batch: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Vec<i64>, QueryError> {
-    let Some(types) = context.types(&walk.types) else {
-        return Ok(vec![0; batch.rows]);
-    };
-    let starts = Starts::of_all(batch.column(walk.from), batch.rows)?;
-    let mut degrees = Vec::with_capacity(starts.nodes.len());
-    context
-        .read()
-        .degrees(&starts.nodes, walk.direction, &types, &mut degrees)?;
-    context.tick(batch.rows)?;
-    let degrees = degrees.into_iter().map(u64::cast_signed);
-    let Some(rows) = starts.rows else {
-        return Ok(degrees.collect());
-    };
-    let mut counts = vec![0; batch.rows];
-    for (row, degree) in rows.into_iter().zip(degrees) {
-        counts[row as usize] = degree;
-    }
-    Ok(counts)
-}
-
-/// The number of relationships of each node, without the rows where there is none.
-pub(crate) fn degree(
-    walk: &Walk,
-    slot: Slot,
-    mut batch: Batch,
-    live: &Live,
-    context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let mut degrees = degrees(walk, &batch, context)?;
-    if degrees.contains(&0) {
-        // Which rows stay cannot be foreseen, so nothing branches on it.
-        let (mut rows, mut kept) = (vec![0; batch.rows], 0);
-        let (places, numbers) = (&mut rows[..degrees.len()], &mut degrees[..]);
-        for row in 0..numbers.len() {
-            let degree = numbers[row];
-            (places[kept], numbers[kept]) = (row as u32, degree);
-            kept += usize::from(degree > 0);
-        }
-        rows.truncate(kept);
-        degrees.truncate(kept);
-        batch = batch.gather(&rows, live);
-    }
-    batch.retain(live);
-    batch.set(slot, Vector::ints(degrees));
-    rest.push(context, batch)
 }

@@ -1,9 +1,9 @@
 //! What steps and expressions keep for the rest of an execution, to spare later rows work. Any of it can be made again.
 
 use hashbrown::HashMap;
-use retrograph_graph::ViewStamp;
 use retrograph_graph::ids::LabelId;
 use retrograph_graph::value::{Map, Value, ViewNumber};
+use retrograph_graph::{EndCheck, ViewStamp};
 
 use super::context::Context;
 use super::distances::Distances;
@@ -25,6 +25,8 @@ pub(super) struct Memo {
     /// For the first step of a pattern or subquery.
     pub(super) pattern_joins: ByAddress<Option<Box<PatternJoin>>>,
     pub(super) distances: ByAddress<Distances>,
+    /// For a walk, with the view that it is about.
+    pub(super) end_checks: ByAddress<(View, EndCheck)>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) subqueries: ByAddress<Memoized>,
     pub(super) last: ByAddress<Last, Subject>,

@@ -16,7 +16,7 @@ use super::batch::Batch;
 use super::context::Context;
 use super::expression::{eval_single, used};
 use super::morsels::Part;
-use super::pipeline::{Flow, Kind, Rest};
+use super::pipeline::{Flow, Kind, Rest, State};
 use super::row_expander::{RowExpander, node_vector, relationship_vector};
 use super::scan::known;
 use super::scan_relationships::RelationshipScan;
@@ -36,7 +36,7 @@ pub(super) struct Pushdown {
     slot: Slot,
     /// One for each of the first steps behind it; known once they are needed.
     conditions: Option<Vec<Filter>>,
-    /// The properties that the step behind these adds up, if it does nothing else but count rows.
+    /// The properties that the step behind these and the labels of ends adds up, if it does nothing else but count rows.
     summed: Vec<KeyId>,
 }
 
@@ -59,9 +59,14 @@ impl Pushdown {
         rest: &mut Rest<'_>,
     ) -> Result<Option<Flow>, QueryError> {
         let slot = self.slot;
-        let Some(conditions) = self.conditions(expander, context, rest)? else {
+        if !self.is_due(None, expander, context, rest)? {
             return Ok(None);
-        };
+        }
+        // A label may have few nodes in each block, or lie in ranges.
+        let conditions = self.conditions.as_deref().unwrap_or_default();
+        if conditions.is_empty() && self.summed.is_empty() {
+            return Ok(None);
+        }
         let Some(found) = context
             .read()
             .select_label(label, conditions, &mut part.cursor)
@@ -92,10 +97,13 @@ impl Pushdown {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Option<Flow>, QueryError> {
-        let Some(conditions) = self.conditions(expander, context, rest)? else {
+        if !self.is_due(Some(scan), expander, context, rest)? {
             return Ok(None);
-        };
-        let read = context.read();
+        }
+        let (read, conditions) = (
+            context.read(),
+            self.conditions.as_deref().unwrap_or_default(),
+        );
         let Some(mut found) = read.select_relationships(types, conditions, &mut part.cursor) else {
             return Ok(None);
         };
@@ -140,7 +148,9 @@ impl Pushdown {
     ) -> Result<bool, QueryError> {
         let (rows, filters) = (found.count(), found.tested().len());
         context.tick(found.tested().first().copied().unwrap_or(rows))?;
-        if self.summed.is_empty() || rows == 0 {
+        // Labels may be left to test.
+        let is_next = |state: &State| matches!(state.kind, Kind::Aggregate(_));
+        if self.summed.is_empty() || rows == 0 || !rest.states().get(filters).is_some_and(is_next) {
             return Ok(false);
         }
         let sums = self
@@ -159,15 +169,16 @@ impl Pushdown {
         Ok(true)
     }
 
-    /// The conditions, if there is something to do by blocks and it is time for that.
-    fn conditions(
+    /// Whether it is time to go by blocks. If so, what is to be done for each is known.
+    fn is_due(
         &mut self,
+        scan: Option<&RelationshipScan>,
         expander: &RowExpander<'_>,
         context: &mut Context<'_>,
         rest: &Rest<'_>,
-    ) -> Result<Option<&[Filter]>, QueryError> {
+    ) -> Result<bool, QueryError> {
         if !expander.is_between_full_batches() {
-            return Ok(None);
+            return Ok(false);
         }
         if self.conditions.is_none() {
             let mut conditions = Vec::new();
@@ -180,13 +191,14 @@ impl Pushdown {
                     None => break,
                 }
             }
-            let next = rest.steps().get(conditions.len());
+            let next = rest.steps()[conditions.len()..].iter().find(|step| {
+                scan.is_none_or(|scan| labels_of_end(&step.operator, scan, context).is_none())
+            });
             let summed = next.and_then(|step| self.summed(&step.operator, context));
             self.summed = summed.unwrap_or_default();
             self.conditions = Some(conditions);
         }
-        let conditions = self.conditions.as_deref();
-        Ok(conditions.filter(|all| !all.is_empty() || !self.summed.is_empty()))
+        Ok(true)
     }
 
     fn summed(&self, operator: &Operator, context: &Context<'_>) -> Option<Vec<KeyId>> {
@@ -298,14 +310,9 @@ fn labels_of_end(
     scan: &RelationshipScan,
     context: &Context<'_>,
 ) -> Option<(Direction, SmallVec<[LabelId; 4]>)> {
-    let Operator::Filter(Expression::HasLabels(of, labels)) = operator else {
-        return None;
-    };
-    let end = match **of {
-        Expression::Slot(slot) if slot == scan.start => Direction::Outgoing,
-        Expression::Slot(slot) if slot == scan.end => Direction::Incoming,
-        _ => return None,
-    };
+    let ends = Direction::ALL.into_iter().zip([scan.start, scan.end]);
+    let mut asked = ends.filter_map(|(end, slot)| Some((end, operator.labels_of(slot)?)));
+    let (end, labels) = asked.next()?;
     let labels = labels
         .iter()
         .map(|label| context.label_in(context.view, label));

@@ -11,7 +11,7 @@ use retrograph_graph::value::Value;
 
 use super::batch::{Batch, all_rows};
 use super::context::Context;
-use super::expand::degrees;
+use super::degree::degrees;
 use super::expression::{eval as eval_expression, per_row, used};
 use super::live::Live;
 use super::liveness::pipeline_slots;
@@ -19,10 +19,10 @@ use super::memo::address;
 use super::pipeline::{Flow, State, begin, is_rowwise, push, run_nested, states_of};
 use super::vector::Vector;
 use crate::base::error::QueryError;
+use crate::plan::degrees::PlainWalk;
 use crate::plan::expression::SubqueryResult;
-use crate::plan::operator::Walk;
 use crate::plan::slots::{SlotSet, may_raise};
-use crate::plan::{Operator, Pipeline, Slot, Step};
+use crate::plan::{Operator, Pipeline, Slot};
 
 /// The values of a subquery expression over a batch.
 pub(crate) fn eval(
@@ -60,7 +60,7 @@ pub(crate) fn eval(
         })
     };
     let values = match counted_walk(pipeline, result) {
-        Some((step, walk)) if batch.rows > 1 => count_walks(step, walk, result, batch, context),
+        Some(counted) if batch.rows > 1 => count_walks(&counted, result, batch, context),
         _ => memoize::values((pipeline, result), &slots, batch, context, &mut compute),
     };
     if values.is_err() {
@@ -71,22 +71,8 @@ pub(crate) fn eval(
 }
 
 /// The walk of a pipeline that is nothing but one, where its rows are counted or it is asked whether there is one.
-fn counted_walk<'p>(
-    pipeline: &'p Pipeline,
-    result: &SubqueryResult,
-) -> Option<(&'p Step, &'p Walk)> {
-    let [argument, step] = &pipeline.steps[..] else {
-        return None;
-    };
-    match (&argument.operator, &step.operator, result) {
-        (_, _, SubqueryResult::Collect(_)) => None,
-        (Operator::Argument, Operator::Expand { walk, .. }, _)
-            if !walk.into && walk.distinct_from.is_empty() =>
-        {
-            Some((step, walk))
-        }
-        _ => None,
-    }
+fn counted_walk<'p>(pipeline: &'p Pipeline, result: &SubqueryResult) -> Option<PlainWalk<'p>> {
+    PlainWalk::of_pipeline(pipeline).filter(|_| !matches!(result, SubqueryResult::Collect(_)))
 }
 
 /// Whether a pipeline may as well run for all rows of a batch. What a last walk finds need not even be enumerated to be
@@ -123,14 +109,13 @@ fn hops(pipeline: &Pipeline) -> Option<usize> {
 }
 
 fn count_walks(
-    step: &Step,
-    walk: &Walk,
+    counted: &PlainWalk<'_>,
     result: &SubqueryResult,
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
-    let saved = context.enter(step, false);
-    let degrees = degrees(walk, batch, context)?;
+    let saved = context.enter(counted.step, false);
+    let degrees = degrees(counted.walk, counted.labels, batch, context)?;
     context.leave(&saved);
     Ok(match result {
         SubqueryResult::Exists => Vector::bools(degrees.iter().map(|count| *count > 0).collect()),

@@ -185,7 +185,7 @@ fn split_walk(operator: &mut Operator, names: &mut Vec<Arc<str>>) -> Option<Oper
     Some(beginning)
 }
 
-fn ignores_duplicates(call: &AggregateCall) -> bool {
+pub(super) fn ignores_duplicates(call: &AggregateCall) -> bool {
     call.distinct || matches!(call.aggregator, Aggregator::Min | Aggregator::Max)
 }
 
@@ -204,6 +204,7 @@ fn treats_rows_alike(operator: &Operator) -> bool {
             | Operator::ScanRelationships { .. }
             | Operator::SeekRelationshipIds { .. }
             | Operator::Expand { .. }
+            | Operator::Degree { .. }
             | Operator::ExpandVariable { .. }
             | Operator::ExpandPath { .. }
             | Operator::BindEnds { .. }

@@ -263,6 +263,7 @@ impl Table<'_> {
             }
             Operator::Degree {
                 walk,
+                labels,
                 slot,
                 keeps_all,
             } => (
@@ -271,7 +272,7 @@ impl Table<'_> {
                 } else {
                     "Degree"
                 },
-                format!("{} AS {}", self.walk(walk, None, ""), texts.slot(*slot)),
+                self.degree(walk, labels, *slot),
             ),
             Operator::Expand { walk, relationship } => {
                 let name = if walk.into { "ExpandInto" } else { "Expand" };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use retrograph_graph::value::{Map, Value};
 
-use super::expression::{Arithmetic, Expression};
+use super::expression::{Arithmetic, Expression, SubqueryResult};
 use super::operator::{Operator, Pipeline};
 use super::visit;
 
@@ -63,6 +63,20 @@ fn folded(expression: &mut Expression) -> Option<Expression> {
                 Arithmetic::Multiply => a.checked_mul(b)?,
                 Arithmetic::Divide | Arithmetic::Modulo | Arithmetic::Power => return None,
             })
+        }
+        Expression::Call(function, arguments) if function.name == "size" => {
+            let [Expression::Subquery(_, result)] = &mut arguments[..] else {
+                return None;
+            };
+            let SubqueryResult::Collect(item) = result else {
+                return None;
+            };
+            // No item is needed, unless it may fail.
+            if !matches!(**item, Expression::Slot(_) | Expression::Literal(_)) {
+                return None;
+            }
+            *result = SubqueryResult::Count;
+            return arguments.pop();
         }
         Expression::And(parts) => {
             flatten(parts, |part| match part {

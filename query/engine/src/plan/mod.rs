@@ -9,6 +9,7 @@
 pub(crate) mod access;
 pub(crate) mod answers;
 pub(crate) mod cost;
+pub(crate) mod degrees;
 mod distinct_ends;
 pub mod explain;
 pub mod expression;
@@ -36,6 +37,7 @@ pub(crate) mod top;
 pub(crate) mod versions;
 pub(crate) mod visit;
 mod whole_path;
+mod whole_type;
 
 use std::sync::Arc;
 

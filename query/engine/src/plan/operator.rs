@@ -556,6 +556,8 @@ pub enum Operator {
     Degree {
         /// How expanding would walk: to a node that is not bound, excluding nothing.
         walk: Walk,
+        /// The labels that this node must have.
+        labels: Vec<LabelToken>,
         /// Where the number goes.
         slot: Slot,
         /// Whether rows without any are kept instead, with 0.
@@ -753,4 +755,17 @@ pub enum Operator {
     },
     /// Changes the schema.
     Schema(SchemaChange),
+}
+
+impl Operator {
+    /// The labels that it asks of a variable, if it is a filter that asks nothing else.
+    #[must_use]
+    pub fn labels_of(&self, slot: Slot) -> Option<&[LabelToken]> {
+        match self {
+            Self::Filter(Expression::HasLabels(of, labels)) if matches!(**of, Expression::Slot(own) if own == slot) => {
+                Some(labels)
+            }
+            _ => None,
+        }
+    }
 }

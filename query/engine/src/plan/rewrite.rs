@@ -4,15 +4,14 @@
 //! matter of choice, the numbering of steps and the slots that blocking steps must keep, is done here
 //! as well.
 
-use std::sync::Arc;
-
 use super::expression::{Expression, Slot};
 use super::liveness;
 use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
-use super::slots::{SlotSet, Uses, expression_reads};
+use super::schema::Schema;
+use super::slots::{SlotSet, Uses};
 use super::{
-    Plan, distinct_ends, first_entries, first_items, fold, late, lengths, nesting, single_rows,
-    visit,
+    Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting, visit,
+    whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -79,7 +78,8 @@ impl Rewrites {
 }
 
 /// Completes a plan: makes the rewrites, finds what blocking steps keep, numbers the steps.
-pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
+pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
+    let edition = schema.edition();
     plan.width = plan.slot_names.len();
     if rewrites.fold_constants {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| fold::pipeline(pipeline));
@@ -87,10 +87,21 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
     if rewrites.stored_counts {
         each_pipeline(&mut plan.pipeline, &mut stored_count);
     }
+    let may_begin_elsewhere = rewrites.choose_order && edition >= Edition::Reports;
+    if rewrites.degrees && may_begin_elsewhere {
+        whole_type::begin_at_groups(&mut plan.pipeline, schema);
+    }
     if rewrites.degrees {
         let names = &mut plan.slot_names;
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| degrees(pipeline, names));
+        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
+            degrees::pipeline(pipeline, names)
+        });
         plan.width = plan.slot_names.len();
+    }
+    if rewrites.degrees && edition >= Edition::Reports {
+        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
+            pipeline.steps.iter_mut().for_each(degrees::unnest);
+        });
     }
     let mut columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
     if rewrites.drop_unused {
@@ -99,6 +110,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, edition: Edition) {
     }
     if rewrites.late_columns {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| late::pipeline(pipeline));
+    }
+    if may_begin_elsewhere {
+        whole_type::scan_relationships(&mut plan.pipeline, schema);
     }
     if rewrites.stored_counts {
         each_pipeline(&mut plan.pipeline, &mut count_rows);
@@ -205,73 +219,8 @@ fn stored_count(pipeline: &mut Pipeline) {
     pipeline.steps.splice(1..3, [step]);
 }
 
-/// An expand right before an aggregation that only counts what it finds: each row then comes once,
-/// with the number of relationships, and the numbers are added up. So too where the expand is all of an
-/// OPTIONAL MATCH, unless its empty rows count.
-fn degrees(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
-    let mut numbers = SlotSet::new();
-    for at in 1..pipeline.steps.len() {
-        let entering = at
-            .checked_sub(2)
-            .map(|at| pipeline.steps[at].rows_estimated);
-        let (before, from_here) = pipeline.steps.split_at_mut(at);
-        let (Some(expand), Some(aggregate)) = (before.last_mut(), from_here.first_mut()) else {
-            continue;
-        };
-        let Operator::Aggregate { keys, aggregates } = &mut aggregate.operator else {
-            continue;
-        };
-        let (walk, relationship, keeps_all) = match &expand.operator {
-            Operator::Expand { walk, relationship } => (walk, relationship, false),
-            Operator::Optional { inner, .. } => match &inner.steps[..] {
-                [argument, only] if matches!(argument.operator, Operator::Argument) => {
-                    match &only.operator {
-                        Operator::Expand { walk, relationship } => (walk, relationship, true),
-                        _ => continue,
-                    }
-                }
-                _ => continue,
-            },
-            _ => continue,
-        };
-        let mut found = vec![walk.to];
-        found.extend(relationship);
-        let is_read = |key: &Expression| {
-            found
-                .iter()
-                .any(|slot| expression_reads(key).contains(slot))
-        };
-        let are_counts = aggregates.iter().all(|call| {
-            let is_of_rows = call.aggregator == Aggregator::CountRows;
-            !call.distinct && counts_rows(call, &found) && !(keeps_all && is_of_rows)
-        });
-        let is_plain = !walk.into && walk.distinct_from.is_empty();
-        if !is_plain || !are_counts || keys.iter().any(|(_, key)| is_read(key)) {
-            continue;
-        }
-        let Ok(slot) = u16::try_from(names.len()) else {
-            return;
-        };
-        names.push("degree".into());
-        numbers.insert(Slot(slot));
-        for call in aggregates {
-            call.aggregator = Aggregator::Sum;
-            call.arguments = vec![Expression::Slot(Slot(slot))];
-        }
-        if let Some(rows) = entering {
-            expand.rows_estimated = expand.rows_estimated.min(rows);
-        }
-        expand.operator = Operator::Degree {
-            walk: walk.clone(),
-            slot: Slot(slot),
-            keeps_all,
-        };
-    }
-    single_rows::pipeline(pipeline, &numbers);
-}
-
 /// Whether an aggregate counts the rows of a scan that finds one element of each, never null.
-fn counts_rows(call: &AggregateCall, found: &[Slot]) -> bool {
+pub(super) fn counts_rows(call: &AggregateCall, found: &[Slot]) -> bool {
     match (call.aggregator, &call.arguments[..]) {
         (Aggregator::CountRows, []) => true,
         (Aggregator::Count, [Expression::Slot(slot)]) => found.contains(slot),

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use retrograph_graph::ids::Direction;
 
 use super::Table;
-use crate::plan::expression::{Expression, Slot, TypeToken};
+use crate::plan::expression::{Expression, LabelToken, Slot, TypeToken};
 use crate::plan::operator::Walk;
 use crate::plan::path::{PathProgram, Restriction, Select};
 
@@ -42,6 +42,14 @@ impl Table<'_> {
             );
         }
         text
+    }
+
+    /// A walk whose rows are counted into a slot, if they end at a node with some labels.
+    pub(super) fn degree(&self, walk: &Walk, labels: &[LabelToken], slot: Slot) -> String {
+        let mut text = self.walk(walk, None, "");
+        let labels = String::from_iter(labels.iter().flat_map(|label| [":", &label.name]));
+        text.insert_str(text.len() - ")".len(), &labels);
+        format!("{text} AS {}", self.texts.slot(slot))
     }
 
     /// A path program as a pattern. Tests stand behind what they are decided with.

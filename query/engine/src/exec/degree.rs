@@ -1,0 +1,135 @@
+//! Degrees: how many relationships nodes have, where nothing else of these is wanted.
+
+use retrograph_graph::Expansion;
+use retrograph_graph::ids::{NodeId, TypeId};
+
+use super::batch::{BATCH_ROWS_MAX, Batch};
+use super::context::Context;
+use super::elements::has_labels;
+use super::end_labels::are_implied;
+use super::expand::{Starts, check_degrees};
+use super::kernels::{Selected, selected};
+use super::live::Live;
+use super::pipeline::{Flow, Rest};
+use super::vector::Vector;
+use crate::base::error::QueryError;
+use crate::plan::Slot;
+use crate::plan::expression::LabelToken;
+use crate::plan::operator::Walk;
+
+/// Rows without columns go on by so many: they take no memory, but a later step may compute something for each.
+const COUNTED_ROWS_MAX: usize = 1 << 16;
+
+/// When nothing of the rows is needed, their number is: the sum of degrees.
+pub(super) fn count_only(
+    walk: &Walk,
+    types: &[TypeId],
+    batch: &Batch,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let nodes = Starts::of_all(batch.column(walk.from), batch.rows)?.nodes;
+    let mut degrees = Vec::with_capacity(nodes.len());
+    context
+        .read()
+        .degrees(&nodes, walk.direction, types, &mut degrees)?;
+    context.tick(batch.rows)?;
+    let rows = degrees.iter().sum::<u64>();
+    for done in (0..rows).step_by(COUNTED_ROWS_MAX) {
+        let part = (rows - done).min(COUNTED_ROWS_MAX as u64);
+        if rest.push(context, Batch::of_rows(part as usize))? == Flow::Stop {
+            return Ok(Flow::Stop);
+        }
+    }
+    Ok(Flow::More)
+}
+
+/// How many rows a walk makes of each row, where it excludes nothing, and ends at nodes with some labels.
+pub(crate) fn degrees(
+    walk: &Walk,
+    labels: &[LabelToken],
+    batch: &Batch,
+    context: &mut Context<'_>,
+) -> Result<Vec<i64>, QueryError> {
+    let Some(types) = context.types(&walk.types) else {
+        return Ok(vec![0; batch.rows]);
+    };
+    let starts = Starts::of_all(batch.column(walk.from), batch.rows)?;
+    let mut degrees = Vec::with_capacity(starts.nodes.len());
+    if labels.is_empty() || are_implied(walk, &types, labels, batch.rows, context)? {
+        let read = context.read();
+        read.degrees(&starts.nodes, walk.direction, &types, &mut degrees)?;
+    } else {
+        degrees = labelled(&starts.nodes, walk, &types, labels, context)?;
+    }
+    context.tick(batch.rows)?;
+    let degrees = degrees.into_iter().map(u64::cast_signed);
+    let Some(rows) = starts.rows else {
+        return Ok(degrees.collect());
+    };
+    let mut counts = vec![0; batch.rows];
+    for (row, degree) in rows.into_iter().zip(degrees) {
+        counts[row as usize] = degree;
+    }
+    Ok(counts)
+}
+
+/// For each node, how many of its relationships end at one with some labels.
+fn labelled(
+    nodes: &[NodeId],
+    walk: &Walk,
+    types: &[TypeId],
+    labels: &[LabelToken],
+    context: &mut Context<'_>,
+) -> Result<Vec<u64>, QueryError> {
+    check_degrees(nodes, walk, types, context)?;
+    let (mut degrees, mut done) = (vec![0; nodes.len()], 0);
+    while done < nodes.len() {
+        let (read, mut found) = (context.read(), Expansion::default());
+        let (from, direction) = (&nodes[done..], walk.direction);
+        let count = read.expand_batch(from, direction, types, false, BATCH_ROWS_MAX, &mut found)?;
+        let (rows, view) = (found.rows, context.view);
+        context.tick(count + rows.len())?;
+        let ends = Vector::Nodes {
+            ids: found.neighbours,
+            view,
+        };
+        let rows = match selected(&has_labels(&ends, labels, rows.len(), context)?, rows.len())? {
+            Selected::All => rows,
+            Selected::Some(kept) => kept.iter().map(|at| rows[*at as usize]).collect(),
+        };
+        for of_row in rows.chunk_by(PartialEq::eq) {
+            degrees[done + of_row[0] as usize] += of_row.len() as u64;
+        }
+        done += count;
+    }
+    Ok(degrees)
+}
+
+/// The number of relationships of each node, without the rows where there is none.
+pub(crate) fn degree(
+    (walk, labels): (&Walk, &[LabelToken]),
+    slot: Slot,
+    mut batch: Batch,
+    live: &Live,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let mut degrees = degrees(walk, labels, &batch, context)?;
+    if degrees.contains(&0) {
+        // Which rows stay cannot be foreseen, so nothing branches on it.
+        let (mut rows, mut kept) = (vec![0; batch.rows], 0);
+        let (places, numbers) = (&mut rows[..degrees.len()], &mut degrees[..]);
+        for row in 0..numbers.len() {
+            let degree = numbers[row];
+            (places[kept], numbers[kept]) = (row as u32, degree);
+            kept += usize::from(degree > 0);
+        }
+        rows.truncate(kept);
+        degrees.truncate(kept);
+        batch = batch.gather(&rows, live);
+    }
+    batch.retain(live);
+    batch.set(slot, Vector::ints(degrees));
+    rest.push(context, batch)
+}

@@ -1,0 +1,169 @@
+//! Walks whose rows are only counted.
+//!
+//! Where an aggregation only counts what an expand finds, each row comes once, with the number of relationships, and the numbers
+//! are added up. So too where the expand is all of an OPTIONAL MATCH, unless its empty rows count, and where duplicates are dropped.
+
+use std::sync::Arc;
+
+use super::distinct_ends::ignores_duplicates;
+use super::expression::{Expression, LabelToken, Slot};
+use super::operator::{AggregateCall, Operator, Pipeline, Step, Walk};
+use super::purity::{all_parts, is_deterministic};
+use super::rewrite::counts_rows;
+use super::single_rows;
+use super::slots::{SlotSet, expression_reads};
+use crate::functions::Aggregator;
+
+/// An expand that excludes nothing and goes to any node, or to any with some labels.
+pub struct PlainWalk<'p> {
+    /// The expand.
+    pub step: &'p Step,
+    /// How it walks.
+    pub walk: &'p Walk,
+    /// What the filter behind it asks; empty if there is none.
+    pub labels: &'p [LabelToken],
+    relationship: Option<Slot>,
+}
+
+impl<'p> PlainWalk<'p> {
+    /// That which is all of a nested pipeline.
+    #[must_use]
+    pub fn of_pipeline(pipeline: &'p Pipeline) -> Option<Self> {
+        let (first, steps) = pipeline.steps.split_first()?;
+        let plain = Self::ending(steps).filter(|plain| plain.length() == steps.len());
+        plain.filter(|_| matches!(first.operator, Operator::Argument))
+    }
+
+    /// That with which some steps end.
+    fn ending(steps: &'p [Step]) -> Option<Self> {
+        let (step, filter) = match steps {
+            [.., step, last] if matches!(last.operator, Operator::Filter(_)) => (step, Some(last)),
+            _ => (steps.last()?, None),
+        };
+        let Operator::Expand { walk, relationship } = &step.operator else {
+            return None;
+        };
+        let labels = match filter {
+            // It sees the same writes.
+            Some(filter) if filter.clause == step.clause => filter.operator.labels_of(walk.to)?,
+            Some(_) => return None,
+            None => &[],
+        };
+        (!walk.into && walk.distinct_from.is_empty()).then_some(Self {
+            step,
+            walk,
+            labels,
+            relationship: *relationship,
+        })
+    }
+
+    /// The number of its steps.
+    fn length(&self) -> usize {
+        1 + usize::from(!self.labels.is_empty())
+    }
+}
+
+/// Has degrees stand for the walks of a pipeline that are only counted.
+pub fn pipeline(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
+    let (mut numbers, mut at) = (SlotSet::new(), 1);
+    while let (Some((before, behind)), Ok(slot)) = (
+        pipeline.steps.split_at_mut_checked(at),
+        u16::try_from(names.len()).map(Slot),
+    ) {
+        at += 1;
+        let Some((length, degree)) = counted(before, behind, slot) else {
+            continue;
+        };
+        names.push("degree".into());
+        numbers.insert(slot);
+        add_up(behind, slot);
+        let first = before.len() - length;
+        let entering = first.checked_sub(1).map(|at| before[at].rows_estimated);
+        let step = &mut before[first];
+        step.rows_estimated = step.rows_estimated.min(entering.unwrap_or(f64::INFINITY));
+        step.operator = degree;
+        pipeline.steps.drain(first + 1..first + length);
+    }
+    single_rows::pipeline(pipeline, &numbers);
+}
+
+/// How many of the last steps before some others can be replaced by a degree, and this with its number in a slot.
+fn counted(steps: &[Step], behind: &[Step], slot: Slot) -> Option<(usize, Operator)> {
+    let (plain, keeps_all) = match &steps.last()?.operator {
+        Operator::Optional { inner, .. } => (PlainWalk::of_pipeline(inner)?, true),
+        _ => (PlainWalk::ending(steps)?, false),
+    };
+    let found = Vec::from_iter(std::iter::once(plain.walk.to).chain(plain.relationship));
+    only_count(behind, plain.walk.from, &found, keeps_all).then(|| {
+        let degree = Operator::Degree {
+            walk: plain.walk.clone(),
+            labels: plain.labels.to_vec(),
+            slot,
+            keeps_all,
+        };
+        (if keeps_all { 1 } else { plain.length() }, degree)
+    })
+}
+
+/// Whether the steps behind a walk from a node want no more of what it finds than how many rows it makes. With `keeps_all` it
+/// makes one of nulls where it finds nothing.
+pub(super) fn only_count(steps: &[Step], from: Slot, found: &[Slot], keeps_all: bool) -> bool {
+    // It has one value for all rows that come of one.
+    let is_alike = |value: &Expression| {
+        let reads = expression_reads(value);
+        !found.iter().any(|slot| reads.contains(slot)) && all_parts(value, &is_deterministic)
+    };
+    let is_served = |call: &AggregateCall| match ignores_duplicates(call) {
+        true => call.arguments.iter().all(is_alike),
+        false if keeps_all => !call.arguments.is_empty() && counts_rows(call, found),
+        false => counts_rows(call, found) || counts_rows(call, &[from]),
+    };
+    for step in steps {
+        match &step.operator {
+            Operator::Project(items) if items.iter().all(|(_, item)| is_alike(item)) => {}
+            Operator::Distinct(slots) => return !found.iter().any(|slot| slots.contains(slot)),
+            Operator::Aggregate { keys, aggregates } => {
+                return keys.iter().all(|(_, key)| is_alike(key))
+                    && aggregates.iter().all(is_served);
+            }
+            _ => break,
+        }
+    }
+    false
+}
+
+/// Has some steps that [only count](only_count) add up the numbers in a slot for that.
+fn add_up(steps: &mut [Step], degree: Slot) {
+    let mut operators = steps.iter_mut().map(|step| &mut step.operator);
+    let last = operators.find(|operator| !matches!(operator, Operator::Project(_)));
+    if let Some(Operator::Aggregate { aggregates, .. }) = last {
+        for call in aggregates
+            .iter_mut()
+            .filter(|call| !ignores_duplicates(call))
+        {
+            (call.aggregator, call.arguments) = (Aggregator::Sum, vec![Expression::Slot(degree)]);
+        }
+    }
+}
+
+/// Puts the degree in the place of a subquery that returns nothing else.
+pub(super) fn unnest(step: &mut Step) {
+    if let Operator::Apply { inner, view: None } = &step.operator
+        && let [argument, degree, sum] = &inner.steps[..]
+        && let Operator::Argument = argument.operator
+        && let Operator::Degree {
+            walk, labels, slot, ..
+        } = &degree.operator
+        && let Operator::Aggregate { keys, aggregates } = &sum.operator
+        && let ([], [call]) = (&keys[..], &aggregates[..])
+        && matches!(call.arguments[..], [Expression::Slot(added)] if added == *slot)
+    {
+        step.clause = degree.clause;
+        step.operator = Operator::Degree {
+            walk: walk.clone(),
+            labels: labels.clone(),
+            slot: call.slot,
+            keeps_all: true,
+        };
+    }
+}

@@ -1,0 +1,215 @@
+//! Queries that begin with most relationships of a type: `MATCH (a:Account)-[t:PAID]->(b:Account)`.
+//!
+//! The order of a pattern is chosen without a look at what is read behind it. For this one that decides: counts for each `b` are
+//! the degrees of `b`, and `sum(t.amount)` is quickest in the order of the columns of the type.
+
+use retrograph_graph::ids::Direction;
+
+use super::degrees::only_count;
+use super::expression::{Expression, LabelToken, Slot, TypeToken};
+use super::operator::{Operator, Pipeline, Step, Walk};
+use super::schema::Schema;
+use super::{cost, visit};
+
+/// The part of the relationships that a walk has to find at least.
+const FOUND_MIN: f64 = 0.5;
+
+/// A node of the pattern, and the labels that are asked of it.
+struct End {
+    node: Slot,
+    labels: Vec<LabelToken>,
+}
+
+/// The first steps of a query, which find the relationships and their ends.
+struct Pattern {
+    /// Start and end.
+    ends: [End; 2],
+    relationship: Slot,
+    types: Vec<TypeToken>,
+    is_directed: bool,
+    /// The node from which they walk; none if they scan the relationships.
+    from: Option<Slot>,
+    /// The number of the first step behind them.
+    behind: usize,
+}
+
+impl Pattern {
+    fn of(steps: &[Step], schema: &dyn Schema) -> Option<Self> {
+        let [unit, scan, next, ..] = steps else {
+            return None;
+        };
+        let end = |node: &Slot| End {
+            node: *node,
+            labels: Vec::new(),
+        };
+        let mut pattern = match (&unit.operator, &scan.operator, &next.operator) {
+            (
+                Operator::Unit,
+                Operator::ScanRelationships {
+                    relationship,
+                    start,
+                    end: other,
+                    types,
+                    directed,
+                },
+                _,
+            ) if start != other => Self {
+                ends: [start, other].map(end),
+                relationship: *relationship,
+                types: types.clone(),
+                is_directed: *directed,
+                from: None,
+                behind: 2,
+            },
+            (
+                Operator::Unit,
+                Operator::ScanNodes { node, label },
+                Operator::Expand { walk, relationship },
+            ) if walk.from == *node
+                && !walk.into
+                && next.rows_estimated >= FOUND_MIN * cost::relationships(schema, &walk.types) =>
+            {
+                let mut ends = [node, &walk.to].map(end);
+                ends[0].labels.extend(label.clone());
+                if walk.direction == Some(Direction::Incoming) {
+                    ends.reverse();
+                }
+                Self {
+                    ends,
+                    relationship: (*relationship)?,
+                    types: walk.types.clone(),
+                    is_directed: walk.direction.is_some(),
+                    from: Some(*node),
+                    behind: 3,
+                }
+            }
+            _ => return None,
+        };
+        while let Some(step) = steps.get(pattern.behind)
+            && let Some((end, labels)) = (pattern.ends.iter_mut()).find_map(|end| {
+                step.operator
+                    .labels_of(end.node)
+                    .map(|labels| (end, labels))
+            })
+        {
+            end.labels.extend_from_slice(labels);
+            pattern.behind += 1;
+        }
+        Some(pattern)
+    }
+
+    /// Puts other operators in the place of its steps, each with the rows that are estimated for it.
+    fn replace(&self, pipeline: &mut Pipeline, operators: impl Iterator<Item = (Operator, f64)>) {
+        let clause = pipeline.steps[1].clause;
+        let steps = operators.map(|(operator, rows_estimated)| Step {
+            operator,
+            clause,
+            id: 0,
+            rows_estimated,
+        });
+        pipeline.steps.splice(1..self.behind, steps);
+    }
+}
+
+impl End {
+    fn filter(&self) -> Option<Operator> {
+        let node = Box::new(Expression::Slot(self.node));
+        (!self.labels.is_empty())
+            .then(|| Operator::Filter(Expression::HasLabels(node, self.labels.clone())))
+    }
+}
+
+/// Has a query walk from the end for which it counts, so that [degrees](super::degrees) can answer.
+pub fn begin_at_groups(pipeline: &mut Pipeline, schema: &dyn Schema) {
+    let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
+        return;
+    };
+    let behind = &pipeline.steps[pattern.behind..];
+    let ways = Direction::ALL.into_iter().filter_map(|direction| {
+        let [from, to] = [direction, direction.reverse()].map(|at| &pattern.ends[at as usize]);
+        let is_counted = only_count(behind, from.node, &[to.node, pattern.relationship], false);
+        is_counted.then_some((direction, from, to))
+    });
+    let ways = Vec::from_iter(ways);
+    if ways
+        .iter()
+        .any(|(_, from, _)| Some(from.node) == pattern.from)
+    {
+        return;
+    }
+    let all = cost::relationships(schema, &pattern.types);
+    let chosen = ways.into_iter().find_map(|(direction, from, to)| {
+        let nodes = match &from.labels[..] {
+            [] => cost::nodes(schema),
+            [label] => cost::nodes_with(schema, label),
+            _ => return None,
+        };
+        (nodes <= all).then_some((direction, from, to, nodes))
+    });
+    let Some((direction, from, to, nodes)) = chosen else {
+        return;
+    };
+    let scan = Operator::ScanNodes {
+        node: from.node,
+        label: from.labels.first().cloned(),
+    };
+    let expand = Operator::Expand {
+        walk: Walk {
+            from: from.node,
+            to: to.node,
+            into: false,
+            direction: pattern.is_directed.then_some(direction),
+            types: pattern.types.clone(),
+            distinct_from: Vec::new(),
+            repeats_from: Vec::new(),
+        },
+        relationship: Some(pattern.relationship),
+    };
+    let rows = pipeline.steps[pattern.behind - 1].rows_estimated;
+    let filter = to.filter().map(|filter| (filter, rows));
+    pattern.replace(
+        pipeline,
+        [(scan, nodes), (expand, rows)].into_iter().chain(filter),
+    );
+}
+
+/// Has a query scan the relationships, if it aggregates or sorts their properties. The lists of nodes name them in no order.
+pub fn scan_relationships(pipeline: &mut Pipeline, schema: &dyn Schema) {
+    let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
+        return;
+    };
+    let behind = &mut pipeline.steps[pattern.behind..];
+    if pattern.from.is_none() || !pattern.is_directed || !take_all_by(behind, pattern.relationship)
+    {
+        return;
+    }
+    let scan = Operator::ScanRelationships {
+        relationship: pattern.relationship,
+        start: pattern.ends[0].node,
+        end: pattern.ends[1].node,
+        types: pattern.types.clone(),
+        directed: true,
+    };
+    let all = cost::relationships(schema, &pattern.types);
+    let rows = pipeline.steps[pattern.behind - 1].rows_estimated;
+    let filters = pattern.ends.iter().filter_map(End::filter);
+    let filters = filters.map(|filter| (filter, rows));
+    pattern.replace(pipeline, std::iter::once((scan, all)).chain(filters));
+}
+
+/// Whether some steps group or sort all rows, and read a property of a relationship for that.
+fn take_all_by(steps: &mut [Step], relationship: Slot) -> bool {
+    let mut is_read = false;
+    for Step { operator, .. } in steps {
+        visit::expressions(operator, &mut |expression| {
+            is_read |= matches!(expression, Expression::Property(of, _)
+                if matches!(**of, Expression::Slot(slot) if slot == relationship));
+        });
+        match operator {
+            Operator::Aggregate { .. } | Operator::Sort { .. } => return is_read,
+            Operator::Project(_) => {}
+            _ => break,
+        }
+    }
+    false
+}
