@@ -56,6 +56,33 @@ pub const QUESTIONS: &[Question] = &[
              RETURN p.id AS id, degree ORDER BY degree DESC, id LIMIT 10",
             "MATCH (p:Person) WITH p, COUNT { (p)-[:KNOWS]->() } AS degree \
              RETURN p.id AS id, degree ORDER BY degree DESC, id LIMIT 10",
+            "MATCH (q:Person)<-[:KNOWS]-(p:Person) WITH p, count(q) AS degree \
+             RETURN p.id AS id, degree ORDER BY degree DESC, id LIMIT 10",
+            "MATCH (p)-[:KNOWS]->(q) WITH p, count(q) AS degree \
+             RETURN p.id AS id, degree ORDER BY degree DESC, id LIMIT 10",
+            "MATCH (p:Person) WITH p, size([(p)-[:KNOWS]->(q:Person) | q]) AS degree \
+             RETURN p.id AS id, degree ORDER BY degree DESC, id LIMIT 10",
+            "MATCH (p:Person) CALL (p) { MATCH (p)-[:KNOWS]->(q:Person) RETURN count(q) AS degree } \
+             RETURN p.id AS id, degree ORDER BY degree DESC, id LIMIT 10",
+            "MATCH (p:Person)-[:KNOWS]->(q:Person) \
+             RETURN p.id AS id, count(q) AS degree ORDER BY degree DESC, id LIMIT 10",
+        ],
+    },
+    Question {
+        name: "who knows somebody",
+        texts: &[
+            "MATCH (p:Person) WHERE (p)-[:KNOWS]->() RETURN count(*) AS n",
+            "MATCH (p:Person) WHERE EXISTS { (p)-[:KNOWS]->(:Person) } RETURN count(*) AS n",
+            "MATCH (p:Person)-[:KNOWS]->(:Person) RETURN count(DISTINCT p) AS n",
+            "MATCH (:Person)<-[:KNOWS]-(p:Person) WITH DISTINCT p RETURN count(*) AS n",
+        ],
+    },
+    Question {
+        name: "sum of relationships",
+        texts: &[
+            "MATCH ()-[k:KNOWS]->() RETURN sum(k.since) AS n",
+            "MATCH (:Person)-[k:KNOWS]->() RETURN sum(k.since) AS n",
+            "MATCH (:Person)<-[k:KNOWS]-(:Person) RETURN sum(k.since) AS n",
         ],
     },
     Question {
