@@ -1,6 +1,6 @@
 //! How many relationships nodes have. Where all stored ones count, pages tell without a look at them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use smallvec::{SmallVec, smallvec};
 
@@ -11,13 +11,16 @@ use crate::ids::{Direction, NodeId, TypeId};
 use crate::image::adjacency::AdjacencyPage;
 use crate::image::directory::Found;
 use crate::kv::Family;
-use crate::rows::{adjacency_prefix, adjacency_type_prefix, prefix_end};
+use crate::rows::{AdjacencyKey, adjacency_prefix, adjacency_type_prefix, prefix_end, read_from};
 
 /// Counting so many relationships takes far longer than remembering their number.
 const HUB_DEGREE_MIN: u64 = 256;
 
 /// About so many relationships are listed at a time, where they have to be.
 const LISTED_TOGETHER: usize = 4_096;
+
+/// Without a page, so many nodes that follow one another share a cursor.
+const SHARED_CURSOR_NODES: usize = 8;
 
 /// The relationships of one direction that are counted.
 #[derive(Clone, Copy)]
@@ -202,6 +205,7 @@ impl GraphRead {
             match &page {
                 Some(found) if !has_hub => self.count_by_page(found, run, counted, counts),
                 None if !has_hub && !are_all_shown => self.count_by_lists(run, counted, counts)?,
+                None if !has_hub && self.count_by_rows(run, counted, counts)? => {}
                 _ => {
                     for (node, count) in run.iter().zip(&mut *counts) {
                         *count = hubs
@@ -261,6 +265,49 @@ impl GraphRead {
                 });
             }
         }
+    }
+
+    /// Counts for nodes that follow one another with one cursor over the current rows. Returns false, and has done nothing, if
+    /// they are few, or the view is of another version or of a transaction.
+    fn count_by_rows(
+        &self,
+        run: &[NodeId],
+        counted: Counted<'_>,
+        counts: &mut [u64],
+    ) -> Result<bool> {
+        let (stored, direction) = (self.stored(), counted.direction);
+        if run.len() < SHARED_CURSOR_NODES || self.notes_reads() || stored.is_past() {
+            return Ok(false);
+        }
+        let [first, last] =
+            [run[0], run[run.len() - 1]].map(|node| adjacency_prefix(node, direction));
+        let mut rows = (stored.store).scan(Family::Adjacency, &first, &prefix_end(&last), false)?;
+        if stored.is_past() {
+            return Ok(false);
+        }
+        let types = BTreeSet::from_iter(counted.types);
+        for (&node, count) in run.iter().zip(counts) {
+            // Each counts as a miss of the page.
+            self.images()
+                .adjacency_of_block(node, direction, 1, self.rows);
+            let of_types = types
+                .iter()
+                .map(|id| adjacency_type_prefix(node, direction, **id));
+            for prefix in
+                of_types.chain(types.is_empty().then(|| adjacency_prefix(node, direction)))
+            {
+                rows.skip_to(&prefix);
+                while rows.key().starts_with(&prefix) {
+                    // A bulk batch writes its rows before its version begins.
+                    let is_there = read_from(rows.value())? <= self.rows;
+                    let is_loop = AdjacencyKey::read(rows.key())?.neighbour == node;
+                    *count += u64::from(is_there && (counted.with_loops || !is_loop));
+                    rows.next();
+                }
+            }
+        }
+        rows.status()?;
+        Ok(true)
     }
 
     fn count_by_lists(
