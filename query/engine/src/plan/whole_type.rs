@@ -14,6 +14,9 @@ use super::{cost, visit};
 /// The part of the relationships that a walk has to find at least.
 const FOUND_MIN: f64 = 0.5;
 
+/// With fewer for each node of an end, the relationships are quicker to pass than the degrees.
+const RELATIONSHIPS_PER_NODE_MIN: f64 = 2.0;
+
 /// A node of the pattern, and the labels that are asked of it.
 struct End {
     node: Slot,
@@ -144,7 +147,7 @@ pub fn begin_at_groups(pipeline: &mut Pipeline, schema: &dyn Schema) {
             [label] => cost::nodes_with(schema, label),
             _ => return None,
         };
-        (nodes <= all).then_some((direction, from, to, nodes))
+        (nodes * RELATIONSHIPS_PER_NODE_MIN <= all).then_some((direction, from, to, nodes))
     });
     let Some((direction, from, to, nodes)) = chosen else {
         return;

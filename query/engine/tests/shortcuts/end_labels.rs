@@ -12,7 +12,7 @@ const GRAPH: [&str; 6] = [
     "UNWIND range(0, 4095) AS i CREATE (:P {i: i})",
     "CREATE (:Other)",
     "UNWIND range(4096, 4999) AS i CREATE (:P {i: i})",
-    "UNWIND range(0, 8999) AS i MATCH (a:P {i: i * 7 % 4000}), (b:P {i: i * i % 5000}) CREATE (a)-[:K {x: i % 10}]->(b)",
+    "UNWIND range(0, 10999) AS i MATCH (a:P {i: i * 7 % 4000}), (b:P {i: i * i % 5000}) CREATE (a)-[:K {x: i % 10}]->(b)",
     "MATCH (p:P) WHERE p.i % 100 = 3 DETACH DELETE p",
 ];
 
