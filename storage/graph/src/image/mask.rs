@@ -109,11 +109,7 @@ impl Mask {
                 1 => values.iter().map(|it| wide(it) as i16).sum::<i16>().into(),
                 2 => values.iter().map(|it| wide(it) as i32).sum::<i32>().into(),
                 4 => values.iter().map(wide).sum::<i64>().into(),
-                _ => {
-                    let high: i64 = values.iter().map(|it| wide(it) >> 32).sum();
-                    let low: i64 = values.iter().map(|it| wide(it) & 0xffff_ffff).sum();
-                    (i128::from(high) << 32) + i128::from(low)
-                }
+                _ => values.iter().map(|it| i128::from(wide(it))).sum::<i128>(),
             };
             let some = |mut word: u64| {
                 let mut part = 0;
