@@ -248,10 +248,14 @@ pub trait RowCursor {
     fn seek(&mut self, key: &[u8]);
     /// The same for a cursor that goes forward and is to stay if it has passed the key. Stepping to a near row is quicker than seeking it.
     fn skip_to(&mut self, key: &[u8]) {
-        for steps in 0..=STEPS_PER_SEEK {
+        self.skip_within(key, STEPS_PER_SEEK);
+    }
+    /// The same with so many steps at most.
+    fn skip_within(&mut self, key: &[u8], steps_max: usize) {
+        for steps in 0..=steps_max {
             match self.valid() && self.key() < key {
                 false => return,
-                true if steps < STEPS_PER_SEEK => self.next(),
+                true if steps < steps_max => self.next(),
                 true => self.seek(key),
             }
         }

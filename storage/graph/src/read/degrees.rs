@@ -22,6 +22,9 @@ const LISTED_TOGETHER: usize = 4_096;
 /// Without a page, so many nodes that follow one another share a cursor.
 const SHARED_CURSOR_NODES: usize = 8;
 
+/// It passes so many other rows before it seeks, which after an import looks into many files.
+const STEPS_MAX: usize = 32;
+
 /// The relationships of one direction that are counted.
 #[derive(Clone, Copy)]
 struct Counted<'t> {
@@ -296,7 +299,7 @@ impl GraphRead {
             for prefix in
                 of_types.chain(types.is_empty().then(|| adjacency_prefix(node, direction)))
             {
-                rows.skip_to(&prefix);
+                rows.skip_within(&prefix, STEPS_MAX);
                 while rows.key().starts_with(&prefix) {
                     // A bulk batch writes its rows before its version begins.
                     let is_there = read_from(rows.value())? <= self.rows;
