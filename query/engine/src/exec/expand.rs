@@ -19,8 +19,8 @@ use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
 use super::vector::{NULL_ID, Vector};
 use crate::base::error::{QueryError, RuntimeError};
-use crate::plan::Slot;
 use crate::plan::operator::Walk;
+use crate::plan::{self, Slot};
 
 /// The relationships that a walk must not use again.
 pub(crate) struct Exclusions<'b> {
@@ -149,8 +149,8 @@ pub(crate) fn expand(
     let Some(types) = context.types(&walk.types) else {
         return Ok(Flow::More);
     };
-    let labels = rest
-        .steps()
+    let steps = rest.steps();
+    let labels = steps
         .first()
         .and_then(|next| next.operator.labels_of(walk.to));
     if let (false, Some(labels)) = (walk.into, labels)
@@ -158,15 +158,22 @@ pub(crate) fn expand(
         && let Some(live) = rest.live_behind(1).cloned()
     {
         let found = (walk, &types[..], relationship);
-        return rest.past_filter(|rest| walk_batch(found, batch, &live, context, rest));
+        return rest.past_filter(|rest| walk_batch(found, batch, (&live, steps), context, rest));
     }
-    walk_batch((walk, &types, relationship), batch, live, context, rest)
+    walk_batch(
+        (walk, &types, relationship),
+        batch,
+        (live, steps),
+        context,
+        rest,
+    )
 }
 
+/// `live` is what the steps behind it need, of which `rest` may skip the first.
 fn walk_batch(
     (walk, types, relationship): (&Walk, &[TypeId], Option<Slot>),
     batch: &Batch,
-    live: &Live,
+    (live, steps): (&Live, &[plan::Step]),
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
@@ -182,7 +189,7 @@ fn walk_batch(
         exclusions,
         node: Some(walk.to).filter(|slot| !walk.into && live.contains(slot)),
         relationship: relationship.filter(|slot| live.contains(slot)),
-        expander: RowExpander::new(batch, live, context.view, Vec::new()).before(rest),
+        expander: RowExpander::new(batch, live, context.view, Vec::new()).before(steps),
         found: Expansion::default(),
     };
     let starts = Starts::of(batch.column(walk.from), batch.rows);

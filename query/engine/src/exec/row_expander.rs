@@ -12,7 +12,7 @@ use super::pipeline::{Flow, Rest};
 use super::trail_list::TrailList;
 use super::vector::Vector;
 use crate::base::error::QueryError;
-use crate::plan::{Operator, Slot};
+use crate::plan::{Operator, Slot, Step};
 
 /// Rows whose paths have so many steps together are a full batch, however few they are.
 const ITEMS_MAX: usize = 32 * BATCH_ROWS_MAX;
@@ -106,8 +106,8 @@ impl<'b> RowExpander<'b> {
     }
 
     /// The same with full batches from the first on, if the steps behind it take all rows before any leaves.
-    pub(crate) fn before(mut self, rest: &Rest<'_>) -> Self {
-        let takes_all = rest.steps().iter().find_map(|step| match step.operator {
+    pub(crate) fn before(mut self, steps: &[Step]) -> Self {
+        let takes_all = steps.iter().find_map(|step| match step.operator {
             Operator::Aggregate { .. } | Operator::Sort { .. } => Some(true),
             Operator::Limit(_) => Some(false),
             _ => None,

@@ -255,7 +255,7 @@ impl NodeScan<'_> {
         if batch.rows == 1 {
             let top = GraphRead::node_ids_end;
             return morsels::scan(top, context, rest, &|part, context, rest| {
-                let mut expander = node_expander(node, batch, live, context).before(rest);
+                let mut expander = node_expander(node, batch, live, context).before(rest.steps());
                 match draw_part((&mut expander, 0), node, label, part, context, rest)? {
                     Flow::More => expander.flush(context, rest),
                     Flow::Stop => Ok(Flow::Stop),

@@ -81,7 +81,7 @@ impl Rows<'_> {
         }
         let needs_ends = !scan.is_directed || is_live(scan.start) || is_live(scan.end);
         let mut expander =
-            RowExpander::new(self.batch, self.live, context.view, added).before(rest);
+            RowExpander::new(self.batch, self.live, context.view, added).before(rest.steps());
         let (mut ids, mut starts, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         let mut pushdown = Pushdown::on(scan.relationship);
         for (_, row) in (0..self.batch.rows).zip(0u32..) {
