@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::distinct_ends::ignores_duplicates;
 use super::expression::{Expression, LabelToken, Slot};
 use super::operator::{AggregateCall, Operator, Pipeline, Step, Walk};
-use super::purity::{all_parts, is_deterministic};
+use super::purity::is_steady;
 use super::rewrite::counts_rows;
 use super::single_rows;
 use super::slots::{SlotSet, expression_reads};
@@ -111,7 +111,7 @@ pub(super) fn only_count(steps: &[Step], from: Slot, found: &[Slot], keeps_all: 
     // It has one value for all rows that come of one.
     let is_alike = |value: &Expression| {
         let reads = expression_reads(value);
-        !found.iter().any(|slot| reads.contains(slot)) && all_parts(value, &is_deterministic)
+        !found.iter().any(|slot| reads.contains(slot)) && is_steady(value)
     };
     let is_served = |call: &AggregateCall| match ignores_duplicates(call) {
         true => call.arguments.iter().all(is_alike),

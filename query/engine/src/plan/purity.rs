@@ -4,14 +4,11 @@ use super::{Expression, visit};
 
 /// Whether an expression has the same value whenever it is computed for the same row.
 pub fn is_steady(expression: &Expression) -> bool {
-    all_parts(expression, &|part| {
-        is_deterministic(part) && !matches!(part, Expression::Subquery(..))
+    all_parts(expression, &|part| match part {
+        Expression::Call(function, _) => function.is_deterministic,
+        Expression::Subquery(..) => false,
+        _ => true,
     })
-}
-
-/// Whether it is no call of a function like `rand`.
-pub fn is_deterministic(part: &Expression) -> bool {
-    !matches!(part, Expression::Call(function, _) if !function.is_deterministic)
 }
 
 /// Whether it reads no elements but those that it is given, and their ends. Some functions of APOC follow relationships.
