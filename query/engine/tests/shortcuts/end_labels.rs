@@ -1,6 +1,6 @@
 //! Labels of ends that are not tested because all relationships have them, and degrees by the label of the other end.
 
-use retrograph_engine::{Collected, Edition, Parameters, RunOptions};
+use retrograph_engine::{Edition, RunOptions};
 use retrograph_graph::ids::Direction;
 use retrograph_graph::{BLOCK_IDS, EndCheck};
 
@@ -60,21 +60,10 @@ fn spellings(question: &str) -> [String; 2] {
 
 #[test]
 fn labels_of_ends_follow_own_writes_commits_and_the_past() {
-    let (runner, options) = (Runner::new(&GRAPH), RunOptions::default());
+    let runner = Runner::new(&GRAPH);
     let (questions, mut history) = (QUESTIONS.map(spellings), Vec::new());
     for change in CHANGES {
-        let transaction = runner.engine.begin(&runner.graph, options.clone()).unwrap();
-        let run = |text: &str| {
-            let mut found = Collected::default();
-            runner
-                .engine
-                .run_in(&transaction, text, &Parameters::new(), &options, &mut found)
-                .expect(text);
-            found.rows
-        };
-        run(change);
-        let own = questions.each_ref().map(|[usual, _]| run(usual));
-        transaction.commit().unwrap();
+        let own = runner.rows_behind(change, questions.each_ref().map(|[usual, _]| &usual[..]));
         runner.graph.warm().unwrap();
         for ([usual, plain], own) in questions.iter().zip(own) {
             let expected = runner.rows(plain);

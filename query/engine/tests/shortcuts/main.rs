@@ -75,6 +75,23 @@ impl Runner {
         self.run(text, &RunOptions::default()).expect(text).0
     }
 
+    /// The rows of some reads behind a write in one transaction, which is then committed.
+    fn rows_behind<const N: usize>(&self, write: &str, reads: [&str; N]) -> [Rows; N] {
+        let (engine, options) = (&self.engine, RunOptions::default());
+        let transaction = engine.begin(&self.graph, options.clone()).unwrap();
+        let run = |text| {
+            let mut found = Collected::default();
+            engine
+                .run_in(&transaction, text, &Parameters::new(), &options, &mut found)
+                .expect(text);
+            found.rows
+        };
+        run(write);
+        let rows = reads.map(run);
+        transaction.commit().unwrap();
+        rows
+    }
+
     /// The rows of a query, and the most that left one of its steps.
     fn profile(&self, text: &str) -> (Rows, u64) {
         let (rows, summary) = self

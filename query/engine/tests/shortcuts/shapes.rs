@@ -1,7 +1,5 @@
 //! What the procedures of the schema count by blocks is what patterns find.
 
-use retrograph_engine::{Collected, Parameters, RunOptions};
-
 use super::Runner;
 
 /// Blocks of one kind of nodes and of relationships, and one whose relationships end at two kinds.
@@ -47,20 +45,9 @@ const QUESTIONS: [[&str; 2]; 4] = [
 
 #[test]
 fn the_shape_of_a_graph_follows_own_writes_commits_and_new_pages() {
-    let (runner, options) = (Runner::new(&GRAPH), RunOptions::default());
+    let runner = Runner::new(&GRAPH);
     for change in CHANGES {
-        let transaction = runner.engine.begin(&runner.graph, options.clone()).unwrap();
-        let run = |text| {
-            let mut found = Collected::default();
-            runner
-                .engine
-                .run_in(&transaction, text, &Parameters::new(), &options, &mut found)
-                .expect(text);
-            found.rows
-        };
-        run(change);
-        let own = QUESTIONS.map(|[called, _]| run(called));
-        transaction.commit().unwrap();
+        let own = runner.rows_behind(change, QUESTIONS.map(|[called, _]| called));
         let expected = QUESTIONS.map(|[_, matched]| runner.rows(matched));
         let called = || QUESTIONS.map(|[called, _]| runner.rows(called));
         assert_eq!(own, expected, "{change}");
