@@ -8,6 +8,9 @@ use super::vector::NULL_ID;
 /// Ids below this are kept as bits: at most 8 MiB of them.
 const DENSE_MAX: u64 = 1 << 26;
 
+/// So many ids are hashed in about the time that making room for their bits may take.
+const HASHED_MAX: u64 = 4096;
+
 /// A set of ids: bits for the low ones, which are the usual ones since ids are granted densely, and
 /// a hash set for the others.
 #[derive(Clone, Debug, Default)]
@@ -17,16 +20,24 @@ pub(crate) struct IdSet {
     touched: Vec<u32>,
     sparse: HashSet<u64, foldhash::fast::RandomState>,
     count: u64,
+    /// Whether the low ones are hashed too, for now.
+    is_hashed: bool,
 }
 
 impl IdSet {
+    /// One that turns to bits only once it has many ids, as it is not used again.
+    pub(crate) fn hashed_at_first() -> Self {
+        Self {
+            is_hashed: true,
+            ..Self::default()
+        }
+    }
+
     /// Adds an id; false if it was there.
     #[inline]
     pub(crate) fn insert(&mut self, id: u64) -> bool {
-        if id >= DENSE_MAX {
-            let is_new = self.sparse.insert(id);
-            self.count += u64::from(is_new);
-            return is_new;
+        if id >= DENSE_MAX || self.is_hashed {
+            return self.insert_hashed(id);
         }
         let word = (id / 64) as usize;
         if word >= self.words.len() {
@@ -45,10 +56,21 @@ impl IdSet {
         true
     }
 
+    fn insert_hashed(&mut self, id: u64) -> bool {
+        let is_new = self.sparse.insert(id);
+        self.count += u64::from(is_new);
+        if self.is_hashed && self.count > HASHED_MAX {
+            std::mem::take(self)
+                .ids()
+                .for_each(|id| _ = self.insert(id));
+        }
+        is_new
+    }
+
     /// Adds the ids of nodes, but for null. Whether one is new cannot be foreseen, so nothing branches on it.
     pub(crate) fn insert_nodes(&mut self, nodes: &[NodeId]) {
         let bits = nodes.iter().fold(0, |bits, node| bits | node.0);
-        if bits >= DENSE_MAX {
+        if bits >= DENSE_MAX || self.is_hashed {
             for node in nodes.iter().filter(|node| node.0 != NULL_ID) {
                 self.insert(node.0);
             }
@@ -118,6 +140,19 @@ mod tests {
         set.clear();
         assert_eq!(set.len(), 0);
         assert!(set.insert(64) && set.insert(u64::MAX));
+    }
+
+    #[test]
+    fn ids_stay_when_a_set_turns_to_bits() {
+        let (mut set, step) = (IdSet::hashed_at_first(), DENSE_MAX / HASHED_MAX);
+        for count in 1..=2 * HASHED_MAX {
+            assert!(set.insert(count * step) && !set.insert(count.div_ceil(2) * step));
+            assert_eq!(
+                (set.len(), set.words.is_empty()),
+                (count, count <= HASHED_MAX)
+            );
+        }
+        assert_eq!(set.ids().count() as u64, set.len());
     }
 
     #[test]
