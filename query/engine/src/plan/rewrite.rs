@@ -153,7 +153,7 @@ fn unused_paths(pipeline: &mut Pipeline, columns: &SlotSet) {
     });
 }
 
-/// Has rows counted where a scan has given each an element that is counted, which then need not be carried along.
+/// Has rows counted where a scan has given each an element that is counted, or a pattern a path, which then need not be carried along.
 fn count_rows(pipeline: &mut Pipeline) {
     let mut found = Vec::new();
     for step in &mut pipeline.steps {
@@ -165,6 +165,12 @@ fn count_rows(pipeline: &mut Pipeline) {
                 end,
                 ..
             } => found.extend([*relationship, *start, *end]),
+            Operator::Project(items) => {
+                let paths = items
+                    .iter()
+                    .filter(|(_, item)| matches!(item, Expression::Path(_)));
+                found.extend(paths.map(|(slot, _)| *slot));
+            }
             Operator::Aggregate { aggregates, .. } => {
                 for call in aggregates {
                     if !call.distinct && counts_rows(call, &found) {
