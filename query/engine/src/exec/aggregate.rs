@@ -10,7 +10,9 @@ mod counted;
 mod extremes;
 mod firsts;
 mod lists;
+mod node_groups;
 mod node_lists;
+mod ordered;
 mod rows;
 mod sums;
 
@@ -18,6 +20,8 @@ use retrograph_graph::IntegerSum;
 use smallvec::SmallVec;
 
 use self::call::Aggregate;
+use self::node_groups::NodeGroups;
+pub(crate) use self::ordered::OrderedStep;
 use super::batch::Batch;
 use super::column::Column;
 use super::context::Context;
@@ -33,6 +37,7 @@ use crate::plan::{Expression, Slot};
 /// The groups and accumulators of an aggregation.
 pub(crate) struct AggregateState {
     groups: Groups,
+    of_nodes: NodeGroups,
     aggregates: Vec<Aggregate>,
     /// The row with which the pipeline began: the slots that are neither keys nor aggregates.
     entry: Batch,
@@ -44,6 +49,7 @@ impl AggregateState {
     pub(crate) fn new(keys: &[(Slot, Expression)], aggregates: &[AggregateCall]) -> Self {
         Self {
             groups: Groups::new(keys.len()),
+            of_nodes: NodeGroups::default(),
             aggregates: aggregates
                 .iter()
                 .map(|call| Aggregate::new(call, !keys.is_empty()))
@@ -63,6 +69,7 @@ impl AggregateState {
 
     fn clear(&mut self) {
         self.groups.clear();
+        self.of_nodes = NodeGroups::default();
         self.aggregates.iter_mut().for_each(Aggregate::clear);
     }
 
@@ -74,6 +81,9 @@ impl AggregateState {
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
+        if let Some(numbers) = (self.of_nodes).of_rows(keys, &mut self.groups, batch, context)? {
+            return self.add(calls, Some(&numbers), batch, context);
+        }
         let vectors = keys
             .iter()
             .map(|(_, key)| eval(key, batch, context))
@@ -92,9 +102,20 @@ impl AggregateState {
             return context.charge_at_least("Aggregate", self.bytes());
         }
         let numbers = (!keys.is_empty()).then(|| self.groups.of_rows(&vectors, batch.rows));
+        self.add(calls, numbers.as_deref(), batch, context)
+    }
+
+    /// The same where their groups are known, if there are keys.
+    fn add(
+        &mut self,
+        calls: &[AggregateCall],
+        numbers: Option<&[u32]>,
+        batch: &Batch,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
         for (aggregate, call) in self.aggregates.iter_mut().zip(calls) {
             aggregate.accumulators.resize(self.groups.count());
-            let grown = aggregate.push(call, numbers.as_deref(), batch, context)?;
+            let grown = aggregate.push(call, numbers, batch, context)?;
             if grown > 0 {
                 context.charge("Aggregate", grown)?;
                 self.charged += grown;
@@ -135,7 +156,7 @@ impl AggregateState {
             .aggregates
             .iter()
             .map(|aggregate| aggregate.bytes(count));
-        self.groups.bytes() + aggregates.sum::<usize>()
+        self.groups.bytes() + self.of_nodes.bytes() + aggregates.sum::<usize>()
     }
 
     /// Pushes on a row for each group.
