@@ -173,7 +173,7 @@ fn the_first_rows_of_an_order_are_those_of_the_whole() {
 }
 
 /// Beside those above: what depends on the order of rows, what fails, and what other threads cannot do.
-const IN_ORDER: [&str; 14] = [
+const IN_ORDER: [&str; 20] = [
     "MATCH (n:N) RETURN collect(n.i), collect(DISTINCT n.s), count(DISTINCT n.x), stDev(n.f)",
     "MATCH (n) RETURN n.i % 1013, n.s, collect(n.x), percentileDisc(DISTINCT n.i, 0.5), min(n.t)",
     "MATCH (n:N)-[r:R]->(m) RETURN count(DISTINCT m), count(DISTINCT r), count(DISTINCT CASE WHEN n.i > 7000 THEN n.s ELSE r END), count(DISTINCT CASE WHEN n.i > 7000 THEN 1 ELSE m END)",
@@ -184,6 +184,12 @@ const IN_ORDER: [&str; 14] = [
     "MATCH (n:M) RETURN n.i ORDER BY n.i % 3 DESC LIMIT 40",
     "MATCH (n) WHERE n.i > 8500 RETURN n.i, n.s ORDER BY n.s",
     "MATCH ()-[r]->(m) RETURN r, m.i ORDER BY r.x SKIP 7000",
+    "MATCH (n) OPTIONAL MATCH (n)-[r]-(m) RETURN n, collect(m.i), count(DISTINCT r)",
+    "MATCH (n) OPTIONAL MATCH (n)--(m) WITH n, m, count(*) AS c RETURN collect(id(n) * c)",
+    "MATCH (n) OPTIONAL MATCH (n)--(m) WITH n, m, count(*) AS c WITH n, max(c) AS c RETURN n.i, c SKIP 9000",
+    "MATCH (n) OPTIONAL MATCH (n)--(m) WITH n, sum(CASE WHEN n:M THEN 1 / (n.i - 8000) END) AS c RETURN sum(c)",
+    "MATCH (a:M) WHERE a.i IN [10, 3000, 6000] WITH a SKIP 0 MATCH (n:N) WHERE n.i > 5000 WITH a, n.i % 3000 AS k, count(*) AS c RETURN collect(c)",
+    "MATCH (n) UNWIND [1, 2, 3] AS k RETURN n.mixed, n.i, sum(k) ORDER BY n.mixed LIMIT 500",
     "MATCH (n:N) RETURN sum(n.x)",
     "MATCH (n) RETURN sum(CASE WHEN n:M THEN n.i / (n.i - 8000) ELSE toInteger(n.i > 8900) * n.x END)",
     "MATCH (n:N) CALL (n) { AS OF VERSION 1 MATCH (n)-->(m) RETURN m } RETURN collect(m.i)",
@@ -244,7 +250,7 @@ fn shared_scans_give_the_rows_and_errors_of_one_thread_in_their_order() {
             }
         }
     }
-    assert_eq!((alone.cores_lent(), failures), (0, 12));
+    assert_eq!((alone.cores_lent(), failures), (0, 18));
 }
 
 #[test]

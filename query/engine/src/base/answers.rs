@@ -52,8 +52,10 @@ pub enum Edition {
     Keys = 7,
     /// A query about most relationships of a type begins where the steps behind its pattern have least to read. A
     /// subquery that only counts relationships is a degree.
-    #[default]
     Reports = 8,
+    /// One that groups them by both ends walks from one of these.
+    #[default]
+    Pairs = 9,
 }
 
 /// The first two moves of the order of a pattern, each by its place among those that are possible then.
@@ -242,6 +244,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         6 => Ok(Edition::Ranges),
         7 => Ok(Edition::Keys),
         8 => Ok(Edition::Reports),
+        9 => Ok(Edition::Pairs),
         found => Err(DecodeError::Unknown {
             what,
             found,

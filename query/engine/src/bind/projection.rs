@@ -210,7 +210,13 @@ impl Binder<'_> {
     fn distinct(&self, columns: &[Column], steps: &mut Steps) {
         steps.rows = steps.rows.powf(0.75).max(steps.rows.min(1.0));
         let slots = columns.iter().map(|column| column.slot).collect();
-        steps.push(Operator::Distinct(slots), self.clause);
+        steps.push(
+            Operator::Distinct {
+                slots,
+                ordered_by: None,
+            },
+            self.clause,
+        );
     }
 
     fn sort_keys(&mut self, order_by: &[SortItem], is_distinct: bool) -> Bound<Vec<SortKey>> {
@@ -280,7 +286,14 @@ impl Binder<'_> {
             steps.rows.powf(0.75).max(1.0)
         };
         let aggregates = calls.into_iter().map(|(_, call, _)| call).collect();
-        steps.push(Operator::Aggregate { keys, aggregates }, self.clause);
+        steps.push(
+            Operator::Aggregate {
+                keys,
+                aggregates,
+                ordered: None,
+            },
+            self.clause,
+        );
         if !assignments.is_empty() {
             steps.push(Operator::Project(assignments), self.clause);
         }

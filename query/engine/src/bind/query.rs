@@ -147,7 +147,13 @@ impl Binder<'_> {
         self.lose_period();
         if !query.unions[0].all {
             let slots = columns.iter().map(|column| column.slot).collect();
-            steps.push(Operator::Distinct(slots), self.clause);
+            steps.push(
+                Operator::Distinct {
+                    slots,
+                    ordered_by: None,
+                },
+                self.clause,
+            );
         }
         Ok(BoundQuery {
             steps,

@@ -71,7 +71,7 @@ fn only_call(plan: &Plan) -> Option<&str> {
                 | Operator::Sort { .. }
                 | Operator::Skip(_)
                 | Operator::Limit(_)
-                | Operator::Distinct(_)
+                | Operator::Distinct { .. }
         )
     };
     // Expressions hold no pipelines if all steps there are stand here.

@@ -17,6 +17,7 @@ mod rows;
 mod sums;
 
 use retrograph_graph::IntegerSum;
+use retrograph_graph::ids::NodeId;
 use smallvec::SmallVec;
 
 use self::call::Aggregate;
@@ -42,6 +43,9 @@ pub(crate) struct AggregateState {
     /// The row with which the pipeline began: the slots that are neither keys nor aggregates.
     entry: Batch,
     charged: usize,
+    /// Of an ordered one: the node of the last row, and whether it keeps its groups nevertheless, to be merged.
+    last_node: Option<NodeId>,
+    pub(super) holds_all: bool,
 }
 
 impl AggregateState {
@@ -56,6 +60,8 @@ impl AggregateState {
                 .collect(),
             entry: Batch::default(),
             charged: 0,
+            last_node: None,
+            holds_all: false,
         }
     }
 
@@ -65,6 +71,7 @@ impl AggregateState {
         self.entry = entry.clone();
         self.entry.tags = None;
         self.charged = 0;
+        self.last_node = None;
     }
 
     fn clear(&mut self) {
@@ -141,6 +148,7 @@ impl AggregateState {
     ) -> Result<(), QueryError> {
         context.charge("Aggregate", other.charged)?;
         self.charged += other.charged;
+        self.last_node = other.last_node.or(self.last_node);
         let numbers = self.groups.of_groups(other.groups);
         for (aggregate, other) in self.aggregates.iter_mut().zip(other.aggregates) {
             aggregate.accumulators.resize(self.groups.count());
@@ -168,9 +176,20 @@ impl AggregateState {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
+        let groups = self.take_groups(keys, calls, live)?;
+        self.push_groups(groups, live, context, rest)
+    }
+
+    /// Takes out a row for each group.
+    fn take_groups(
+        &mut self,
+        keys: &[(Slot, Expression)],
+        calls: &[AggregateCall],
+        live: &Live,
+    ) -> Result<Batch, QueryError> {
         let count = self.groups.count();
         if count == 0 {
-            return Ok(Flow::More);
+            return Ok(Batch::default());
         }
         let mut batch = self.entry.row(0, live);
         batch.rows = count;
@@ -182,7 +201,18 @@ impl AggregateState {
             batch.set(call.slot, vector_of(aggregate.finish()?));
         }
         self.clear();
-        let flow = push_in_parts(batch, live, context, rest)?;
+        Ok(batch)
+    }
+
+    /// Pushes these on, and gives their memory back.
+    fn push_groups(
+        &mut self,
+        groups: Batch,
+        live: &Live,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        let flow = push_in_parts(groups, live, context, rest)?;
         context.release(std::mem::take(&mut self.charged));
         Ok(flow)
     }

@@ -1,5 +1,7 @@
 //! Batches: rows in columns.
 
+use std::ops::Range;
+
 use retrograph_graph::value::Value;
 
 use super::live::Live;
@@ -149,6 +151,11 @@ impl Batch {
     /// The batch of these rows with all columns.
     pub(crate) fn gather_all(&self, rows: &[u32]) -> Self {
         self.gather(rows, &All)
+    }
+
+    /// The batch of a range of rows, with the wanted columns.
+    pub(crate) fn part(&self, rows: Range<usize>, wanted: &(impl Wanted + ?Sized)) -> Self {
+        self.gather(&Vec::from_iter(rows.map(|row| row as u32)), wanted)
     }
 
     /// Forgets the columns that are not wanted.

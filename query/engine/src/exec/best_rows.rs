@@ -59,7 +59,10 @@ fn group_columns<'b>(
     rows: &'b Batch,
     context: &Context<'_>,
 ) -> Option<SmallVec<[&'b Vector; 4]>> {
-    let Operator::Aggregate { keys, aggregates } = next else {
+    let Operator::Aggregate {
+        keys, aggregates, ..
+    } = next
+    else {
         return None;
     };
     let keys = keys.iter().map(|(_, key)| key);

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::aggregate::OrderedStep;
 use super::batch::Batch;
 use super::context::Context;
 use super::degree;
@@ -268,19 +269,40 @@ pub(super) fn operate(
             Ok(items) => unwind::unwind(&items, *item, &batch, live, context, rest),
             Err(error) => in_parts(error, step, state, context, &batch, rest),
         },
-        Operator::Aggregate { keys, aggregates } => {
+        Operator::Aggregate {
+            keys,
+            aggregates: calls,
+            ordered,
+        } => {
             context.rows_kept += batch.rows as u64;
-            if let Kind::Aggregate(state) = kind {
-                state.push(keys, aggregates, &batch, context)?;
-            }
-            Ok(Flow::More)
+            let Kind::Aggregate(state) = kind else {
+                return Ok(Flow::More);
+            };
+            let Some(ordered) = *ordered else {
+                return state
+                    .push(keys, calls, &batch, context)
+                    .map(|()| Flow::More);
+            };
+            let mut step = OrderedStep {
+                keys,
+                calls,
+                ordered,
+                live,
+                state,
+                batch: &batch,
+            };
+            step.run(context, rest)
         }
-        Operator::Distinct(slots) => {
+        Operator::Distinct { slots, ordered_by } => {
             context.rows_kept += batch.rows as u64;
             let Kind::Distinct(state) = kind else {
                 return Ok(Flow::More);
             };
-            match state.fresh(slots, &batch, context)? {
+            let fresh = state.fresh(slots, &batch, context)?;
+            if let Some(by) = ordered_by {
+                state.forget_earlier_nodes(slots, *by, &batch, context)?;
+            }
+            match fresh {
                 None => rest.push(context, batch),
                 Some(kept) if kept.is_empty() => Ok(Flow::More),
                 Some(kept) => rest.push(context, batch.gather(&kept, live)),

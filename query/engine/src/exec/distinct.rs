@@ -1,5 +1,6 @@
 //! DISTINCT.
 
+use retrograph_graph::ids::NodeId;
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
@@ -7,6 +8,7 @@ use super::batch::Batch;
 use super::context::Context;
 use super::id_set::IdSet;
 use super::key_table::KeyTable;
+use super::runs::{HELD_BYTES_MAX, Runs};
 use super::vector::{NULL_ID, Vector, are_short_texts};
 use crate::base::error::QueryError;
 use crate::plan::Slot;
@@ -17,6 +19,8 @@ pub(crate) struct DistinctState {
     nodes: IdSet,
     keys: KeyTable,
     charged: usize,
+    /// Where the rows come node by node: that of the last.
+    last_node: Option<NodeId>,
 }
 
 impl DistinctState {
@@ -62,6 +66,27 @@ impl DistinctState {
             self.charged = bytes;
         }
         Ok((kept.len() < batch.rows).then_some(kept))
+    }
+
+    /// Keeps only the rows of the last node of the batch just seen, if there are many others. The node in a slot never comes again.
+    pub(crate) fn forget_earlier_nodes(
+        &mut self,
+        slots: &[Slot],
+        by: Slot,
+        batch: &Batch,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        let runs = Runs::of(batch, by);
+        let before = std::mem::replace(&mut self.last_node, runs.last_node());
+        if before != self.last_node && self.charged >= HELD_BYTES_MAX {
+            self.finish(context);
+            self.fresh(
+                slots,
+                &batch.part(runs.last_start()..batch.rows, slots),
+                context,
+            )?;
+        }
+        Ok(())
     }
 
     /// Gives the memory back.

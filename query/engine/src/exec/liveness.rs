@@ -275,13 +275,15 @@ fn operator_slots(operator: &Operator, slots: &mut Slots) {
                 .iter()
                 .for_each(|(_, part)| expression_slots(part, slots));
         }
-        Operator::Aggregate { keys, aggregates } => {
+        Operator::Aggregate {
+            keys, aggregates, ..
+        } => {
             keys.iter()
                 .for_each(|(_, key)| expression_slots(key, slots));
             let arguments = aggregates.iter().flat_map(|aggregate| &aggregate.arguments);
             arguments.for_each(|argument| expression_slots(argument, slots));
         }
-        Operator::Distinct(of) => slots.extend(of),
+        Operator::Distinct { slots: of, .. } => slots.extend(of),
         Operator::Sort { keys, limit, .. } => {
             keys.iter()
                 .for_each(|key| expression_slots(&key.expression, slots));

@@ -78,6 +78,7 @@ mod reduce;
 mod repeated;
 pub(crate) mod result_rows;
 mod row_expander;
+mod runs;
 mod scan;
 mod scan_relationships;
 mod schema;

@@ -198,23 +198,37 @@ pub(super) fn scan(
         let loans: Vec<_> = context.borrow_cores().take(blocks as usize).collect();
         if !loans.is_empty() {
             let all = Mutex::new(vec![Morsel::of(next..u64::MAX)]);
-            share(Morsels { all, top }, loans, steps, context, rest, draw)?;
-            return Ok(Flow::More);
+            return share(Morsels { all, top }, loans, steps, context, rest, draw);
         }
     }
 }
 
-/// How many of the steps behind a scan can run on morsels: those that treat each row by itself, and one that holds all back.
+/// How many of the steps behind a scan can run on morsels: those that treat each row by itself, and one that holds all back. An
+/// aggregation that is ordered by the nodes of this scan can be either.
 fn shared_steps(rest: &mut Rest<'_>) -> Option<usize> {
-    for (at, (step, state)) in rest.steps().iter().zip(rest.states()).enumerate() {
+    let (is_first, mut last) = (rest.is_behind_first(), None);
+    for (count, (step, state)) in (1..).zip(rest.steps().iter().zip(rest.states())) {
         match (&state.kind, &step.operator) {
-            (Kind::Aggregate(_) | Kind::Sort(_), _) => return Some(at + 1),
-            (_, Operator::CallProcedure { .. } | Operator::LoadCsv(_)) => return None,
+            (
+                _,
+                Operator::Aggregate {
+                    ordered: Some(ordered),
+                    ..
+                },
+            ) if ordered.is_limited => break,
+            (
+                _,
+                Operator::Aggregate {
+                    ordered: Some(_), ..
+                },
+            ) if is_first => last = Some(count),
+            (Kind::Aggregate(_) | Kind::Sort(_), _) => return Some(count),
+            (_, Operator::CallProcedure { .. } | Operator::LoadCsv(_)) => break,
             (Kind::Plain | Kind::Nested { .. }, _) => {}
-            _ => return None,
+            _ => break,
         }
     }
-    None
+    last
 }
 
 /// Has morsels scanned by a thread for each loan and one in place of this, and leaves all in the state of the last of so many
@@ -226,7 +240,7 @@ fn share(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
     draw: &Draw<'_>,
-) -> Result<(), QueryError> {
+) -> Result<Flow, QueryError> {
     let steps = &rest.steps()[..steps];
     let live: Vec<_> = rest
         .states()
@@ -261,7 +275,9 @@ fn share(
             let mut states = fresh_states(steps, &live);
             let has_ended = copies(&limits, &mut |context| {
                 let out = &mut |_: &mut Context<'_>, _| Ok(Flow::More);
-                draw(&mut part, context, &mut Rest::new(steps, &mut states, out)).is_ok()
+                let rest = &mut Rest::new(steps, &mut states, out);
+                draw(&mut part, context, rest).is_ok()
+                    && rest.finish(steps.len() - 1, context).is_ok()
             });
             has_failed.fetch_or(!has_ended, Ordering::Relaxed);
             held += limits.account.taken();
@@ -282,7 +298,11 @@ fn fresh_states(steps: &[Step], live: &[Live]) -> Vec<State> {
         kind: kind_of(&step.operator, live, false),
         live: live.clone(),
     });
-    states.collect()
+    let mut states = Vec::from_iter(states);
+    if let Some(Kind::Aggregate(last)) = states.last_mut().map(|state| &mut state.kind) {
+        last.holds_all = true;
+    }
+    states
 }
 
 /// What the threads have done. They are told to `stop` if the query is cancelled or runs too long meanwhile, and count
@@ -332,18 +352,23 @@ fn merge(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
     draw: &Draw<'_>,
-) -> Result<(), QueryError> {
+) -> Result<Flow, QueryError> {
     let mut all: Vec<_> = morsels.all.into_inner().into_iter().enumerate().collect();
     all.sort_unstable_by_key(|(_, morsel)| morsel.ids.start);
     for (number, morsel) in all {
         let found = done.iter().position(|done| done.number == number);
         let state = found.and_then(|at| done.swap_remove(at).state);
+        rest.finish(steps - 1, context)?;
         let State { live, kind } = &mut rest.states()[steps - 1];
         match (kind, state) {
             (Kind::Aggregate(own), Some(Kind::Aggregate(more))) => own.merge(*more, context)?,
             (Kind::Sort(own), Some(Kind::Sort(more))) => own.merge(*more, live, context)?,
-            _ => _ = draw(&mut Part::of(morsel.ids, Role::Alone), context, rest)?,
+            _ => {
+                if draw(&mut Part::of(morsel.ids, Role::Alone), context, rest)? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
+            }
         }
     }
-    Ok(())
+    Ok(Flow::More)
 }

@@ -133,6 +133,20 @@ impl<'r> Rest<'r> {
         })
     }
 
+    /// Whether the running step is the one with which its query begins.
+    pub(crate) fn is_behind_first(&self) -> bool {
+        self.source == Some(1)
+    }
+
+    /// Has so many of the steps push on what they hold.
+    pub(crate) fn finish(
+        &mut self,
+        count: usize,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        finish_first(count, self.steps, self.states, context, self.out)
+    }
+
     /// The states of these steps.
     pub(crate) const fn states(&mut self) -> &mut [State] {
         self.states
@@ -198,7 +212,7 @@ pub(crate) fn is_rowwise(pipeline: &Pipeline) -> bool {
         !matches!(
             step.operator,
             Operator::Aggregate { .. }
-                | Operator::Distinct(_)
+                | Operator::Distinct { .. }
                 | Operator::Sort { .. }
                 | Operator::Skip(_)
                 | Operator::Limit(_)
@@ -238,10 +252,10 @@ pub(crate) fn states_of(pipeline: &Pipeline, end: &Live) -> Vec<State> {
 /// A fresh state for a step.
 pub(crate) fn kind_of(operator: &Operator, live: &Live, draws_all: bool) -> Kind {
     match operator {
-        Operator::Aggregate { keys, aggregates } => {
-            Kind::Aggregate(Box::new(AggregateState::new(keys, aggregates)))
-        }
-        Operator::Distinct(_) => Kind::Distinct(Box::default()),
+        Operator::Aggregate {
+            keys, aggregates, ..
+        } => Kind::Aggregate(Box::new(AggregateState::new(keys, aggregates))),
+        Operator::Distinct { .. } => Kind::Distinct(Box::default()),
         Operator::Sort { .. } => Kind::Sort(Box::default()),
         Operator::Skip(_) => Kind::Skip(None),
         Operator::Limit(_) => Kind::Limit {
@@ -419,8 +433,19 @@ pub(crate) fn finish(
     context: &mut Context<'_>,
     out: &mut Sink<'_>,
 ) -> Result<(), QueryError> {
+    finish_first(steps.len(), steps, states, context, out)
+}
+
+/// Tells that to so many of them.
+fn finish_first(
+    count: usize,
+    steps: &[Step],
+    states: &mut [State],
+    context: &mut Context<'_>,
+    out: &mut Sink<'_>,
+) -> Result<(), QueryError> {
     let turn = context.turn();
-    for at in 0..steps.len() {
+    for at in 0..count {
         let Some((state, states)) = states[at..].split_first_mut() else {
             break;
         };
@@ -445,7 +470,12 @@ pub(crate) fn finish(
             out,
         };
         match (&mut state.kind, &steps[at].operator) {
-            (Kind::Aggregate(aggregate), Operator::Aggregate { keys, aggregates }) => {
+            (
+                Kind::Aggregate(aggregate),
+                Operator::Aggregate {
+                    keys, aggregates, ..
+                },
+            ) => {
                 aggregate.finish(keys, aggregates, &state.live, context, &mut rest)?;
             }
             // No row came, so the number has not been looked at; it may be wrong nevertheless.

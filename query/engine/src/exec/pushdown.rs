@@ -202,7 +202,10 @@ impl Pushdown {
     }
 
     fn summed(&self, operator: &Operator, context: &Context<'_>) -> Option<Vec<KeyId>> {
-        let Operator::Aggregate { keys, aggregates } = operator else {
+        let Operator::Aggregate {
+            keys, aggregates, ..
+        } = operator
+        else {
             return None;
         };
         let calls = aggregates.iter();

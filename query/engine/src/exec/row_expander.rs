@@ -108,7 +108,8 @@ impl<'b> RowExpander<'b> {
     /// The same with full batches from the first on, if the steps behind it take all rows before any leaves.
     pub(crate) fn before(mut self, steps: &[Step]) -> Self {
         let takes_all = steps.iter().find_map(|step| match step.operator {
-            Operator::Aggregate { .. } | Operator::Sort { .. } => Some(true),
+            Operator::Aggregate { ordered, .. } => Some(ordered.is_none_or(|own| !own.is_limited)),
+            Operator::Sort { .. } => Some(true),
             Operator::Limit(_) => Some(false),
             _ => None,
         });

@@ -121,8 +121,12 @@ pub(super) fn only_count(steps: &[Step], from: Slot, found: &[Slot], keeps_all: 
     for step in steps {
         match &step.operator {
             Operator::Project(items) if items.iter().all(|(_, item)| is_alike(item)) => {}
-            Operator::Distinct(slots) => return !found.iter().any(|slot| slots.contains(slot)),
-            Operator::Aggregate { keys, aggregates } => {
+            Operator::Distinct { slots, .. } => {
+                return !found.iter().any(|slot| slots.contains(slot));
+            }
+            Operator::Aggregate {
+                keys, aggregates, ..
+            } => {
                 return keys.iter().all(|(_, key)| is_alike(key))
                     && aggregates.iter().all(is_served);
             }
@@ -154,7 +158,9 @@ pub(super) fn unnest(step: &mut Step) {
         && let Operator::Degree {
             walk, labels, slot, ..
         } = &degree.operator
-        && let Operator::Aggregate { keys, aggregates } = &sum.operator
+        && let Operator::Aggregate {
+            keys, aggregates, ..
+        } = &sum.operator
         && let ([], [call]) = (&keys[..], &aggregates[..])
         && matches!(call.arguments[..], [Expression::Slot(added)] if added == *slot)
     {

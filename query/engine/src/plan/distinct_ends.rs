@@ -39,7 +39,7 @@ fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, edition: Editi
             mark_walk(&mut step.operator, edition, |_| false);
         }
         drops_duplicates = match &step.operator {
-            Operator::Distinct(_) => true,
+            Operator::Distinct { .. } => true,
             Operator::Aggregate { aggregates, .. } => aggregates.iter().all(ignores_duplicates),
             operator => drops_duplicates && treats_rows_alike(operator),
         };
@@ -56,7 +56,7 @@ fn exists_ends_only(pipeline: &mut Pipeline, edition: Edition) {
                     mark_walk(&mut step.operator, edition, |_| false);
                 }
                 drops_duplicates = match &step.operator {
-                    Operator::Distinct(_) => true,
+                    Operator::Distinct { .. } => true,
                     operator => drops_duplicates && treats_rows_alike(operator),
                 };
             }
@@ -92,9 +92,12 @@ fn mark_walk(operator: &mut Operator, edition: Edition, takes_shortest: impl Fn(
 fn least_lengths(pipeline: &mut Pipeline, mut read: Option<SlotSet>, edition: Edition) {
     for step in pipeline.steps.iter_mut().rev() {
         match (&mut step.operator, &mut read) {
-            (Operator::Aggregate { keys, aggregates }, _)
-                if aggregates.iter().all(ignores_duplicates) =>
-            {
+            (
+                Operator::Aggregate {
+                    keys, aggregates, ..
+                },
+                _,
+            ) if aggregates.iter().all(ignores_duplicates) => {
                 let others = aggregates.iter().filter(|call| !is_least_length(call));
                 let values = others
                     .flat_map(|call| &call.arguments)

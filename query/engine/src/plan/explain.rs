@@ -366,14 +366,21 @@ impl Table<'_> {
                 "Unwind",
                 format!("{} AS {}", texts.expression(list), texts.slot(*item)),
             ),
-            Operator::Aggregate { keys, aggregates } => {
+            Operator::Aggregate {
+                keys,
+                aggregates,
+                ordered,
+            } => {
                 let mut details = join(aggregates, |call| self.aggregate(call));
                 if !keys.is_empty() {
                     let _ = write!(details, " BY {}", self.assignments(keys));
                 }
-                ("Aggregate", details)
+                (ordered.map_or("Aggregate", |_| "OrderedAggregate"), details)
             }
-            Operator::Distinct(slots) => ("Distinct", texts.slots(slots)),
+            Operator::Distinct { slots, ordered_by } => (
+                ordered_by.map_or("Distinct", |_| "OrderedDistinct"),
+                texts.slots(slots),
+            ),
             Operator::Sort { keys, limit, .. } => {
                 let mut details = join(keys, |key| {
                     let descending = if key.descending { " DESC" } else { "" };

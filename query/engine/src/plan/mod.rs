@@ -22,6 +22,7 @@ mod lengths;
 mod liveness;
 pub(crate) mod nesting;
 pub mod operator;
+pub mod ordered;
 pub(crate) mod path;
 mod privileges;
 pub(crate) mod purity;

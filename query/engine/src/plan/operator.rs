@@ -9,6 +9,7 @@ use retrograph_graph::ids::{Direction, IndexId};
 
 use super::ViewClause;
 use super::expression::{Comparison, Expression, KeyToken, LabelToken, Slot, TypeToken};
+use super::ordered::Ordered;
 use super::path::PathProgram;
 use super::rows::RowSeek;
 use super::slots::{SlotSet, expression_reads};
@@ -662,9 +663,16 @@ pub enum Operator {
         keys: Vec<(Slot, Expression)>,
         /// The aggregates.
         aggregates: Vec<AggregateCall>,
+        /// None unless the rows come node by node.
+        ordered: Option<Ordered>,
     },
-    /// Keeps one of the rows that are equivalent in these slots.
-    Distinct(Vec<Slot>),
+    /// Keeps one of the rows that are equivalent in some slots.
+    Distinct {
+        /// The slots.
+        slots: Vec<Slot>,
+        /// That of them whose rows come node by node.
+        ordered_by: Option<Slot>,
+    },
     /// Sorts; with a limit, keeps only that many first rows (skip + limit).
     Sort {
         /// The keys, most significant first.

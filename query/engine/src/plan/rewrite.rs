@@ -10,8 +10,8 @@ use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
 use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
-    Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting, visit,
-    whole_type,
+    Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting,
+    ordered, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -33,7 +33,7 @@ pub struct Rewrites {
     pub ends_only: bool,
     /// Answer plain counts from what the store keeps, and count rows in place of what no row lacks.
     pub stored_counts: bool,
-    /// Add up degrees where relationships are only counted, and group nothing that is one row a group.
+    /// Add up degrees where relationships are only counted, and hold no group that is known to be complete.
     pub degrees: bool,
     /// Let ORDER BY know the LIMIT behind it.
     pub top_n: bool,
@@ -130,6 +130,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     if rewrites.ends_only {
         distinct_ends::mark(plan, edition);
     }
+    if rewrites.degrees && !plan.commits {
+        ordered::mark(&mut plan.pipeline);
+    }
     plan.nests_deeply = nesting::of_pipeline(&mut plan.pipeline) > nesting::UNCHECKED_MAX;
     let mut next = 0;
     number(&mut plan.pipeline, &mut next);
@@ -190,7 +193,10 @@ fn stored_count(pipeline: &mut Pipeline) {
     let [unit, scan, aggregate, ..] = &pipeline.steps[..] else {
         return;
     };
-    let Operator::Aggregate { keys, aggregates } = &aggregate.operator else {
+    let Operator::Aggregate {
+        keys, aggregates, ..
+    } = &aggregate.operator
+    else {
         return;
     };
     let ([], [call]) = (&keys[..], &aggregates[..]) else {

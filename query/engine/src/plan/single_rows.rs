@@ -19,7 +19,9 @@ pub fn pipeline(pipeline: &mut Pipeline, numbers: &SlotSet) {
     for step in &mut pipeline.steps[2..] {
         match &mut step.operator {
             operator if keeps_rows_distinct(operator) => {}
-            Operator::Aggregate { keys, aggregates } => {
+            Operator::Aggregate {
+                keys, aggregates, ..
+            } => {
                 let is_key =
                     |key: &Expression| matches!(key, Expression::Slot(slot) if *slot == node);
                 let values = aggregates
@@ -41,7 +43,7 @@ pub fn pipeline(pipeline: &mut Pipeline, numbers: &SlotSet) {
 }
 
 /// The node that is another one in each row that leaves the second step.
-fn distinct_node(pipeline: &Pipeline) -> Option<Slot> {
+pub(super) fn distinct_node(pipeline: &Pipeline) -> Option<Slot> {
     let [first, second, ..] = &pipeline.steps[..] else {
         return None;
     };

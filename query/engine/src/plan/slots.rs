@@ -265,7 +265,9 @@ impl Uses {
                 self.expression(list);
                 self.fill(*item);
             }
-            Operator::Aggregate { keys, aggregates } => {
+            Operator::Aggregate {
+                keys, aggregates, ..
+            } => {
                 keys.iter()
                     .for_each(|(slot, expression)| self.assign(*slot, expression));
                 for call in aggregates {
@@ -275,7 +277,7 @@ impl Uses {
                         .for_each(|argument| self.expression(argument));
                 }
             }
-            Operator::Distinct(slots) => self.reads.extend(slots),
+            Operator::Distinct { slots, .. } => self.reads.extend(slots),
             Operator::Sort { keys, limit, .. } => {
                 keys.iter().for_each(|key| self.expression(&key.expression));
                 limit.iter().for_each(|limit| self.expression(limit));
@@ -429,7 +431,9 @@ pub fn operator_expressions<'o>(operator: &'o Operator, f: &mut dyn FnMut(&'o Ex
         Operator::Filter(predicate) => f(predicate),
         Operator::Project(items) => items.iter().for_each(|(_, value)| f(value)),
         Operator::Unwind { list, .. } | Operator::Foreach { list, .. } => f(list),
-        Operator::Aggregate { keys, aggregates } => {
+        Operator::Aggregate {
+            keys, aggregates, ..
+        } => {
             keys.iter().for_each(|(_, key)| f(key));
             aggregates
                 .iter()

@@ -87,7 +87,9 @@ fn roots(operator: &mut Operator, f: &mut dyn FnMut(&mut Expression)) {
         Operator::Filter(predicate) => f(predicate),
         Operator::Project(items) => items.iter_mut().for_each(|(_, value)| f(value)),
         Operator::Unwind { list, .. } | Operator::Foreach { list, .. } => f(list),
-        Operator::Aggregate { keys, aggregates } => {
+        Operator::Aggregate {
+            keys, aggregates, ..
+        } => {
             keys.iter_mut().for_each(|(_, key)| f(key));
             let arguments = aggregates.iter_mut().flat_map(|call| &mut call.arguments);
             arguments.for_each(f);

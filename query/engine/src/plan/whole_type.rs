@@ -10,6 +10,7 @@ use super::expression::{Expression, LabelToken, Slot, TypeToken};
 use super::operator::{Operator, Pipeline, Step, Walk};
 use super::schema::Schema;
 use super::{cost, visit};
+use crate::base::answers::Edition;
 
 /// The part of the relationships that a walk has to find at least.
 const FOUND_MIN: f64 = 0.5;
@@ -101,6 +102,20 @@ impl Pattern {
         Some(pattern)
     }
 
+    /// Whether the steps behind it group its rows by both ends, or drop duplicates so. There are about as many groups as rows then.
+    fn is_grouped_by_ends(&self, steps: &[Step], schema: &dyn Schema) -> bool {
+        let mut operators = steps[self.behind..].iter().map(|step| &step.operator);
+        let grouping = operators.find(|operator| !matches!(operator, Operator::Project(_)));
+        let is_key = |end: &End| match grouping {
+            Some(Operator::Distinct { slots, .. }) => slots.contains(&end.node),
+            Some(Operator::Aggregate { keys, .. }) => keys
+                .iter()
+                .any(|(_, key)| matches!(key, Expression::Slot(slot) if *slot == end.node)),
+            _ => false,
+        };
+        schema.edition() >= Edition::Pairs && self.ends.iter().all(is_key)
+    }
+
     /// Puts other operators in the place of its steps, each with the rows that are estimated for it.
     fn replace(&self, pipeline: &mut Pipeline, operators: impl Iterator<Item = (Operator, f64)>) {
         let clause = pipeline.steps[1].clause;
@@ -122,16 +137,18 @@ impl End {
     }
 }
 
-/// Has a query walk from the end for which it counts, so that [degrees](super::degrees) can answer.
+/// Has a query walk from the end for which it counts, so that [degrees](super::degrees) can answer; and from either if it groups by
+/// both, so that its groups are [ordered](super::ordered).
 pub fn begin_at_groups(pipeline: &mut Pipeline, schema: &dyn Schema) {
     let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
         return;
     };
     let behind = &pipeline.steps[pattern.behind..];
+    let is_paired = pattern.is_grouped_by_ends(&pipeline.steps, schema);
     let ways = Direction::ALL.into_iter().filter_map(|direction| {
         let [from, to] = [direction, direction.reverse()].map(|at| &pattern.ends[at as usize]);
         let is_counted = only_count(behind, from.node, &[to.node, pattern.relationship], false);
-        is_counted.then_some((direction, from, to))
+        (is_counted || is_paired).then_some((direction, from, to))
     });
     let ways = Vec::from_iter(ways);
     if ways
@@ -181,8 +198,12 @@ pub fn scan_relationships(pipeline: &mut Pipeline, schema: &dyn Schema) {
     let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
         return;
     };
+    let is_paired = pattern.is_grouped_by_ends(&pipeline.steps, schema);
     let behind = &mut pipeline.steps[pattern.behind..];
-    if pattern.from.is_none() || !pattern.is_directed || !take_all_by(behind, pattern.relationship)
+    if is_paired
+        || pattern.from.is_none()
+        || !pattern.is_directed
+        || !take_all_by(behind, pattern.relationship)
     {
         return;
     }

@@ -9,6 +9,7 @@ mod blocks;
 mod chains;
 mod end_labels;
 mod first_items;
+mod groups;
 mod index_pages;
 mod joins;
 mod late_columns;

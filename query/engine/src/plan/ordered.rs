@@ -1,0 +1,82 @@
+//! Aggregations and DISTINCT whose rows come node by node.
+//!
+//! The scan or seek with which a query begins finds each node once, and most steps leave their rows in order. If that node is among
+//! the keys of an aggregation, its groups are complete as soon as another one comes, and need not be held until the end.
+
+use super::expression::{Expression, Slot};
+use super::operator::{Operator, Pipeline};
+use super::single_rows::distinct_node;
+use super::slots::SlotSet;
+
+/// What is known of the rows of an aggregation.
+#[derive(Clone, Copy, Debug)]
+pub struct Ordered {
+    /// The key whose rows come one after the other.
+    pub by: Slot,
+    /// Whether a LIMIT may have enough before all groups are made.
+    pub is_limited: bool,
+}
+
+/// Marks those of the outermost pipeline of a query. Each clause that writes has a barrier behind it.
+pub fn mark(pipeline: &mut Pipeline) {
+    let Some(node) = distinct_node(pipeline).filter(|_| pipeline.steps[1].rows_estimated > 1.0)
+    else {
+        return;
+    };
+    // The variables that have this node.
+    let mut names = SlotSet::from_iter([node]);
+    for step in &mut pipeline.steps[2..] {
+        match &mut step.operator {
+            Operator::Project(items) => {
+                let more = Vec::from_iter(copies(items, &names).map(|(slot, _)| slot));
+                names.extend(more);
+            }
+            Operator::Aggregate { keys, ordered, .. } => {
+                let Some((slot, by)) = copies(keys, &names).next() else {
+                    break;
+                };
+                names = SlotSet::from_iter([slot]);
+                *ordered = Some(Ordered {
+                    by,
+                    is_limited: false,
+                });
+            }
+            // A single node takes a bit.
+            Operator::Distinct { slots, ordered_by } if slots.len() > 1 => {
+                *ordered_by = slots.iter().copied().find(|slot| names.contains(slot));
+            }
+            operator if holds_all(operator) => break,
+            _ => {}
+        }
+    }
+    let mut is_limited = false;
+    for step in pipeline.steps.iter_mut().rev() {
+        match &mut step.operator {
+            Operator::Limit(_) => is_limited = true,
+            Operator::Aggregate {
+                ordered: Some(ordered),
+                ..
+            } => ordered.is_limited = is_limited,
+            operator => is_limited &= !holds_all(operator),
+        }
+    }
+}
+
+/// The items that are one of some variables: where each goes, and which it is.
+fn copies(items: &[(Slot, Expression)], of: &SlotSet) -> impl Iterator<Item = (Slot, Slot)> {
+    items.iter().filter_map(|(slot, item)| match item {
+        Expression::Slot(from) if of.contains(from) => Some((*slot, *from)),
+        _ => None,
+    })
+}
+
+/// Whether no row leaves a step before the last has come.
+const fn holds_all(operator: &Operator) -> bool {
+    matches!(
+        operator,
+        Operator::Aggregate { ordered: None, .. }
+            | Operator::Sort { .. }
+            | Operator::Barrier { .. }
+            | Operator::Fork(_)
+    )
+}
