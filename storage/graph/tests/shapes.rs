@@ -112,6 +112,49 @@ fn lists_of_many_types_are_small_and_as_their_rows_now_and_in_the_past() {
 }
 
 #[test]
+fn degrees_in_any_order_count_a_loop_once_whenever_it_came() {
+    let [rows, pages] = &[0, 1 << 30].map(graph);
+    let ascending = Vec::from_iter((0..3 * NODES).map(NodeId));
+    let scattered = Vec::from_iter(
+        ascending
+            .iter()
+            .map(|node| NodeId(node.0 * 7 % (3 * NODES))),
+    );
+    let join = |count, ends: fn(u64) -> [u64; 2]| {
+        for graph in [rows, pages] {
+            commit(graph, count, |transaction, number| {
+                let (type_id, [start, end]) =
+                    (transaction.type_id("T").unwrap(), ends(number).map(NodeId));
+                transaction
+                    .create_relationship(SEQ, type_id, start, end, vec![])
+                    .unwrap();
+            });
+        }
+    };
+    let compare = || {
+        for (graph, nodes) in [(rows, &ascending), (pages, &ascending), (pages, &scattered)] {
+            let (read, mut degrees) = (graph.read_latest(), Vec::new());
+            read.degrees(nodes, None, &[], &mut degrees).unwrap();
+            for (node, degree) in nodes.iter().zip(degrees) {
+                let mut count = 0;
+                read.expand(*node, None, &[], |_, _, _| count += 1).unwrap();
+                assert_eq!(degree, count, "{node}");
+            }
+        }
+    };
+    join(2 * NODES, |number| {
+        [number % NODES, (number % NODES + 1 + number % 5) % NODES]
+    });
+    pages.warm().unwrap();
+    compare();
+    join(3, |number| [number * 100; 2]);
+    compare();
+    pages.clear_images();
+    pages.warm().unwrap();
+    compare();
+}
+
+#[test]
 fn rare_and_long_properties_get_no_column_unasked() {
     let graph = graph(1 << 30);
     commit(&graph, NODES, |transaction, number| {

@@ -13,7 +13,7 @@ mod rows;
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::delta::Delta;
 use super::directory::{Absorb, Page};
@@ -33,6 +33,9 @@ const TYPES_APART_MAX: usize = 16;
 /// Going through so many changes of a page takes about as long as counting a list that has some.
 const CHANGES_PER_LIST: usize = 32;
 
+/// For so many nodes it is worth a look whether any of their page has a loop.
+const LOOPS_SOUGHT_MIN: usize = 1_024;
+
 /// A relationship that came or went, as seen from one of its ends.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AdjacencyChange {
@@ -50,6 +53,8 @@ pub(crate) struct AdjacencyPage {
     first: u64,
     delta: Arc<Delta<AdjacencyChange>>,
     hubs: Arc<Hubs>,
+    /// Whether the lists have a relationship of a node with itself, once that is known.
+    has_loops: OnceLock<bool>,
 }
 
 impl Page for AdjacencyPage {
@@ -108,6 +113,7 @@ impl Absorb for AdjacencyPage {
             lists,
             first: 0,
             hubs: Arc::default(),
+            has_loops: OnceLock::new(),
             delta,
         })
     }
@@ -184,6 +190,7 @@ impl AdjacencyPage {
             first,
             delta: Arc::clone(&self.delta),
             hubs: Arc::clone(&self.hubs),
+            has_loops: OnceLock::new(),
         })
     }
 
@@ -417,6 +424,40 @@ impl AdjacencyPage {
         unsure.dedup();
         for local in unsure {
             recount(local, &mut counts[(local - first) as usize]);
+        }
+    }
+
+    /// The same of one node that is [plain](Self::is_plain).
+    #[inline]
+    pub fn count_plain(&self, local: u64, types: &[TypeId]) -> u64 {
+        let lengths = self
+            .lists
+            .of(types)
+            .map(|lists| lists.range(local as usize).len());
+        lengths.sum::<usize>() as u64
+    }
+
+    /// Takes the relationships of some of its nodes with themselves off their counts.
+    pub fn take_off_loops(
+        &self,
+        nodes: &[NodeId],
+        types: &[TypeId],
+        version: u64,
+        counts: &mut [u64],
+    ) {
+        let has_loops = || {
+            let first = NodeId(nodes[0].0 - nodes[0].0 % BLOCK_IDS + self.first);
+            self.lists.iter().any(|lists| lists.has_loops(first))
+        };
+        let has_none = match nodes.len() >= LOOPS_SOUGHT_MIN {
+            true => !self.has_loops.get_or_init(has_loops),
+            false => self.has_loops.get() == Some(&false),
+        };
+        for (node, count) in nodes.iter().zip(counts) {
+            let local = node.0 % BLOCK_IDS;
+            if !has_none || self.delta.touches(local) {
+                self.visit(local, types, Some(*node), version, |_, _, _| *count -= 1);
+            }
         }
     }
 

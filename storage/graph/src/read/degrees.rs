@@ -9,7 +9,7 @@ use crate::blocks::BLOCK_IDS;
 use crate::expansion::Expansion;
 use crate::ids::{Direction, NodeId, TypeId};
 use crate::image::adjacency::AdjacencyPage;
-use crate::image::directory::Found;
+use crate::image::directory::{Found, Pages};
 use crate::kv::Family;
 use crate::rows::{AdjacencyKey, adjacency_prefix, adjacency_type_prefix, prefix_end, read_from};
 
@@ -189,9 +189,17 @@ impl GraphRead {
     ) -> Result<()> {
         let are_all_shown = self.hides_no_relationship();
         let (mut page, mut page_block, mut done) = (None, None, 0);
+        let listed = (are_all_shown && self.written().is_none())
+            .then(|| self.images().adjacency_pages(counted.direction, self.rows));
         // Where relationships are passed one by one, a node that has many is counted once.
         let mut hubs = BTreeMap::new();
         while done < nodes.len() {
+            if let Some(listed) = &listed {
+                done += self.count_scattered(listed, &nodes[done..], counted, &mut counts[done..]);
+                if done == nodes.len() {
+                    break;
+                }
+            }
             // Nodes that follow one another in a block are counted at once.
             let run = &nodes[done..][..length_of_row(&nodes[done..])];
             let (block, counts) = (run[0].0 / BLOCK_IDS, &mut counts[done..done + run.len()]);
@@ -230,6 +238,39 @@ impl GraphRead {
         Ok(())
     }
 
+    /// Counts for the first nodes, up to one that the next follows or that has changes. Their pages come from one listing, and the
+    /// loop is short, so that the processor waits for the memory of several at once. Returns how many were done.
+    #[inline]
+    fn count_scattered(
+        &self,
+        listed: &Pages<'_, AdjacencyPage>,
+        nodes: &[NodeId],
+        counted: Counted<'_>,
+        counts: &mut [u64],
+    ) -> usize {
+        for (at, (node, count)) in nodes.iter().zip(counts).enumerate() {
+            let (block, local) = (node.0 / BLOCK_IDS, node.0 % BLOCK_IDS);
+            let is_single = nodes
+                .get(at + 1)
+                .is_none_or(|next| next.0 != node.0.wrapping_add(1));
+            let found = is_single.then(|| listed.listed(block)).flatten();
+            let Some(it) = found.filter(|it| it.page.is_plain(local, it.has_changes)) else {
+                return at;
+            };
+            *count = it.page.count_plain(local, counted.types);
+            if !counted.with_loops {
+                it.page.take_off_loops(
+                    &[*node],
+                    counted.types,
+                    self.rows.0,
+                    std::slice::from_mut(count),
+                );
+            }
+            self.note_adjacency(*node, counted.direction, counted.types, None);
+        }
+        nodes.len()
+    }
+
     #[inline]
     fn count_by_page(
         &self,
@@ -250,15 +291,7 @@ impl GraphRead {
             counts,
         );
         if !with_loops {
-            for (node, count) in run.iter().zip(&mut *counts) {
-                found.page.visit(
-                    node.0 % BLOCK_IDS,
-                    types,
-                    Some(*node),
-                    self.rows.0,
-                    |_, _, _| *count -= 1,
-                );
-            }
+            found.page.take_off_loops(run, types, self.rows.0, counts);
         }
         if self.notes_reads() {
             for (&node, count) in run.iter().zip(counts) {

@@ -180,6 +180,12 @@ impl Lists {
             .any(|(_, run)| !self.place(run, neighbour, id).is_empty())
     }
 
+    /// Whether a list has its own node, if the first is of this one.
+    pub fn has_loops(&self, first: NodeId) -> bool {
+        let mut nodes = (0..self.starts.len()).zip(first.0..);
+        nodes.any(|(local, node)| self.range(local).any(|at| self.neighbours.get(at) == node))
+    }
+
     /// Where a run of one type has a relationship; if that is empty, where it would have it.
     #[inline]
     pub fn place(&self, run: Range<usize>, neighbour: NodeId, id: RelationshipId) -> Range<usize> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::by_type::ByType;
 use super::lists::{Lists, Past};
@@ -68,6 +68,7 @@ impl AdjacencyRows {
             lists,
             first: 0,
             hubs: Arc::default(),
+            has_loops: OnceLock::new(),
             delta,
         }
     }
