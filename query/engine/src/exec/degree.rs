@@ -13,7 +13,7 @@ use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::vector::Vector;
 use crate::base::error::QueryError;
-use crate::plan::Slot;
+use crate::plan::degrees::Used;
 use crate::plan::expression::LabelToken;
 use crate::plan::operator::Walk;
 
@@ -88,16 +88,8 @@ fn labelled(
         let (read, mut found) = (context.read(), Expansion::default());
         let (from, direction) = (&nodes[done..], walk.direction);
         let count = read.expand_batch(from, direction, types, false, BATCH_ROWS_MAX, &mut found)?;
-        let (rows, view) = (found.rows, context.view);
-        context.tick(count + rows.len())?;
-        let ends = Vector::Nodes {
-            ids: found.neighbours,
-            view,
-        };
-        let rows = match selected(&has_labels(&ends, labels, rows.len(), context)?, rows.len())? {
-            Selected::All => rows,
-            Selected::Some(kept) => kept.iter().map(|at| rows[*at as usize]).collect(),
-        };
+        context.tick(count + found.len())?;
+        let rows = with_labels(found.rows, found.neighbours, labels, context)?;
         for of_row in rows.chunk_by(PartialEq::eq) {
             degrees[done + of_row[0] as usize] += of_row.len() as u64;
         }
@@ -106,30 +98,75 @@ fn labelled(
     Ok(degrees)
 }
 
-/// The number of relationships of each node, without the rows where there is none.
-pub(crate) fn degree(
-    (walk, labels): (&Walk, &[LabelToken]),
-    slot: Slot,
-    mut batch: Batch,
-    live: &Live,
+/// Those of some rows whose nodes have some labels.
+fn with_labels(
+    rows: Vec<u32>,
+    ids: Vec<NodeId>,
+    labels: &[LabelToken],
     context: &mut Context<'_>,
-    rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
-    let mut degrees = degrees(walk, labels, &batch, context)?;
-    if degrees.contains(&0) {
-        // Which rows stay cannot be foreseen, so nothing branches on it.
-        let (mut rows, mut kept) = (vec![0; batch.rows], 0);
-        let (places, numbers) = (&mut rows[..degrees.len()], &mut degrees[..]);
-        for row in 0..numbers.len() {
-            let degree = numbers[row];
-            (places[kept], numbers[kept]) = (row as u32, degree);
-            kept += usize::from(degree > 0);
-        }
-        rows.truncate(kept);
-        degrees.truncate(kept);
-        batch = batch.gather(&rows, live);
+) -> Result<Vec<u32>, QueryError> {
+    if labels.is_empty() {
+        return Ok(rows);
     }
-    batch.retain(live);
-    batch.set(slot, Vector::ints(degrees));
-    rest.push(context, batch)
+    let nodes = Vector::Nodes {
+        ids,
+        view: context.view,
+    };
+    Ok(
+        match selected(
+            &has_labels(&nodes, labels, rows.len(), context)?,
+            rows.len(),
+        )? {
+            Selected::All => rows,
+            Selected::Some(kept) => kept.iter().map(|at| rows[*at as usize]).collect(),
+        },
+    )
+}
+
+/// Takes a relationship that rows have used off those of their degrees that have counted it.
+pub(crate) fn take_off(
+    degrees: &mut [i64],
+    used: Used,
+    (walk, labels): (&Walk, &[LabelToken]),
+    batch: &Batch,
+    context: &mut Context<'_>,
+) -> Result<(), QueryError> {
+    let nodes = |slot| Starts::of_all(batch.column(slot), batch.rows);
+    // Each row has both ends.
+    let (starts, near, far) = (
+        nodes(walk.from)?,
+        nodes(used.ends[0])?,
+        nodes(used.ends[1])?,
+    );
+    let (mut rows, mut others) = (Vec::new(), Vec::new());
+    for (at, from) in starts.nodes.iter().enumerate() {
+        let row = starts.row(at);
+        let (near, far) = (near.nodes[row as usize], far.nodes[row as usize]);
+        if *from == near || used.is_either && *from == far {
+            rows.push(row);
+            others.push(if *from == near { far } else { near });
+        }
+    }
+    for row in with_labels(rows, others, labels, context)? {
+        degrees[row as usize] -= 1;
+    }
+    Ok(())
+}
+
+/// The rows whose degree is not 0. The others are taken out of the degrees, too.
+pub(crate) fn without_zeros(degrees: &mut Vec<i64>, batch: Batch, live: &Live) -> Batch {
+    if !degrees.contains(&0) {
+        return batch;
+    }
+    // Which rows stay cannot be foreseen, so nothing branches on it.
+    let (mut rows, mut kept) = (vec![0; batch.rows], 0);
+    let (places, numbers) = (&mut rows[..degrees.len()], &mut degrees[..]);
+    for row in 0..numbers.len() {
+        let degree = numbers[row];
+        (places[kept], numbers[kept]) = (row as u32, degree);
+        kept += usize::from(degree > 0);
+    }
+    rows.truncate(kept);
+    degrees.truncate(kept);
+    batch.gather(&rows, live)
 }

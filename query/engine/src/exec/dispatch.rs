@@ -123,17 +123,21 @@ pub(super) fn operate(
         Operator::Degree {
             walk,
             labels,
+            used,
             slot,
-            keeps_all: true,
+            keeps_all,
         } => {
-            let degrees = degree::degrees(walk, labels, &batch, context)?;
+            let mut degrees = degree::degrees(walk, labels, &batch, context)?;
+            for used in used {
+                degree::take_off(&mut degrees, *used, (walk, labels), &batch, context)?;
+            }
+            if !keeps_all {
+                batch = degree::without_zeros(&mut degrees, batch, live);
+            }
             batch.retain(live);
             batch.set(*slot, Vector::ints(degrees));
             rest.push(context, batch)
         }
-        Operator::Degree {
-            walk, labels, slot, ..
-        } => degree::degree((walk, labels), *slot, batch, live, context, rest),
         Operator::Expand { walk, relationship } => {
             expand::expand(walk, *relationship, &batch, live, context, rest)
         }

@@ -254,7 +254,7 @@ impl<'b> Starts<'b> {
     }
 
     /// The row of the node at a place.
-    fn row(&self, at: usize) -> u32 {
+    pub(super) fn row(&self, at: usize) -> u32 {
         self.rows.as_ref().map_or(at as u32, |rows| rows[at])
     }
 }

@@ -217,8 +217,9 @@ fn operator_slots(operator: &Operator, slots: &mut Slots) {
         | Operator::Limit(of)
         | Operator::Unwind { list: of, .. } => expression_slots(of, slots),
         Operator::Expand { walk, .. } => walk_slots(walk, slots),
-        Operator::Degree { walk, .. } => {
+        Operator::Degree { walk, used, .. } => {
             slots.insert(walk.from);
+            slots.extend(used.iter().flat_map(|used| used.ends));
         }
         Operator::ExpandVariable { walk, each, .. } | Operator::ShortestPath { walk, each, .. } => {
             walk_slots(walk, slots);

@@ -2,11 +2,14 @@
 //!
 //! Where an aggregation only counts what an expand finds, each row comes once, with the number of relationships, and the numbers
 //! are added up. So too where the expand is all of an OPTIONAL MATCH, unless its empty rows count, and where duplicates are dropped.
+//! The relationships that a row has used on its way are taken off, if their ends tell whether the expand would come to them.
 
 use std::sync::Arc;
 
+use retrograph_graph::ids::Direction;
+
 use super::distinct_ends::ignores_duplicates;
-use super::expression::{Expression, LabelToken, Slot};
+use super::expression::{Expression, LabelToken, Slot, TypeToken};
 use super::operator::{AggregateCall, Operator, Pipeline, Step, Walk};
 use super::purity::is_steady;
 use super::rewrite::counts_rows;
@@ -14,7 +17,16 @@ use super::single_rows;
 use super::slots::{SlotSet, expression_reads};
 use crate::functions::Aggregator;
 
-/// An expand that excludes nothing and goes to any node, or to any with some labels.
+/// A relationship that a row has used, and that a degree would count at one of its ends.
+#[derive(Clone, Copy, Debug)]
+pub struct Used {
+    /// That end, and the other.
+    pub ends: [Slot; 2],
+    /// Whether it would be counted at the other as well.
+    pub is_either: bool,
+}
+
+/// An expand that goes to any node, or to any with some labels.
 pub struct PlainWalk<'p> {
     /// The expand.
     pub step: &'p Step,
@@ -26,12 +38,13 @@ pub struct PlainWalk<'p> {
 }
 
 impl<'p> PlainWalk<'p> {
-    /// That which is all of a nested pipeline.
+    /// That which is all of a nested pipeline, and excludes nothing.
     #[must_use]
     pub fn of_pipeline(pipeline: &'p Pipeline) -> Option<Self> {
         let (first, steps) = pipeline.steps.split_first()?;
         let plain = Self::ending(steps).filter(|plain| plain.length() == steps.len());
-        plain.filter(|_| matches!(first.operator, Operator::Argument))
+        let is_free = |plain: &Self| plain.walk.distinct_from.is_empty();
+        plain.filter(|plain| matches!(first.operator, Operator::Argument) && is_free(plain))
     }
 
     /// That with which some steps end.
@@ -49,7 +62,7 @@ impl<'p> PlainWalk<'p> {
             Some(_) => return None,
             None => &[],
         };
-        (!walk.into && walk.distinct_from.is_empty()).then_some(Self {
+        (!walk.into).then_some(Self {
             step,
             walk,
             labels,
@@ -94,14 +107,57 @@ fn counted(steps: &[Step], behind: &[Step], slot: Slot) -> Option<(usize, Operat
         _ => (PlainWalk::ending(steps)?, false),
     };
     let found = Vec::from_iter(std::iter::once(plain.walk.to).chain(plain.relationship));
-    only_count(behind, plain.walk.from, &found, keeps_all).then(|| {
-        let degree = Operator::Degree {
-            walk: plain.walk.clone(),
-            labels: plain.labels.to_vec(),
-            slot,
-            keeps_all,
-        };
-        (if keeps_all { 1 } else { plain.length() }, degree)
+    if !only_count(behind, plain.walk.from, &found, keeps_all) {
+        return None;
+    }
+    let excluded = plain.walk.distinct_from.iter();
+    let degree = Operator::Degree {
+        used: (excluded.map(|slot| used(*slot, steps, plain.walk))).collect::<Option<_>>()?,
+        walk: Walk {
+            distinct_from: Vec::new(),
+            repeats_from: Vec::new(),
+            ..plain.walk.clone()
+        },
+        labels: plain.labels.to_vec(),
+        slot,
+        keeps_all,
+    };
+    Some((if keeps_all { 1 } else { plain.length() }, degree))
+}
+
+/// Where a walk would come to a relationship that one of some steps has found. None unless its ends tell that.
+fn used(slot: Slot, steps: &[Step], walk: &Walk) -> Option<Used> {
+    // One that was bound before the pattern has other variables for its ends.
+    let operators = steps.iter().rev().map(|step| &step.operator);
+    let mut of_pattern =
+        operators.take_while(|operator| !matches!(operator, Operator::BindEnds { .. }));
+    let (mut ends, direction, types) = of_pattern.find_map(|operator| match operator {
+        Operator::Expand { walk, relationship } if *relationship == Some(slot) => {
+            Some(([walk.from, walk.to], walk.direction, &walk.types))
+        }
+        Operator::ScanRelationships {
+            relationship,
+            start,
+            end,
+            types,
+            directed,
+        } if *relationship == slot => Some((
+            [*start, *end],
+            directed.then_some(Direction::Outgoing),
+            types,
+        )),
+        _ => None,
+    })?;
+    if let Some(wanted) = walk.direction
+        && direction? != wanted
+    {
+        ends.reverse();
+    }
+    let is_walked = |own: &TypeToken| walk.types.iter().any(|other| other.name == own.name);
+    let is_of_types = walk.types.is_empty() || !types.is_empty() && types.iter().all(is_walked);
+    is_of_types.then_some(Used {
+        ends,
+        is_either: walk.direction.is_none(),
     })
 }
 
@@ -168,6 +224,7 @@ pub(super) fn unnest(step: &mut Step) {
         step.operator = Operator::Degree {
             walk: walk.clone(),
             labels: labels.clone(),
+            used: Vec::new(),
             slot: call.slot,
             keeps_all: true,
         };

@@ -264,6 +264,7 @@ impl Table<'_> {
             Operator::Degree {
                 walk,
                 labels,
+                used,
                 slot,
                 keeps_all,
             } => (
@@ -272,7 +273,7 @@ impl Table<'_> {
                 } else {
                     "Degree"
                 },
-                self.degree(walk, labels, *slot),
+                self.degree(walk, labels, used, *slot),
             ),
             Operator::Expand { walk, relationship } => {
                 let name = if walk.into { "ExpandInto" } else { "Expand" };

@@ -9,7 +9,7 @@
 pub(crate) mod access;
 pub(crate) mod answers;
 pub(crate) mod cost;
-pub(crate) mod degrees;
+pub mod degrees;
 mod distinct_ends;
 pub mod explain;
 pub mod expression;

@@ -8,6 +8,7 @@ use retrograph_graph::RuleKind;
 use retrograph_graph::ids::{Direction, IndexId};
 
 use super::ViewClause;
+use super::degrees::Used;
 use super::expression::{Comparison, Expression, KeyToken, LabelToken, Slot, TypeToken};
 use super::ordered::Ordered;
 use super::path::PathProgram;
@@ -559,6 +560,8 @@ pub enum Operator {
         walk: Walk,
         /// The labels that this node must have.
         labels: Vec<LabelToken>,
+        /// The relationships that do not count.
+        used: Vec<Used>,
         /// Where the number goes.
         slot: Slot,
         /// Whether rows without any are kept instead, with 0.

@@ -176,8 +176,11 @@ impl Uses {
                 self.expression(&ids.value);
                 self.fills.extend([*relationship, *start, *end]);
             }
-            Operator::Degree { walk, slot, .. } => {
+            Operator::Degree {
+                walk, used, slot, ..
+            } => {
                 self.read(walk.from);
+                self.reads.extend(used.iter().flat_map(|used| used.ends));
                 self.fill(*slot);
             }
             Operator::Expand { walk, relationship } => {

@@ -1,4 +1,6 @@
-//! An expand reads no ids of relationships where it cannot come to one that its row has used.
+//! An expand reads no ids of relationships where it cannot come to one that its row has used, and a degree takes these off.
+
+use retrograph_engine::RunOptions;
 
 use super::Runner;
 
@@ -38,6 +40,61 @@ fn a_pattern_uses_no_relationship_twice() {
             }
         }
     }
+}
+
+#[test]
+fn a_degree_counts_no_relationship_that_its_row_has_used() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 19) AS i CREATE (n:N {i: i}) WITH n WHERE i % 3 > 0 SET n:L",
+        "MATCH (a:N), (b:N) UNWIND [1, 2, 5] AS k WITH * WHERE b.i = (a.i * a.i * k + a.i + k - 1) % 20
+         CREATE (a)-[:$(['R', 'S', 'T', 'R'][(a.i + k) % 4])]->(b)",
+    ]);
+    let arrows = ["-[#]->", "<-[#]-", "-[#]-"];
+    let ways = |types: &[&str]| {
+        let each = types
+            .iter()
+            .flat_map(|types| arrows.map(|arrow| arrow.replace('#', &format!("#{types}"))));
+        Vec::from_iter(each)
+    };
+    let (all, mut degrees) = (ways(&["", ":R", ":R|S"]), 0);
+    for (first, last) in all
+        .iter()
+        .flat_map(|first| all.iter().map(move |last| (first, last)))
+    {
+        let (first, last) = (first.replace('#', "r"), last.replace('#', "t"));
+        for (before, steps, differ) in [
+            ("", format!("(a){first}(b); (b){last}(c)"), "r <> t"),
+            ("", format!("(a:N){first}(b); (a){last}(c:L)"), "r <> t"),
+            (
+                "",
+                format!("(a:N){first}(x); (x)-[s]->(b); (b){last}(c:L)"),
+                "r <> s AND r <> t AND s <> t",
+            ),
+            (
+                "UNWIND [3, -1, 4] AS i OPTIONAL MATCH (b:N {i: i}) CALL () { MATCH (a:N) RETURN a LIMIT 6 }",
+                format!("(a){first}(x:L {{i: 4}}); (b){last}(c)"),
+                "r <> t",
+            ),
+            (
+                "MATCH ()-[r]->() WITH DISTINCT r",
+                format!("(a){first}(b); (b){last}(c)"),
+                "r <> t",
+            ),
+        ] {
+            let answer = "RETURN a.i, b.i, count(*) ORDER BY a.i, b.i";
+            let one = format!("{before} MATCH {} {answer}", steps.replace(';', ","));
+            let apart = format!(
+                "{before} MATCH {} WHERE {differ} {answer}",
+                steps.replace(';', " MATCH")
+            );
+            let (rows, summary) = runner
+                .run(&format!("PROFILE {one}"), &RunOptions::default())
+                .unwrap();
+            assert_eq!(rows, runner.rows(&apart), "{one}");
+            degrees += usize::from(summary.plan.unwrap().contains("Degree"));
+        }
+    }
+    assert!(degrees > 80, "{degrees}");
 }
 
 #[test]

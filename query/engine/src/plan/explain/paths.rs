@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use retrograph_graph::ids::Direction;
 
 use super::Table;
+use crate::plan::degrees::Used;
 use crate::plan::expression::{Expression, LabelToken, Slot, TypeToken};
 use crate::plan::operator::Walk;
 use crate::plan::path::{PathProgram, Restriction, Select};
@@ -45,10 +46,22 @@ impl Table<'_> {
     }
 
     /// A walk whose rows are counted into a slot, if they end at a node with some labels.
-    pub(super) fn degree(&self, walk: &Walk, labels: &[LabelToken], slot: Slot) -> String {
+    pub(super) fn degree(
+        &self,
+        walk: &Walk,
+        labels: &[LabelToken],
+        used: &[Used],
+        slot: Slot,
+    ) -> String {
         let mut text = self.walk(walk, None, "");
         let labels = String::from_iter(labels.iter().flat_map(|label| [":", &label.name]));
         text.insert_str(text.len() - ")".len(), &labels);
+        for [one, other] in used
+            .iter()
+            .map(|used| used.ends.map(|end| self.texts.slot(end)))
+        {
+            let _ = write!(text, " without ({one})--({other})");
+        }
         format!("{text} AS {}", self.texts.slot(slot))
     }
 
