@@ -164,6 +164,25 @@ impl Leader {
         allocator.allocate(self.replica.store.as_ref(), space, owner)
     }
 
+    /// That of each of some owners.
+    pub fn allocate_each<'o, Id>(
+        &self,
+        space: Space,
+        owners: impl ExactSizeIterator<Item = &'o [u32]>,
+        id: impl Fn(u64) -> Id,
+    ) -> Result<Vec<Id>, GraphError> {
+        let mut ids = Vec::with_capacity(owners.len());
+        let mut allocator = self.allocator.lock();
+        for owner in owners {
+            ids.push(id(allocator.allocate(
+                self.replica.store.as_ref(),
+                space,
+                owner,
+            )?));
+        }
+        Ok(ids)
+    }
+
     /// The blocks of ids that the next commit has to bring into use.
     pub fn take_ungranted(&self) -> Vec<Grant> {
         self.allocator.lock().take_ungranted()

@@ -271,6 +271,12 @@ impl Overlay {
         self.marked = self.journal.len();
     }
 
+    /// Has room for so many more elements.
+    pub fn reserve(&mut self, elements: usize) {
+        self.elements.reserve(elements);
+        self.journal.reserve(elements);
+    }
+
     /// Notes the state of an element in the view, before its first write.
     pub fn note_base(&mut self, element: ElementId, base: Option<(Version, Arc<ElementState>)>) {
         if let Entry::Vacant(place) = self.elements.entry(element) {

@@ -2,21 +2,26 @@
 
 use std::borrow::Cow;
 
-use retrograph_graph::Transaction;
-use retrograph_graph::ids::{KeyId, NodeId, RelationshipId, TypeId};
+use retrograph_graph::ids::{KeyId, NodeId, TypeId};
+use retrograph_graph::transaction::NewRelationship;
 use retrograph_graph::value::{NodeRef, Value};
+use retrograph_graph::{GraphError, Transaction};
 
 use super::batch::Batch;
 use super::context::{Context, read_only};
 use super::expression::eval;
 use super::row_expander::{node_vector, relationship_vector};
-use super::vector::Vector;
+use super::vector::{Vector, value_bytes};
 use super::write::{entries, label_ids, past_element, properties_of, stored_properties};
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::internal::names_of;
+use crate::plan::Expression;
 use crate::plan::expression::TypeToken;
 use crate::plan::operator::{CreatedType, Creation};
-use crate::plan::{Expression, Slot};
+
+/// Elements are made together, and their memory is charged, once they are so many or their values take so much.
+const PART_ROWS_MAX: usize = 256;
+const PART_BYTES_MAX: usize = 64 << 10;
 
 /// CREATE: makes the elements for each row and binds their slots.
 pub(crate) fn create(
@@ -55,49 +60,73 @@ pub(super) fn make(
     if context.view != 0 {
         return Err(read_only());
     }
-    let for_merge = maker == Maker::Merge;
     let (transaction, writing) = context.writer(clause)?;
     for node in &creation.nodes {
         let labels = label_ids(&node.labels, transaction)?;
         let given = Given::of(node.properties.as_ref(), batch, context)?;
-        let mut ids: Vec<NodeId> = Vec::with_capacity(batch.rows);
-        for row in 0..batch.rows {
-            context.tick(1)?;
-            let properties = given.stored(row, for_merge, transaction, context)?;
-            context.counters.nodes_created += 1;
-            context.counters.labels_added += labels.len() as u64;
-            context.counters.properties_set += properties.len() as u64;
-            ids.push(transaction.create_node(writing.clone(), &labels, properties)?);
-            context.charge_changes(maker.name())?;
-        }
+        let ids = in_parts(
+            (&given, batch.rows),
+            (maker, transaction),
+            context,
+            |_, properties| Ok(properties),
+            |all| transaction.create_nodes(writing.clone(), &labels, all),
+        )?;
+        context.counters.nodes_created += ids.len() as u64;
+        context.counters.labels_added += (ids.len() * labels.len()) as u64;
         batch.set(node.slot, node_vector(ids, 0));
     }
     for relationship in &creation.relationships {
         let types = created_types(&relationship.created_type, transaction, batch, context)?;
         let given = Given::of(relationship.properties.as_ref(), batch, context)?;
-        let mut ids: Vec<RelationshipId> = Vec::with_capacity(batch.rows);
-        for row in 0..batch.rows {
-            context.tick(1)?;
-            let start = end_node(relationship.start, batch, row)?;
-            let end = end_node(relationship.end, batch, row)?;
-            let properties = given.stored(row, for_merge, transaction, context)?;
-            context.counters.relationships_created += 1;
-            context.counters.properties_set += properties.len() as u64;
-            // One type for all rows, or one for each.
-            let of_row = if types.len() == 1 { 0 } else { row };
-            let type_id = types[of_row];
-            ids.push(transaction.create_relationship(
-                writing.clone(),
-                type_id,
-                start,
-                end,
+        let [starts, ends] = [relationship.start, relationship.end].map(|slot| batch.column(slot));
+        let new = |row, properties| {
+            Ok(NewRelationship {
+                // One type for all rows, or one for each.
+                type_id: types[if types.len() == 1 { 0 } else { row }],
+                ends: [end_node(starts, row)?, end_node(ends, row)?],
                 properties,
-            )?);
-            context.charge_changes(maker.name())?;
-        }
+            })
+        };
+        let create = |all| transaction.create_relationships(writing.clone(), all);
+        let ids = in_parts(
+            (&given, batch.rows),
+            (maker, transaction),
+            context,
+            new,
+            create,
+        )?;
+        context.counters.relationships_created += ids.len() as u64;
         batch.set(relationship.slot, relationship_vector(ids, 0));
     }
     Ok(())
+}
+
+/// Has `create` make an element for each of so many rows, some at a time, of what `new` makes of a row and its properties.
+fn in_parts<New, Id>(
+    (given, rows): (&Given<'_>, usize),
+    (maker, transaction): (Maker, &Transaction),
+    context: &mut Context<'_>,
+    new: impl Fn(usize, Vec<(KeyId, Value)>) -> Result<New, QueryError>,
+    create: impl Fn(Vec<New>) -> Result<Vec<Id>, GraphError>,
+) -> Result<Vec<Id>, QueryError> {
+    let mut ids = Vec::with_capacity(rows);
+    while ids.len() < rows {
+        let part = ids.len()..rows.min(ids.len() + PART_ROWS_MAX);
+        let (mut all, mut bytes) = (Vec::with_capacity(part.len()), 0);
+        for row in part {
+            let properties = given.stored(row, maker == Maker::Merge, transaction, context)?;
+            context.counters.properties_set += properties.len() as u64;
+            bytes += (properties.iter().map(|(_, value)| value_bytes(value))).sum::<usize>();
+            all.push(new(row, properties)?);
+            if bytes >= PART_BYTES_MAX {
+                break;
+            }
+        }
+        context.tick(all.len())?;
+        ids.extend(create(all)?);
+        context.charge_changes(maker.name())?;
+    }
+    Ok(ids)
 }
 
 /// The properties that a pattern gives an element, for the rows of a batch.
@@ -177,8 +206,8 @@ fn created_types(
 }
 
 /// The node at which a relationship to be created starts or ends.
-fn end_node(slot: Slot, batch: &Batch, row: usize) -> Result<NodeId, QueryError> {
-    match batch.get(slot, row) {
+fn end_node(nodes: &Vector, row: usize) -> Result<NodeId, QueryError> {
+    match nodes.get(row) {
         Value::Node(NodeRef { id, view: 0 }) => Ok(id),
         Value::Node(_) => Err(past_element()),
         Value::Null => Err(RuntimeError::new(

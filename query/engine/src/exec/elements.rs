@@ -4,7 +4,7 @@
 //! deleted something, access to what it deleted fails instead of giving null.
 
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
-use retrograph_graph::value::{NodeRef, Path, RelationshipRef, Value};
+use retrograph_graph::value::{Map, NodeRef, Path, RelationshipRef, Value};
 use retrograph_graph::{Bitmap, Column};
 
 use super::batch::Batch;
@@ -15,6 +15,9 @@ use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::property;
 use crate::plan::Expression;
 use crate::plan::expression::{KeyToken, LabelToken, PathPart};
+
+/// A map with more entries is searched by the order of its keys.
+const SMALL_MAP_MAX: usize = 11;
 
 fn nulls_of(bitmap: Option<Bitmap>, rows: usize) -> Nulls {
     bitmap.map(|bitmap| (0..rows).map(|row| bitmap.contains(row)).collect())
@@ -153,13 +156,25 @@ fn property_of(value: &Value, key: &KeyToken, context: &Context<'_>) -> Result<V
         Value::Null => return Ok(Value::Null),
         Value::Node(node) => (ElementId::Node(node.id), node.view),
         Value::Relationship(of) => (ElementId::Relationship(of.id), of.view),
-        Value::Map(map) => return Ok(map.get(&*key.name).cloned().unwrap_or_default()),
+        Value::Map(map) => return Ok(entry(map, &key.name).cloned().unwrap_or_default()),
         other => return context.call(|call| property::property_of(call, other, key)),
     };
     match context.key_in(view, key) {
         Some(key) => Ok(context.read_in(view).property(element, key)?),
         None => Ok(Value::Null),
     }
+}
+
+/// The value of a key. Most keys of a small map differ from it in their length, and are not read.
+#[inline]
+fn entry<'m>(map: &'m Map, key: &str) -> Option<&'m Value> {
+    if map.len() > SMALL_MAP_MAX {
+        return map.get(key);
+    }
+    let is_key = |own: &str| {
+        own.len() == key.len() && own.bytes().zip(key.bytes()).all(|(own, byte)| own == byte)
+    };
+    Some(map.iter().find(|(own, _)| is_key(own))?.1)
 }
 
 /// `of:A:B`.

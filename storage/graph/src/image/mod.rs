@@ -481,6 +481,12 @@ impl Images {
         self.pages(&self.shared.ends, What::Ends(0), version)
     }
 
+    /// Those with records.
+    pub fn record_pages(&self, space: Space, version: Version) -> Pages<'_, RecordPage> {
+        let directory = &self.shared.records[space as usize];
+        self.pages(directory, What::Records(space, 0), version)
+    }
+
     /// Those with a property, for a batch of elements.
     #[inline]
     pub fn column_pages(

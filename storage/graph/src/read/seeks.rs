@@ -171,12 +171,13 @@ impl GraphRead {
             }
             done += 1;
         }
-        if self.notes_reads() {
+        self.note(|footprint| {
             let set = definition.set();
             for key in (0..done).map(|at| keys.get(at)) {
-                self.note_range(|| fact::starting_with(fact::index_of(&set.prefix, key)));
+                let (lower, upper) = fact::starting_with(fact::index_of(&set.prefix, key));
+                footprint.range(&lower, &upper);
             }
-        }
+        });
         Ok(done)
     }
 

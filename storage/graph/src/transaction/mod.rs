@@ -11,10 +11,11 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::{Mutex, RwLock};
 
 use crate::blocks::Space;
+use crate::catalog::Catalog;
 use crate::encoding::record::{ElementState, normalize_properties, set_property};
 use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::GraphError;
-use crate::footprint::{Footprint, IdFact, fact};
+use crate::footprint::{Footprint, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::leader::Leader;
@@ -29,12 +30,14 @@ use crate::rule::RuleDefinition;
 use crate::value::Value;
 
 mod constraints;
+mod create;
 mod effects;
 mod existing;
 pub(crate) mod rules;
 mod texts;
 mod valid;
 
+pub use create::NewRelationship;
 pub use effects::PipelinedCommit;
 pub(crate) use effects::write_keys;
 pub use existing::GoOn;
@@ -386,65 +389,6 @@ impl Transaction {
         Ok(())
     }
 
-    /// Creates a node. Labels and properties need not be sorted; of several values of one key the
-    /// last counts, and nulls are dropped.
-    pub fn create_node(
-        &self,
-        writing: impl Into<Writing>,
-        labels: &[LabelId],
-        mut properties: Vec<(KeyId, Value)>,
-    ) -> Result<NodeId> {
-        let writing = writing.into();
-        self.check_room()?;
-        let mut labels = labels.to_vec();
-        labels.sort_unstable();
-        labels.dedup();
-        normalize_properties(&mut properties);
-        check_storable(&properties)?;
-        let owner: crate::blocks::Owner = labels.iter().map(|label| label.0).collect();
-        let id = NodeId(self.leader()?.allocate(Space::Nodes, &owner)?);
-        let mut overlay = self.state.overlay.write();
-        overlay.note_base(id.into(), None);
-        let state = self.created(ElementState::Node { labels, properties }, writing.valid);
-        self.put(&mut overlay, id.into(), &writing, Some(state))?;
-        Ok(id)
-    }
-
-    /// Creates a relationship between nodes that exist.
-    pub fn create_relationship(
-        &self,
-        writing: impl Into<Writing>,
-        type_id: TypeId,
-        start: NodeId,
-        end: NodeId,
-        mut properties: Vec<(KeyId, Value)>,
-    ) -> Result<RelationshipId> {
-        let writing = writing.into();
-        self.check_room()?;
-        normalize_properties(&mut properties);
-        check_storable(&properties)?;
-        for node in [start, end] {
-            if !self.end_exists(node)? {
-                return Err(GraphError::NoSuchEnd(node));
-            }
-        }
-        let id = self
-            .leader()?
-            .allocate(Space::Relationships, &[type_id.0])?;
-        let id = RelationshipId(id);
-        let mut overlay = self.state.overlay.write();
-        overlay.note_base(id.into(), None);
-        let state = ElementState::Relationship {
-            type_id,
-            start,
-            end,
-            properties,
-        };
-        let state = self.created(state, writing.valid);
-        self.put(&mut overlay, id.into(), &writing, Some(state))?;
-        Ok(id)
-    }
-
     /// Gives an element a state that it had once. One that was deleted since is there again under its id, and its past
     /// goes on.
     pub fn restore(
@@ -456,11 +400,7 @@ impl Transaction {
         self.check_room()?;
         self.leader()?;
         if let ElementState::Relationship { start, end, .. } = &state {
-            for node in [*start, *end] {
-                if !self.end_exists(node)? {
-                    return Err(GraphError::NoSuchEnd(node));
-                }
-            }
+            self.check_ends([*start, *end].into_iter())?;
         }
         // Of two transactions that bring it back, one has to see the other.
         self.state.footprint.lock().point(&fact::element(element));
@@ -468,32 +408,20 @@ impl Transaction {
         self.put(&mut overlay, element, &sequence.into(), Some(state))
     }
 
-    fn end_exists(&self, node: NodeId) -> Result<bool> {
-        let note = || {
-            self.state
-                .footprint
-                .lock()
-                .ids(IdFact::NodeExists, [node.0])
-        };
-        let overlay = self.state.overlay.read();
-        if let Seen::Own(state) = overlay.see(node.into(), u64::MAX) {
-            // What was committed ahead others may have deleted since.
-            let is_shared = overlay
-                .written(node.into())
-                .is_some_and(|written| written.before().is_some());
-            if is_shared {
-                note();
-            }
-            return Ok(state.is_some());
-        }
-        drop(overlay);
-        note();
-        let TransactionState { replica, view, .. } = &*self.state;
-        replica.has_record(node.into(), *view)
-    }
-
     fn put(
         &self,
+        overlay: &mut Overlay,
+        element: ElementId,
+        writing: &Writing,
+        state: Option<ElementState>,
+    ) -> Result<()> {
+        let catalog = self.state.replica.catalog.load();
+        self.put_by(&catalog, overlay, element, writing, state)
+    }
+
+    fn put_by(
+        &self,
+        catalog: &Catalog,
         overlay: &mut Overlay,
         element: ElementId,
         writing: &Writing,
@@ -514,17 +442,23 @@ impl Transaction {
             return Err(too_large());
         }
         if let Some(state) = &state {
-            self.note_values(overlay, element, state);
+            Self::note_values(catalog, overlay, element, state);
         }
         overlay.put(element, writing, state);
         let first = &self.state.first_writes[place(element).0 as usize];
-        first.fetch_min(writing.sequence.0, Ordering::Relaxed);
+        if writing.sequence.0 < first.load(Ordering::Relaxed) {
+            first.fetch_min(writing.sequence.0, Ordering::Relaxed);
+        }
         Ok(())
     }
 
     /// Notes the rows that the next state of an element has in indexes.
-    fn note_values(&self, overlay: &mut Overlay, element: ElementId, state: &ElementState) {
-        let catalog = self.state.replica.catalog.load();
+    fn note_values(
+        catalog: &Catalog,
+        overlay: &mut Overlay,
+        element: ElementId,
+        state: &ElementState,
+    ) {
         if !catalog.has_rules_of(state) {
             return;
         }

@@ -1,0 +1,155 @@
+//! Creating nodes and relationships.
+//!
+//! Many are created together, with each lock taken once: at every lock the processor waits for all memory that it has begun to write.
+
+use super::{Result, Transaction, Writing, check_storable, too_large};
+use crate::blocks::{BLOCK_IDS, Owner, Space};
+use crate::encoding::record::{ElementState, normalize_properties};
+use crate::entry::TRANSACTION_BYTES_MAX;
+use crate::error::GraphError;
+use crate::footprint::IdFact;
+use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::overlay::Seen;
+use crate::value::Value;
+
+/// They need not be sorted; of several values of one key the last counts, and nulls are dropped.
+type Properties = Vec<(KeyId, Value)>;
+
+/// A relationship that is to be created.
+#[derive(Clone, Debug)]
+pub struct NewRelationship {
+    /// Its type.
+    pub type_id: TypeId,
+    /// Its start and its end, which must exist.
+    pub ends: [NodeId; 2],
+    /// Its properties, as for a [node](Transaction::create_node).
+    pub properties: Properties,
+}
+
+impl Transaction {
+    /// Creates a node. Labels and properties need not be sorted; of several values of one key the
+    /// last counts, and nulls are dropped.
+    pub fn create_node(
+        &self,
+        writing: impl Into<Writing>,
+        labels: &[LabelId],
+        properties: Properties,
+    ) -> Result<NodeId> {
+        Ok(self.create_nodes(writing, labels, vec![properties])?[0])
+    }
+
+    /// The same for the properties of each of several. If that fails, some may have been created.
+    pub fn create_nodes(
+        &self,
+        writing: impl Into<Writing>,
+        labels: &[LabelId],
+        mut all: Vec<Properties>,
+    ) -> Result<Vec<NodeId>> {
+        self.check_room()?;
+        let mut labels = labels.to_vec();
+        labels.sort_unstable();
+        labels.dedup();
+        all.iter_mut().try_for_each(make_storable)?;
+        let owner: Owner = labels.iter().map(|label| label.0).collect();
+        let owners = all.iter().map(|_| &owner[..]);
+        let ids = self.leader()?.allocate_each(Space::Nodes, owners, NodeId)?;
+        let states = all.into_iter().map(|properties| ElementState::Node {
+            labels: labels.clone(),
+            properties,
+        });
+        self.put_new(&writing.into(), &ids, states)?;
+        Ok(ids)
+    }
+
+    /// Creates a relationship between nodes that exist.
+    pub fn create_relationship(
+        &self,
+        writing: impl Into<Writing>,
+        type_id: TypeId,
+        start: NodeId,
+        end: NodeId,
+        properties: Properties,
+    ) -> Result<RelationshipId> {
+        let new = NewRelationship {
+            type_id,
+            ends: [start, end],
+            properties,
+        };
+        Ok(self.create_relationships(writing, vec![new])?[0])
+    }
+
+    /// Creates several. If that fails, some may have been created.
+    pub fn create_relationships(
+        &self,
+        writing: impl Into<Writing>,
+        mut all: Vec<NewRelationship>,
+    ) -> Result<Vec<RelationshipId>> {
+        self.check_room()?;
+        (all.iter_mut()).try_for_each(|new| make_storable(&mut new.properties))?;
+        self.check_ends(all.iter().flat_map(|new| new.ends))?;
+        let owners = all.iter().map(|new| std::slice::from_ref(&new.type_id.0));
+        let ids = (self.leader()?).allocate_each(Space::Relationships, owners, RelationshipId)?;
+        let states = all.into_iter().map(|new| ElementState::Relationship {
+            type_id: new.type_id,
+            start: new.ends[0],
+            end: new.ends[1],
+            properties: new.properties,
+        });
+        self.put_new(&writing.into(), &ids, states)?;
+        Ok(ids)
+    }
+
+    fn put_new(
+        &self,
+        writing: &Writing,
+        ids: &[impl Into<ElementId> + Copy],
+        states: impl Iterator<Item = ElementState>,
+    ) -> Result<()> {
+        let catalog = self.state.replica.catalog.load();
+        let mut overlay = self.state.overlay.write();
+        overlay.reserve(ids.len());
+        for (id, state) in ids.iter().zip(states) {
+            if overlay.bytes > TRANSACTION_BYTES_MAX {
+                return Err(too_large());
+            }
+            let (element, state) = ((*id).into(), self.created(state, writing.valid));
+            overlay.note_base(element, None);
+            self.put_by(&catalog, &mut overlay, element, writing, Some(state))?;
+        }
+        Ok(())
+    }
+
+    /// Fails unless some nodes exist, and has the commit fail if another deletes one of them.
+    pub(super) fn check_ends(&self, nodes: impl Iterator<Item = NodeId>) -> Result<()> {
+        let (replica, view) = (&self.state.replica, self.state.view);
+        let pages = replica.images.record_pages(Space::Nodes, view);
+        let overlay = self.state.overlay.read();
+        let mut shared = Vec::with_capacity(nodes.size_hint().0);
+        let mut exists = |node: NodeId| {
+            if let Seen::Own(state) = overlay.see(node.into(), u64::MAX) {
+                // What was committed ahead others may have deleted since.
+                let before = overlay
+                    .written(node.into())
+                    .and_then(|written| written.before());
+                shared.extend(before.map(|_| node.0));
+                return Ok(state.is_some());
+            }
+            shared.push(node.0);
+            match pages.listed(node.0 / BLOCK_IDS) {
+                Some(listed) => Ok(listed.page.has(node.0 % BLOCK_IDS, view.0)),
+                None => replica.has_record(node.into(), view),
+            }
+        };
+        let checked = { nodes }.try_for_each(|node| match exists(node)? {
+            true => Ok(()),
+            false => Err(GraphError::NoSuchEnd(node)),
+        });
+        self.state.footprint.lock().ids(IdFact::NodeExists, shared);
+        checked
+    }
+}
+
+fn make_storable(properties: &mut Properties) -> Result<()> {
+    normalize_properties(properties);
+    check_storable(properties)
+}
