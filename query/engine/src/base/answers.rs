@@ -53,7 +53,7 @@ pub enum Edition {
     /// A query about most relationships of a type begins where the steps behind its pattern have least to read. A
     /// subquery that only counts relationships is a degree.
     Reports = 8,
-    /// One that groups them by both ends walks from one of these.
+    /// One that groups them by both ends walks from one of these. Counts by type or label are those that the store keeps.
     #[default]
     Pairs = 9,
 }

@@ -13,7 +13,7 @@ use super::scan_relationships::{self, RelationshipScan};
 use super::vector::Vector;
 use super::{
     bound, create, csv, elements, expand, kernels, merge, nested, path, scan, schema,
-    schema_errors, seek, seek_rows, shortest, trail, unwind, versions, write,
+    schema_errors, seek, seek_rows, shortest, stored_counts, trail, unwind, versions, write,
 };
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};
@@ -85,8 +85,7 @@ pub(super) fn operate(
         }
         Operator::SeekNodeIds { node, ids } => scan::by_id(*node, ids, &batch, live, context, rest),
         Operator::CountStore { slot, count } => {
-            let count = scan::stored_count(count, context)?;
-            batch.set(*slot, Vector::Constant(count));
+            let batch = stored_counts::counted(count, *slot, batch, context)?;
             rest.push(context, batch)
         }
         Operator::ScanRelationships {

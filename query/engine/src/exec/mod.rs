@@ -5,8 +5,8 @@
 //! | `vector`, `trail_list`, `batch`, `row_expander`, `result_rows` | columns of values, rows in columns, rows that multiply, rows as they leave |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
-//! | `scan`, `scan_relationships`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
-//! | `aggregate`, `groups`, `distinct`, `sort`, `best_rows`, `held` | operators that hold rows back |
+//! | `scan`, `scan_relationships`, `stored_counts`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `aggregate`, `groups`, `distinct`, `sort`, `best_rows`, `held`, `runs` | operators that hold rows back |
 //! | `memo`, `repeated` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
@@ -90,6 +90,7 @@ mod shortest;
 mod sort;
 mod stack_set;
 mod stated;
+mod stored_counts;
 mod subquery;
 mod trail;
 mod trail_list;

@@ -21,7 +21,7 @@ use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::functions::internal::names_of;
 use crate::plan::expression::LabelToken;
-use crate::plan::operator::{Ids, StoredCount};
+use crate::plan::operator::Ids;
 use crate::plan::{Expression, Slot};
 
 /// Draws pages of nodes from `page` and adds them to the expander as rows that extend `row`;
@@ -435,30 +435,4 @@ pub(super) fn node_id(value: &Value) -> Option<NodeId> {
         Value::Node(node) => Some(node.id),
         id => id_in(id, "n:").map(NodeId),
     }
-}
-
-/// A count as the store keeps it.
-pub(crate) fn stored_count(
-    count: &StoredCount,
-    context: &Context<'_>,
-) -> Result<Value, QueryError> {
-    let count = match count {
-        StoredCount::Nodes(None) => context.read().count_nodes(None)?,
-        StoredCount::Nodes(Some(label)) => match context.label(label) {
-            Some(label) => context.read().count_nodes(Some(label))?,
-            None => 0,
-        },
-        StoredCount::Relationships(types) => match context.types(types) {
-            None => 0,
-            Some(types) if types.is_empty() => context.read().count_relationships(None)?,
-            Some(types) => {
-                let mut sum = 0;
-                for type_id in types {
-                    sum += context.read().count_relationships(Some(type_id))?;
-                }
-                sum
-            }
-        },
-    };
-    Ok(Value::Int(i64::try_from(count).unwrap_or(i64::MAX)))
 }

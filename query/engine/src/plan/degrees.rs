@@ -193,7 +193,7 @@ pub(super) fn only_count(steps: &[Step], from: Slot, found: &[Slot], keeps_all: 
 }
 
 /// Has some steps that [only count](only_count) add up the numbers in a slot for that.
-fn add_up(steps: &mut [Step], degree: Slot) {
+pub(super) fn add_up(steps: &mut [Step], degree: Slot) {
     let mut operators = steps.iter_mut().map(|step| &mut step.operator);
     let last = operators.find(|operator| !matches!(operator, Operator::Project(_)));
     if let Some(Operator::Aggregate { aggregates, .. }) = last {

@@ -15,11 +15,10 @@ use retrograph_graph::ids::Direction;
 
 use super::expression::{Expression, KeyToken, LabelToken, Slot, SubqueryResult};
 use super::liveness::SHOWN_MAX;
-use super::operator::{
-    AggregateCall, Each, Found, Operator, Pipeline, Seek, SeekRows, Step, StoredCount,
-};
+use super::operator::{AggregateCall, Each, Found, Operator, Pipeline, Seek, SeekRows, Step};
 use super::path::Select;
 use super::rows::{EqualTo, Next, RowSeek, RowsOf};
+use super::stored_counts::StoredCount;
 use super::text::{Texts, join, test_symbol};
 use super::versions::Axis;
 use super::versions::{Find, MatchVersions};
@@ -227,7 +226,7 @@ impl Table<'_> {
             }
             Operator::CountStore { slot, count } => (
                 "CountStore",
-                format!("{} AS {}", stored(count), texts.slot(*slot)),
+                format!("{} AS {}", stored(count, texts), texts.slot(*slot)),
             ),
             Operator::ScanRelationships {
                 relationship,
@@ -750,13 +749,18 @@ fn length(min: u32, max: Option<u32>) -> String {
     }
 }
 
-fn stored(count: &StoredCount) -> String {
+fn stored(count: &StoredCount, texts: &Texts<'_>) -> String {
     match count {
         StoredCount::Nodes(label) => {
             let label = label
                 .as_ref()
                 .map_or(String::new(), |label| format!(":{}", label.name));
             format!("count of ({label})")
+        }
+        StoredCount::EachLabel(name) => format!("count of () by label {}", texts.slot(*name)),
+        StoredCount::EachType(types, name) => {
+            let all = stored(&StoredCount::Relationships(types.clone()), texts);
+            format!("{all} by {}", texts.slot(*name))
         }
         StoredCount::Relationships(types) => {
             let names: Vec<&str> = types.iter().map(|name| &*name.name).collect();

@@ -33,6 +33,7 @@ pub mod schema;
 mod single_rows;
 pub(crate) mod slots;
 pub(crate) mod solve;
+pub mod stored_counts;
 mod text;
 pub(crate) mod top;
 pub(crate) mod versions;

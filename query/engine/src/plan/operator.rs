@@ -14,6 +14,7 @@ use super::ordered::Ordered;
 use super::path::PathProgram;
 use super::rows::RowSeek;
 use super::slots::{SlotSet, expression_reads};
+use super::stored_counts::StoredCount;
 use super::versions::{MatchVersions, VersionRange};
 use crate::functions::{Aggregator, Procedure};
 
@@ -451,15 +452,6 @@ pub enum SchemaChange {
         name: SchemaName,
         if_exists: bool,
     },
-}
-
-/// A count that the store keeps.
-#[derive(Clone, Debug)]
-pub enum StoredCount {
-    /// The number of nodes, or of nodes with a label.
-    Nodes(Option<LabelToken>),
-    /// The number of relationships, or of those of these types (all different, all known by name).
-    Relationships(Vec<TypeToken>),
 }
 
 /// An operator.

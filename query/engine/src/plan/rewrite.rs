@@ -6,12 +6,12 @@
 
 use super::expression::{Expression, Slot};
 use super::liveness;
-use super::operator::{AggregateCall, Operator, Pipeline, Step, StoredCount};
+use super::operator::{AggregateCall, Operator, Pipeline};
 use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
     Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting,
-    ordered, visit, whole_type,
+    ordered, stored_counts, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -85,7 +85,11 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| fold::pipeline(pipeline));
     }
     if rewrites.stored_counts {
-        each_pipeline(&mut plan.pipeline, &mut stored_count);
+        each_pipeline(&mut plan.pipeline, &mut stored_counts::of_all);
+    }
+    if rewrites.stored_counts && edition >= Edition::Pairs {
+        stored_counts::of_each(&mut plan.pipeline, &mut plan.slot_names);
+        plan.width = plan.slot_names.len();
     }
     let may_begin_elsewhere = rewrites.choose_order && edition >= Edition::Reports;
     if rewrites.degrees && may_begin_elsewhere {
@@ -185,50 +189,6 @@ fn count_rows(pipeline: &mut Pipeline) {
             _ => {}
         }
     }
-}
-
-/// `MATCH (n:L) RETURN count(*)` and `MATCH ()-[r:T]->() RETURN count(r)`: nothing but a scan and a
-/// count of its rows.
-fn stored_count(pipeline: &mut Pipeline) {
-    let [unit, scan, aggregate, ..] = &pipeline.steps[..] else {
-        return;
-    };
-    let Operator::Aggregate {
-        keys, aggregates, ..
-    } = &aggregate.operator
-    else {
-        return;
-    };
-    let ([], [call]) = (&keys[..], &aggregates[..]) else {
-        return;
-    };
-    let (found, count) = match &scan.operator {
-        Operator::ScanNodes { node, label } => (vec![*node], StoredCount::Nodes(label.clone())),
-        Operator::ScanRelationships {
-            relationship,
-            types,
-            directed: true,
-            ..
-        } => (
-            vec![*relationship],
-            StoredCount::Relationships(types.clone()),
-        ),
-        _ => return,
-    };
-    let is_entry = matches!(unit.operator, Operator::Unit | Operator::Argument);
-    if !is_entry || !counts_rows(call, &found) {
-        return;
-    }
-    let step = Step {
-        operator: Operator::CountStore {
-            slot: call.slot,
-            count,
-        },
-        clause: scan.clause,
-        id: 0,
-        rows_estimated: 1.0,
-    };
-    pipeline.steps.splice(1..3, [step]);
 }
 
 /// Whether an aggregate counts the rows of a scan that finds one element of each, never null.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use super::expression::{Expression, PathPart, Slot, SubqueryResult};
 use super::operator::{Creation, Each, Found, Ids, Operator, Pipeline, Seek, Update, Walk};
+use super::stored_counts::StoredCount;
 use super::visit::{children, updated};
 
 /// A set of slots, in order so that plans are deterministic.
@@ -157,7 +158,12 @@ impl Uses {
                 self.fill(*node);
                 self.expression(ids);
             }
-            Operator::CountStore { slot, .. } => self.fill(*slot),
+            Operator::CountStore { slot, count } => {
+                self.fill(*slot);
+                if let StoredCount::EachLabel(name) | StoredCount::EachType(_, name) = count {
+                    self.fill(*name);
+                }
+            }
             Operator::ScanRelationships {
                 relationship,
                 start,

@@ -204,3 +204,73 @@ fn paths_that_are_only_counted_are_not_built() {
     let optional = "MATCH (a:P {town: 0}) OPTIONAL MATCH p = (a)-[:NONE]->() RETURN count(p)";
     assert_eq!(runner.rows(optional), runner.rows("RETURN 0"));
 }
+
+#[test]
+fn counts_by_type_and_label_are_those_of_the_elements_in_each_view() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 299) AS i CREATE (a:A {i: i})-[:$('T' + i % 4)]->(b) WITH * WHERE i % 3 = 0 SET a:B, b:C",
+        "MATCH ()-[r:T1]->() DELETE r",
+        "MATCH (n:C) REMOVE n:C",
+        "CREATE (:Old)-[:OLD]->(:A) VALID FROM datetime('2001-01-01') TO datetime('2002-01-01')",
+    ]);
+    let questions = [
+        (
+            "MATCH (a)-[r]->() # RETURN type(r) AS x, count(*), count(a) ORDER BY x",
+            true,
+        ),
+        (
+            "MATCH ()-[r:T0|T1|T2|NONE]->() # RETURN DISTINCT toLower(type(r)) AS x ORDER BY x",
+            true,
+        ),
+        (
+            "MATCH ()-[r]->() # RETURN count(DISTINCT type(r)), count(r)",
+            true,
+        ),
+        ("MATCH ()-[r:NONE]->() # RETURN type(r), count(*)", true),
+        (
+            "MATCH (n) UNWIND labels(n) AS x # RETURN x, count(n), count(x) ORDER BY x",
+            true,
+        ),
+        (
+            "MATCH (n) UNWIND labels(n) AS x # RETURN count(DISTINCT n)",
+            false,
+        ),
+        (
+            "MATCH (n:B) UNWIND labels(n) AS x # RETURN x, count(*) ORDER BY x",
+            false,
+        ),
+        (
+            "MATCH (a)-[r]->() # RETURN type(r) AS x, max(a.i) ORDER BY x",
+            false,
+        ),
+        (
+            "MATCH ()-[r]-() # RETURN type(r) AS x, count(*) ORDER BY x",
+            false,
+        ),
+        (
+            "MATCH ()-[r]->() # WITH r, count(*) AS n RETURN type(r) AS x, sum(n) ORDER BY x",
+            false,
+        ),
+    ];
+    for (at, (question, is_stored)) in questions.into_iter().enumerate() {
+        let [stored, scanned] = ["", "WITH * SKIP 0"].map(|step| question.replace('#', step));
+        assert_eq!(
+            plan(&runner, &stored).contains("CountStore"),
+            is_stored,
+            "{stored}"
+        );
+        for view in [
+            "",
+            "AS OF VERSION 1",
+            "FOR VALID_TIME AS OF datetime('2001-06-01')",
+        ] {
+            let [found, expected] =
+                [&stored, &scanned].map(|text| runner.rows(&format!("{view} {text}")));
+            assert_eq!(found, expected, "{view} {stored}");
+        }
+        let write =
+            format!("MATCH (a:A {{i: {at}}}) DETACH DELETE a CREATE (:New{at})-[:NEW{at}]->()");
+        let [found, expected] = runner.rows_behind(&write, [&stored, &scanned]);
+        assert_eq!(found, expected, "{stored}");
+    }
+}
