@@ -86,6 +86,36 @@ pub const QUESTIONS: &[Question] = &[
         ],
     },
     Question {
+        name: "sum by person",
+        texts: &[
+            "MATCH (:Person)-[k:KNOWS]->(q:Person) WITH q, sum(k.since) AS n RETURN max(n) AS n",
+            "MATCH (:Person)-[k:KNOWS]->(q:Person) WITH q.id AS id, sum(k.since) AS n RETURN max(n) AS n",
+            "MATCH (:Person)-[k:KNOWS]->(q:Person) WITH q.id AS id, q.name AS name, sum(k.since) AS n RETURN max(n) AS n",
+        ],
+    },
+    Question {
+        name: "who knows twice",
+        texts: &[
+            "MATCH (a)-[k:KNOWS]->(b), (a)-[l:KNOWS]->(b) WHERE id(k) < id(l) WITH DISTINCT a, b RETURN count(*) AS n",
+            "MATCH (a)-[k:KNOWS]->(b) WITH a, b, count(k) AS times WHERE times > 1 RETURN count(*) AS n",
+            "MATCH (a:Person)-[k:KNOWS]->(b:Person) WITH a, b, collect(k) AS all WHERE size(all) > 1 RETURN count(*) AS n",
+        ],
+    },
+    Question {
+        name: "common acquaintances",
+        texts: &[
+            "MATCH (b:Person) WITH COUNT { (b)<-[:KNOWS]-() } AS known RETURN sum(known * (known - 1)) AS n",
+            "MATCH (:Person)-[:KNOWS]->()<-[:KNOWS]-(:Person) RETURN count(*) AS n",
+        ],
+    },
+    Question {
+        name: "types",
+        texts: &[
+            "MATCH ()-[k:KNOWS]->() RETURN count(k) AS n",
+            "MATCH ()-[k]->() WITH type(k) AS type, count(*) AS n RETURN n",
+        ],
+    },
+    Question {
         name: "two ages",
         texts: &[
             "MATCH (p:Person) WHERE p.age IN [40, 41] RETURN count(*) AS n",
