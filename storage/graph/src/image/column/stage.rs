@@ -75,7 +75,7 @@ impl StageAt<'_, Entries> {
                 self.copy(
                     from,
                     locals,
-                    |code| offset + u32::from(code),
+                    move |code| offset + u32::from(code),
                     codes,
                     &mut nulls,
                 );
@@ -145,12 +145,12 @@ impl StageAt<'_, Entries> {
         &self,
         from: &[A],
         locals: impl Locals,
-        widen: impl Fn(A) -> B,
+        widen: impl Fn(A) -> B + Copy,
         values: &mut Vec<B>,
         nulls: &mut Option<Bitmap>,
     ) {
         let first = values.len();
-        self.copy_base(&from[..self.width], locals.clone(), &widen, values, nulls);
+        self.copy_base(&from[..self.width], locals.clone(), widen, values, nulls);
         if self.is_constant() {
             return;
         }
@@ -181,12 +181,13 @@ impl StageAt<'_, Entries> {
         nulls.take_if(|nulls| nulls.is_empty());
     }
 
+    /// `widen` has what it needs by value: what lies behind a reference may be read again for each entry, one at a time.
     #[inline]
     fn copy_base<A: Copy, B: Copy + Default>(
         &self,
         base: &[A],
         locals: impl Locals,
-        widen: impl Fn(A) -> B,
+        widen: impl Fn(A) -> B + Copy,
         values: &mut Vec<B>,
         nulls: &mut Option<Bitmap>,
     ) {
@@ -194,7 +195,7 @@ impl StageAt<'_, Entries> {
             for range in ranges {
                 let known = range.start.min(base.len())..range.end.min(base.len());
                 let first = values.len();
-                values.extend(base[known.clone()].iter().copied().map(&widen));
+                values.extend(base[known.clone()].iter().copied().map(widen));
                 if let Some(of_page) = &self.entries.nulls {
                     each_set(of_page, known.clone(), |entry| {
                         let row = first + (entry - known.start);
