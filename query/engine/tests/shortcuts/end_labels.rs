@@ -142,8 +142,7 @@ fn the_spelling_of_a_report_does_not_decide_its_plan() {
             "Expand",
         ),
     ] {
-        let explained = runner.run(&format!("EXPLAIN {text}"), &RunOptions::default());
-        let plan = explained.unwrap().1.plan.unwrap();
+        let plan = runner.plan(text);
         assert!(plan.contains(operator), "{plan}");
     }
     // Receipts of earlier programs have their rows in the order of that plan.

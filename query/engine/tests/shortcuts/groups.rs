@@ -15,11 +15,6 @@ fn people() -> Runner {
     ])
 }
 
-fn plan(runner: &Runner, text: &str) -> String {
-    let explained = runner.run(&format!("EXPLAIN {text}"), &RunOptions::default());
-    explained.unwrap().1.plan.unwrap()
-}
-
 /// How rows come to a grouping, with `a`, `k` and `b`.
 const STARTS: [&str; 6] = [
     "MATCH (a:P) WITH a SKIP 0 MATCH (a)-[k:K]->(b)",
@@ -42,19 +37,13 @@ fn ordered_groups_are_those_of_all_rows_in_their_order() {
     for (start, grouping) in STARTS.iter().flat_map(|at| groupings.map(|by| (at, by))) {
         // A sort by nothing keeps the order, but the planner does not know that.
         let sorted = format!("{start} WITH a, k, b ORDER BY 0 * a.i RETURN {grouping}");
-        let last = |text: &str| {
-            plan(&runner, text)
-                .rsplit_once("Sort")
-                .unwrap()
-                .1
-                .to_owned()
-        };
+        let last = |text: &str| runner.plan(text).rsplit_once("Sort").unwrap().1.to_owned();
         assert!(!last(&sorted).contains("Ordered"), "{sorted}");
         let expected = runner.rows(&sorted);
         for count in [None, Some(1), Some(1_500)] {
             let limit = count.map_or(String::new(), |count| format!("LIMIT {count}"));
             let text = format!("{start} RETURN {grouping} {limit}");
-            assert!(plan(&runner, &text).contains("Ordered"), "{text}");
+            assert!(runner.plan(&text).contains("Ordered"), "{text}");
             let count = count.unwrap_or(usize::MAX).min(expected.len());
             assert!(runner.rows(&text) == expected[..count], "{text}");
         }
@@ -73,7 +62,7 @@ fn nodes_that_may_come_again_order_nothing() {
         // A group that fails is to do so before anything is committed.
         "MATCH (a:P) OPTIONAL MATCH (a)-[k:K]->() WITH a, sum(k.n) AS n CALL (a, n) { SET a.n = n } IN TRANSACTIONS",
     ] {
-        assert!(!plan(&runner, text).contains("Ordered"), "{text}");
+        assert!(!runner.plan(text).contains("Ordered"), "{text}");
     }
 }
 
@@ -152,7 +141,7 @@ fn writes_behind_ordered_groups_change_none_of_them() {
     let count = "MATCH ()-[k:K]->() RETURN count(k)";
     let expected = runner.rows(&format!("{pairs} RETURN 2 * count(*)"));
     let text = format!("{pairs} FOREACH (k IN tail(all) | DELETE k) CREATE (b)-[:K]->(a)");
-    assert!(plan(&runner, &text).contains("Ordered"));
+    assert!(runner.plan(&text).contains("Ordered"));
     runner.rows(&text);
     assert_eq!(runner.rows(count), expected);
 }
@@ -199,7 +188,7 @@ fn paths_that_are_only_counted_are_not_built() {
     let text = |counted| {
         format!("MATCH p = (a:P {{town: 5}})-[:K*0..2]->(b) RETURN a.i % 7, count({counted})")
     };
-    assert!(!plan(&runner, &text("p")).contains("Project"));
+    assert!(!runner.plan(&text("p")).contains("Project"));
     assert_eq!(runner.rows(&text("p")), runner.rows(&text("[p]")));
     let optional = "MATCH (a:P {town: 0}) OPTIONAL MATCH p = (a)-[:NONE]->() RETURN count(p)";
     assert_eq!(runner.rows(optional), runner.rows("RETURN 0"));
@@ -255,7 +244,7 @@ fn counts_by_type_and_label_are_those_of_the_elements_in_each_view() {
     for (at, (question, is_stored)) in questions.into_iter().enumerate() {
         let [stored, scanned] = ["", "WITH * SKIP 0"].map(|step| question.replace('#', step));
         assert_eq!(
-            plan(&runner, &stored).contains("CountStore"),
+            runner.plan(&stored).contains("CountStore"),
             is_stored,
             "{stored}"
         );

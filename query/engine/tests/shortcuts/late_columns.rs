@@ -29,8 +29,7 @@ fn they_give_what_they_give_before_the_order() {
         };
         let early = runner.rows(&text("LIMIT 9999 WITH i, j, x"));
         assert_eq!(runner.rows(&text("")), early, "{column}");
-        let plan = runner.run(&format!("EXPLAIN {}", text("")), &RunOptions::default());
-        let plan = plan.unwrap().1.plan.unwrap();
+        let plan = runner.plan(&text(""));
         assert!(
             plan.find("SortTop").unwrap() < plan.rfind("Argument").unwrap(),
             "{plan}"

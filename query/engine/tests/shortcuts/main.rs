@@ -76,6 +76,11 @@ impl Runner {
         self.run(text, &RunOptions::default()).expect(text).0
     }
 
+    fn plan(&self, text: &str) -> String {
+        let explained = self.run(&format!("EXPLAIN {text}"), &RunOptions::default());
+        explained.expect(text).1.plan.unwrap()
+    }
+
     /// The rows of some reads behind a write in one transaction, which is then committed.
     fn rows_behind<const N: usize>(&self, write: &str, reads: [&str; N]) -> [Rows; N] {
         let (engine, options) = (&self.engine, RunOptions::default());
