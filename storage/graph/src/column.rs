@@ -100,6 +100,38 @@ pub struct IntegerSum {
     pub count: u64,
 }
 
+impl From<i64> for IntegerSum {
+    fn from(only: i64) -> Self {
+        Self {
+            sum: only.into(),
+            count: 1,
+        }
+    }
+}
+
+impl std::ops::Add for IntegerSum {
+    type Output = Self;
+
+    fn add(self, more: Self) -> Self {
+        Self {
+            sum: self.sum + more.sum,
+            count: self.count + more.count,
+        }
+    }
+}
+
+impl std::ops::Sub for IntegerSum {
+    type Output = Self;
+
+    /// Takes off some of its own values.
+    fn sub(self, part: Self) -> Self {
+        Self {
+            sum: self.sum - part.sum,
+            count: self.count - part.count,
+        }
+    }
+}
+
 /// The code of a null in a [`Column::Dictionary`].
 pub const NULL_CODE: u32 = u32::MAX;
 

@@ -2,10 +2,13 @@
 
 mod locals;
 mod stage;
+mod total;
 
 use std::borrow::Cow;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+
+use parking_lot::Mutex;
 
 use super::delta::{Delta, Touched};
 use super::directory::{Absorb, Page};
@@ -20,6 +23,7 @@ use crate::condition::Condition;
 use crate::value::Value;
 use locals::Locals;
 pub(crate) use locals::Scattered;
+use total::Total;
 
 /// To find the change of one element takes as long as to pass so many in their order.
 const SCATTERED_COST: usize = 8;
@@ -30,6 +34,8 @@ const SCATTERED_COST: usize = 8;
 pub(crate) struct ColumnPage {
     stages: Stages<Entries>,
     delta: Arc<Delta<Value>>,
+    /// Known once the page is added up.
+    total: OnceLock<Option<Box<Mutex<Total>>>>,
 }
 
 impl Page for ColumnPage {
@@ -40,7 +46,8 @@ impl Page for ColumnPage {
     }
 
     fn bytes(&self) -> usize {
-        self.stages.bytes(Entries::bytes)
+        let total = self.total.get().and_then(Option::as_deref);
+        self.stages.bytes(Entries::bytes) + total.map_or(0, size_of_val)
     }
 
     fn heap_of(change: &Value) -> usize {
@@ -66,6 +73,7 @@ impl Page for ColumnPage {
         Some(Self {
             stages: self.stages.with_entries(|it| Some(it.with_array(arrays)))?,
             delta: Arc::clone(&self.delta),
+            total: OnceLock::new(),
         })
     }
 }
@@ -84,7 +92,11 @@ impl ColumnPage {
             values.pop();
         }
         let stages = Stages::constant(values.len(), Entries::new(&values));
-        Self { stages, delta }
+        Self {
+            stages,
+            delta,
+            total: OnceLock::new(),
+        }
     }
 
     /// The page of a stretch of versions, from when elements had which value.
@@ -93,7 +105,7 @@ impl ColumnPage {
         let changes = changes(entries, stretch, same);
         Self {
             stages: Stages::new(changes, Entries::new),
-            delta: Arc::default(),
+            ..Self::default()
         }
     }
 
@@ -192,20 +204,23 @@ impl ColumnPage {
     }
 
     /// The sum of the values of some elements; `None` if the page has others than integers.
-    pub fn sum(&self, mut elements: Mask, version: u64) -> Option<IntegerSum> {
+    pub fn sum(&self, elements: Mask, version: u64) -> Option<IntegerSum> {
+        self.sum_by_total(&elements, version)
+            .or_else(|| self.add_up(elements, version))
+    }
+
+    /// The same by a pass over the base and all changes.
+    fn add_up(&self, mut elements: Mask, version: u64) -> Option<IntegerSum> {
         let stage = self.stages.at(version)?;
         let mut is_open = |local: usize| {
             let is_open = elements.contains(local);
             elements.set(local, false);
             is_open
         };
-        let mut changed = IntegerSum { count: 0, sum: 0 };
+        let mut changed = IntegerSum::default();
         let mut are_integers = true;
         let mut add = |value: &Value| match value {
-            Value::Int(value) => {
-                changed.sum += i128::from(*value);
-                changed.count += 1;
-            }
+            Value::Int(value) => changed = changed + (*value).into(),
             other => are_integers &= other.is_null(),
         };
         // The newest change of an element counts.

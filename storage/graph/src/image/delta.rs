@@ -335,6 +335,15 @@ impl<T> Delta<T> {
             .map(|entry| (entry.place, &entry.item))
     }
 
+    /// How many changes there are up to a version, and the places of those that lie between so many and `count`.
+    pub fn between(&self, count: u32, version: u64) -> (u32, impl Iterator<Item = u64>) {
+        let is_seen = |number: &u32| self.entry(*number).is_some_and(|it| it.version <= version);
+        let last = (0..count).rfind(is_seen).map_or(0, |last| last + 1);
+        let seen = last + (last..self.len()).take_while(is_seen).count() as u32;
+        let entries = (seen.min(count)..seen.max(count)).filter_map(|number| self.entry(number));
+        (seen, entries.map(|entry| entry.place))
+    }
+
     /// As [`Self::all`], with the version of each behind its place.
     pub fn dated(&self, version: u64) -> impl Iterator<Item = (u64, u64, &T)> {
         self.note_passed(self.len() as usize);
