@@ -1,14 +1,19 @@
-//! `id()`, `startNode()`, `endNode()`, `type()` and `labels()` of many elements. The last two have few distinct values, and come as a dictionary.
+//! `id()`, `startNode()`, `endNode()`, `type()`, `labels()` and `keys()` of many elements. The last three have few distinct values, and come as a dictionary.
 
 use std::hash::Hash;
 
 use hashbrown::HashMap;
-use retrograph_graph::ids::{NodeId, RelationshipId};
+use retrograph_graph::GraphRead;
+use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
 use retrograph_graph::value::Value;
 
 use super::context::Context;
 use super::vector::{NULL_ID, Vector};
 use crate::base::error::QueryError;
+use crate::functions::graph::key_names;
+
+/// Longer lists of keys are made one by one, so that their memory is counted.
+const KEYS_MAX: usize = 64;
 
 /// The values of a function; none unless it is one of these and each row has an element that exists.
 pub(super) fn of(
@@ -61,7 +66,15 @@ pub(super) fn of(
                 |labels| Value::List(labels.iter().filter_map(name).collect()),
             )
         }
-        ("id" | "labels", Vector::NodeRange { first, view }) => of(
+        ("keys", Vector::Nodes { ids, view }) if !ids.contains(&NodeId(NULL_ID)) => {
+            keys(ids, context.read_in(*view))
+        }
+        ("keys", Vector::Relationships { ids, view })
+            if !ids.contains(&RelationshipId(NULL_ID)) =>
+        {
+            keys(ids, context.read_in(*view))
+        }
+        ("id" | "labels" | "keys", Vector::NodeRange { first, view }) => of(
             function,
             &Vector::listed(*first, rows, *view),
             rows,
@@ -69,6 +82,19 @@ pub(super) fn of(
         ),
         _ => Ok(None),
     }
+}
+
+fn keys<T: Copy + Eq + Into<ElementId>>(
+    ids: &[T],
+    read: &GraphRead,
+) -> Result<Option<Vector>, QueryError> {
+    let catalog = read.catalog();
+    let few = |id: T| {
+        Ok(read
+            .keys_of(id.into())?
+            .filter(|keys| keys.len() <= KEYS_MAX))
+    };
+    dictionary(ids, few, |keys| key_names(keys, &catalog))
 }
 
 /// The value of the key of each row, unless one has no key. Keys are asked once for each run of rows, values once for each key.

@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use retrograph_graph::Period;
-use retrograph_graph::ids::{ElementId, SystemTime, Version};
+use retrograph_graph::ids::{ElementId, KeyId, SystemTime, Version};
 use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
+use retrograph_graph::{Period, ReadCatalog};
 
 use super::registry::{function, parameter};
 use super::{CallContext, Function, Parameter, list, property, temporal, text, wrong_type};
@@ -283,13 +283,18 @@ fn keys(context: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
         Value::Relationship(relationship) => (relationship.id.into(), relationship.view),
         other => return Err(wrong_type("keys", "a node, a relationship or a map", other)),
     };
-    let (read, catalog) = (context.view(view), context.view(view).catalog());
+    let read = context.view(view);
     let keys = read
         .keys_of(element)?
         .ok_or_else(|| property::deleted(element))?;
-    let mut names = Vec::from_iter(keys.into_iter().filter_map(|key| catalog.key_name(key)));
+    Ok(key_names(&keys, &read.catalog()))
+}
+
+/// The list of the names of some properties, in order.
+pub(crate) fn key_names(keys: &[KeyId], catalog: &ReadCatalog) -> Value {
+    let mut names = Vec::from_iter(keys.iter().filter_map(|key| catalog.key_name(*key)));
     names.sort_unstable();
-    Ok(list(names.into_iter().map(Value::String)))
+    list(names.into_iter().map(Value::String))
 }
 
 fn valid_period(

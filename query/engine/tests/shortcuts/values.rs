@@ -248,3 +248,15 @@ fn the_first_rows_of_an_order_are_those_of_all() {
         }
     }
 }
+
+#[test]
+fn the_keys_of_many_elements_are_those_of_each() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 299) AS i CREATE (:P {z: i, m: CASE i % 3 WHEN 0 THEN 1 END})-[:K {b: 1, a: CASE i % 2 WHEN 0 THEN i END}]->()",
+        "MATCH (p:P {z: 250}) UNWIND range(1, 70) AS i SET p['k' + i] = i",
+    ]);
+    for pattern in ["(x)", "()-[x]->()", "(p) OPTIONAL MATCH (p)-->(x)"] {
+        let rows = |of| runner.rows(&format!("MATCH {pattern} RETURN keys({of})"));
+        assert_eq!(rows("x"), rows("properties(x)"), "{pattern}");
+    }
+}
