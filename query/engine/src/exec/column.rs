@@ -24,6 +24,13 @@ fn push_flat<T: Default>(values: &mut Vec<T>, nulls: &mut Nulls, value: Option<T
 }
 
 impl Column {
+    pub(super) fn ints(values: Vec<i64>) -> Self {
+        Self {
+            rows: values.len(),
+            vector: Vector::ints(values),
+        }
+    }
+
     pub(super) const fn len(&self) -> usize {
         self.rows
     }

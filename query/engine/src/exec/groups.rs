@@ -134,6 +134,9 @@ impl Groups {
     fn of_column(&mut self, column: &Vector, rows: usize) -> Vec<u32> {
         match column {
             Vector::Dictionary { codes, values } => self.of_codes(codes, values),
+            Vector::Nodes { ids, .. } if !ids.contains(&NodeId(NULL_ID)) => {
+                self.of_nodes(ids.iter().map(|id| id.0), column)
+            }
             Vector::Nodes { ids, view } => ids
                 .iter()
                 .map(|&id| match id.0 {
@@ -141,14 +144,9 @@ impl Groups {
                     _ => self.of_node(NodeRef { id, view: *view }),
                 })
                 .collect(),
-            Vector::NodeRange { first, view } => (first.0..first.0 + rows as u64)
-                .map(|id| {
-                    self.of_node(NodeRef {
-                        id: NodeId(id),
-                        view: *view,
-                    })
-                })
-                .collect(),
+            Vector::NodeRange { first, .. } => {
+                self.of_nodes(first.0..first.0 + rows as u64, column)
+            }
             Vector::Int {
                 values,
                 nulls: None,
@@ -183,6 +181,22 @@ impl Groups {
         for (vectors, rows) in batches(others.take_keys()) {
             groups.extend(self.of_rows(&vectors, rows));
         }
+        groups
+    }
+
+    /// The groups of a column of nodes with these ids. The new keys are copied together.
+    fn of_nodes(&mut self, ids: impl Iterator<Item = u64>, column: &Vector) -> Vec<u32> {
+        let (first, mut new) = (self.next(), Vec::new());
+        let groups = ids.zip(0..).map(|(id, row)| {
+            let next = first + new.len() as u32;
+            let group = self.by_node.group(id.cast_signed(), next);
+            if group == next {
+                new.push(row);
+            }
+            group
+        });
+        let groups = groups.collect();
+        self.numbered.extend(column, &new);
         groups
     }
 

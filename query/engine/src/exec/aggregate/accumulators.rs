@@ -132,11 +132,12 @@ impl Accumulators {
     /// Takes out the result of each group.
     pub(super) fn finish(&mut self) -> Result<Column, QueryError> {
         Ok(match self {
-            Self::Counts(counts) => counts
-                .iter()
-                .map(|count| Value::Int(i64::try_from(*count).unwrap_or(i64::MAX)))
-                .collect(),
-            Self::Sums(sums) => sums.results().collect::<Result<_, _>>()?,
+            Self::Counts(counts) => Column::ints(
+                (counts.iter())
+                    .map(|count| i64::try_from(*count).unwrap_or(i64::MAX))
+                    .collect(),
+            ),
+            Self::Sums(sums) => sums.finish()?,
             Self::Extremes(extremes) => extremes.best.drain(..).collect(),
             Self::Lists(lists) => lists.finish(),
             Self::Firsts(firsts) => firsts.finish(),

@@ -6,6 +6,7 @@ use retrograph_graph::value::temporal::Duration;
 
 use super::rows::{Rows, without_nulls};
 use crate::base::error::QueryError;
+use crate::exec::column::Column;
 use crate::exec::vector::Vector;
 use crate::functions::exact_sum::RunningSum;
 use crate::functions::{overflow, wrong_type};
@@ -152,8 +153,19 @@ impl Sums {
     }
 
     /// What each group comes to.
-    pub(super) fn results(&self) -> impl Iterator<Item = Result<Value, QueryError>> {
-        (0..self.counts.len()).map(|group| self.result(group))
+    pub(super) fn finish(&self) -> Result<Column, QueryError> {
+        let are_integers = self.floats.is_empty() && self.durations.is_empty();
+        if are_integers
+            && !self.is_mean
+            && self.integers.len() == self.counts.len()
+            && self.integers.iter().all(|sum| i64::try_from(*sum).is_ok())
+        {
+            return Ok(Column::ints(
+                self.integers.iter().map(|sum| *sum as i64).collect(),
+            ));
+        }
+        let groups = 0..self.counts.len();
+        groups.map(|group| self.result(group)).collect()
     }
 
     #[inline]
