@@ -1,5 +1,6 @@
 //! A vector that grows: the keys of groups, and what is collected or found for them.
 
+use retrograph_graph::NULL_CODE;
 use retrograph_graph::ids::{NodeId, RelationshipId};
 use retrograph_graph::value::Value;
 
@@ -81,6 +82,7 @@ impl Column {
             ) if value.is_null() || scale.number(&value).is_some() => {
                 push_flat(values, nulls, scale.position(&value));
             }
+            (Vector::Dictionary { codes, .. }, Value::Null) => codes.push(NULL_CODE),
             (Vector::Nodes { ids, .. }, Value::Null) => ids.push(NodeId(NULL_ID)),
             (Vector::Relationships { ids, .. }, Value::Null) => ids.push(RelationshipId(NULL_ID)),
             (Vector::Relationships { ids, view }, Value::Relationship(of)) if of.view == *view => {
@@ -175,6 +177,13 @@ impl FromIterator<Value> for Column {
         values.into_iter().for_each(|value| column.push(value));
         column
     }
+}
+
+/// The values of a vector of so many rows at some places, of which each comes once; null at the place behind the last.
+pub(super) fn with_nulls(vector: Vector, rows: usize, places: &[u32]) -> Vector {
+    let mut column = Column { vector, rows };
+    column.push(Value::Null);
+    column.take_all(places)
 }
 
 /// Columns of one length, as the vectors and the number of rows of batches.

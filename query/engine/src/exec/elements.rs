@@ -5,9 +5,10 @@
 
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
 use retrograph_graph::value::{Map, NodeRef, Path, RelationshipRef, Value};
-use retrograph_graph::{Bitmap, Column};
+use retrograph_graph::{Bitmap, Column, GraphError};
 
 use super::batch::Batch;
+use super::column::with_nulls;
 use super::context::{Context, deleted_access};
 use super::expression::per_row;
 use super::vector::{NULL_ID, Nulls, Vector};
@@ -108,11 +109,10 @@ pub(crate) fn property(
             let Some(key) = context.key_in(*view, key) else {
                 return Ok(Vector::Constant(Value::Null));
             };
-            let mut column = Column::default();
-            context
-                .read_in(*view)
-                .node_properties(ids, key, &mut column)?;
-            Ok(column.into())
+            let read = context.read_in(*view);
+            of_known(ids, NodeId(NULL_ID), |ids, out| {
+                read.node_properties(ids, key, out)
+            })
         }
         Vector::NodeRange { first, view } => {
             let Some(key) = context.key_in(*view, key) else {
@@ -129,15 +129,40 @@ pub(crate) fn property(
             let Some(key) = context.key_in(*view, key) else {
                 return Ok(Vector::Constant(Value::Null));
             };
-            let mut column = Column::default();
-            context
-                .read_in(*view)
-                .relationship_properties(ids, key, &mut column)?;
-            Ok(column.into())
+            let read = context.read_in(*view);
+            of_known(ids, RelationshipId(NULL_ID), |ids, out| {
+                read.relationship_properties(ids, key, out)
+            })
         }
         Vector::Any(values) => per_row(rows, |row| property_of(&values[row], key, context)),
         of => per_row(rows, |row| property_of(&of.get(row), key, context)),
     }
+}
+
+/// The column that is read of some ids. The store is not asked about those that stand for null: it has no page for them.
+fn of_known<T: Copy + Eq>(
+    ids: &[T],
+    null: T,
+    read: impl FnOnce(&[T], &mut Column) -> Result<(), GraphError>,
+) -> Result<Vector, QueryError> {
+    let mut column = Column::default();
+    // Looking at all is quicker than stopping early.
+    let count = ids.iter().filter(|id| **id != null).count();
+    if count == ids.len() {
+        read(ids, &mut column)?;
+        return Ok(column.into());
+    }
+    let mut known = Vec::with_capacity(count);
+    let places = ids.iter().map(|id| match *id == null {
+        true => count as u32,
+        false => {
+            known.push(*id);
+            known.len() as u32 - 1
+        }
+    });
+    let places = Vec::from_iter(places);
+    read(&known, &mut column)?;
+    Ok(with_nulls(column.into(), count, &places))
 }
 
 /// Prefetches the value of an expression for a single row, if it is a property of a node.

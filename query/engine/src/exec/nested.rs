@@ -9,6 +9,7 @@ use std::sync::Arc;
 use retrograph_graph::value::Value;
 
 use super::batch::{All, BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch, all_rows};
+use super::column::with_nulls;
 use super::context::Context;
 use super::expression::eval;
 use super::inner::Inner;
@@ -46,6 +47,35 @@ fn unmatched(batch: &Batch, from: u32, to: u32, introduced: &[Slot], live: &Live
         part.set(*slot, Vector::Constant(Value::Null));
     }
     part
+}
+
+/// What was found for the rows of a batch with some tags, and in their places its rows from `next` on for which nothing was.
+fn with_unmatched(
+    found: &Batch,
+    tags: &[u32],
+    mut next: u32,
+    batch: &Batch,
+    introduced: &[Slot],
+    live: &Live,
+) -> Batch {
+    // For each row its place in the batch, and that among those found or else one behind them.
+    let (mut outer, mut inner) = (Vec::new(), Vec::new());
+    for (row, &tag) in (0..).zip(tags) {
+        for unmatched in next..tag {
+            outer.push(unmatched);
+            inner.push(tags.len() as u32);
+        }
+        outer.push(tag);
+        inner.push(row);
+        next = tag + 1;
+    }
+    let mut all = batch.gather(&outer, live);
+    for (slot, values) in found.columns(live) {
+        if introduced.contains(slot) || batch.column(*slot).is_absent() {
+            all.set(*slot, with_nulls(values.clone(), found.rows, &inner));
+        }
+    }
+    all
 }
 
 /// OPTIONAL MATCH.
@@ -98,40 +128,17 @@ pub(crate) fn optional(
         tagged,
         &mut |context, mut found: Batch| {
             let tags = found.tags.take().unwrap_or_default();
-            let mut expected = next;
-            let has_gap = tags.iter().any(|&tag| {
-                let is_gap = tag > expected;
-                expected = tag + 1;
-                is_gap
-            });
-            if !has_gap {
-                next = tags.last().map_or(next, |tag| tag + 1);
+            let (first, mut has_gap) = (next, false);
+            for tag in &tags {
+                has_gap |= *tag > next;
+                next = tag + 1;
+            }
+            if has_gap {
+                found = with_unmatched(&found, &tags, first, batch, introduced, live);
+            } else {
                 found.tags = outer_tags(&tags, batch);
-                return rest.push(context, found);
             }
-            // Rows without a match come in their place among the others.
-            let mut merged = Batch::default();
-            let mut begin = 0;
-            while begin < tags.len() {
-                if tags[begin] > next {
-                    merged.append(&unmatched(batch, next, tags[begin], introduced, live), live);
-                }
-                let mut end = begin;
-                next = tags[begin];
-                while end < tags.len() && tags[end] <= next {
-                    next = tags[end] + 1;
-                    end += 1;
-                    while end < tags.len() && tags[end] == next - 1 {
-                        end += 1;
-                    }
-                }
-                let rows: Vec<u32> = (begin as u32..end as u32).collect();
-                let mut part = found.gather(&rows, live);
-                part.tags = outer_tags(&tags[begin..end], batch);
-                merged.append(&part, live);
-                begin = end;
-            }
-            rest.push(context, merged)
+            rest.push(context, found)
         },
     )?;
     if flow == Flow::Stop {
