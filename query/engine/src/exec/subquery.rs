@@ -21,7 +21,7 @@ use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::degrees::PlainWalk;
 use crate::plan::expression::SubqueryResult;
-use crate::plan::slots::{SlotSet, may_raise};
+use crate::plan::slots::hops;
 use crate::plan::{Operator, Pipeline, Slot};
 
 /// The values of a subquery expression over a batch.
@@ -89,23 +89,6 @@ fn runs_together(pipeline: &Pipeline, result: &SubqueryResult) -> bool {
             SubqueryResult::Count => !ends_in_walk(),
             SubqueryResult::Collect(_) => true,
         }
-}
-
-/// How many relationships away from its nodes a pipeline looks, if it only walks and cannot fail.
-fn hops(pipeline: &Pipeline) -> Option<usize> {
-    let (mut hops, mut elements) = (0, SlotSet::new());
-    for step in &pipeline.steps {
-        match &step.operator {
-            Operator::Argument => {}
-            Operator::Filter(test) if !may_raise(test, &elements) => {}
-            Operator::Expand { walk, relationship } => {
-                hops += usize::from(!walk.into);
-                elements.extend([walk.from, walk.to].iter().chain(relationship));
-            }
-            _ => return None,
-        }
-    }
-    Some(hops)
 }
 
 fn count_walks(

@@ -36,6 +36,7 @@ pub(crate) mod solve;
 pub mod stored_counts;
 mod text;
 pub(crate) mod top;
+mod unmatched;
 pub(crate) mod versions;
 pub(crate) mod visit;
 mod whole_path;

@@ -11,7 +11,7 @@ use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
     Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting,
-    ordered, stored_counts, visit, whole_type,
+    ordered, stored_counts, unmatched, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -133,6 +133,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     liveness::mark(&mut plan.pipeline, &mut columns, rewrites.drop_unused);
     if rewrites.ends_only {
         distinct_ends::mark(plan, edition);
+    }
+    if rewrites.degrees {
+        each_pipeline(&mut plan.pipeline, &mut unmatched::pipeline);
     }
     if rewrites.degrees && !plan.commits {
         ordered::mark(&mut plan.pipeline);

@@ -1,7 +1,7 @@
 //! Which slots an expression or a step reads and fills.
 //!
-//! A slot is filled in one place of a plan only, or else (a grouping key that is a variable) by
-//! itself, so what a pipeline takes from outside is what its steps read less what they fill.
+//! A slot is filled in one place of a plan only, or else (a grouping key that is a variable) by itself, or with null
+//! [right behind that place](super::unmatched). So what a pipeline takes from outside is what its steps read less what they fill.
 
 use std::collections::BTreeSet;
 
@@ -509,6 +509,23 @@ pub fn may_raise(expression: &Expression, elements: &SlotSet) -> bool {
         }
         _ => true,
     }
+}
+
+/// How many relationships away from its nodes a pipeline looks, if it only walks and cannot fail.
+pub fn hops(pipeline: &Pipeline) -> Option<usize> {
+    let (mut hops, mut elements) = (0, SlotSet::new());
+    for step in &pipeline.steps {
+        match &step.operator {
+            Operator::Argument => {}
+            Operator::Filter(test) if !may_raise(test, &elements) => {}
+            Operator::Expand { walk, relationship } => {
+                hops += usize::from(!walk.into);
+                elements.extend([walk.from, walk.to].iter().chain(relationship));
+            }
+            _ => return None,
+        }
+    }
+    Some(hops)
 }
 
 fn any_child(expression: &Expression, elements: &SlotSet) -> bool {

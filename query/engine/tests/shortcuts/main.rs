@@ -22,6 +22,7 @@ mod shapes;
 mod texts;
 mod times;
 mod trails;
+mod unmatched;
 mod values;
 
 use std::sync::Arc;
