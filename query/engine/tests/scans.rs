@@ -254,6 +254,23 @@ fn shared_scans_give_the_rows_and_errors_of_one_thread_in_their_order() {
 }
 
 #[test]
+fn threads_make_one_group_of_the_nodes_that_lack_a_unique_property() {
+    let (graph, shared) = (graph(ImageMemory::default()), sharing(4));
+    run(&graph, HISTORY[0], None);
+    let text = "MATCH (n:N) RETURN n.large, n.s, count(*), collect(n.x)";
+    run(&graph, "MATCH (n:N) WHERE n.i % 9 = 0 REMOVE n.large", None);
+    let options = RunOptions::default();
+    let expected = ask(&sharing(1), &graph, text, &options).unwrap();
+    run(
+        &graph,
+        "CREATE CONSTRAINT FOR (n:N) REQUIRE n.large IS UNIQUE",
+        None,
+    );
+    assert!(ask(&shared, &graph, text, &options).unwrap() == expected);
+    assert_eq!((expected.len(), shared.cores_lent() > 0), (8_007, true));
+}
+
+#[test]
 fn a_shared_scan_ends_when_its_time_is_over() {
     let (graph, engine) = (graph(ImageMemory::default()), sharing(3));
     run(&graph, HISTORY[0], None);

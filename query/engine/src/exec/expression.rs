@@ -410,6 +410,10 @@ fn junction(
             }
             _ => None,
         };
+        if matches!(whole.as_deref(), Some(Vector::Constant(Value::Bool(truth))) if *truth != decisive)
+        {
+            continue;
+        }
         if let Some(Vector::Bool { values, nulls }) = whole.as_deref() {
             let rows = decided.iter_mut().zip(values);
             match nulls {

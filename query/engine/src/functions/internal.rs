@@ -135,6 +135,24 @@ pub static IS_OWN_GRAPH: LazyLock<Function> = LazyLock::new(|| {
     )
 });
 
+/// Whether a constraint vouches for a property of the nodes of a label, for [groups by it](crate::plan::unique_keys).
+pub static IS_UNIQUE: LazyLock<Function> = LazyLock::new(|| {
+    function(
+        "unique",
+        "Whether no two nodes of a label have the same value of a property.",
+        ["label", "key"].map(|name| parameter(name, [Type::String])),
+        Type::Boolean,
+        |context, arguments| {
+            let (read, catalog) = (context.read, context.read.catalog());
+            let label = catalog.label(string("unique", &arguments[0])?);
+            let both = label.zip(catalog.key(string("unique", &arguments[1])?));
+            Ok(Value::Bool(
+                both.is_some_and(|(label, key)| read.is_unique(label, key)),
+            ))
+        },
+    )
+});
+
 /// The names that a string or a list of strings gives.
 pub(crate) fn names_of(value: &Value) -> Result<Vec<Arc<str>>, QueryError> {
     let name = |value: &Value| match value {

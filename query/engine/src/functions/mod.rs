@@ -212,6 +212,8 @@ pub enum Aggregator {
     Collect,
     /// The value of the first row, be it null. Only plans have it.
     First,
+    /// The same where any row would do, so that their order does not matter.
+    Any,
     StDev,
     StDevP,
     PercentileCont,

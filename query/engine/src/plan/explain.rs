@@ -775,6 +775,7 @@ fn aggregate_name(aggregator: Aggregator) -> &'static str {
     match all.find(|function| function.aggregator == aggregator) {
         Some(function) => function.name,
         None if aggregator == Aggregator::First => "first",
+        None if aggregator == Aggregator::Any => "any",
         None => "count",
     }
 }

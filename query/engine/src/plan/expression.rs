@@ -203,3 +203,16 @@ pub enum Expression {
     /// A path made of the elements of a pattern; null if any of them is null.
     Path(Vec<PathPart>),
 }
+
+impl Expression {
+    /// The property that it reads of a variable, if it is nothing else.
+    #[must_use]
+    pub fn key_of(&self, element: Slot) -> Option<&KeyToken> {
+        match self {
+            Self::Property(of, key) if matches!(**of, Self::Slot(slot) if slot == element) => {
+                Some(key)
+            }
+            _ => None,
+        }
+    }
+}

@@ -36,6 +36,7 @@ pub(crate) mod solve;
 pub mod stored_counts;
 mod text;
 pub(crate) mod top;
+pub(crate) mod unique_keys;
 mod unmatched;
 pub(crate) mod versions;
 pub(crate) mod visit;

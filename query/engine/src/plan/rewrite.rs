@@ -10,8 +10,8 @@ use super::operator::{AggregateCall, Operator, Pipeline};
 use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
-    Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting,
-    ordered, stored_counts, unmatched, visit, whole_type,
+    Access, Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting,
+    ordered, stored_counts, unique_keys, unmatched, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -37,7 +37,7 @@ pub struct Rewrites {
     pub degrees: bool,
     /// Let ORDER BY know the LIMIT behind it.
     pub top_n: bool,
-    /// Compute of the first rows of an order only what that does not need.
+    /// Compute of the first rows of an order only what that does not need, and read no keys that a unique one implies.
     pub late_columns: bool,
 }
 
@@ -134,8 +134,13 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     if rewrites.ends_only {
         distinct_ends::mark(plan, edition);
     }
+    // These leave the order of rows as it is, and come behind all that may change it, so they need no edition.
     if rewrites.degrees {
         each_pipeline(&mut plan.pipeline, &mut unmatched::pipeline);
+    }
+    if rewrites.late_columns && plan.access == Access::Read {
+        unique_keys::pipeline(&mut plan.pipeline, &mut plan.slot_names, schema);
+        plan.width = plan.slot_names.len();
     }
     if rewrites.degrees && !plan.commits {
         ordered::mark(&mut plan.pipeline);

@@ -35,7 +35,9 @@ pub fn behind(element: Slot, steps: &[Step]) -> Option<Top<'_>> {
                 let item = projected.iter().find(
                     |(slot, _)| matches!(first.expression, Expression::Slot(of) if of == *slot),
                 );
-                let key = key_of(item.map_or(&first.expression, |(_, value)| value), element)?;
+                let key = item
+                    .map_or(&first.expression, |(_, value)| value)
+                    .key_of(element)?;
                 return Some(Top {
                     place,
                     key,
@@ -46,15 +48,6 @@ pub fn behind(element: Slot, steps: &[Step]) -> Option<Top<'_>> {
         }
     }
     None
-}
-
-fn key_of(expression: &Expression, element: Slot) -> Option<&KeyToken> {
-    match expression {
-        Expression::Property(of, key) if matches!(**of, Expression::Slot(slot) if slot == element) => {
-            Some(key)
-        }
-        _ => None,
-    }
 }
 
 /// Has an index read in place of the scan, where steps end as those of `MATCH (n:L) WHERE n.key IS NOT NULL … ORDER BY n.key
@@ -68,7 +61,7 @@ pub fn seek_in_place_of_scan(steps: &mut [Step], schema: &dyn Schema) {
             label: Some(label),
         } = &steps[filter - 1].operator
         && let Operator::Filter(Expression::IsNotNull(value)) = &steps[filter].operator
-        && let Some(key) = key_of(value, *node)
+        && let Some(key) = value.key_of(*node)
         && behind(*node, &steps[filter..]).is_some_and(|top| top.key.name == key.name)
         && let Some(index) = label
             .id

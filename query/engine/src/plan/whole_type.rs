@@ -226,8 +226,7 @@ fn take_all_by(steps: &mut [Step], relationship: Slot) -> bool {
     let mut is_read = false;
     for Step { operator, .. } in steps {
         visit::expressions(operator, &mut |expression| {
-            is_read |= matches!(expression, Expression::Property(of, _)
-                if matches!(**of, Expression::Slot(slot) if slot == relationship));
+            is_read |= expression.key_of(relationship).is_some();
         });
         match operator {
             Operator::Aggregate { .. } | Operator::Sort { .. } => return is_read,

@@ -22,6 +22,7 @@ mod shapes;
 mod texts;
 mod times;
 mod trails;
+mod unique_keys;
 mod unmatched;
 mod values;
 

@@ -11,7 +11,7 @@ use super::{GraphRead, Result};
 use crate::blocks::Space;
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{IndexId, NodeId};
+use crate::ids::{IndexId, KeyId, LabelId, NodeId};
 use crate::image::index::IndexPage;
 use crate::image::sorted::Between;
 use crate::key_list::KeyList;
@@ -211,6 +211,19 @@ impl GraphRead {
     ) -> Result<()> {
         let (lower, upper) = string_prefix_range(prefix);
         self.seek_nodes(index, (&lower, &upper), cursor, limit, out)
+    }
+
+    /// Whether a constraint vouches that no two nodes of a label have the same value of a property in the view. None does for own
+    /// writes, which may be unchecked, or for stated times. To drop it later does not change the answer.
+    #[must_use]
+    pub fn is_unique(&self, label: LabelId, key: KeyId) -> bool {
+        let vouches = |rule: &Arc<RuleDefinition>| {
+            rule.one_property() == Some((label, key))
+                && rule.kind.is_unique()
+                && rule.covers_from <= self.rows
+                && rule.exists_at(self.rows)
+        };
+        self.is_plain(Space::Nodes) && self.replica.catalog.load().all_rules().any(vouches)
     }
 
     /// A rule whose rows answer for the view.

@@ -46,7 +46,7 @@ impl Accumulators {
             Aggregator::Min => Self::Extremes(Extremes::new(Ordering::Less)),
             Aggregator::Max => Self::Extremes(Extremes::new(Ordering::Greater)),
             Aggregator::Collect => Self::Lists(Lists::default()),
-            Aggregator::First => Self::Firsts(Firsts::default()),
+            Aggregator::First | Aggregator::Any => Self::Firsts(Firsts::default()),
             Aggregator::StDev | Aggregator::StDevP => Self::Deviations {
                 groups: Vec::new(),
                 of_population: aggregator == Aggregator::StDevP,
