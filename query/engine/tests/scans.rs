@@ -32,7 +32,12 @@ const HISTORY: [&str; 8] = [
 /// From this step of the history on, the present has its pages.
 const WARM_FROM: usize = 6;
 
-const QUERIES: [&str; 29] = [
+const QUERIES: [&str; 34] = [
+    "MATCH (n:N) RETURN n.s, n.small, count(n.t), min(n.x), max(n.x), collect(n.i)[..3], percentileCont(n.f, 0.5)",
+    "MATCH (n) WHERE n.f < 6 RETURN n.late, 1, count(DISTINCT n.mixed), sum(n.f)",
+    "MATCH (n:N) RETURN sum(n.i), avg(n.f), count(*)",
+    "MATCH (:N)-[r:R]->(:M) RETURN r.x, count(*)",
+    "MATCH ()-[r]->() WHERE r.x > 30 RETURN min(r.x), max(r.x), stDev(r.x)",
     "MATCH (n) WHERE 400 < n.i < 8500 RETURN sum(n.small), count(*)",
     "MATCH (n {x: 777}) RETURN n.i",
     "MATCH (n:N) WHERE n.f = 0.25 AND (n.mixed IN ['u1', 'u5051'] OR n.x < 0) RETURN n.i",

@@ -88,9 +88,20 @@ impl AggregateState {
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
-        if let Some(numbers) = (self.of_nodes).of_rows(keys, &mut self.groups, batch, context)? {
-            return self.add(calls, Some(&numbers), batch, context);
+        match (self.of_nodes).of_rows(keys, &mut self.groups, batch, context)? {
+            Some(numbers) => self.add(calls, Some(&numbers), batch, context),
+            None => self.push_by_values(keys, calls, batch, context),
         }
+    }
+
+    /// The same without a look at the nodes that its keys may be of.
+    pub(super) fn push_by_values(
+        &mut self,
+        keys: &[(Slot, Expression)],
+        calls: &[AggregateCall],
+        batch: &Batch,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
         let vectors = keys
             .iter()
             .map(|(_, key)| eval(key, batch, context))

@@ -27,6 +27,7 @@ mod alike;
 pub(crate) mod batch;
 mod best_rows;
 mod bidirectional;
+mod block_aggregation;
 mod bound;
 mod by_length;
 mod calls;

@@ -1,5 +1,5 @@
-//! What a scan does by itself: comparisons of properties of what it finds with values, tests of the labels of ends, and sums of
-//! properties.
+//! What a scan does by itself: comparisons of properties of what it finds with values, tests of the labels of ends, and
+//! [aggregations of properties](super::block_aggregation).
 //!
 //! The store makes them on the arrays of a whole block, and what is left goes on behind the filters. A scan begins as usual
 //! and turns to this once its batches are full, so that a LIMIT wastes little. Where the store cannot, it goes on as usual.
@@ -7,12 +7,13 @@
 
 use std::cmp::Ordering;
 
-use retrograph_graph::ids::{Direction, KeyId, LabelId, TypeId};
+use retrograph_graph::ids::{Direction, LabelId, TypeId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Condition, Filter, Selection};
 use smallvec::SmallVec;
 
 use super::batch::Batch;
+use super::block_aggregation::{BlockAggregation, key_of};
 use super::context::Context;
 use super::expression::{eval_single, used};
 use super::morsels::Part;
@@ -21,7 +22,6 @@ use super::row_expander::{RowExpander, node_vector, relationship_vector};
 use super::scan::known;
 use super::scan_relationships::RelationshipScan;
 use crate::base::error::QueryError;
-use crate::functions::Aggregator;
 use crate::functions::operators::substring_test;
 use crate::plan::expression::Comparison;
 use crate::plan::purity::is_steady;
@@ -36,8 +36,8 @@ pub(super) struct Pushdown {
     slot: Slot,
     /// One for each of the first steps behind it; known once they are needed.
     conditions: Option<Vec<Filter>>,
-    /// The properties that the step behind these and the labels of ends adds up, if it does nothing else but count rows.
-    summed: Vec<KeyId>,
+    /// The step behind these and the labels of ends, if it takes whole blocks.
+    aggregation: Option<BlockAggregation>,
 }
 
 impl Pushdown {
@@ -45,8 +45,17 @@ impl Pushdown {
         Self {
             slot,
             conditions: None,
-            summed: Vec::new(),
+            aggregation: None,
         }
+    }
+
+    /// Whether it may be quicker than ranges of nodes, which give their columns in batches that fit the nearest cache.
+    pub(super) fn beats_ranges(&self) -> bool {
+        self.conditions.as_ref().is_none_or(|all| !all.is_empty())
+            || self
+                .aggregation
+                .as_ref()
+                .is_some_and(BlockAggregation::takes_sums)
     }
 
     /// Pushes on the nodes of the next block of a label, or of all, that pass the filters; none if they have to be drawn as usual.
@@ -64,7 +73,9 @@ impl Pushdown {
         }
         // A label may have few nodes in each block, or lie in ranges.
         let conditions = self.conditions.as_deref().unwrap_or_default();
-        if conditions.is_empty() && self.summed.is_empty() {
+        if conditions.is_empty()
+            && (self.aggregation.as_ref()).is_none_or(BlockAggregation::is_sparse)
+        {
             return Ok(None);
         }
         let Some(found) = context
@@ -73,7 +84,7 @@ impl Pushdown {
         else {
             return Ok(None);
         };
-        if part.claim().is_some() || self.add_up(&found, context, rest)? {
+        if part.claim().is_some() || self.aggregate(&found, context, rest)? {
             return Ok(Some(Flow::More));
         }
         let live = rest
@@ -113,7 +124,7 @@ impl Pushdown {
                 _ => break,
             }
         }
-        if part.claim().is_some() || self.add_up(&found, context, rest)? {
+        if part.claim().is_some() || self.aggregate(&found, context, rest)? {
             return Ok(Some(Flow::More));
         }
         let live = rest
@@ -138,9 +149,8 @@ impl Pushdown {
         rest.push_past(found.tested(), context, batch).map(Some)
     }
 
-    /// Counts the work on a block, and gives the aggregation its sums, if that is all it wants and the pages have integers.
-    /// Returns whether it did.
-    fn add_up(
+    /// Counts the work on a block, and gives it to the aggregation, if that takes it. Returns whether it did.
+    fn aggregate(
         &mut self,
         found: &Selection,
         context: &mut Context<'_>,
@@ -149,21 +159,29 @@ impl Pushdown {
         let (rows, filters) = (found.count(), found.tested().len());
         context.tick(found.tested().first().copied().unwrap_or(rows))?;
         // Labels may be left to test.
-        let is_next = |state: &State| matches!(state.kind, Kind::Aggregate(_));
-        if self.summed.is_empty() || rows == 0 || !rest.states().get(filters).is_some_and(is_next) {
-            return Ok(false);
-        }
-        let sums = self
-            .summed
-            .iter()
-            .map(|key| context.read().sum_of(found, *key));
-        let sums: Option<SmallVec<[_; 4]>> = sums.collect();
-        let (Some(sums), Kind::Aggregate(state)) = (sums, &mut rest.states()[filters].kind) else {
-            // The other blocks are likely to be the same.
-            self.summed.clear();
+        let next = rest
+            .steps()
+            .get(filters)
+            .zip(rest.states().get_mut(filters));
+        let (
+            Some(aggregation),
+            Some((
+                step,
+                State {
+                    kind: Kind::Aggregate(state),
+                    ..
+                },
+            )),
+            1..,
+        ) = (&mut self.aggregation, next, rows)
+        else {
             return Ok(false);
         };
-        state.push_sums(rows, sums);
+        if !aggregation.push(found, (&step.operator, self.slot), state, context)? {
+            // The other blocks are likely to have no pages either.
+            self.aggregation = None;
+            return Ok(false);
+        }
         let entered: SmallVec<[_; 4]> = found.tested().iter().copied().chain([rows]).collect();
         rest.push_past(&entered, context, Batch::default())?;
         Ok(true)
@@ -194,38 +212,11 @@ impl Pushdown {
             let next = rest.steps()[conditions.len()..].iter().find(|step| {
                 scan.is_none_or(|scan| labels_of_end(&step.operator, scan, context).is_none())
             });
-            let summed = next.and_then(|step| self.summed(&step.operator, context));
-            self.summed = summed.unwrap_or_default();
+            self.aggregation =
+                next.and_then(|step| BlockAggregation::of(&step.operator, self.slot, context));
             self.conditions = Some(conditions);
         }
         Ok(true)
-    }
-
-    fn summed(&self, operator: &Operator, context: &Context<'_>) -> Option<Vec<KeyId>> {
-        let Operator::Aggregate {
-            keys, aggregates, ..
-        } = operator
-        else {
-            return None;
-        };
-        let calls = aggregates.iter();
-        let calls = calls.filter(|call| call.aggregator != Aggregator::CountRows);
-        let summed = calls.map(|call| match (call.aggregator, &call.arguments[..]) {
-            (Aggregator::Sum | Aggregator::Avg, [of]) if !call.distinct => self.key(of, context),
-            _ => None,
-        });
-        keys.is_empty().then(|| summed.collect())?
-    }
-
-    /// The property that an expression reads of what the scan finds, if it is nothing else.
-    fn key(&self, expression: &Expression, context: &Context<'_>) -> Option<KeyId> {
-        match expression {
-            Expression::Property(of, key) => match **of {
-                Expression::Slot(slot) if slot == self.slot => context.key_in(context.view, key),
-                _ => None,
-            },
-            _ => None,
-        }
     }
 
     fn filter(
@@ -246,7 +237,8 @@ impl Pushdown {
                 .condition(*comparison, left, right, context)?
                 .map(Filter::One),
             Expression::StringTest(test, subject, other) => {
-                let Some((key, test)) = self.key(subject, context).zip(substring_test(*test))
+                let Some((key, test)) =
+                    key_of(subject, self.slot, context).zip(substring_test(*test))
                 else {
                     return Ok(None);
                 };
@@ -256,7 +248,7 @@ impl Pushdown {
                 }
             }
             Expression::In(item, list) => {
-                let Some(key) = self.key(item, context) else {
+                let Some(key) = key_of(item, self.slot, context) else {
                     return Ok(None);
                 };
                 let equal = |value: &Value| {
@@ -285,7 +277,10 @@ impl Pushdown {
         right: &Expression,
         context: &mut Context<'_>,
     ) -> Result<Option<Condition>, QueryError> {
-        let (key, comparison, value) = match (self.key(left, context), self.key(right, context)) {
+        let (key, comparison, value) = match (
+            key_of(left, self.slot, context),
+            key_of(right, self.slot, context),
+        ) {
             (Some(key), _) => (key, comparison, right),
             (_, Some(key)) => (key, comparison.mirrored(), left),
             _ => return Ok(None),

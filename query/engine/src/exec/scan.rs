@@ -134,7 +134,10 @@ fn draw_part(
     let mut pushdown = Pushdown::on(node);
     let mut flow = Flow::More;
     while flow == Flow::More && part.goes_on() {
-        if let Some(pushed) = pushdown.nodes(label, (expander, row), part, context, rest)? {
+        let is_first = pushdown.beats_ranges();
+        if is_first
+            && let Some(pushed) = pushdown.nodes(label, (expander, row), part, context, rest)?
+        {
             flow = pushed;
             continue;
         }
@@ -149,6 +152,12 @@ fn draw_part(
                 }
                 continue;
             }
+        }
+        if !is_first
+            && let Some(pushed) = pushdown.nodes(label, (expander, row), part, context, rest)?
+        {
+            flow = pushed;
+            continue;
         }
         draw_page_of(label, expander, row, &mut part.cursor, context)?;
         if let (Some(end), [Added::Nodes(_, ids)]) = (part.claim(), &mut expander.added[..]) {

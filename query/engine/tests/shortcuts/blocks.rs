@@ -13,6 +13,7 @@ const GRAPH: [&str; 3] = [
 
 const FILTER: &str = "MATCH (n:N) WHERE n.x > 5 RETURN count(*)";
 const SUM: &str = "MATCH (n:N) RETURN sum(n.x)";
+const GROUPS: &str = "MATCH (n:N) RETURN n.x, count(*)";
 const LINKS: &str = "MATCH ()-[r:R]->() WHERE r.x > 5 RETURN count(*)";
 const ENDS: &str = "MATCH ()-[r:R]->(n) RETURN type(r), n:N, count(*)";
 const LAST: &str = "MATCH (n:N) WHERE n.i > 0 RETURN n.i ORDER BY n.i DESC LIMIT 3";
@@ -44,7 +45,7 @@ fn a_transaction_reads_what_it_will_have_committed() {
         "CREATE (n)-[:R {x: 50}]->(:N {i: n.i + 20000, x: 50})",
         "CREATE (n)-[:R {x: 50}]->(m:Other {x: 50}) SET m:N",
     ] {
-        for read in [FILTER, SUM, LINKS, ENDS, LAST, JOIN] {
+        for read in [FILTER, SUM, GROUPS, LINKS, ENDS, LAST, JOIN] {
             at = (at + 4_099) % 13_000;
             let write = format!("MATCH (n:N {{i: {at}}})-[r]->(n) {write}");
             let found = in_transaction(&runner, &write, read, "RETURN 1");
@@ -57,15 +58,18 @@ fn a_transaction_reads_what_it_will_have_committed() {
 fn a_transaction_conflicts_with_changes_of_what_it_read_and_no_others() {
     let (runner, mut at) = (Runner::new(&GRAPH), 5_000);
     for (change, disturbed) in [
-        ("SET n.x = 50", &[FILTER, SUM, JOIN][..]),
+        ("SET n.x = 50", &[FILTER, SUM, GROUPS, JOIN][..]),
         ("SET r.x = 50", &[LINKS, ENDS]),
         ("DELETE r", &[LINKS, ENDS]),
         ("CREATE (n)-[:R]->(n)", &[LINKS, ENDS]),
-        ("REMOVE n:N", &[FILTER, SUM, ENDS, JOIN]),
-        ("CREATE (:N {i: n.i + 20000})", &[FILTER, SUM, LAST, JOIN]),
+        ("REMOVE n:N", &[FILTER, SUM, GROUPS, ENDS, JOIN]),
+        (
+            "CREATE (:N {i: n.i + 20000})",
+            &[FILTER, SUM, GROUPS, LAST, JOIN],
+        ),
         ("CREATE (n)-[:S]->(:Other)", &[]),
     ] {
-        for read in [FILTER, SUM, LINKS, ENDS, LAST, JOIN] {
+        for read in [FILTER, SUM, GROUPS, LINKS, ENDS, LAST, JOIN] {
             at += 1;
             let change = format!("MATCH (n:N {{i: {at}}})-[r]->(n) {change}");
             // With the same first statement it would count as the next attempt of one that lost, and be waited for.

@@ -28,6 +28,9 @@ use total::Total;
 /// To find the change of one element takes as long as to pass so many in their order.
 const SCATTERED_COST: usize = 8;
 
+/// Elements that follow one another are copied together, if they are so many on average.
+pub(crate) const RANGE_IDS_MIN: usize = 24;
+
 /// One property of the elements of a block.
 #[derive(Default)]
 #[repr(C)]
@@ -248,6 +251,16 @@ impl ColumnPage {
                 },
         };
         are_integers.then_some(total)
+    }
+
+    /// The values of some elements.
+    pub fn column(&self, elements: &Mask, version: u64) -> Column {
+        let (rows, mut column) = (elements.count(), Column::default());
+        match elements.runs(1 + rows / RANGE_IDS_MIN) {
+            Some(runs) => self.gather(&runs[..], version, rows, &mut column),
+            None => self.gather(elements, version, rows, &mut column),
+        }
+        column
     }
 
     /// Appends the values of some elements of the block to a column, which will have about `rows`

@@ -68,6 +68,26 @@ impl Mask {
         Some(start..(last + 1) * 64 - self.0[last].leading_zeros() as usize)
     }
 
+    /// The ranges of numbers that follow one another, unless they are more than so many.
+    pub fn runs(&self, count_max: usize) -> Option<Vec<Range<usize>>> {
+        let (mut runs, mut start, mut before) = (Vec::with_capacity(count_max), None, 0);
+        for (at, word) in self.0.iter().chain(&[0]).enumerate() {
+            // The bits that differ from the one below.
+            let mut edges = word ^ (word << 1 | before >> 63);
+            before = *word;
+            while edges != 0 {
+                let edge = at * 64 + edges.trailing_zeros() as usize;
+                edges &= edges - 1;
+                match start.take() {
+                    Some(start) => runs.push(start..edge),
+                    None if runs.len() == count_max => return None,
+                    None => start = Some(edge),
+                }
+            }
+        }
+        Some(runs)
+    }
+
     pub const fn words_mut(&mut self) -> &mut [u64] {
         &mut self.0
     }
@@ -284,6 +304,10 @@ mod tests {
             assert_eq!(mask.count(), expected.len());
             let contained = (0..4_096).filter(|local| mask.contains(*local));
             assert!(contained.eq(expected.iter().copied()));
+            let runs = mask.runs(expected.len()).unwrap();
+            assert!(mask.runs(runs.len() - 1).is_none());
+            assert!(runs.is_sorted_by(|run, next| run.end < next.start));
+            assert!(runs.into_iter().flatten().eq(expected.iter().copied()));
             let mut next = expected.iter();
             assert!(mask.all(|local| next.next() == Some(&local)) && next.next().is_none());
             for limit in [0, 1, 100, usize::MAX] {

@@ -16,7 +16,7 @@ use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
 use crate::image::at_hand::{AtHand, Place, shared_blocks};
-use crate::image::column::{ColumnPage, Scattered};
+use crate::image::column::{ColumnPage, RANGE_IDS_MIN, Scattered};
 use crate::image::directory::{Found, Held, Pages};
 use crate::image::scattered;
 use crate::timeline::columns::column_value;
@@ -27,9 +27,6 @@ const RUNS_MAX: usize = 7;
 
 /// Unless the runs are shorter than this on average: the processor would wait for the page of each by itself.
 const RUN_IDS_MIN: usize = 16;
-
-/// Ids that follow one another are copied together, if they are so many on average.
-const RANGE_IDS_MIN: usize = 24;
 
 /// Once pages are spilled, a batch has no more than so many at hand that are not listed: each may be a copy from the file, of up
 /// to 32 KiB.

@@ -7,10 +7,11 @@ use smallvec::SmallVec;
 
 use super::{GraphRead, ScanCursor, record_in};
 use crate::blocks::{BLOCK_IDS, Space};
-use crate::column::IntegerSum;
+use crate::column::{Column, IntegerSum};
 use crate::condition::Filter;
 use crate::footprint::fact;
 use crate::ids::{Direction, KeyId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::image::column::ColumnPage;
 use crate::image::directory::Found;
 use crate::image::ends::EndsPage;
 use crate::image::mask::Mask;
@@ -168,14 +169,27 @@ impl GraphRead {
     /// The sum of a property of what was selected; `None` unless a page has it as integers.
     #[must_use]
     pub fn sum_of(&self, selection: &Selection, key: KeyId) -> Option<IntegerSum> {
+        let found = self.page_of(selection, key)?;
+        found.page.sum(selection.mask.clone(), self.rows.0)
+    }
+
+    /// A property of what was selected; `None` unless a page has it.
+    #[must_use]
+    pub fn column_of(&self, selection: &Selection, key: KeyId) -> Option<Column> {
+        let found = self.page_of(selection, key)?;
+        Some(found.page.column(&selection.mask, self.rows.0))
+    }
+
+    fn page_of(&self, selection: &Selection, key: KeyId) -> Option<Found<ColumnPage>> {
         let space = match selection.ends {
             Some(_) => Space::Relationships,
             None => Space::Nodes,
         };
-        let images = &self.replica.images;
-        let found = images.column(space, key, selection.block, self.rows)?;
+        let found = self
+            .images()
+            .column(space, key, selection.block, self.rows)?;
         self.note_records(space, selection);
-        found.page.sum(selection.mask.clone(), self.rows.0)
+        Some(found)
     }
 
     /// What a scan has not given yet of the next block of relationships.

@@ -1,9 +1,10 @@
-//! The elements of a block whose values are wanted: ranges of them, or some in any order.
+//! The elements of a block whose values are wanted: ranges of them, a set, or some in any order.
 
 use std::ops::Range;
 
 use crate::blocks::BLOCK_IDS;
 use crate::ids::{ElementId, NodeId, RelationshipId};
+use crate::image::mask::Mask;
 
 /// Numbers of elements within their block.
 pub(crate) trait Locals: Clone {
@@ -16,7 +17,7 @@ pub(crate) trait Locals: Clone {
     /// Visits them in order.
     fn for_each(self, f: impl FnMut(u64));
     /// Appends what `f` makes of each, in order.
-    fn append<T>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T);
+    fn append<T: Copy>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T);
 }
 
 impl Locals for &[Range<usize>] {
@@ -37,8 +38,33 @@ impl Locals for &[Range<usize>] {
         locals.for_each(|local| f(local as u64));
     }
 
-    fn append<T>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T) {
+    fn append<T: Copy>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T) {
         out.extend(self.iter().cloned().flatten().map(f));
+    }
+}
+
+impl Locals for &Mask {
+    fn ranges(&self) -> Option<&[Range<usize>]> {
+        None
+    }
+
+    fn count(&self) -> usize {
+        Mask::count(self)
+    }
+
+    fn are_below(&self, end: usize) -> bool {
+        self.bounds().is_none_or(|bounds| bounds.end <= end)
+    }
+
+    fn for_each(self, mut f: impl FnMut(u64)) {
+        self.all(|local| {
+            f(local as u64);
+            true
+        });
+    }
+
+    fn append<T: Copy>(self, out: &mut Vec<T>, f: impl Fn(usize) -> T) {
+        self.extend(usize::MAX, f, out);
     }
 }
 
@@ -70,7 +96,7 @@ impl<T: Copy + Into<ElementId>> Locals for Scattered<'_, T> {
         self.0.iter().map(local_of).for_each(f);
     }
 
-    fn append<U>(self, out: &mut Vec<U>, f: impl Fn(usize) -> U) {
+    fn append<U: Copy>(self, out: &mut Vec<U>, f: impl Fn(usize) -> U) {
         out.extend(self.0.iter().map(|id| f(local_of(id) as usize)));
     }
 }
