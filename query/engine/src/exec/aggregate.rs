@@ -43,6 +43,8 @@ pub(crate) struct AggregateState {
     /// The row with which the pipeline began: the slots that are neither keys nor aggregates.
     entry: Batch,
     charged: usize,
+    /// How many rows its groups were made of.
+    rows: usize,
     /// Of an ordered one: the node of the last row, and whether it keeps its groups nevertheless, to be merged.
     last_node: Option<NodeId>,
     pub(super) holds_all: bool,
@@ -60,6 +62,7 @@ impl AggregateState {
                 .collect(),
             entry: Batch::default(),
             charged: 0,
+            rows: 0,
             last_node: None,
             holds_all: false,
         }
@@ -75,6 +78,7 @@ impl AggregateState {
     }
 
     fn clear(&mut self) {
+        self.rows = 0;
         self.groups.clear();
         self.of_nodes = NodeGroups::default();
         self.aggregates.iter_mut().for_each(Aggregate::clear);
@@ -110,6 +114,7 @@ impl AggregateState {
             && let Vector::Dictionary { codes, values } = &**vector
             && calls.iter().all(|call| call.arguments.is_empty())
         {
+            self.rows += batch.rows;
             let counted = self.groups.count_codes(codes, values);
             for aggregate in &mut self.aggregates {
                 aggregate.accumulators.resize(self.groups.count());
@@ -131,6 +136,7 @@ impl AggregateState {
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
+        self.rows += batch.rows;
         for (aggregate, call) in self.aggregates.iter_mut().zip(calls) {
             aggregate.accumulators.resize(self.groups.count());
             let grown = aggregate.push(call, numbers, batch, context)?;
@@ -166,6 +172,13 @@ impl AggregateState {
             aggregate.merge(other, &numbers, self.groups.has_keys())?;
         }
         context.charge_at_least("Aggregate", self.bytes())
+    }
+
+    /// How many groups and distinct values it has, if nearly each row has brought a new one.
+    pub(super) fn count_if_mostly_new(&self) -> Option<usize> {
+        let distinct = self.aggregates.iter().map(Aggregate::hashed);
+        let count = distinct.fold(self.groups.count(), usize::max);
+        (self.rows > 0 && count > self.rows - self.rows / 8).then_some(count)
     }
 
     /// The bytes of the groups, without the values that aggregates keep.

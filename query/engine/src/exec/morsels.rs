@@ -28,6 +28,9 @@ const STACK_BYTES: usize = 8 << 20;
 /// A thread that holds so much takes no more rows: merging many groups takes about as long as making them.
 const HELD_BYTES_MAX: usize = 32 << 20;
 
+/// Where each row is a group and takes less than this, threads spare less than it takes to merge their groups.
+const GROUP_TIME_MIN: Duration = Duration::from_nanos(500);
+
 /// How often a query that waits for its helpers looks whether it is cancelled.
 const LOOK_PERIOD: Duration = Duration::from_millis(10);
 
@@ -180,7 +183,7 @@ pub(super) fn scan(
     let (Some(help), Some(steps)) = (context.help, shared_steps(rest)) else {
         return draw(&mut Part::whole(), context, rest);
     };
-    let mut next = 0;
+    let (mut next, begun) = (0, Instant::now());
     loop {
         let mut part = Part::of(next..u64::MAX, Role::Timed(help.after, None));
         let flow = draw(&mut part, context, rest)?;
@@ -191,7 +194,10 @@ pub(super) fn scan(
         let top = top(context.read());
         let (passed, left) = (next - before, top.saturating_sub(next));
         // Starting threads takes a part of the time that it has run alone. Twice that is to be left.
-        if left < 2 * passed && !help.after.is_zero() {
+        let is_short = left < 2 * passed;
+        if (is_short || only_makes_groups(&rest.states()[steps - 1], begun))
+            && !help.after.is_zero()
+        {
             continue;
         }
         let blocks = left / BLOCK_IDS;
@@ -201,6 +207,15 @@ pub(super) fn scan(
             return share(Morsels { all, top }, loans, steps, context, rest, draw);
         }
     }
+}
+
+/// Whether the time since a scan has begun went mostly into new groups of a step.
+fn only_makes_groups(last: &State, begun: Instant) -> bool {
+    let Kind::Aggregate(state) = &last.kind else {
+        return false;
+    };
+    let count = state.count_if_mostly_new();
+    count.is_some_and(|count| begun.elapsed() < GROUP_TIME_MIN.mul_f64(count as f64))
 }
 
 /// How many of the steps behind a scan can run on morsels: those that treat each row by itself, and one that holds all back. An

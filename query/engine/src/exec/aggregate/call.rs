@@ -75,6 +75,14 @@ impl Aggregate {
         }
     }
 
+    /// How many distinct values it has in a hash table.
+    pub(super) fn hashed(&self) -> usize {
+        match &self.seen {
+            Seen::Keys(keys) => keys.len() as usize,
+            _ => 0,
+        }
+    }
+
     /// Takes the rows of a batch, whose groups these are if there are keys; returns the bytes it has to remember for them.
     pub(super) fn push(
         &mut self,
