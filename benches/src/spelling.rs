@@ -78,6 +78,20 @@ pub const QUESTIONS: &[Question] = &[
         ],
     },
     Question {
+        name: "who knows nobody",
+        texts: &[
+            "MATCH (p:Person) WHERE NOT (p)-[:KNOWS]->() RETURN count(*) AS n",
+            "MATCH (p:Person) OPTIONAL MATCH (p)-[:KNOWS]->(q) WITH p, q WHERE q IS NULL RETURN count(*) AS n",
+        ],
+    },
+    Question {
+        name: "age of acquaintances",
+        texts: &[
+            "MATCH (p:Person)-[:KNOWS]->(q) RETURN sum(q.age) AS n",
+            "MATCH (p:Person) OPTIONAL MATCH (p)-[:KNOWS]->(q) RETURN sum(q.age) AS n",
+        ],
+    },
+    Question {
         name: "sum of relationships",
         texts: &[
             "MATCH ()-[k:KNOWS]->() RETURN sum(k.since) AS n",
