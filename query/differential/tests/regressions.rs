@@ -42,6 +42,18 @@ fn what_once_differed_agrees() {
 }
 
 #[test]
+fn an_order_by_what_is_left_open_is_no_difference() {
+    let graph = "CREATE ({i: 3})\nMATCH (b) CREATE ()-[:R]->(b)\nMATCH (a) CREATE (a)-[:R]->(a)";
+    let verdicts = ["r", "r DESC"].map(|order| {
+        let read = format!("MATCH ANY (n)--()-[r]-() RETURN n ORDER BY {order}");
+        let (case, _) = case(&format!("{graph}\n{read}\n----"));
+        case.answer().unwrap().0
+    });
+    let is_open = |verdict: &Verdict| matches!(verdict, Verdict::Open);
+    assert!(verdicts.iter().all(is_open), "{verdicts:?}");
+}
+
+#[test]
 fn a_wrong_answer_is_noticed() {
     // The reference is given a graph with one more relationship than the engine has.
     let (case, _) = case("CREATE ()-[:R]->()\nMATCH ()-[r]->() RETURN count(r) AS c\n----\n1");

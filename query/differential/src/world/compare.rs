@@ -168,6 +168,8 @@ impl World {
             }
             has_open_lists |= shape(&other, Lists::InOrder) != shape(answer, Lists::InOrder);
             has_one_answer &= shape(&other, Lists::Sorted) == shape(answer, Lists::Sorted);
+            // What is open may be no more than a key by which the rows are sorted.
+            has_one_answer &= kind != Kind::Order || agrees(&other, Lists::InOrder).is_some();
         }
         if !has_one_answer {
             return Ok(Verdict::Open);
