@@ -202,3 +202,20 @@ fn nodes_between_gaps_have_their_own_properties() {
         }
     }
 }
+
+#[test]
+fn columns_of_blocks_have_what_holds_at_a_stated_time() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 12999) AS i CREATE (:N {i: i, x: i % 7}) VALID FROM date({year: 2000 + i % 5})",
+        "MATCH (n:N) WHERE n.i % 50 = 0 DELETE n VALID FROM date('2010-01-01')",
+        "MATCH (n:N) WHERE n.i % 900 = 1 AND n.i > 9000 SET n.x = 70 VALID FROM date('2005-01-01') TO date('2999-01-01')",
+    ]);
+    let years = [2002, 2007, 3000].map(|year| format!("FOR VALID_TIME AS OF date('{year}-06-01')"));
+    for view in years.iter().map(String::as_str).chain([""]) {
+        for shown in ["@.x, count(*), max(@.i)", "sum(@.x)"] {
+            let [written, plain] = ["n", "coalesce(n)"]
+                .map(|node| format!("{view} MATCH (n:N) RETURN {}", shown.replace('@', node)));
+            assert_eq!(runner.rows(&written), runner.rows(&plain), "{written}");
+        }
+    }
+}
