@@ -326,13 +326,7 @@ pub(super) fn bounded<'e>(
     node: Slot,
     bound: &SlotSet,
 ) -> Option<(&'e KeyToken, Bounded<'e>)> {
-    let key_of = |expression: &'e Expression| match expression {
-        Expression::Property(of, key) => match &**of {
-            Expression::Slot(slot) if *slot == node => Some(key),
-            _ => None,
-        },
-        _ => None,
-    };
+    let key_of = |expression: &'e Expression| expression.key_of(node);
     let is_known = |value: &Expression| super::slots::expression_reads(value).is_subset(bound);
     match predicate {
         Expression::Compare(comparison, left, right) => {

@@ -300,17 +300,7 @@ impl<'a> Finder<'a> {
 
     /// The property of the element that an expression is.
     fn property(&self, expression: &Expression) -> Option<KeyId> {
-        self.property_token(expression)?.id
-    }
-
-    fn property_token<'e>(&self, expression: &'e Expression) -> Option<&'e KeyToken> {
-        match expression {
-            Expression::Property(of, key) => match &**of {
-                Expression::Slot(slot) if *slot == self.element => Some(key),
-                _ => None,
-            },
-            _ => None,
-        }
+        expression.key_of(self.element)?.id
     }
 
     fn is_known(&self, value: &Expression) -> bool {
@@ -325,8 +315,8 @@ impl<'a> Finder<'a> {
             let Expression::StringTest(test, of, wanted) = predicate else {
                 return None;
             };
-            let token = self
-                .property_token(of)
+            let token = of
+                .key_of(self.element)
                 .filter(|token| token.id == Some(key))?;
             if !matches!(test, StringTest::Contains | StringTest::EndsWith)
                 || !self.is_known(wanted)
@@ -371,8 +361,8 @@ impl<'a> Finder<'a> {
         let [of, lower, upper] = &arguments[..] else {
             return None;
         };
-        let token = self
-            .property_token(of)
+        let token = of
+            .key_of(self.element)
             .filter(|token| token.id == Some(key))?;
         let is_box = function.name == "point.withinBBox";
         (is_box && self.is_known(lower) && self.is_known(upper))
@@ -396,8 +386,7 @@ impl<'a> Finder<'a> {
             return None;
         };
         let of = |expression| {
-            self.property_token(expression)
-                .filter(|token| token.id == Some(key))
+            Expression::key_of(expression, self.element).filter(|token| token.id == Some(key))
         };
         let (token, center) = match (of(from), of(to)) {
             (Some(token), _) => (token, to),
