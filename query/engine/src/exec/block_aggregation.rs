@@ -38,13 +38,29 @@ enum Form {
 }
 
 impl Form {
-    fn sums(operator: &Operator, key_of: impl Fn(&Expression) -> Option<KeyId>) -> Option<Self> {
+    /// That of an operator on the elements in a slot; no sums unless they may be of integers.
+    fn of(
+        operator: &Operator,
+        slot: Slot,
+        may_add_up: bool,
+        context: &Context<'_>,
+    ) -> Option<Self> {
         let Operator::Aggregate {
             keys, aggregates, ..
         } = operator
         else {
             return None;
         };
+        let key_of = |expression: &Expression| key_of(expression, slot, context);
+        let sums = (may_add_up && keys.is_empty()).then(|| Self::sums(aggregates, key_of));
+        sums.flatten()
+            .or_else(|| Self::columns(keys, aggregates, key_of))
+    }
+
+    fn sums(
+        aggregates: &[AggregateCall],
+        key_of: impl Fn(&Expression) -> Option<KeyId>,
+    ) -> Option<Self> {
         let calls = aggregates.iter();
         let calls = calls.filter(|call| call.aggregator != Aggregator::CountRows);
         let summed = calls.map(|call| match (call.aggregator, &call.arguments[..]) {
@@ -52,16 +68,14 @@ impl Form {
             _ => None,
         });
         let summed: SmallVec<_> = summed.collect::<Option<_>>()?;
-        (keys.is_empty() && !summed.is_empty()).then_some(Self::Sums(summed))
+        (!summed.is_empty()).then_some(Self::Sums(summed))
     }
 
-    fn columns(operator: &Operator, key_of: impl Fn(&Expression) -> Option<KeyId>) -> Option<Self> {
-        let Operator::Aggregate {
-            keys, aggregates, ..
-        } = operator
-        else {
-            return None;
-        };
+    fn columns(
+        keys: &[(Slot, Expression)],
+        aggregates: &[AggregateCall],
+        key_of: impl Fn(&Expression) -> Option<KeyId>,
+    ) -> Option<Self> {
         let mut properties = SmallVec::new();
         let mut column = |expression: &Expression| {
             if let Expression::Literal(_) | Expression::Parameter(_) = expression {
@@ -98,9 +112,8 @@ pub(super) fn key_of(expression: &Expression, slot: Slot, context: &Context<'_>)
 impl BlockAggregation {
     /// That which an operator is of the elements in a slot, if it is one.
     pub(super) fn of(operator: &Operator, slot: Slot, context: &Context<'_>) -> Option<Self> {
-        let key_of = |expression: &Expression| key_of(expression, slot, context);
         Some(Self {
-            form: Form::sums(operator, key_of).or_else(|| Form::columns(operator, key_of))?,
+            form: Form::of(operator, slot, true, context)?,
             blocks: 0,
             rows: 0,
         })
@@ -129,7 +142,7 @@ impl BlockAggregation {
             match sums.collect::<Option<SmallVec<[_; 4]>>>() {
                 Some(sums) => state.push_sums(batch.rows, sums),
                 // They are no integers, and those of the other blocks are likely to be the same.
-                None => match Form::columns(operator, |part| key_of(part, slot, context)) {
+                None => match Form::of(operator, slot, false, context) {
                     Some(form) => self.form = form,
                     None => return Ok(false),
                 },
