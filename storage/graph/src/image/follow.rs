@@ -20,7 +20,9 @@ use crate::read::place;
 use crate::rows::Key;
 use crate::rows::meta::Statistic;
 use crate::rule::{RuleDefinition, Target};
+use crate::timeline::TIMELINE_KEY;
 use crate::timeline::columns::{column_value, columns_of};
+use crate::value::Value;
 use crate::value::key::key_of;
 
 impl ApplyObserver for Shared {
@@ -64,6 +66,21 @@ impl ApplyObserver for Shared {
 type Relabelled = SmallVec<[(LabelId, (NodeId, bool)); 4]>;
 
 /// In the order of their labels.
+/// The keys of the values that a record has for a property at any time, each once. What cannot be read here could not have been
+/// written a moment ago.
+fn indexed_values(record: &RecordRef<'_>, key: KeyId) -> SmallVec<[Key; 1]> {
+    let of = |value: &Value| Key::from_vec(key_of(value));
+    if !matches!(record.property_bytes(TIMELINE_KEY), Ok(Some(_))) {
+        return record.property(key).iter().flatten().map(of).collect();
+    }
+    let states = record.state().map(|state| state.at_any_time());
+    let values = states.iter().flatten().filter_map(|it| it.property(key));
+    let mut keys = SmallVec::from_iter(values.map(of));
+    keys.sort_unstable();
+    keys.dedup();
+    keys
+}
+
 type LiveIndexes = SmallVec<[ValuesOf; 4]>;
 
 impl Shared {
@@ -230,21 +247,20 @@ impl Shared {
         for &values in either.flat_map(on) {
             let ValuesOf { label, key, .. } = values;
             let of = |record: Option<&RecordRef<'_>>, labels: &[LabelId]| {
-                let record = record.filter(|_| labels.contains(&label))?;
-                // What cannot be read here could not have been written a moment ago.
-                let value = record.property(key).ok().flatten()?;
-                Some(Key::from_vec(key_of(&value)))
+                let record = record.filter(|_| labels.contains(&label));
+                record.map_or_else(SmallVec::new, |record| indexed_values(record, key))
             };
-            let (gone, come) = (of(before, &old), of(after, &new));
-            if gone == come {
-                continue;
-            }
+            let (had, has) = (of(before, &old), of(after, &new));
+            let gone = had.iter().filter(|key| !has.contains(key));
+            let come = has.iter().filter(|key| !had.contains(key));
             let what = || What::Index(values);
-            for (key, is_there) in [(gone, false), (come, true)] {
-                let Some(key) = key else { continue };
+            for (key, is_there) in gone
+                .map(|key| (key, false))
+                .chain(come.map(|key| (key, true)))
+            {
                 self.append(&self.indexes, values.index.0.into(), version, what, || {
                     [(
-                        index::hash(&key),
+                        index::hash(key),
                         IndexChange {
                             key: key.clone(),
                             node: id,
