@@ -9,7 +9,8 @@ use proptest::prelude::*;
 use retrograph_engine::{
     Collected, Engine, EngineSettings, Output, Parameters, QueryError, RunOptions, Summary,
 };
-use retrograph_graph::Graph;
+use retrograph_graph::kv::MemoryStore;
+use retrograph_graph::{Graph, GraphOptions, ImageMemory};
 
 const SET_UP: [&str; 5] = [
     "CREATE INDEX FOR (n:N) ON (n.id)",
@@ -179,7 +180,11 @@ fn profiled(graph: &Arc<Graph>, text: &str) -> (u64, Vec<Vec<Output>>) {
 
 #[test]
 fn what_held_before_the_graph_is_merged_by_the_index() {
-    let graph = graph();
+    // Without read images the store counts each row that is passed.
+    let mut options = GraphOptions::default();
+    options.images.memory = ImageMemory::new(0);
+    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
+    run(&graph, SET_UP[0]).unwrap();
     let merge = "UNWIND range(1, 300) AS id MERGE (n:N {id: id}) VALID FROM date('1990-01-01') RETURN id(n)";
     let (_, made) = profiled(&graph, merge);
     let (reads, found) = profiled(&graph, merge);

@@ -3,9 +3,11 @@
 //! Looking up a page costs more than copying a list from it, and so does waiting for its memory. So a batch takes its
 //! pages from one listing, and has the lists of several nodes fetched together. Where there is a page, no row is read.
 
+use std::ops::Range;
+
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
-use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
+use crate::ids::{Direction, NodeId, RelationshipId, TypeId, Version};
 use crate::image::adjacency::{AdjacencyPage, FETCHED_TOGETHER, Fetched, Paged};
 use crate::image::at_hand::{AtHand, shared_blocks};
 use crate::image::directory::Pages;
@@ -36,6 +38,30 @@ impl Expansion {
         }
     }
 
+    /// Keeps those of the last entries that are taken.
+    fn keep_taken(&mut self, taken: &[bool], wanted: Wanted<'_>) {
+        keep_taken(&mut self.rows, taken);
+        keep_taken(&mut self.neighbours, taken);
+        if wanted.with_relationships {
+            keep_taken(&mut self.relationships, taken);
+        }
+    }
+
+    /// The places of the entries of a row, which begin at one if there are any.
+    fn entries_of(&self, row: usize, first: usize) -> Range<usize> {
+        let rows = self.rows[first..].iter();
+        first..first + rows.take_while(|own| **own as usize == row).count()
+    }
+
+    /// Appends some entries of another.
+    fn append(&mut self, other: &Self, entries: Range<usize>, wanted: Wanted<'_>) {
+        self.rows.extend(&other.rows[entries.clone()]);
+        self.neighbours.extend(&other.neighbours[entries.clone()]);
+        if wanted.with_relationships {
+            self.relationships.extend(&other.relationships[entries]);
+        }
+    }
+
     /// Forgets the entries and keeps the memory.
     pub fn clear(&mut self) {
         self.rows.clear();
@@ -63,6 +89,15 @@ struct Wanted<'t> {
     types: &'t [TypeId],
     with_relationships: bool,
     limit: usize,
+}
+
+impl Wanted<'_> {
+    const fn with_ids(self) -> Self {
+        Self {
+            with_relationships: true,
+            ..self
+        }
+    }
 }
 
 /// Puts the listed page of each of some nodes into its place, and gives a bit for each node that is not plain. None unless all are
@@ -107,29 +142,102 @@ impl GraphRead {
         limit: usize,
         out: &mut Expansion,
     ) -> Result<usize, GraphError> {
-        let mut wanted = Wanted {
+        let wanted = Wanted {
             direction,
             types,
             with_relationships,
             limit,
         };
-        if direction.is_none() || self.has_late() || self.hides_no_relationship() {
+        if self.hides_no_relationship() {
             return self.append_lists(nodes, wanted, out);
         }
-        wanted.with_relationships = true;
-        let known = out.relationships.len();
-        let done = self.append_lists(nodes, wanted, out)?;
-        if let Some(taken) =
-            self.are_scanned(Space::Relationships, &out.relationships[known..], |_| true)?
-        {
-            keep_taken(&mut out.rows, &taken);
-            keep_taken(&mut out.neighbours, &taken);
-            keep_taken(&mut out.relationships, &taken);
+        let is_written = self.written_in(Space::Relationships).is_some();
+        match self.newer(Space::Relationships) {
+            None if !is_written => self.append_shown(&self.without_times(), nodes, wanted, out),
+            None if direction.is_some() => self.append_shown(self, nodes, wanted, out),
+            Some(newer) if !is_written => self.append_with_late(newer, nodes, wanted, out),
+            _ => self.append_each(nodes, wanted, out),
         }
-        if !with_relationships {
+    }
+
+    /// The same for those that the view shows of the lists of another with the same rows.
+    fn append_shown(
+        &self,
+        stored: &Self,
+        nodes: &[NodeId],
+        wanted: Wanted<'_>,
+        out: &mut Expansion,
+    ) -> Result<usize, GraphError> {
+        let known = out.relationships.len();
+        let done = stored.append_lists(nodes, wanted.with_ids(), out)?;
+        let ids = &out.relationships[known..];
+        if let Some(taken) = self.are_scanned(Space::Relationships, ids, |_| true)? {
+            out.keep_taken(&taken, wanted);
+        }
+        if !wanted.with_relationships {
             out.relationships.truncate(known);
         }
         Ok(done)
+    }
+
+    /// The same where some relationships are late. A node that has those and others is read by itself, to put them in order.
+    fn append_with_late(
+        &self,
+        newer: &Self,
+        nodes: &[NodeId],
+        wanted: Wanted<'_>,
+        out: &mut Expansion,
+    ) -> Result<usize, GraphError> {
+        let Some(ended) = self.ended_lists()? else {
+            return self.append_each(nodes, wanted, out);
+        };
+        let rest = Wanted {
+            limit: wanted.limit.saturating_sub(out.len()),
+            ..wanted
+        };
+        let (mut late, mut stored) = (Expansion::default(), Expansion::default());
+        let mut done = newer.append_lists(nodes, rest.with_ids(), &mut late)?;
+        late.keep_taken(&self.are_late_and_hold(&late.relationships)?, wanted);
+        if self.rows > Version(0) {
+            done = self.append_shown(&self.without_times(), &nodes[..done], rest, &mut stored)?;
+        } else {
+            self.note_lists(&nodes[..done], wanted);
+            if ended.is_empty() {
+                out.append(&late, 0..late.len(), wanted);
+                return Ok(done);
+            }
+        }
+        let (mut of_late, mut of_stored) = (0..0, 0..0);
+        for (row, node) in nodes[..done].iter().enumerate() {
+            of_late = late.entries_of(row, of_late.end);
+            of_stored = stored.entries_of(row, of_stored.end);
+            if ended.has_list(*node, wanted.direction)
+                || !(of_late.is_empty() || of_stored.is_empty())
+            {
+                self.append_one(row, *node, None, wanted, out)?;
+            } else {
+                out.append(&late, of_late.clone(), wanted);
+                out.append(&stored, of_stored.clone(), wanted);
+            }
+        }
+        Ok(done)
+    }
+
+    /// The same node by node.
+    fn append_each(
+        &self,
+        nodes: &[NodeId],
+        wanted: Wanted<'_>,
+        out: &mut Expansion,
+    ) -> Result<usize, GraphError> {
+        out.reserve(nodes.len() * DEGREE_EXPECTED, wanted);
+        for (row, node) in nodes.iter().enumerate() {
+            self.append_one(row, *node, None, wanted, out)?;
+            if out.len() >= wanted.limit {
+                return Ok(row + 1);
+            }
+        }
+        Ok(nodes.len())
     }
 
     /// The same, but a list that is copied from a page has what the view hides, too.
@@ -140,18 +248,8 @@ impl GraphRead {
         out: &mut Expansion,
     ) -> Result<usize, GraphError> {
         let is_full = |out: &Expansion| out.len() >= wanted.limit;
-        let Some(direction) = wanted
-            .direction
-            .filter(|_| !self.has_late() && !is_full(out))
-        else {
-            out.reserve(nodes.len() * DEGREE_EXPECTED, wanted);
-            for (row, node) in nodes.iter().enumerate() {
-                self.append_one(row, *node, None, wanted, out)?;
-                if is_full(out) {
-                    return Ok(row + 1);
-                }
-            }
-            return Ok(nodes.len());
+        let Some(direction) = wanted.direction.filter(|_| !is_full(out)) else {
+            return self.append_each(nodes, wanted, out);
         };
         let listed = self.images().adjacency_pages(direction, self.rows);
         let find = |id| {
@@ -197,12 +295,20 @@ impl GraphRead {
             }
             done = self.append_together(paged, fetched, others, wanted, out)?;
         }
-        if self.notes_reads() {
-            for node in &nodes[..done] {
-                self.note_adjacency(*node, direction, wanted.types, None);
+        self.note_lists(&nodes[..done], wanted);
+        Ok(done)
+    }
+
+    /// Notes that the lists of some nodes were read.
+    #[inline]
+    fn note_lists(&self, nodes: &[NodeId], wanted: Wanted<'_>) {
+        for direction in Direction::ALL {
+            if self.notes_reads() && wanted.direction.is_none_or(|own| own == direction) {
+                for node in nodes {
+                    self.note_adjacency(*node, direction, wanted.types, None);
+                }
             }
         }
-        Ok(done)
     }
 
     /// The same for some nodes with their pages and lists; `others` has a bit for each that is read by itself. Returns the row that

@@ -16,12 +16,15 @@ mod counts;
 mod degrees;
 pub(crate) mod elements;
 mod end_labels;
+mod ended;
 mod exceptions;
 mod expands;
 mod fulltext;
 mod history;
 mod holdings;
 mod late;
+mod late_elements;
+mod members;
 mod moments;
 mod nearest;
 mod noted;
@@ -32,10 +35,12 @@ mod rules;
 mod sample;
 mod scans;
 mod seeks;
+mod seeks_each;
 mod seeks_since;
 mod selection;
 mod since;
 mod valid;
+mod verdicts;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -66,7 +71,7 @@ pub use end_labels::{EndCheck, EndLabel};
 pub(crate) use exceptions::keep_taken;
 pub use fulltext::{TextIndex, TextSearch};
 pub use holdings::Holding;
-pub(crate) use late::LateElements;
+pub(crate) use late_elements::LateElements;
 pub use nearest::{Found, Sought};
 pub use noted::Noted;
 pub use ordered::OrderedSeek;
@@ -192,7 +197,7 @@ impl GraphRead {
     }
 
     /// The same for elements of one space.
-    fn written_in(&self, space: Space) -> Option<&OwnWrites> {
+    pub(crate) fn written_in(&self, space: Space) -> Option<&OwnWrites> {
         self.own.as_ref().filter(|own| own.exist(space))
     }
 

@@ -46,11 +46,9 @@ impl Stated {
         self.blocks[space as usize].is_empty()
     }
 
-    /// The blocks of a space to look at, ascending.
-    pub fn blocks(&self, space: Space) -> Vec<u64> {
-        let mut blocks: Vec<u64> = self.blocks[space as usize].iter().copied().collect();
-        blocks.sort_unstable();
-        blocks
+    /// The blocks of a space to look at.
+    pub fn blocks(&self, space: Space) -> impl Iterator<Item = u64> {
+        self.blocks[space as usize].iter().copied()
     }
 
     /// Whether elements of a space have other properties at other times.
@@ -117,11 +115,11 @@ impl StatedTimes {
         self.stated.load_full()
     }
 
-    /// The elements that late commits touched. `add` reads those of the commits that the longest set at hand lacks.
+    /// The elements that late commits touched. `with` adds to the longest set at hand those of the commits that it lacks.
     pub fn late_elements(
         &self,
         versions: &[Version],
-        add: impl FnOnce(&mut LateElements, &[Version]) -> Result<(), GraphError>,
+        with: impl FnOnce(&LateElements, &[Version]) -> Result<LateElements, GraphError>,
     ) -> Result<Arc<LateElements>, GraphError> {
         let (Some(first), Some(last)) = (versions.first(), versions.last()) else {
             return Ok(Arc::default());
@@ -138,15 +136,13 @@ impl StatedTimes {
         let shorter = sets
             .iter()
             .filter(|([from, to], _)| from == first && to < last);
-        let (mut elements, known) = match shorter.max_by_key(|(between, _)| *between) {
-            Some(([_, to], elements)) => (
-                LateElements::clone(elements),
-                versions.partition_point(|version| version <= to),
-            ),
-            None => (LateElements::default(), 0),
-        };
-        add(&mut elements, &versions[known..])?;
-        let elements = Arc::new(elements);
+        let elements = Arc::new(match shorter.max_by_key(|(between, _)| *between) {
+            Some(([_, to], elements)) => {
+                let known = versions.partition_point(|version| version <= to);
+                with(elements, &versions[known..])?
+            }
+            None => with(&LateElements::default(), versions)?,
+        });
         sets.push_back((between, Arc::clone(&elements)));
         if sets.len() > LATE_SETS_MAX {
             sets.pop_front();
@@ -206,7 +202,7 @@ mod tests {
             let (versions, mut read) = (&all[asked], Vec::new());
             let found = stated.late_elements(versions, |_, more| {
                 read.extend_from_slice(more);
-                Ok(())
+                Ok(LateElements::default())
             });
             assert!(found.is_ok());
             assert_eq!(read, versions[versions.len() - lacking..]);

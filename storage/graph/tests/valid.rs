@@ -5,6 +5,7 @@
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
@@ -20,8 +21,8 @@ use retrograph_graph::replicate::Loopback;
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
-    Column, CommitError, CommitInfo, Expansion, Graph, GraphError, GraphOptions, GraphRead,
-    Isolation, Period, ScanCursor, Sequence,
+    BLOCK_IDS, Column, CommitError, CommitInfo, Condition, Expansion, Filter, Graph, GraphError,
+    GraphOptions, GraphRead, Isolation, Period, ScanCursor, Sequence,
 };
 
 /// When the graph was made. Commits follow every 100, and whatever is said begins and ends at a multiple of 50.
@@ -166,6 +167,11 @@ fn check(read: &GraphRead, world: &World, place: usize, names: &Names, what: &st
             .filter(|id| world[&ElementId::Node(*id)].held[place] == Some(value))
             .collect();
         assert_eq!(found, expected, "value {value} {what}");
+        let (mut each, values) = (Vec::new(), [9, value].map(Value::Int).into_iter());
+        if read.seek_each(names.index, values, 8, &mut each).unwrap() == 2 {
+            let expected = expected.into_iter().map(|node| (1, node));
+            assert_eq!(each, Vec::from_iter(expected), "value {value} {what}");
+        }
     }
     let (mut cursor, mut rows) = (ScanCursor::default(), Vec::new());
     while !cursor.is_done() {
@@ -195,6 +201,7 @@ fn check(read: &GraphRead, world: &World, place: usize, names: &Names, what: &st
     }
     assert_eq!(ids, Vec::from_iter(rows.iter().map(|row| row.0)), "{what}");
     check_batches(read, world, names, what);
+    check_selections(read, &ids, names, what);
     for node in nodes(None) {
         for (direction, types) in [
             (Some(Direction::Outgoing), &[names.type_id][..]),
@@ -220,6 +227,32 @@ fn check(read: &GraphRead, world: &World, place: usize, names: &Names, what: &st
             assert_eq!(degree, expected.len() as u64, "degree of {node} {what}");
         }
     }
+}
+
+/// Whole blocks have the relationships that hold, with their values and types.
+fn check_selections(read: &GraphRead, holding: &[RelationshipId], names: &Names, what: &str) {
+    let value_of = |id: &RelationshipId| read.property((*id).into(), names.key).unwrap();
+    let condition = Condition {
+        key: names.key,
+        side: Ordering::Less,
+        or_equal: false,
+        value: Value::Int(4),
+    };
+    let (mut cursor, filter) = (ScanCursor::default(), [Filter::One(condition.clone())]);
+    while let Some(selected) = read.select_relationships(&[], &filter, &mut cursor) {
+        let mut found = Vec::new();
+        selected.relationships(usize::MAX, &mut found, None);
+        let expected = holding.iter().copied();
+        let expected = expected
+            .filter(|id| id.0 / BLOCK_IDS == selected.block() && condition.holds(&value_of(id)));
+        assert_eq!(found, Vec::from_iter(expected), "{what}");
+        if let Some(column) = read.column_of(&selected, names.key) {
+            let values = (0..column.len()).map(|row| column.get(row));
+            assert!(values.eq(found.iter().map(value_of)), "{what}");
+        }
+    }
+    let types = read.types_of(holding).unwrap();
+    assert_eq!(types, Some(vec![names.type_id; holding.len()]), "{what}");
 }
 
 /// Many elements, whether they hold or not, are read as each by itself.

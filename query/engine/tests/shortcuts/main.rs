@@ -19,6 +19,7 @@ mod reports;
 mod searches;
 mod seeks;
 mod shapes;
+mod stated;
 mod texts;
 mod times;
 mod trails;

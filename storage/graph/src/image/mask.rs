@@ -1,6 +1,6 @@
 //! Sets of the elements of one block, a bit for each.
 
-use std::ops::{BitAndAssign, BitOrAssign, Range};
+use std::ops::{BitAndAssign, BitOrAssign, Not, Range};
 
 use crate::blocks::BLOCK_IDS;
 
@@ -119,6 +119,17 @@ impl Mask {
         true
     }
 
+    /// The numbers, ascending.
+    pub fn into_locals(self) -> impl Iterator<Item = usize> {
+        (0..).step_by(64).zip(self.0).flat_map(|(first, mut word)| {
+            (0..word.count_ones()).map(move |_| {
+                let local = first + word.trailing_zeros() as usize;
+                word &= word - 1;
+                local
+            })
+        })
+    }
+
     /// The sum of the integers that stand at its numbers.
     pub fn sum<T: Copy + Into<i64>>(&self, values: &[T]) -> i128 {
         let mut sum = 0;
@@ -202,6 +213,14 @@ impl BitOrAssign<&Self> for Mask {
         for (own, other) in self.0.iter_mut().zip(&other.0) {
             *own |= other;
         }
+    }
+}
+
+impl Not for Mask {
+    type Output = Self;
+
+    fn not(self) -> Self {
+        Self(self.0.map(|word| !word))
     }
 }
 

@@ -134,7 +134,7 @@ impl GraphRead {
     pub fn node_properties_in(&self, ids: Range<u64>, key: KeyId, out: &mut Column) -> Result<()> {
         let (first, last) = (ids.start / BLOCK_IDS, ids.end.saturating_sub(1) / BLOCK_IDS);
         match self.has_all_values(Space::Nodes)
-            && !self.has_late()
+            && !self.has_late(Space::Nodes)
             && !self.is_written_within(Space::Nodes, first, last)
         {
             true => self.properties_in(Space::Nodes, ids, key, out),
@@ -149,14 +149,13 @@ impl GraphRead {
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
-        if self.has_late() && self.late_properties(space, ids, key, out)? {
-            return Ok(());
+        if let Some(newer) = self.newer(space) {
+            return self.late_properties(newer, (space, ids), key, out);
         }
-        let mut others = self.with_other_values(space, ids)?;
+        let others = self.with_other_values(space, ids)?;
         if others.is_empty() {
             return self.stored_properties(space, ids, key, out);
         }
-        others.sort_unstable();
         let Some(usual) = (0..ids.len()).find(|at| others.get(*at) != Some(at)) else {
             *out = Column::default();
             return ids.iter().try_for_each(|id| {
@@ -170,7 +169,18 @@ impl GraphRead {
             stored[at] = stored[at.saturating_sub(1).max(usual)];
         }
         self.stored_properties(space, &stored, key, out)?;
-        let seen = others
+        self.mend_properties(ids, others, key, out)
+    }
+
+    /// Puts into a column what the view shows of the elements at some places.
+    pub(super) fn mend_properties<T: Copy + Into<ElementId>>(
+        &self,
+        ids: &[T],
+        places: Vec<usize>,
+        key: KeyId,
+        out: &mut Column,
+    ) -> Result<()> {
+        let seen = places
             .into_iter()
             .map(|at| Ok((at, self.property(ids[at].into(), key)?)));
         let seen = seen.collect::<Result<Vec<_>>>()?.into_iter();

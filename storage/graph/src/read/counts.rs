@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
-use super::{GraphRead, Result, ends_of, id_of};
-use crate::blocks::Space;
-use crate::encoding::record::ElementState;
+use super::members::Among;
+use super::valid::Apart;
+use super::verdicts::Verdict;
+use super::{GraphRead, Result};
 use crate::footprint::fact;
-use crate::ids::{LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{LabelId, NodeId, TypeId, Version};
+use crate::image::mask::Mask;
 use crate::kv::Family;
 use crate::rows::Key;
 use crate::rows::meta::{Statistic, read_integer};
@@ -18,102 +20,57 @@ impl GraphRead {
             Some(label) => fact::label(label),
             None => fact::starting_with(Key::from_slice(&fact::node(NodeId(0))[..1])),
         });
-        if self.are_all_late() {
-            let mut count = 0;
-            self.late_nodes(NodeId(0), label, |_| {
-                count += 1;
-                true
-            })?;
-            return Ok(count);
-        }
         let statistic = label.map_or(Statistic::Nodes, Statistic::Label);
-        let counts = |state: &ElementState| match (label, state) {
-            (None, ElementState::Node { .. }) => true,
-            (Some(label), ElementState::Node { labels, .. }) => labels.contains(&label),
-            _ => false,
-        };
-        let mut count = self.count(Space::Nodes, statistic, counts)?;
-        for block in self.timed_blocks(Space::Nodes) {
-            let absent = Vec::from_iter(
-                self.absent_in(Space::Nodes, block)?
-                    .into_iter()
-                    .map(|node| NodeId(id_of(node))),
-            );
-            let mut counted = vec![true; absent.len()];
-            if let Some(label) = label {
-                self.as_stored().have_label(&absent, label, &mut counted)?;
-            }
-            count = count.saturating_sub(counted.into_iter().map(u64::from).sum());
-        }
-        Ok(count)
+        self.count(Among::Nodes(label), statistic)
     }
 
     /// The number of relationships, or of those of a type. Exact, and as cheap as one seek unless times were stated.
     pub fn count_relationships(&self, type_id: Option<TypeId>) -> Result<u64> {
         self.note_range(|| fact::relationships(type_id));
-        if self.are_all_late() {
-            let mut count = 0;
-            self.late_relationships(RelationshipId(0), type_id.as_slice(), |_| {
-                count += 1;
-                true
-            })?;
-            return Ok(count);
-        }
         let statistic = type_id.map_or(Statistic::Relationships, Statistic::Type);
-        let counts = |state: &ElementState| {
-            ends_of(state).is_some_and(|(found, ..)| type_id.is_none_or(|wanted| wanted == found))
+        self.count(Among::Relationships(type_id.as_slice()), statistic)
+    }
+
+    /// A statistic with own writes and stated times.
+    fn count(&self, among: Among<'_>, statistic: Statistic) -> Result<u64> {
+        let stored = match self.rows {
+            Version(0) => 0,
+            rows => (self.images()).count(statistic, rows, || self.stored_count(statistic))?,
         };
-        let mut count = self.count(Space::Relationships, statistic, counts)?;
-        for block in self.timed_blocks(Space::Relationships) {
-            if self
-                .replica
-                .blocks
-                .read()
-                .relationships_from(block, type_id.as_slice())
-                != Some(block)
-            {
-                continue;
+        let (space, mut by_pages, mut by_looks) = (among.space(), 0, 0);
+        let counted = |state: Option<Arc<_>>| i64::from(state.is_some_and(|it| among.has(&it)));
+        let look = &mut |apart: Apart| by_looks += counted(apart.seen) - counted(apart.stored);
+        self.each_written(space, look);
+        for block in self.blocks_with_times(space) {
+            if self.may_have_members(among, block) {
+                let (change, unsure) = match self.change_by_pages(among, block) {
+                    Some(found) => found,
+                    None => (0, self.with_times_in(space, block)?),
+                };
+                by_pages += change;
+                self.each_unwritten(space, block, unsure, look)?;
             }
-            let absent = self
-                .absent_in(Space::Relationships, block)?
-                .into_iter()
-                .map(|absent| RelationshipId(id_of(absent)));
-            let mut types = self
-                .as_stored()
-                .types_of(&Vec::from_iter(absent))?
-                .unwrap_or_default();
-            types.retain(|found| type_id.is_none_or(|wanted| wanted == *found));
-            count = count.saturating_sub(types.len() as u64);
         }
-        Ok(count)
+        Ok(stored.saturating_add_signed(by_pages + by_looks))
     }
 
-    /// The view of its rows alone.
-    fn as_stored(&self) -> Self {
-        Self {
-            own: None,
-            moment: None,
-            ..self.clone()
-        }
-    }
-
-    /// A statistic with own writes and late elements, as if all other stored ones held.
-    fn count(
-        &self,
-        space: Space,
-        statistic: Statistic,
-        counts: impl Fn(&ElementState) -> bool,
-    ) -> Result<u64> {
-        let stored = self
-            .replica
-            .images
-            .count(statistic, self.rows, || self.stored_count(statistic))?;
-        let counted = |state: Option<Arc<_>>| i64::from(state.is_some_and(|state| counts(&state)));
-        let mut change = 0;
-        self.each_own_or_late(space, &mut |apart| {
-            change += counted(apart.seen) - counted(apart.stored)
-        })?;
-        Ok(stored.saturating_add_signed(change))
+    /// How many more of a block the view shows than its rows have, but for some that have to be looked at; `None` if a page is missing.
+    fn change_by_pages(&self, among: Among<'_>, block: u64) -> Option<(i64, Mask)> {
+        let verdicts = self.block_verdicts(among.space(), block)?;
+        let count = |mut elements: Mask, version| {
+            if !elements.is_empty() {
+                elements &= &self.members(among, block, version)?;
+            }
+            Some(elements.count() as i64)
+        };
+        let (late, mut hidden) = (
+            verdicts.with(Verdict::Newer),
+            verdicts.with(Verdict::Absent),
+        );
+        hidden |= &late;
+        let shown = (self.newer(among.space())).map_or(Some(0), |newer| count(late, newer.rows));
+        let change = shown? - count(hidden, self.rows)?;
+        Some((change, verdicts.with(Verdict::Unsure)))
     }
 
     /// A statistic at the version as stored, without own writes.

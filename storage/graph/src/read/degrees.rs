@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use smallvec::{SmallVec, smallvec};
 
 use super::{GraphRead, Result};
-use crate::blocks::BLOCK_IDS;
+use crate::blocks::{BLOCK_IDS, Space};
 use crate::expansion::Expansion;
 use crate::ids::{Direction, NodeId, TypeId};
 use crate::image::adjacency::AdjacencyPage;
@@ -18,6 +18,9 @@ const HUB_DEGREE_MIN: u64 = 256;
 
 /// About so many relationships are listed at a time, where they have to be.
 const LISTED_TOGETHER: usize = 4_096;
+
+/// They are of so many nodes at most.
+const LISTED_NODES_MAX: usize = 512;
 
 /// Without a page, so many nodes that follow one another share a cursor.
 const SHARED_CURSOR_NODES: usize = 8;
@@ -94,6 +97,9 @@ impl GraphRead {
         types: &[TypeId],
         max: u64,
     ) -> Result<Option<u64>> {
+        if let Some(newer) = self.newer(Space::Relationships) {
+            return newer.degree_within(node, direction, types, max);
+        }
         let ((first, second), mut count) = (Counted::parts(direction, types), 0);
         for counted in std::iter::once(first).chain(second) {
             // To find the loops would take a search of the list.
@@ -187,9 +193,13 @@ impl GraphRead {
         counted: Counted<'_>,
         counts: &mut [u64],
     ) -> Result<()> {
-        let are_all_shown = self.hides_no_relationship();
+        if !self.hides_no_relationship() {
+            return self.count_by_lists(nodes, counted, counts);
+        }
         let (mut page, mut page_block, mut done) = (None, None, 0);
-        let listed = (are_all_shown && self.written().is_none())
+        let listed = self
+            .written()
+            .is_none()
             .then(|| self.images().adjacency_pages(counted.direction, self.rows));
         // Where relationships are passed one by one, a node that has many is counted once.
         let mut hubs = BTreeMap::new();
@@ -204,7 +214,7 @@ impl GraphRead {
             let run = &nodes[done..][..length_of_row(&nodes[done..])];
             let (block, counts) = (run[0].0 / BLOCK_IDS, &mut counts[done..done + run.len()]);
             done += run.len();
-            if are_all_shown && page_block.replace(block) != Some(block) {
+            if page_block.replace(block) != Some(block) {
                 page = self.images().adjacency_of_block(
                     run[0],
                     counted.direction,
@@ -215,7 +225,6 @@ impl GraphRead {
             let has_hub = hubs.range(run[0]..=run[run.len() - 1]).next().is_some();
             match &page {
                 Some(found) if !has_hub => self.count_by_page(found, run, counted, counts),
-                None if !has_hub && !are_all_shown => self.count_by_lists(run, counted, counts)?,
                 None if !has_hub && self.count_by_rows(run, counted, counts)? => {}
                 _ => {
                     for (node, count) in run.iter().zip(&mut *counts) {
@@ -346,6 +355,7 @@ impl GraphRead {
         Ok(true)
     }
 
+    /// Counts what the view shows of the lists. A node that has many is counted once.
     fn count_by_lists(
         &self,
         nodes: &[NodeId],
@@ -353,10 +363,18 @@ impl GraphRead {
         counts: &mut [u64],
     ) -> Result<()> {
         let (mut found, mut done) = (Expansion::default(), 0);
+        let mut hubs = BTreeMap::<NodeId, u64>::new();
         while done < nodes.len() {
+            if let Some(count) = hubs.get(&nodes[done]) {
+                counts[done] = *count;
+                done += 1;
+                continue;
+            }
+            let others = nodes[done..].iter().take(LISTED_NODES_MAX);
+            let others = others.take_while(|node| !hubs.contains_key(*node)).count();
             found.clear();
             let more = self.expand_batch(
-                &nodes[done..],
+                &nodes[done..done + others],
                 Some(counted.direction),
                 counted.types,
                 false,
@@ -367,6 +385,8 @@ impl GraphRead {
                 let at = done + *row as usize;
                 counts[at] += u64::from(counted.with_loops || *other != nodes[at]);
             }
+            let counted = nodes[done..].iter().zip(&counts[done..]).take(more);
+            hubs.extend(counted.filter(|(_, count)| **count >= HUB_DEGREE_MIN));
             done += more;
         }
         Ok(())

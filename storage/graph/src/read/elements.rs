@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use super::exceptions::Exceptions;
+use super::exceptions::places_of;
+use super::verdicts::Verdict;
 use super::{GraphRead, Result, ends_of, not_a_relationship, place};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::{ElementState, Record, RecordRef};
@@ -363,27 +364,36 @@ impl GraphRead {
     pub fn has_label(&self, id: NodeId, label: LabelId) -> Result<bool> {
         match self.see(id.into())? {
             Seen::Own(state) => Ok(state.is_some_and(|state| state.labels().contains(&label))),
-            Seen::AsStored => {
-                self.note_ids(IdFact::HasLabel(label), [id.0]);
-                if let Some(found) = self.replica.images.label(label, self.rows) {
-                    return Ok(found.page.contains(id, self.rows.0));
-                }
-                let set = SetRange::new(Family::Index, label_prefix(label));
-                self.stored().set_contains(&set, &id.0.to_be_bytes())
-            }
+            Seen::AsStored => self.has_stored_label(id, label),
         }
+    }
+
+    fn has_stored_label(&self, id: NodeId, label: LabelId) -> Result<bool> {
+        self.note_ids(IdFact::HasLabel(label), [id.0]);
+        if let Some(found) = self.replica.images.label(label, self.rows) {
+            return Ok(found.page.contains(id, self.rows.0));
+        }
+        let set = SetRange::new(Family::Index, label_prefix(label));
+        self.stored().set_contains(&set, &id.0.to_be_bytes())
     }
 
     /// Whether all of some nodes are known at a glance to have a label: so have all ids from the least to the greatest.
     #[must_use]
     pub fn are_within_label(&self, ids: &[NodeId], label: LabelId) -> bool {
-        let page = self.replica.images.label(label, self.rows);
-        let are_within = page.is_some_and(|found| {
-            let (first, last) = bounds(ids.iter().map(|id| id.0));
-            first <= last && found.page.covers(NodeId(first), NodeId(last))
-        }) && self
-            .exceptions(Space::Nodes, ids)
-            .is_ok_and(|found| found.is_empty());
+        let (first, last) = bounds(ids.iter().map(|id| id.0));
+        let covers = |read: &Self| {
+            let page = (read.rows > Version(0)).then(|| self.images().label(label, read.rows));
+            let page = page.flatten().filter(|_| first <= last);
+            page.is_some_and(|found| found.page.covers(NodeId(first), NodeId(last)))
+        };
+        let verdicts = || self.verdicts(Space::Nodes, ids);
+        let are_within = match self.newer(Space::Nodes) {
+            _ if covers(self) => matches!(verdicts(), Ok(None)),
+            Some(newer) if covers(newer) => {
+                matches!(verdicts(), Ok(Some(all)) if all.iter().all(|it| *it == Verdict::Newer))
+            }
+            _ => false,
+        };
         if are_within {
             self.note_ids(IdFact::HasLabel(label), ids.iter().map(|id| id.0));
         }
@@ -393,30 +403,42 @@ impl GraphRead {
     /// Takes `has` back for each of some nodes that does not exist or has no such label; asks only
     /// about those that have it.
     pub fn have_label(&self, ids: &[NodeId], label: LabelId, has: &mut [bool]) -> Result<()> {
-        if self.has_late()
-            && self.written_in(Space::Nodes).is_none()
-            && ids.iter().all(|id| self.is_late((*id).into()))
-        {
-            has.iter_mut()
-                .zip(self.late_nodes_hold(ids, Some(label))?)
-                .for_each(|(has, holds)| *has &= holds);
+        let Some(verdicts) = self.verdicts(Space::Nodes, ids)? else {
+            return self.have_stored_label(ids, label, has);
+        };
+        let asked = |wanted| {
+            let each = verdicts.iter().zip(&*has);
+            Vec::from_iter(each.map(|(verdict, has)| *has & (*verdict == wanted)))
+        };
+        let [mut stored, mut late, mut unsure] =
+            [Verdict::Stored, Verdict::Newer, Verdict::Unsure].map(asked);
+        self.have_stored_label(ids, label, &mut stored)?;
+        if let Some(newer) = self.newer(Space::Nodes) {
+            newer.have_stored_label(ids, label, &mut late)?;
+        }
+        for at in places_of(&verdicts, |verdict| verdict == Verdict::Unsure) {
+            unsure[at] = unsure[at] && self.has_label(ids[at], label)?;
+        }
+        for (at, has) in has.iter_mut().enumerate().take(ids.len()) {
+            *has = stored[at] | late[at] | unsure[at];
+        }
+        Ok(())
+    }
+
+    /// The same as the rows have it.
+    fn have_stored_label(&self, ids: &[NodeId], label: LabelId, has: &mut [bool]) -> Result<()> {
+        if !has.contains(&true) {
             return Ok(());
         }
         let Some(found) = self.replica.images.label(label, self.rows) else {
             for (id, has) in ids.iter().zip(has).filter(|(_, has)| **has) {
-                *has = self.has_label(*id, label)?;
+                *has = self.has_stored_label(*id, label)?;
             }
             return Ok(());
         };
-        let Exceptions { absent, mut unsure } = self.exceptions(Space::Nodes, ids)?;
-        absent.into_iter().for_each(|at| has[at] = false);
-        unsure.retain(|at| std::mem::take(&mut has[*at]));
         let asked = ids.iter().zip(&*has).filter(|(_, has)| **has);
         self.note_ids(IdFact::HasLabel(label), asked.map(|(id, _)| id.0));
         found.page.keep_members(ids, self.rows.0, has);
-        for at in unsure {
-            has[at] = self.has_label(ids[at], label)?;
-        }
         Ok(())
     }
 
@@ -448,23 +470,23 @@ impl GraphRead {
         Ok(())
     }
 
-    /// Type, start and end of a relationship; `None` if it does not exist.
+    /// Type, start and end of a relationship, also of one that holds at other times only; `None` if there is none.
     pub fn ends(&self, id: RelationshipId) -> Result<Option<(TypeId, NodeId, NodeId)>> {
-        match self.see(id.into())? {
-            Seen::Own(state) => Ok(self
-                .seen_or_recorded(id.into(), state)?
-                .and_then(|state| ends_of(&state))),
-            Seen::AsStored => {
-                self.note_record(id.into());
-                let (block, local) = (id.0 / BLOCK_IDS, id.0 % BLOCK_IDS);
-                if let Some(found) = self.replica.images.ends(block, self.rows) {
-                    return Ok(found.page.get(local, self.rows.0));
-                }
-                self.record(id.into(), |record| {
-                    record.ends().ok_or_else(|| not_a_relationship(id))
-                })
-            }
+        let element = id.into();
+        if (self.written_in(Space::Relationships).is_some() || self.is_late(element))
+            && let Seen::Own(state) = self.see(element)?
+        {
+            let state = self.seen_or_recorded(element, state)?;
+            return Ok(state.and_then(|state| ends_of(&state)));
         }
+        self.note_record(element);
+        let (block, local) = (id.0 / BLOCK_IDS, id.0 % BLOCK_IDS);
+        if let Some(found) = self.replica.images.ends(block, self.rows) {
+            return Ok(found.page.get(local, self.rows.0));
+        }
+        self.record(element, |record| {
+            record.ends().ok_or_else(|| not_a_relationship(id))
+        })
     }
 
     /// The type of each of some relationships; `None` if one does not exist.
@@ -472,18 +494,23 @@ impl GraphRead {
         let mut types = Vec::with_capacity(ids.len());
         for run in ids.chunk_by(|id, next| id.0 / BLOCK_IDS == next.0 / BLOCK_IDS) {
             let block = run[0].0 / BLOCK_IDS;
-            let page = || self.replica.images.ends(block, self.rows);
-            let is_as_stored =
-                !self.has_late() && !self.is_written_within(Space::Relationships, block, block);
-            let page = is_as_stored.then(page).flatten();
+            // A relationship has one type, in whichever rows it is.
+            let rows = match self.late_of_block(Space::Relationships, block) {
+                Some(_) => self.newer(Space::Relationships).unwrap_or(self).rows,
+                None => self.rows,
+            };
+            let is_written = self.is_written_within(Space::Relationships, block, block);
+            let page = (!is_written)
+                .then(|| self.images().ends(block, rows))
+                .flatten();
             if page.is_some() {
                 self.note_ids(IdFact::RelationshipRecord, run.iter().map(|id| id.0));
             }
             for id in run {
-                let ends = match &page {
-                    Some(found) => found.page.get(id.0 % BLOCK_IDS, self.rows.0),
-                    None => self.ends(*id)?,
-                };
+                let paged = page
+                    .as_ref()
+                    .and_then(|it| it.page.get(id.0 % BLOCK_IDS, rows.0));
+                let ends = paged.map_or_else(|| self.ends(*id), |ends| Ok(Some(ends)))?;
                 types.extend(ends.map(|(type_id, ..)| type_id));
             }
         }

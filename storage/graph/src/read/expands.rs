@@ -298,34 +298,31 @@ impl GraphRead {
         other: Option<NodeId>,
         f: Visit<'_>,
     ) -> Result<()> {
-        let Some(newer) = self.newer() else {
+        let Some(newer) = self.newer(Space::Relationships) else {
             return Ok(());
         };
         // Of a type of which nothing has ended at the node, the newer view has all that there were.
         let (mut ended, mut listed) = (Vec::new(), Listed::default());
-        closed_types(
-            &newer.stored(),
-            &adjacency_prefix(node, direction),
-            |type_id| {
-                ended.extend(
-                    (types.is_empty() || types.contains(&TypeId(type_id)))
-                        .then_some(TypeId(type_id)),
-                );
+        if (self.ended_lists()?).is_none_or(|ended| ended.has_list(node, Some(direction))) {
+            let list = adjacency_prefix(node, direction);
+            closed_types(&newer.stored(), &list, |type_id| {
+                let type_id = TypeId(type_id);
+                ended.extend((types.is_empty() || types.contains(&type_id)).then_some(type_id));
                 Ok(())
-            },
-        )?;
+            })?;
+        }
         newer.stored_adjacency(
             node,
             direction,
             types,
             other,
             &mut |type_id, neighbour, id| {
-                if !ended.contains(&type_id) && self.is_late(id.into()) {
+                if !ended.contains(&type_id) {
                     listed.push(type_id, neighbour, id);
                 }
             },
         )?;
-        listed.visit(Some(self.late_relationships_hold(&listed.ids)?), f);
+        listed.visit(Some(self.are_late_and_hold(&listed.ids)?), f);
         let lower = other.map(|other| other.0.to_be_bytes());
         let upper = lower.map(|lower| prefix_end(&lower));
         for type_id in &ended {

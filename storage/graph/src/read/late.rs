@@ -1,88 +1,55 @@
 //! Late elements: those of which a commit after the rows of a view says something earlier. They are read from the *newer* view, that
-//! of all that is known.
+//! of the last such commit. What was changed after that says nothing of the instant.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
-use roaring::RoaringTreemap;
-
+use super::exceptions::{places_of, taken};
+use super::late_elements::{LateElements, local_of};
+use super::members::Among;
 use super::valid::Moment;
-use super::{GraphRead, RelationshipRow, Result, ends_of, id_of, place};
+use super::verdicts::Verdict;
+use super::{GraphRead, RelationshipRow, Result, ends_of, id_of};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::encoding::record::{ElementState, RecordRef};
 use crate::error::GraphError;
-use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
-use crate::replica::Replica;
+use crate::ids::{ElementId, KeyId, RelationshipId, TypeId, Version};
+use crate::image::mask::Mask;
 use crate::rows::Key;
 use crate::rows::closed::SetRange;
-use crate::timeline::columns::KNOWN_KEYS;
 use crate::timeline::record_state_at;
-
-/// A scan judges so many at a time.
-const JUDGED_TOGETHER: usize = 256;
 
 /// Elements of which something was said after the rows of a view.
 #[derive(Clone)]
 pub(super) struct Late {
-    elements: Arc<LateElements>,
+    pub elements: Arc<LateElements>,
     /// The rows that say it.
-    newer: Arc<GraphRead>,
-    /// The time of the first of these commits.
-    since: SystemTime,
-}
-
-/// The elements that some commits touched.
-#[derive(Clone, Default)]
-pub(crate) struct LateElements {
-    /// By space.
-    all: [RoaringTreemap; 2],
-    /// Those that more than one of them touched.
-    repeated: [RoaringTreemap; 2],
-}
-
-impl LateElements {
-    fn add(&mut self, replica: &Replica, versions: &[Version]) -> Result<()> {
-        for version in versions {
-            let commit = replica.commit_record(*version)?;
-            for element in commit.into_iter().flat_map(|commit| commit.touched) {
-                let (space, id) = place(element);
-                if !self.all[space as usize].insert(id) {
-                    self.repeated[space as usize].insert(id);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn contains(&self, element: ElementId) -> bool {
-        let (space, id) = place(element);
-        self.all[space as usize].contains(id)
-    }
+    pub newer: Arc<GraphRead>,
 }
 
 impl Late {
-    /// Those of one commit or more, as far as a view knows.
-    pub fn new(known: &GraphRead, versions: &[Version]) -> Result<Self> {
-        let replica = &known.replica;
-        Ok(Self {
-            since: replica.version_time(versions[0])?,
-            elements: replica
-                .stated
-                .late_elements(versions, |late, more| late.add(replica, more))?,
+    /// Those of some commits that a view knows, if there is one.
+    pub fn new(known: &GraphRead, versions: &[Version]) -> Result<Option<Self>> {
+        let (Some(last), replica) = (versions.last(), &known.replica) else {
+            return Ok(None);
+        };
+        let with = |late: &LateElements, more: &[Version]| late.with(replica, more);
+        Ok(Some(Self {
+            elements: replica.stated.late_elements(versions, with)?,
             newer: Arc::new(GraphRead {
-                rows: known.version,
+                rows: *last,
                 own: None,
-                moment: None,
-                ..known.clone()
+                ..known.without_times()
             }),
-        })
+        }))
     }
 }
 
 impl GraphRead {
     pub(super) fn is_late(&self, element: ElementId) -> bool {
-        let late = self.moment.as_ref().and_then(|moment| moment.late.as_ref());
-        late.is_some_and(|late| late.elements.contains(element))
+        self.late()
+            .is_some_and(|(_, late)| late.elements.contains(element))
     }
 
     /// The state at the view's instant of an element of which something was said later: the last word counts.
@@ -98,9 +65,10 @@ impl GraphRead {
             )?)
         };
         // Its last version is in a page. If that is silent and the only late one, the rows of the view decide.
-        let (space, id) = place(element);
         let is_only = |version| {
-            moment.stated.is_late(version) && !late.elements.repeated[space as usize].contains(id)
+            let block = late.elements.block_with(element);
+            moment.stated.is_late(version)
+                && block.is_some_and(|block| !block.repeated.contains(local_of(id_of(element))))
         };
         match late
             .newer
@@ -122,14 +90,13 @@ impl GraphRead {
             .flatten())
     }
 
-    /// Whether something was said of the view's instant, or others before its rows' end, after them.
-    pub(crate) fn has_late(&self) -> bool {
-        self.late().is_some()
+    /// Whether any element of a space is late.
+    pub(crate) fn has_late(&self, space: Space) -> bool {
+        self.late_in(space).is_some()
     }
 
-    /// Whether the view shows no others: it has no rows, and no writes of its own.
-    pub(super) fn are_all_late(&self) -> bool {
-        self.rows == Version(0) && self.written().is_none()
+    pub(super) fn late_in(&self, space: Space) -> Option<&Late> {
+        Some(self.late()?.1).filter(|late| late.elements.are_in(space))
     }
 
     /// Whether the view is of an instant before the first commit, and all that it knows of then was said from a version on.
@@ -144,136 +111,112 @@ impl GraphRead {
         Some((moment, moment.late.as_ref()?))
     }
 
-    /// What columns tell of each of some late elements: that it is as the newer view has it, that it does not hold, or nothing.
-    fn as_newer<T: Copy + Into<ElementId>>(
-        &self,
-        space: Space,
-        ids: &[T],
-    ) -> Result<Vec<Option<bool>>> {
-        let Some((moment, late)) = self.late().filter(|_| self.written_in(space).is_none()) else {
-            return Ok(vec![None; ids.len()]);
+    /// Whether each of some relationships that the newer view has is late and holds. One that the transaction speaks of does not count.
+    pub(crate) fn are_late_and_hold(&self, ids: &[RelationshipId]) -> Result<Vec<bool>> {
+        let Some(verdicts) = self.verdicts(Space::Relationships, ids)? else {
+            return Ok(vec![false; ids.len()]);
         };
-        let bounds = late.newer.stored_bounds(space, ids, KNOWN_KEYS)?;
-        let told = ids.iter().zip(bounds).map(|(id, (first, last))| {
-            if (first?..=last.unwrap_or(i64::MAX)).contains(&moment.instant.0) {
-                return Some(true);
-            }
-            // It is silent. So is all else if it is the only late version, and the view has no rows.
-            let is_only = first? < late.since.0
-                && !late.elements.repeated[space as usize].contains(id_of(*id));
-            (is_only && self.rows == Version(0)).then_some(false)
-        });
-        Ok(told.collect())
+        taken(&verdicts, Verdict::Newer, |at| {
+            Ok(self.is_late(ids[at].into()) && self.unwritten(ids[at].into())?.is_some())
+        })
     }
 
-    /// Whether each of some late nodes holds, with the label if one is given. One that the transaction speaks of does not count.
-    pub(super) fn late_nodes_hold(
-        &self,
-        ids: &[NodeId],
-        label: Option<LabelId>,
-    ) -> Result<Vec<bool>> {
-        let told = self.as_newer(Space::Nodes, ids)?;
-        let mut hold = Vec::from_iter(told.iter().map(|told| *told == Some(true)));
-        if let Some((newer, label)) = self.newer().zip(label) {
-            newer.have_label(ids, label, &mut hold)?;
-        }
-        for at in (0..ids.len()).filter(|at| told[*at].is_none()) {
-            let state = self.unwritten(ids[at].into())?;
-            hold[at] = state
-                .is_some_and(|state| label.is_none_or(|label| state.labels().contains(&label)));
-        }
-        Ok(hold)
-    }
-
-    /// The same of relationships.
-    pub(super) fn late_relationships_hold(&self, ids: &[RelationshipId]) -> Result<Vec<bool>> {
-        let told = ids.iter().zip(self.as_newer(Space::Relationships, ids)?);
-        told.map(|(id, told)| told.map_or_else(|| Ok(self.unwritten((*id).into())?.is_some()), Ok))
-            .collect()
-    }
-
-    /// Replaces a column by a property of some elements, if all are late. Returns whether they are.
+    /// Replaces a column by a property of some elements, of which some may be late.
     pub(super) fn late_properties<T: Copy + Into<ElementId>>(
         &self,
-        space: Space,
-        ids: &[T],
+        newer: &Self,
+        (space, ids): (Space, &[T]),
         key: KeyId,
         out: &mut Column,
-    ) -> Result<bool> {
-        let Some(newer) = self
-            .newer()
-            .filter(|_| ids.iter().all(|id| self.is_late((*id).into())))
-        else {
-            return Ok(false);
+    ) -> Result<()> {
+        let Some(verdicts) = self.verdicts(space, ids)? else {
+            return self.stored_properties(space, ids, key, out);
         };
-        newer.stored_properties(space, ids, key, out)?;
-        for (at, told) in self.as_newer(space, ids)?.into_iter().enumerate() {
-            if told != Some(true) {
-                out.set(at, self.property(ids[at].into(), key)?);
-            }
+        if self.rows > Version(0) && verdicts.contains(&Verdict::Stored) {
+            self.stored_properties(space, ids, key, out)?;
+            let places = places_of(&verdicts, |verdict| verdict == Verdict::Newer);
+            let late = Vec::from_iter(places.iter().map(|at| ids[*at]));
+            let mut values = Column::default();
+            newer.stored_properties(space, &late, key, &mut values)?;
+            let places = places.into_iter().enumerate();
+            out.set_all(places.map(|(row, at)| (at, Cow::Owned(values.get(row)))));
+        } else {
+            newer.stored_properties(space, ids, key, out)?;
         }
-        Ok(true)
+        let is_read = |verdict| {
+            verdict == Verdict::Newer || (verdict == Verdict::Stored && self.rows > Version(0))
+        };
+        let others = places_of(&verdicts, |verdict| !is_read(verdict));
+        self.mend_properties(ids, others, key, out)
     }
 
-    /// Visits the late nodes from `first` on that hold, with the label if one is given, ascending, until `visit` returns false.
-    pub(super) fn late_nodes(
+    /// Visits the ids of the late elements of a kind that hold, ascending from one on and up to another, until `visit` returns false. It
+    /// is given the state of those that may not be as the newer view has them.
+    pub(super) fn each_late(
         &self,
-        first: NodeId,
-        label: Option<LabelId>,
-        mut visit: impl FnMut(NodeId) -> bool,
+        among: Among<'_>,
+        (first, last): (u64, Option<u64>),
+        mut visit: impl FnMut(u64, Option<&ElementState>) -> Result<bool>,
     ) -> Result<()> {
-        let mut all = self.late_ids(Space::Nodes, first.0).map(NodeId).peekable();
-        while all.peek().is_some() {
-            let ids = Vec::from_iter(all.by_ref().take(JUDGED_TOGETHER));
-            if !ids
-                .iter()
-                .zip(self.late_nodes_hold(&ids, label)?)
-                .all(|(id, holds)| !holds || visit(*id))
-            {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// The same of relationships of some types, of all if none is given.
-    pub(super) fn late_relationships(
-        &self,
-        RelationshipId(mut next): RelationshipId,
-        types: &[TypeId],
-        mut visit: impl FnMut(RelationshipRow) -> bool,
-    ) -> Result<()> {
-        let Some(newer) = self.newer() else {
+        let (space, last) = (among.space(), last.unwrap_or(u64::MAX));
+        let Some(Late { elements, newer }) = self.late_in(space) else {
             return Ok(());
         };
-        let block_from = |id| {
-            self.replica
-                .blocks
-                .read()
-                .relationships_from(id / BLOCK_IDS, types)
-        };
-        while let Some(block) = block_from(next) {
-            let ids = self.late_ids(Space::Relationships, next.max(block * BLOCK_IDS));
-            let ids = Vec::from_iter(ids.take(JUDGED_TOGETHER).map(RelationshipId));
-            let Some(last) = ids.last() else { break };
-            next = last.0 + 1;
-            for (id, told) in ids.iter().zip(self.as_newer(Space::Relationships, &ids)?) {
-                let ends = match told {
-                    Some(true) => newer.ends(*id)?,
-                    Some(false) => None,
-                    None => self
-                        .unwritten((*id).into())?
-                        .and_then(|state| ends_of(&state)),
+        let blocks = elements.blocks_from(space, first / BLOCK_IDS);
+        let blocks = blocks.take_while(|(block, _)| *block <= last / BLOCK_IDS);
+        for (block, late) in blocks.filter(|(block, _)| self.may_have_members(among, *block)) {
+            let (mut sure, mut all) = (Mask::default(), late.all.clone());
+            let members = self.members(among, block, newer.rows);
+            if let Some((verdicts, members)) = self.block_verdicts(space, block).zip(members) {
+                sure = verdicts.with(Verdict::Newer);
+                sure &= &members;
+                all &= &verdicts.with(Verdict::Unsure);
+                all |= &sure;
+            }
+            let start = block * BLOCK_IDS;
+            for local in all.without_first(first.saturating_sub(start)).into_locals() {
+                let id = start + local as u64;
+                let goes_on = match sure.contains(local) {
+                    _ if id > last => false,
+                    true => visit(id, None)?,
+                    false => match self.unwritten(space.element(id))? {
+                        Some(state) if among.has(&state) => visit(id, Some(&state))?,
+                        _ => true,
+                    },
                 };
-                if let Some((type_id, start, end)) = ends
-                    && (types.is_empty() || types.contains(&type_id))
-                    && !visit((*id, type_id, start, end))
-                {
+                if !goes_on {
                     return Ok(());
                 }
             }
         }
         Ok(())
+    }
+
+    /// The same for relationships of some types, with their ends.
+    pub(super) fn late_relationships(
+        &self,
+        types: &[TypeId],
+        ids: (u64, Option<u64>),
+        mut visit: impl FnMut(RelationshipRow) -> bool,
+    ) -> Result<()> {
+        let Some(newer) = self.newer(Space::Relationships) else {
+            return Ok(());
+        };
+        let (mut page, mut page_block) = (None, None);
+        self.each_late(Among::Relationships(types), ids, |id, state| {
+            let block = id / BLOCK_IDS;
+            if page_block.replace(block) != Some(block) {
+                page = self.images().ends(block, newer.rows);
+            }
+            let ends = match (state, &page) {
+                (Some(state), _) => ends_of(state),
+                (None, Some(found)) => found.page.get(id % BLOCK_IDS, newer.rows.0),
+                (None, None) => newer.ends(RelationshipId(id))?,
+            };
+            Ok(ends.is_none_or(|(type_id, start, end)| {
+                visit((RelationshipId(id), type_id, start, end))
+            }))
+        })
     }
 
     /// The state of a late element that the view's own transaction says nothing of.
@@ -332,17 +275,20 @@ impl GraphRead {
         Ok((rows, last))
     }
 
-    /// The view of the rows that tell of late elements, if there are any.
-    pub(super) fn newer(&self) -> Option<&Self> {
-        Some(&self.late()?.1.newer)
+    /// The view of the rows that tell of late elements, if there are any of a space.
+    pub(crate) fn newer(&self, space: Space) -> Option<&Self> {
+        Some(&self.late_in(space)?.newer)
     }
 
-    /// The ids of the late elements of a space from one on, ascending.
-    pub(super) fn late_ids(&self, space: Space, first: u64) -> impl Iterator<Item = u64> {
-        self.late().into_iter().flat_map(move |(_, late)| {
-            let mut ids = late.elements.all[space as usize].iter();
-            ids.advance_to(first);
-            ids
-        })
+    /// The blocks of a space that have late elements, from one on, ascending.
+    pub(super) fn late_blocks(&self, space: Space, first: u64) -> impl Iterator<Item = u64> {
+        let late = self.late_in(space).into_iter();
+        late.flat_map(move |late| late.elements.blocks_from(space, first))
+            .map(|(block, _)| block)
+    }
+
+    /// The late elements of a block.
+    pub(super) fn late_of_block(&self, space: Space, block: u64) -> Option<&Mask> {
+        Some(&self.late_in(space)?.elements.block(space, block)?.all)
     }
 }

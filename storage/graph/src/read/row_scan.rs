@@ -4,6 +4,7 @@
 use std::ops::ControlFlow;
 
 use super::scans::ScanCursor;
+use super::verdicts::Verdict;
 use super::{GraphRead, Result, RowsSought, proceed};
 use crate::encoding::record::ElementState;
 use crate::ids::ElementId;
@@ -113,7 +114,7 @@ impl GraphRead {
     ) -> Result<bool> {
         let (set, space, (lower, upper)) = (scan.rule.set(), scan.rule.space(), scan.between);
         // An element has rows for its values of all times.
-        if !self.has_all_values(space) || self.has_late() {
+        if !self.has_all_values(space) || self.has_late(space) {
             return Ok(false);
         }
         let before = out.len();
@@ -128,17 +129,12 @@ impl GraphRead {
             if has_own {
                 return Ok(false);
             }
-            let mut exceptions = self.exceptions(space, &ids)?;
-            if !exceptions.unsure.is_empty() {
+            let verdicts = self.verdicts(space, &ids)?.unwrap_or_default();
+            if verdicts.contains(&Verdict::Unsure) {
                 return Ok(false);
             }
-            exceptions.absent.sort_unstable();
-            let mut absent = exceptions.absent.into_iter().peekable();
-            out.extend(
-                (0..ids.len())
-                    .filter(|at| absent.next_if_eq(at).is_none())
-                    .map(|at| ids[at]),
-            );
+            let holding = (0..ids.len()).filter(|at| verdicts.get(*at) != Some(&Verdict::Absent));
+            out.extend(holding.map(|at| ids[at]));
         }
         cursor.advance(last.as_deref(), last.is_none());
         self.note_scan(&set, lower, Some(upper), cursor);
@@ -162,7 +158,7 @@ impl GraphRead {
             last.as_deref()
                 .map_or_else(|| Key::from_slice(upper), prefix_end)
         };
-        if self.has_late() {
+        if self.has_late(rule.space()) {
             let read = |row: &[u8]| Ok((rule.element_of(row)?, Key::from_slice(row)));
             (rows, last) =
                 self.some_late_rows(&set, (lower, Some(upper)), most, read, |row, state| {

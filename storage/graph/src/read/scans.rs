@@ -6,8 +6,8 @@
 use std::ops::Range;
 
 use super::columns::ROWS_PER_MISS;
-use super::valid::Caught;
-use super::{GraphRead, Result, ends_of, keep_taken, not_a_relationship, place, proceed};
+use super::members::Among;
+use super::{GraphRead, Result, ends_of, id_of, keep_taken, not_a_relationship, place, proceed};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::ElementState;
 use crate::footprint::fact;
@@ -17,8 +17,8 @@ use crate::overlay::Seen;
 use crate::rows::closed::SetRange;
 use crate::rows::{Key, label_prefix, prefix_end, read_trailing_node};
 
-/// So many nodes of a label are judged at a time, at least, where some may not count.
-const FILLED_MIN: usize = 32;
+/// About so many stored elements are judged at a time, at most.
+const JUDGED_MAX: usize = 2_048;
 
 /// A relationship as a scan gives it: id, type, start, end.
 pub type RelationshipRow = (RelationshipId, TypeId, NodeId, NodeId);
@@ -107,17 +107,24 @@ impl GraphRead {
             return Ok(());
         }
         let first = NodeId(cursor.next_id());
-        let mut base = Batch::new(limit);
-        let mut caught = Caught::default();
-        self.each_node(first, |id| {
-            !caught.ok(self.is_scanned(id.into(), |_| true)) || base.push(id)
-        })?;
-        caught.end()?;
+        let among = Among::Nodes(None);
+        let base = self.scanned(
+            among,
+            first.0,
+            limit,
+            |id| id,
+            |from, count, ids| {
+                self.each_node(NodeId(from), |id| {
+                    ids.push(id);
+                    ids.len() < count
+                })
+            },
+        )?;
         let mut extra = Batch::new(limit);
         let last = base.last_if_cut().map(|id| id.0);
         self.each_own(first.into(), last, |id, _| extra.push(NodeId(id)));
         let mut late = Batch::new(limit);
-        self.late_nodes(first, None, |id| late.push(id))?;
+        self.each_late(among, (first.0, last), |id, _| Ok(late.push(NodeId(id))))?;
         let (ids, done) = base.merged(extra).merged(late).end();
         let last = ids.last().map(|id| id.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
@@ -157,36 +164,24 @@ impl GraphRead {
             return Ok(());
         }
         let first = NodeId(cursor.next_id());
-        let mut base = Batch::new(limit);
-        let is_labelled = |state: &ElementState| state.labels().contains(&label);
-        if let Some(found) = self.replica.images.label(label, self.rows) {
-            let (mut next, mut ids) = (Some(first), Vec::new());
-            while let Some(from) = next {
-                let has_more = found.page.fill(
-                    from,
-                    limit.clamp(FILLED_MIN, BLOCK_IDS as usize) + 1,
-                    self.rows.0,
-                    &mut ids,
-                );
-                next = ids
-                    .last()
-                    .filter(|_| has_more)
-                    .map(|last| NodeId(last.0 + 1));
-                if let Some(taken) = self.are_scanned(Space::Nodes, &ids, is_labelled)? {
-                    keep_taken(&mut ids, &taken);
+        let among = Among::Nodes(Some(label));
+        let base = self.scanned(
+            among,
+            first.0,
+            limit,
+            |id| id,
+            |from, count, ids| {
+                if let Some(found) = self.replica.images.label(label, self.rows) {
+                    found.page.fill(NodeId(from), count, self.rows.0, ids);
+                    return Ok(());
                 }
-                if !ids.drain(..).all(|id| base.push(id)) {
-                    break;
-                }
-            }
-        } else {
-            self.stored().scan_set(&set, &lower, None, &mut |rest| {
-                let id = read_trailing_node(rest)?;
-                Ok(proceed(
-                    !self.is_scanned(id.into(), is_labelled)? || base.push(id),
-                ))
-            })?;
-        }
+                self.stored()
+                    .scan_set(&set, &from.to_be_bytes(), None, &mut |rest| {
+                        ids.push(read_trailing_node(rest)?);
+                        Ok(proceed(ids.len() < count))
+                    })
+            },
+        )?;
         let mut extra = Batch::new(limit);
         if let Some(own) = self.written() {
             own.with(|overlay, below| {
@@ -198,7 +193,7 @@ impl GraphRead {
                         Seen::Own(state) => self
                             .own_state(own, state)
                             .flatten()
-                            .is_some_and(|state| is_labelled(&state)),
+                            .is_some_and(|state| among.has(&state)),
                         Seen::AsStored => false,
                     };
                     if has_label && !extra.push(*id) {
@@ -208,7 +203,8 @@ impl GraphRead {
             });
         }
         let mut late = Batch::new(limit);
-        self.late_nodes(first, Some(label), |id| late.push(id))?;
+        let last = base.last_if_cut().map(|id| id.0);
+        self.each_late(among, (first.0, last), |id, _| Ok(late.push(NodeId(id))))?;
         let (ids, done) = base.merged(extra).merged(late).end();
         let last = ids.last().map(|id| id.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
@@ -228,7 +224,7 @@ impl GraphRead {
         cursor: &mut ScanCursor,
         limit: usize,
     ) -> Option<Range<u64>> {
-        if cursor.done || self.has_late() {
+        if cursor.done || self.has_late(Space::Nodes) {
             return None;
         }
         let found = self.replica.images.label(label, self.rows)?;
@@ -306,6 +302,35 @@ impl GraphRead {
         });
     }
 
+    /// The first stored rows from an id on that a scan takes. `fill` appends so many from an id on, or all that there are.
+    fn scanned<T: Copy + Ord, Id: Copy + Into<ElementId>>(
+        &self,
+        among: Among<'_>,
+        first: u64,
+        limit: usize,
+        id_in: impl Fn(T) -> Id,
+        mut fill: impl FnMut(u64, usize, &mut Vec<T>) -> Result<()>,
+    ) -> Result<Batch<T>> {
+        let (mut batch, mut rows) = (Batch::new(limit), Vec::new());
+        let mut next = (self.rows > Version(0)).then_some(first);
+        // A batch that is full knows of one row more.
+        let mut count = batch.limit.min(JUDGED_MAX) + 1;
+        while let Some(from) = next {
+            fill(from, count, &mut rows)?;
+            let ids = Vec::from_iter(rows.iter().copied().map(&id_in));
+            let last = ids.get(count - 1);
+            next = last.and_then(|last| id_of(*last).checked_add(1));
+            if let Some(taken) = self.are_scanned(among.space(), &ids, |state| among.has(state))? {
+                keep_taken(&mut rows, &taken);
+            }
+            if !rows.drain(..).all(|row| batch.push(row)) {
+                break;
+            }
+            count = (2 * count).min(JUDGED_MAX);
+        }
+        Ok(batch)
+    }
+
     /// Whether a scan or seek takes a stored element. One that the transaction has changed is taken in its place, if it `is_found`
     /// as it is now: else each batch would pass all such elements in search of others.
     pub(super) fn is_scanned(
@@ -328,7 +353,7 @@ impl GraphRead {
         let (mut next, mut counts_as_miss) = (first.0, misses_by_rows());
         loop {
             let block = self.replica.blocks.read().nodes_from(next / BLOCK_IDS);
-            let Some(block) = block.filter(|_| self.rows > Version(0)) else {
+            let Some(block) = block else {
                 return Ok(());
             };
             next = next.max(block * BLOCK_IDS);
@@ -395,12 +420,14 @@ impl GraphRead {
             cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), !is_cut);
             return Ok(());
         }
-        let mut base = Batch::new(limit);
-        let mut caught = Caught::default();
-        self.each_relationship(first, types, |row| {
-            !caught.ok(self.is_scanned(row.0.into(), |_| true)) || base.push(row)
+        let among = Among::Relationships(types);
+        let id_in = |row: RelationshipRow| row.0;
+        let base = self.scanned(among, first.0, limit, id_in, |from, count, rows| {
+            self.each_relationship(RelationshipId(from), types, |row| {
+                rows.push(row);
+                rows.len() < count
+            })
         })?;
-        caught.end()?;
         let row_of = |id: RelationshipId, state: &ElementState| {
             ends_of(state)
                 .filter(|(t, ..)| types.is_empty() || types.contains(t))
@@ -412,7 +439,7 @@ impl GraphRead {
             row_of(RelationshipId(id), state).is_none_or(|row| extra.push(row))
         });
         let mut late = Batch::new(limit);
-        self.late_relationships(first, types, |row| late.push(row))?;
+        self.late_relationships(types, (first.0, last), |row| late.push(row))?;
         let (rows, done) = base.merged(extra).merged(late).end();
         let last = rows.last().map(|row| row.0.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
@@ -430,7 +457,7 @@ impl GraphRead {
         ids: &mut Vec<RelationshipId>,
         mut both: Option<[&mut Vec<NodeId>; 2]>,
     ) -> Result<()> {
-        let Some(next) = self.next_relationships(types, cursor) else {
+        let Some(next) = self.next_relationships(types, cursor, limit) else {
             return self.visit_relationships(types, cursor, limit, |(id, _, start, end)| {
                 ids.push(id);
                 if let Some([starts, ends]) = &mut both {

@@ -1,5 +1,6 @@
 //! Nodes by the values of an index on one property. A batch may be short or empty though the cursor is not done.
 
+use std::iter;
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -10,18 +11,13 @@ use super::valid::Caught;
 use super::{GraphRead, Result};
 use crate::blocks::Space;
 use crate::error::GraphError;
-use crate::footprint::fact;
-use crate::ids::{IndexId, KeyId, LabelId, NodeId};
+use crate::ids::{IndexId, KeyId, LabelId, NodeId, Version};
 use crate::image::index::IndexPage;
 use crate::image::sorted::Between;
-use crate::key_list::KeyList;
 use crate::rows::{Key, prefix_end, read_trailing_node};
 use crate::rule::RuleDefinition;
 use crate::value::Value;
-use crate::value::key::{encode_key, key_of, string_prefix_range, type_range};
-
-/// So many values are looked up in one short loop, in which the processor waits for the memory of several at once.
-const SOUGHT_TOGETHER: usize = 64;
+use crate::value::key::{key_of, string_prefix_range, type_range};
 
 /// The keys of the values between bounds, of the type of a bound if there is one; none if no value
 /// can lie there.
@@ -60,10 +56,19 @@ impl GraphRead {
         limit: usize,
         out: &mut Vec<NodeId>,
     ) -> Result<()> {
-        let (value, rule) = (key_of(value), self.index_for(index, true)?);
+        let rule = self.index_for(index, true)?;
         if cursor.done {
             return Ok(());
         }
+        if cursor.after.is_none() && self.has_late(Space::Nodes) {
+            let mut found = Vec::new();
+            cursor.done = self.seek_each(index, iter::once(value.clone()), limit, &mut found)? == 1;
+            if cursor.done {
+                out.extend(found.into_iter().map(|(_, node)| node));
+                return Ok(());
+            }
+        }
+        let value = key_of(value);
         let (next, upper) = (cursor.next_key(), prefix_end(&value));
         let scan = RowScan {
             rule: &rule,
@@ -71,11 +76,9 @@ impl GraphRead {
             between: (value.as_slice().max(&next), &upper),
             limit,
         };
-        let page = self
-            .has_all_values(Space::Nodes)
-            .then(|| self.images().index(&rule, self.rows));
-        match page {
-            Some(Some(found)) if cursor.after.is_none() || !found.page.has_changed_much(&value) => {
+        let page = (self.rows > Version(0)).then(|| self.images().index(&rule, self.rows));
+        match page.flatten() {
+            Some(found) if cursor.after.is_none() || !found.page.has_changed_much(&value) => {
                 if found.is_interval {
                     // It may have been built from rows that were being dropped.
                     self.usable_index(index)?;
@@ -83,10 +86,10 @@ impl GraphRead {
                 self.seek_hashed(&found.page, &value, &scan, cursor, out)
             }
             // It will have a page of hashes, so no sorted one is asked for.
-            Some(None) => self.if_whole(index, cursor, out, |cursor, out| {
+            None => self.if_whole(index, cursor, out, |cursor, out| {
                 self.seek_stored(&scan, cursor, NodeId, out)
             }),
-            _ => self.if_whole(index, cursor, out, |cursor, out| {
+            Some(_) => self.if_whole(index, cursor, out, |cursor, out| {
                 self.seek_between(&scan, cursor, NodeId, out)
             }),
         }
@@ -133,52 +136,6 @@ impl GraphRead {
             });
             caught.end()
         })
-    }
-
-    /// Appends the nodes of several values, each with the number of its value, as long as `out` then has `limit` entries at most.
-    /// Returns how many values were done, which may be none: the others are for [`seek_equal`](Self::seek_equal).
-    pub fn seek_each(
-        &self,
-        index: IndexId,
-        values: impl Iterator<Item = Value>,
-        limit: usize,
-        out: &mut Vec<(u32, NodeId)>,
-    ) -> Result<usize> {
-        let definition = self.usable_index(index)?;
-        let page = || self.replica.images.index(&definition, self.rows);
-        let Some(found) = self.is_plain(Space::Nodes).then(page).flatten() else {
-            return Ok(0);
-        };
-        // It may have been built from rows that were being dropped.
-        self.usable_index(index)?;
-        let (mut keys, mut key) = (KeyList::default(), Vec::new());
-        for value in values.take(SOUGHT_TOGETHER) {
-            key.clear();
-            encode_key(&value, &mut key);
-            keys.push(&key);
-        }
-        found.page.fetch(&keys);
-        let mut done = 0;
-        while done < keys.len() {
-            let before = out.len();
-            found.page.find(keys.get(done), self.rows.0, |node| {
-                out.push((done as u32, node));
-                out.len() <= limit
-            });
-            if out.len() > limit {
-                out.truncate(before);
-                break;
-            }
-            done += 1;
-        }
-        self.note(|footprint| {
-            let set = definition.set();
-            for key in (0..done).map(|at| keys.get(at)) {
-                let (lower, upper) = fact::starting_with(fact::index_of(&set.prefix, key));
-                footprint.range(&lower, &upper);
-            }
-        });
-        Ok(done)
     }
 
     /// Appends at most `limit` nodes whose value in an index lies between bounds, in order of
@@ -233,7 +190,7 @@ impl GraphRead {
 
     /// The same, where one value may be all that is sought. For that an index also answers about the time before the graph, if it
     /// stood when that was told. For ranges it would change the order of rows, which receipts hold it to.
-    fn index_for(&self, id: IndexId, is_value: bool) -> Result<Arc<RuleDefinition>> {
+    pub(super) fn index_for(&self, id: IndexId, is_value: bool) -> Result<Arc<RuleDefinition>> {
         let covers = |first| first <= self.rows || (is_value && self.is_all_said_since(first));
         let catalog = self.replica.catalog.load();
         match catalog.rule(id) {

@@ -6,15 +6,19 @@
 //! ones, of which a commit after the view's rows says something earlier. Rows only tell where to look; what counts is
 //! the [timeline](crate::timeline) of the element.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::late::Late;
+use super::late_elements::local_of;
+use super::verdicts::{Judged, Verdict};
 use super::{GraphRead, Result, place};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::ElementState;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, NodeId, SystemTime, TypeId, Version};
+use crate::image::mask::Mask;
 use crate::kv::Family;
 use crate::overlay::Seen;
 use crate::replica::Replica;
@@ -30,6 +34,8 @@ pub(crate) struct Moment {
     pub(super) instant: SystemTime,
     pub(super) stated: Arc<Stated>,
     pub(super) late: Option<Late>,
+    /// By space. The clones of a view share it.
+    pub(super) judged: Arc<[Judged; 2]>,
 }
 
 /// Keeps the first error of tests in a visit that has no way to fail.
@@ -72,6 +78,7 @@ impl Moment {
             instant: own.map_or_else(|| clock().max(replica.applied().time), OwnWrites::began),
             stated,
             late: None,
+            judged: Arc::default(),
         })
     }
 }
@@ -91,10 +98,7 @@ impl GraphRead {
         if instant < replica.version_time(known)? {
             rows = replica.version_or_zero(instant)?.min(known);
             replica.check_at_hand(rows)?;
-            let versions = stated.late_between(rows, known);
-            if !versions.is_empty() {
-                late = Some(Late::new(self, versions)?);
-            }
+            late = Late::new(self, stated.late_between(rows, known))?;
         }
         Ok(Self {
             rows,
@@ -102,6 +106,7 @@ impl GraphRead {
                 instant,
                 stated,
                 late,
+                judged: Arc::default(),
             }),
             ..self.clone()
         })
@@ -113,6 +118,17 @@ impl GraphRead {
         self.moment.as_ref().map(|moment| moment.instant)
     }
 
+    /// The view of the same rows and own writes, as if no times were stated.
+    pub(crate) fn without_times(&self) -> Self {
+        Self {
+            moment: None,
+            graph: Arc::clone(&self.graph),
+            replica: Arc::clone(&self.replica),
+            own: self.own.clone(),
+            ..*self
+        }
+    }
+
     /// Whether every stored row of elements of a space counts, and there are no others.
     pub(crate) fn is_plain(&self, space: Space) -> bool {
         self.written_in(space).is_none() && self.is_without_times(space)
@@ -121,25 +137,32 @@ impl GraphRead {
     /// The same, but for own writes.
     pub(super) fn is_without_times(&self, space: Space) -> bool {
         let moment = self.moment.as_ref();
-        moment.is_none_or(|moment| moment.late.is_none() && moment.stated.is_without(space))
+        moment.is_none_or(|moment| moment.stated.is_without(space) && !self.has_late(space))
     }
 
-    /// Where times were stated, and the instant of the view, if any were for elements of a space.
-    pub(super) fn stated_in(&self, space: Space) -> Option<(&Stated, SystemTime)> {
-        let moment = self
-            .moment
-            .as_ref()
-            .filter(|moment| !moment.stated.is_without(space))?;
-        Some((&moment.stated, moment.instant))
+    /// Where times were stated, unless the view has no rows.
+    fn stated(&self) -> Option<&Stated> {
+        let moment = self.moment.as_ref().filter(|_| self.rows > Version(0))?;
+        Some(&moment.stated)
     }
 
-    /// Whether times were stated in the block of an id.
+    /// Whether times may be stated for the stored elements in the block of an id.
     pub(super) fn is_timed_at(&self, space: Space, id: u64) -> bool {
-        self.stated_in(space)
-            .is_some_and(|(stated, _)| stated.has(space, id))
+        self.stated().is_some_and(|stated| stated.has(space, id))
     }
 
-    /// Whether the values of elements in index pages are all there are.
+    /// Whether that is so for a block, or it has late elements.
+    pub(super) fn has_times_in(&self, space: Space, block: u64) -> bool {
+        self.is_timed_at(space, block * BLOCK_IDS) || self.late_of_block(space, block).is_some()
+    }
+
+    /// Those blocks of a space.
+    pub(super) fn blocks_with_times(&self, space: Space) -> BTreeSet<u64> {
+        let timed = self.stated().into_iter().flat_map(|it| it.blocks(space));
+        timed.chain(self.late_blocks(space, 0)).collect()
+    }
+
+    /// Whether each element of a space has the values of its record whenever it holds.
     pub(super) fn has_all_values(&self, space: Space) -> bool {
         self.moment
             .as_ref()
@@ -225,27 +248,22 @@ impl GraphRead {
     /// another state at its instant.
     pub(super) fn apart(&self, space: Space) -> Result<Vec<Apart>> {
         let mut apart = Vec::new();
-        self.each_own_or_late(space, &mut |found| apart.push(found))?;
-        for block in self.timed_blocks(space) {
-            let elements = match self.has_all_values(space) {
-                true => self.absent_in(space, block)?,
-                false => self.timed_in(space, block)?,
+        self.each_written(space, &mut |found| apart.push(found));
+        for block in self.blocks_with_times(space) {
+            let verdicts = self
+                .has_all_values(space)
+                .then(|| self.block_verdicts(space, block));
+            let elements = match verdicts.flatten() {
+                Some(verdicts) => !verdicts.with(Verdict::Stored),
+                None => self.with_times_in(space, block)?,
             };
-            for element in elements {
-                if !self.is_late(element) {
-                    apart.extend(self.unwritten_apart(element)?);
-                }
-            }
+            self.each_unwritten(space, block, elements, &mut |found| apart.push(found))?;
         }
         Ok(apart)
     }
 
-    /// Visits those that are written or late.
-    pub(super) fn each_own_or_late(
-        &self,
-        space: Space,
-        visit: &mut dyn FnMut(Apart),
-    ) -> Result<()> {
+    /// Visits those that are written.
+    pub(super) fn each_written(&self, space: Space, visit: &mut dyn FnMut(Apart)) {
         if let Some(own) = self.written_in(space) {
             own.with(|overlay, below| {
                 for (element, of) in overlay.elements() {
@@ -263,63 +281,46 @@ impl GraphRead {
                 }
             });
         }
-        for id in self.late_ids(space, 0) {
-            self.unwritten_apart(space.element(id))?
-                .into_iter()
-                .for_each(&mut *visit);
+    }
+
+    /// Visits the others among some elements of a block.
+    pub(super) fn each_unwritten(
+        &self,
+        space: Space,
+        block: u64,
+        elements: Mask,
+        visit: &mut dyn FnMut(Apart),
+    ) -> Result<()> {
+        for local in elements.into_locals() {
+            let element = space.element(block * BLOCK_IDS + local as u64);
+            if let (false, Seen::Own(seen)) = (self.is_written(element), self.see(element)?) {
+                let stored = self.record(element, |record| Ok(Arc::new(record.state()?)))?;
+                visit(Apart {
+                    element,
+                    stored,
+                    seen,
+                });
+            }
         }
         Ok(())
     }
 
-    fn unwritten_apart(&self, element: ElementId) -> Result<Option<Apart>> {
-        let (false, Seen::Own(seen)) = (self.is_written(element), self.see(element)?) else {
-            return Ok(None);
-        };
-        let stored = self.record(element, |record| Ok(Arc::new(record.state()?)))?;
-        Ok(Some(Apart {
-            element,
-            stored,
-            seen,
-        }))
-    }
-
-    /// The blocks of a space in whose stored elements times may be stated, ascending.
-    pub(super) fn timed_blocks(&self, space: Space) -> Vec<u64> {
-        let stated = self.stated_in(space).filter(|_| self.rows > Version(0));
-        stated.map_or_else(Vec::new, |(stated, _)| stated.blocks(space))
-    }
-
-    /// The stored elements of a block that do not hold, but for those that are written or late.
-    pub(super) fn absent_in(&self, space: Space, block: u64) -> Result<Vec<ElementId>> {
-        let mut absent = Vec::new();
-        match self.absent_by_pages(space, block) {
-            Some(mask) => mask.extend(
-                usize::MAX,
-                |local| space.element(block * BLOCK_IDS + local as u64),
-                &mut absent,
-            ),
-            None => {
-                for element in self.timed_in(space, block)? {
-                    absent.extend((self.timed_state(element)? == Some(None)).then_some(element));
+    /// The elements of a block that are late, or whose records have a timeline.
+    pub(super) fn with_times_in(&self, space: Space, block: u64) -> Result<Mask> {
+        let mut found = self
+            .late_of_block(space, block)
+            .cloned()
+            .unwrap_or_default();
+        if self.is_timed_at(space, block * BLOCK_IDS) {
+            let first = space.element(block * BLOCK_IDS);
+            self.stored().scan_block(first, &mut |element, record| {
+                if record.property_bytes(TIMELINE_KEY)?.is_some() {
+                    found.set(local_of(place(element).1), true);
                 }
-            }
+                Ok(ControlFlow::Continue(()))
+            })?;
         }
-        if self.has_late() || self.written_in(space).is_some() {
-            absent.retain(|element| !self.is_written(*element) && !self.is_late(*element));
-        }
-        Ok(absent)
-    }
-
-    /// The elements of a block whose records have a timeline.
-    fn timed_in(&self, space: Space, block: u64) -> Result<Vec<ElementId>> {
-        let (first, mut out) = (space.element(block * BLOCK_IDS), Vec::new());
-        self.stored().scan_block(first, &mut |element, record| {
-            if record.property_bytes(TIMELINE_KEY)?.is_some() {
-                out.push(element);
-            }
-            Ok(ControlFlow::Continue(()))
-        })?;
-        Ok(out)
+        Ok(found)
     }
 }
 
