@@ -80,11 +80,7 @@ fn may_ask_of(
     span: Span,
     context: &Context<'_>,
 ) -> Result<(), QueryError> {
-    let rows = match context.views.get(0).version_at(time) {
-        Ok(rows) => rows.min(version),
-        Err(GraphError::BeforeGraph { .. }) => Version(0),
-        Err(error) => return Err(error.into()),
-    };
+    let rows = context.views.get(0).version_or_zero(time)?.min(version);
     kept(rows, "`FOR VALID_TIME`", span, context).map(drop)
 }
 

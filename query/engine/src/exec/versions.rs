@@ -7,9 +7,9 @@
 mod periods;
 mod starts;
 
+use retrograph_graph::GraphRead;
 use retrograph_graph::ids::{LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use retrograph_graph::value::{NodeRef, Path, RelationshipRef, Value, ViewNumber};
-use retrograph_graph::{GraphError, GraphRead};
 
 use super::batch::{All, Batch};
 use super::context::Context;
@@ -133,11 +133,7 @@ impl Search<'_, '_, '_, '_> {
                 }
                 Version(first.cast_unsigned())
             }
-            Axis::Valid => match self.read.version_at(SystemTime(first)) {
-                Ok(version) => version,
-                Err(GraphError::BeforeGraph { .. }) => Version(0),
-                Err(error) => return Err(error.into()),
-            },
+            Axis::Valid => self.read.version_or_zero(SystemTime(first))?,
         };
         self.window = Period {
             from: first,

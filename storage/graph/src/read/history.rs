@@ -91,6 +91,17 @@ impl GraphRead {
         self.graph.resolve(time)
     }
 
+    /// The same, but version 0 for an instant before the graph, as stated times often are.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn version_or_zero(&self, time: SystemTime) -> Result<Version> {
+        match time >= self.time()? {
+            true => Ok(self.version),
+            false => self.replica.version_or_zero(time),
+        }
+    }
+
     /// The last version up to `last`, and up to the view, at which an element was created, changed or deleted. What
     /// happened up to the horizon is not told.
     pub fn last_change(&self, element: ElementId, last: Version) -> Result<Option<Version>> {

@@ -95,7 +95,7 @@ pub(super) fn not_there_yet(read: &GraphRead, version: Version) -> QueryError {
 pub(super) fn last_to(read: &GraphRead, bound: &Value) -> Result<Version, QueryError> {
     match named(bound)? {
         Moment::Version(version) => Ok(version),
-        Moment::Time(time) => last_at(read, time),
+        Moment::Time(time) => Ok(read.version_or_zero(time)?),
     }
 }
 
@@ -103,16 +103,10 @@ pub(super) fn last_to(read: &GraphRead, bound: &Value) -> Result<Version, QueryE
 pub(super) fn first_from(read: &GraphRead, bound: &Value) -> Result<Version, QueryError> {
     let first = match named(bound)? {
         Moment::Version(version) => version,
-        Moment::Time(time) => last_at(read, SystemTime(time.0.saturating_sub(1)))?.next(),
+        Moment::Time(time) => read
+            .version_or_zero(SystemTime(time.0.saturating_sub(1)))?
+            .next(),
     };
     // Nothing was committed to make the empty graph.
     Ok(first.max(Version(1)))
-}
-
-/// The last version at or before an instant; 0 if that lies before all of them.
-fn last_at(read: &GraphRead, time: SystemTime) -> Result<Version, QueryError> {
-    match read.version_at(time) {
-        Err(GraphError::BeforeGraph { .. }) => Ok(Version(0)),
-        found => Ok(found?),
-    }
 }
