@@ -4,7 +4,6 @@
 //! the predicates that guard it; if that fails, the seek finds all that it might be about, and the
 //! predicate, which judges what is found in its turn, raises the error or is never asked.
 
-use std::cell::Cell;
 use std::ops::{Bound, Range};
 use std::sync::Arc;
 
@@ -13,7 +12,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{Column, GraphError, GraphRead, NextProperty, RowsSought, ScanCursor};
 use smallvec::SmallVec;
 
-use super::batch::{BATCH_ROWS_FIRST, Batch};
+use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::expression::eval;
 use super::live::Live;
@@ -108,12 +107,12 @@ impl Sought<'_> {
         let (label, key) = (context.label(self.label), context.key(self.key));
         // A place among values means nothing to a scan, so an index that is dropped while it is
         // read ends the query.
-        let is_scan = Cell::new(false);
+        let (mut is_scan, mut scanned) = (false, BATCH_ROWS_FIRST);
         draw_nodes(expander, row, context, rest, |read, cursor, limit, ids| {
-            if !is_scan.get() {
+            if !is_scan {
                 let is_begun = *cursor != ScanCursor::default();
                 match seek(read, cursor, limit, ids) {
-                    Err(GraphError::IndexNotCovering { .. }) if !is_begun => is_scan.set(true),
+                    Err(GraphError::IndexNotCovering { .. }) if !is_begun => is_scan = true,
                     Err(error) => return Err(error.into()),
                     Ok(()) => return Ok(true),
                 }
@@ -122,7 +121,9 @@ impl Sought<'_> {
                 return Ok(false);
             };
             let mut page = Vec::new();
-            read.scan_label(label, cursor, limit.max(BATCH_ROWS_FIRST), &mut page)?;
+            read.scan_label(label, cursor, limit.max(scanned), &mut page)?;
+            // Few of them may pass, so that few are wanted for long.
+            scanned = BATCH_ROWS_MAX.min(2 * scanned);
             let mut values = Column::default();
             read.node_properties(&page, key, &mut values)?;
             ids.extend(
