@@ -191,7 +191,9 @@ pub(crate) fn relationships_by_id(
             let Some((type_id, start, end)) = context.read().ends(id)? else {
                 continue;
             };
-            if !types.is_empty() && !types.contains(&type_id) {
+            // One that holds at other times only has ends, too.
+            let is_of_type = types.is_empty() || types.contains(&type_id);
+            if !is_of_type || !context.read().relationship_exists(id)? {
                 continue;
             }
             expander.add_relationship(number, id, [start, end], scan.is_directed);

@@ -126,6 +126,24 @@ fn changes_from_now_on_leave_earlier_instants_to_pages() {
 }
 
 #[test]
+fn ids_find_only_what_holds() {
+    let runner = with_pages(&IMPORT);
+    let all = "CALL () { FOR VALID_TIME AS OF date('2019-06-01') MATCH ()-[r]->() RETURN collect(r)[..50] AS all }";
+    for at in ["", IN_2015, "FOR VALID_TIME AS OF date('2100-01-01')"] {
+        let count = |found: &str| runner.rows(&format!("{at} {all} {found} RETURN count(*)"));
+        let expected = count("MATCH ()-[r]->() WHERE id(r) + 0 IN [it IN all | id(it)]");
+        assert_ne!(expected, runner.rows("RETURN 50"), "{at}");
+        for found in [
+            "UNWIND all AS it MATCH ()-[r]->() WHERE id(r) = id(it)",
+            "UNWIND all AS it MATCH ()-[r]->() WHERE elementId(r) = elementId(it)",
+            "CALL apoc.nodes.rels([it IN all | id(it)]) YIELD rel",
+        ] {
+            assert_eq!(count(found), expected, "{at} {found}");
+        }
+    }
+}
+
+#[test]
 fn what_was_told_later_is_passed_once() {
     let [small, large] = [5_000, 40_000].map(|count| {
         let create = format!("UNWIND range(1, {count}) AS i CREATE (n:N {{i: i}})");

@@ -86,7 +86,7 @@ pub(super) fn functions() -> Vec<Function> {
                 Ok(Value::Bool(match &a[0] {
                     Value::Node(node) => !context.view(node.view).node_exists(node.id)?,
                     Value::Relationship(found) => {
-                        context.view(found.view).ends(found.id)?.is_none()
+                        !context.view(found.view).relationship_exists(found.id)?
                     }
                     _ => true,
                 }))

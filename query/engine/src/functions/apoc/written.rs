@@ -629,7 +629,7 @@ fn relationships(
             else {
                 return Err(super::wrong("relationships", other));
             };
-            if context.read.ends(id)?.is_some() {
+            if context.read.relationship_exists(id)? {
                 let view = context.number;
                 out.push(Value::Relationship(
                     retrograph_graph::value::RelationshipRef { id, view },
