@@ -329,6 +329,13 @@ impl Events {
         self.first_other.is_none()
     }
 
+    /// Whether all items create relationships, whatever they state of them.
+    pub(crate) fn only_creates_relationships(&self) -> bool {
+        let mut items = self.iter().flatten();
+        items
+            .all(|item| matches!(item.kind(), Kind::Relationship(_)) && item.mode() == Mode::Create)
+    }
+
     #[inline]
     fn get(&self, at: usize) -> EventRef<'_> {
         let entry = &self.entries[at];

@@ -198,8 +198,8 @@ pub trait Source {
         None
     }
 
-    /// Whether all further items create a node or a relationship, and state nothing of it. They can then be loaded before the rest of
-    /// their batch is read.
+    /// Whether all further items create a node or a relationship, and state nothing of it, and no node follows a relationship. They can
+    /// then be loaded before the rest of their batch is read.
     fn only_creates(&self) -> bool {
         false
     }

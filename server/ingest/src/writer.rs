@@ -92,7 +92,7 @@ pub(crate) struct Batch<'a> {
     keys: ByName<KeyId>,
     labels: ByName<LabelId>,
     types: ByName<TypeId>,
-    /// Whether each element that a transaction makes has to be as constraints and indexes demand at once, as in bulk.
+    /// Whether each element that a transaction makes has to be as constraints, indexes and stated times demand at once, as in bulk.
     pub(crate) checks_each: bool,
 }
 
@@ -287,7 +287,7 @@ impl<'a> Batch<'a> {
                 put_values(&mut self.keys, item.properties(), loader, &mut values);
                 let type_id = *self.types.entry(type_name, || loader.type_id(type_name));
                 loader
-                    .create_relationship_from(type_id, start, end, &values)
+                    .create_relationship_as(&self.writing, type_id, [start, end], &values)
                     .map_err(BatchError::from)
             }
         };

@@ -33,6 +33,7 @@ mod draft;
 mod ends;
 mod files;
 mod ingest;
+mod periods;
 mod room;
 mod root;
 mod taken;
@@ -52,12 +53,16 @@ use crate::encoding::record::{Shape, normalize_properties};
 use crate::error::{CommitError, GraphError};
 use crate::footprint::fact;
 use crate::graph::Graph;
-use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
+use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::leader::Leader;
+use crate::provenance::PROVENANCE_KEY;
 use crate::rows::meta::TokenKind;
 use crate::rule::fulltext::text_fact;
 use crate::rule::{RuleDefinition, Target};
-use crate::transaction::rules::{check_alone, check_length, not_unique};
+use crate::stated::Stated;
+use crate::timeline::{Period, TIMELINE_KEY, timeline_of};
+use crate::transaction::Writing;
+use crate::transaction::rules::{check_alone, check_length, named, not_unique};
 use crate::value::Value;
 use adjacency::Link;
 use batch::Batch;
@@ -65,15 +70,21 @@ pub(crate) use checksums::Checksums;
 use conflicts::View;
 use draft::Draft;
 use ends::KnownEnds;
+use periods::EndPeriods;
 use taken::TakenValues;
 
 /// The most bytes of records in one batch.
 pub const BATCH_BYTES_MAX: usize = 512 << 20;
 
+/// The [level](crate::entry::LEVEL) from which on batches state times.
+const TIMED_LEVEL: u32 = 4;
+
 /// Loads new nodes and relationships, batch after batch.
 ///
 /// A batch is certified like a transaction that reads the ends of its relationships and its unique values, and others are
 /// certified against it. An element that is refused leaves nothing in its batch.
+///
+/// Values count as unique without regard to stated times. Where there are any, only a transaction can tell.
 pub struct BulkLoader {
     graph: Arc<Graph>,
     /// The leadership under which it was begun.
@@ -93,7 +104,11 @@ pub struct BulkLoader {
     /// Whether a batch is lost, whose nodes and names later ones may use.
     has_failed: bool,
     catalog: Arc<Catalog>,
+    /// Where times were stated as far as the view knows, and the instant that stands for the commit of the batch.
+    stated: Option<Arc<Stated>>,
+    now: SystemTime,
     ends: KnownEnds,
+    end_periods: EndPeriods,
     taken: TakenValues,
 }
 
@@ -115,6 +130,13 @@ impl Graph {
         self.replica().end_load(idle);
     }
 
+    /// Whether all members can apply batches whose relationships say when they hold.
+    #[must_use]
+    pub fn can_load_times(&self) -> bool {
+        let can_apply = self.options.can_apply.as_ref();
+        can_apply.is_none_or(|can_apply| can_apply(TIMED_LEVEL))
+    }
+
     /// A loader of new nodes and relationships.
     ///
     /// # Errors
@@ -126,6 +148,8 @@ impl Graph {
             links: Vec::new(),
             view: View::latest(&leader),
             catalog: leader.replica.catalog.load_full(),
+            stated: leader.replica.stated.get(),
+            now: self.options.clock.now().max(leader.replica.applied().time),
             leader,
             graph: Arc::clone(self),
             before: None,
@@ -134,6 +158,7 @@ impl Graph {
             done: Vec::new(),
             has_failed: false,
             ends: KnownEnds::default(),
+            end_periods: EndPeriods::default(),
             taken: TakenValues::default(),
         })
     }
@@ -366,20 +391,81 @@ impl BulkLoader {
         end: NodeId,
         properties: &[(KeyId, &Value)],
     ) -> Result<RelationshipId, GraphError> {
-        for node in [start, end] {
+        self.push_relationship(type_id, [start, end], None, properties)
+    }
+
+    /// The same with what is stated of it. Times may be stated only if the graph [can load them](Graph::can_load_times).
+    pub fn create_relationship_as(
+        &mut self,
+        writing: &Writing,
+        type_id: TypeId,
+        ends: [NodeId; 2],
+        properties: &[(KeyId, &Value)],
+    ) -> Result<RelationshipId, GraphError> {
+        if writing.valid.is_none() && writing.provenance.is_none() {
+            return self.push_relationship(type_id, ends, None, properties);
+        }
+        let provenance = writing.provenance.as_ref().map(|it| it.value());
+        let timeline = writing.valid.map(timeline_of);
+        let mut all = SmallVec::<[_; 8]>::from_slice(properties);
+        all.extend(provenance.as_ref().map(|value| (PROVENANCE_KEY, value)));
+        all.extend(timeline.as_ref().map(|value| (TIMELINE_KEY, value)));
+        self.push_relationship(type_id, ends, writing.valid, &all)
+    }
+
+    #[inline(always)]
+    fn push_relationship(
+        &mut self,
+        type_id: TypeId,
+        ends @ [start, end]: [NodeId; 2],
+        valid: Option<Period>,
+        properties: &[(KeyId, &Value)],
+    ) -> Result<RelationshipId, GraphError> {
+        for node in ends {
             self.ends
                 .check(&self.leader.replica, self.view.version, node)?;
         }
         let id = self.leader.allocate(Space::Relationships, &[type_id.0])?;
         let id = RelationshipId(id);
-        self.push(
-            id.into(),
-            Shape::Relationship(type_id, start, end),
-            properties,
-        )?;
-        let ends = [start, end];
+        if valid.is_some() || self.stated.is_some() {
+            self.check_within(id, ends, valid)?;
+        }
+        let shape = Shape::Relationship(type_id, start, end);
+        self.push(id.into(), shape, properties)?;
         self.links.push(Link { id, type_id, ends });
+        if let Some(period) = valid {
+            self.batch.periods.add(id, period);
+        }
         Ok(id)
+    }
+
+    /// Fails unless the ends of a relationship hold whenever it does.
+    fn check_within(
+        &mut self,
+        relationship: RelationshipId,
+        ends: [NodeId; 2],
+        valid: Option<Period>,
+    ) -> Result<(), GraphError> {
+        let period = valid.unwrap_or(Period::since(self.now));
+        if period.meet(&Period::ALWAYS).is_none() {
+            let element = named(relationship.into());
+            return Err(GraphError::NeverHeld { element, period });
+        }
+        let (replica, view) = (&self.leader.replica, (self.view.version, self.now));
+        for node in ends {
+            // Any other holds from now on.
+            let is_timed = |stated: &Arc<Stated>| stated.has(Space::Nodes, node.0);
+            if (valid.is_some() || self.stated.as_ref().is_some_and(is_timed))
+                && let Some(period) = self.end_periods.gap(replica, view, node, period)?
+            {
+                return Err(GraphError::OutsideNode {
+                    relationship,
+                    node,
+                    period,
+                });
+            }
+        }
+        Ok(())
     }
 
     /// Commits the batch as one version and begins the next one. After an error the loader is of no
@@ -482,16 +568,21 @@ impl BulkLoader {
                 for key in others.flat_map(|commit| commit.keys.iter()) {
                     if let Some(node) = fact::read_node(key) {
                         self.ends.remove(node);
+                        self.end_periods.remove(node);
                     } else if let Some(row) = fact::read_index(key) {
                         self.taken.note_row(row);
                     }
                 }
             }
-            None if committed.is_some() => (self.ends, self.taken) = Default::default(),
+            None if committed.is_some() => {
+                (self.ends, self.end_periods, self.taken) = Default::default()
+            }
             // Its view is too old, so neither it nor the next will be committed.
             None => {}
         }
-        self.catalog = self.leader.replica.catalog.load_full();
+        let replica = &self.leader.replica;
+        (self.catalog, self.stated) = (replica.catalog.load_full(), replica.stated.get());
+        self.now = self.graph.options.clock.now().max(replica.applied().time);
         self.before = None;
         view
     }

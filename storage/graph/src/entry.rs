@@ -7,6 +7,7 @@
 //! mark    := time(zigzag)                          nothing but a time
 //! part    := number bytes…                         effects of a transaction larger than an entry
 //! ingest  := header(length before) grants plan     a bulk batch in sorted files
+//! timed   := header(length before) grants periods(length before) plan     the same, where it states times
 //! build   := index part id elements bytes          a step of building an index
 //! lead    :=                                       the first entry of a leadership
 //! horizon := version                               the oldest version that can be read from now on
@@ -39,7 +40,8 @@ pub const FORMAT: u8 = 2;
 /// 1: bulk batches whose files come with the log.
 /// 2: tokens of commits are remembered for a time, so that one that is not found never was.
 /// 3: deletions that say where they come from.
-pub const LEVEL: u32 = 3;
+/// 4: bulk batches that state times.
+pub const LEVEL: u32 = 4;
 
 /// The format of entries that name no leadership.
 const FORMAT_UNNAMED: u8 = 1;
@@ -59,6 +61,7 @@ const BUILD: u8 = 6;
 const LEAD: u8 = 7;
 const HORIZON: u8 = 8;
 const STATEMENTS: u8 = 9;
+const TIMED_INGEST: u8 = 10;
 
 /// Which entry of which leadership one is, and by that which one it follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -132,6 +135,8 @@ pub enum Entry<'a> {
         header: &'a [u8],
         /// The blocks of ids it brings into use.
         grants: Vec<Grant>,
+        /// When its elements hold; empty unless that is stated.
+        periods: &'a [u8],
         /// What to take over; see the bulk module.
         plan: &'a [u8],
     },
@@ -163,7 +168,8 @@ impl<'a> Entry<'a> {
             Self::Commit { .. } => COMMIT,
             Self::Mark(_) => MARK,
             Self::Part { .. } => PART,
-            Self::Ingest { .. } => INGEST,
+            Self::Ingest { periods: [], .. } => INGEST,
+            Self::Ingest { .. } => TIMED_INGEST,
             Self::Build(_) => BUILD,
             Self::Lead => LEAD,
             Self::Horizon(_) => HORIZON,
@@ -206,10 +212,14 @@ impl<'a> Entry<'a> {
             Self::Ingest {
                 header,
                 grants,
+                periods,
                 plan,
             } => {
                 put_bytes(header, &mut out);
                 put_grants(grants, &mut out);
+                if !periods.is_empty() {
+                    put_bytes(periods, &mut out);
+                }
                 out.extend_from_slice(plan);
             }
             Self::Build(step) => step.encode(&mut out),
@@ -271,9 +281,13 @@ impl<'a> Entry<'a> {
                 number: reader.varint_u32("part")?,
                 bytes: reader.rest(),
             },
-            INGEST => Self::Ingest {
+            INGEST | TIMED_INGEST => Self::Ingest {
                 header: read_bytes(&mut reader, "header")?,
                 grants: read_grants(&mut reader)?,
+                periods: match kind {
+                    INGEST => &[],
+                    _ => read_bytes(&mut reader, "periods")?,
+                },
                 plan: reader.rest(),
             },
             BUILD => Self::Build(BuildStep::decode(&mut reader)?),
@@ -359,6 +373,19 @@ mod tests {
         assert_eq!(read(&bytes), bytes);
         assert_eq!(Entry::Mark(SystemTime(-1)).encode(None), [1, 3, 1]);
         assert_eq!(Entry::Lead.encode(Some(id)), [2, 7, 0xac, 0x02, 4]);
+        for (periods, bytes) in [
+            (&[][..], &[1, 5, 1, 7, 0, 6][..]),
+            (&[3, 4], &[1, 10, 1, 7, 0, 2, 3, 4, 6]),
+        ] {
+            let ingest = Entry::Ingest {
+                header: &[7],
+                grants: Vec::new(),
+                periods,
+                plan: &[6],
+            };
+            assert_eq!(ingest.encode(None), bytes);
+            assert_eq!(read(bytes), bytes);
+        }
         let part = Entry::Part {
             number: 1,
             bytes: &[4],

@@ -53,7 +53,8 @@ impl Provenance {
         [&self.source, &self.activity, &self.purpose].map(|part| part.clone().unwrap_or_default())
     }
 
-    fn value(&self) -> Value {
+    /// As a record keeps it.
+    pub(crate) fn value(&self) -> Value {
         Value::List(self.parts().map(Value::String).into())
     }
 

@@ -78,6 +78,7 @@ pub(crate) enum Body {
     Effects(Vec<u8>),
     /// The plan of a bulk batch.
     Ingest {
+        periods: Vec<u8>,
         plan: Vec<u8>,
         /// What the files hold, if other members need them.
         contents: Vec<u8>,
@@ -89,7 +90,11 @@ impl Body {
     fn len(&self) -> usize {
         let bytes = match self {
             Self::Effects(effects) => effects.len(),
-            Self::Ingest { plan, contents } => plan.len() + contents.len(),
+            Self::Ingest {
+                periods,
+                plan,
+                contents,
+            } => periods.len() + plan.len() + contents.len(),
         };
         bytes + ENTRY_OVERHEAD_BYTES
     }
@@ -411,7 +416,7 @@ impl Order {
         let (header_bytes, grant_bytes) = (header.len(), grants.iter().map(Grant::bytes_max).sum());
         let plan_bytes = match &proposal.body {
             Body::Effects(_) => 0,
-            Body::Ingest { plan, .. } => plan.len(),
+            Body::Ingest { periods, plan, .. } => periods.len() + plan.len(),
         };
         let taken = [ENTRY_OVERHEAD_BYTES, header_bytes, grant_bytes, plan_bytes];
         let Some(left) = ENTRY_BYTES_MAX.checked_sub(taken.iter().sum()) else {
@@ -430,11 +435,16 @@ impl Order {
                 };
                 self.propose(&leader, &entry, Some(room))?
             }
-            Body::Ingest { plan, contents } => {
+            Body::Ingest {
+                periods,
+                plan,
+                contents,
+            } => {
                 self.propose_parts(&leader, contents, 0)?;
                 let entry = Entry::Ingest {
                     header: &header,
                     grants,
+                    periods,
                     plan,
                 };
                 self.propose(&leader, &entry, Some(room))?

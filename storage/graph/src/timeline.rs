@@ -295,6 +295,15 @@ fn as_known(ahead: &Steps<Held>) -> Steps<Option<Held>> {
     Steps(steps.collect())
 }
 
+/// The timeline of a new element that holds in one period, as its record keeps it.
+pub(crate) fn timeline_of(period: Period) -> Value {
+    let (mut steps, mut bytes) = (Steps::always(ABSENT), Vec::with_capacity(24));
+    steps.change(period, |_| OF_RECORD);
+    bytes.push(SAME);
+    put_steps(&steps, &mut bytes, |content, out| out.push(*content));
+    Value::Bytes(bytes.into())
+}
+
 fn put_steps<T>(steps: &Steps<T>, out: &mut Vec<u8>, put: impl Fn(&T, &mut Vec<u8>)) {
     put_u64(steps.0.len() as u64 - 1, out);
     for (place, (from, value)) in steps.0.iter().enumerate() {

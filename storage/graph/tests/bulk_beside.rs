@@ -6,10 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use retrograph_graph::bulk::BulkLoader;
-use retrograph_graph::ids::{Direction, KeyId, LabelId, NodeId, TypeId};
+use retrograph_graph::ids::{Direction, KeyId, LabelId, NodeId, SystemTime, TypeId};
+use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
-    CommitError, CommitInfo, Graph, GraphError, Isolation, ScanCursor, Sequence, Transaction,
+    CommitError, CommitInfo, Graph, GraphError, Isolation, Period, ScanCursor, Sequence,
+    Transaction,
 };
 
 const SEQ: Sequence = Sequence(0);
@@ -182,6 +184,46 @@ fn a_node_that_an_earlier_batch_knew_may_be_gone() {
     loader.commit(CommitInfo::default()).unwrap();
     let refused = loader.create_relationship(people.knows, other, gone, vec![]);
     assert!(matches!(refused, Err(GraphError::NoSuchEnd(node)) if node == gone));
+}
+
+#[test]
+fn an_end_whose_time_was_known_may_have_got_an_end() {
+    let since = |micros| Writing {
+        valid: Some(Period::since(SystemTime(micros))),
+        ..SEQ.into()
+    };
+    for is_meanwhile in [false, true] {
+        let people = People::new();
+        let transaction = people.graph.begin(Isolation::Serializable);
+        let node = transaction.create_node(since(0), &[], vec![]).unwrap();
+        transaction.commit(CommitInfo::default()).unwrap();
+        let mut loader = people.graph.bulk().unwrap();
+        let link = |loader: &mut BulkLoader, to| {
+            let valid = Some(Period {
+                from: SystemTime(10),
+                to: Some(SystemTime(to)),
+            });
+            let writing = Writing { valid, ..since(0) };
+            loader.create_relationship_as(&writing, people.knows, [node; 2], &[])
+        };
+        link(&mut loader, 20).unwrap();
+        if !is_meanwhile {
+            loader.commit(CommitInfo::default()).unwrap();
+            loader.create_node(&[], vec![]).unwrap();
+        }
+        let transaction = people.graph.begin(Isolation::Serializable);
+        transaction.delete_node(since(30), node).unwrap();
+        transaction.commit(CommitInfo::default()).unwrap();
+        assert_eq!(
+            is_conflict(loader.commit(CommitInfo::default())),
+            is_meanwhile
+        );
+        if !is_meanwhile {
+            link(&mut loader, 30).unwrap();
+            let outside = link(&mut loader, 31);
+            assert!(matches!(outside, Err(GraphError::OutsideNode { .. })));
+        }
+    }
 }
 
 #[test]

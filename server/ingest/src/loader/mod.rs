@@ -400,20 +400,10 @@ impl Loader<'_> {
             self.end_batch(committed, progress, observer);
             return Ok(());
         }
-        let latest = self.graph.read_latest();
-        let rules = latest.catalog().rules();
-        let has_constraints = rules.iter().any(|rule| rule.kind.is_constraint());
-        let suits_bulk = self.options.in_bulk
-            && events.only_creates()
-            && !self.options.history
-            && events.len() >= BULK_EVENTS_MIN
-            // Where times were stated a value is unique at each of them, which only a transaction can tell.
-            && !(has_constraints && latest.valid_instant().is_some());
         let is_begun = self.begun.is_some();
-        let in_bulk = if is_begun {
-            self.bulk.is_some()
-        } else {
-            suits_bulk
+        let in_bulk = match is_begun {
+            true => self.bulk.is_some(),
+            false => self.suits_bulk(events),
         };
         let mut bulk = None;
         let writer = if in_bulk {
@@ -429,8 +419,7 @@ impl Loader<'_> {
         self.ahead.events += events.len();
         let mut batch = Batch::new(writer);
         (batch.nodes, batch.relationships) = self.begun.take().unwrap_or_default();
-        // What is only created no later row of the batch can mend.
-        batch.checks_each = events.only_creates() && !rules.is_empty();
+        batch.checks_each = !in_bulk && self.is_each_checked(events);
         let filled = self.fill(&mut batch, events, part, observer);
         if part.goes_on {
             if !is_begun && let Writer::Bulk(loader) = &mut batch.writer {
@@ -444,6 +433,33 @@ impl Loader<'_> {
         self.bulk = bulk;
         self.end_batch(committed?, progress, observer);
         Ok(())
+    }
+
+    /// Whether a batch that begins with some events is loaded in bulk.
+    fn suits_bulk(&self, events: &Events) -> bool {
+        if !self.options.in_bulk || self.options.history || events.len() < BULK_EVENTS_MIN {
+            return false;
+        }
+        let latest = self.graph.read_latest();
+        // Where times were stated a value is unique at each of them, which only a transaction can tell.
+        let rules = latest.catalog().rules();
+        let mut unique = rules.iter().filter(|rule| rule.kind.is_unique());
+        if events.only_creates()
+            && (latest.valid_instant().is_none() || unique.clone().next().is_none())
+        {
+            return true;
+        }
+        self.options.create_ends.is_none()
+            && !unique.any(|rule| rule.is_about_relationships())
+            && events.only_creates_relationships()
+            && (events.only_creates() || self.graph.can_load_times())
+    }
+
+    /// Whether a transaction checks each of some events by itself: what is only created no later row of the batch can mend.
+    fn is_each_checked(&self, events: &Events) -> bool {
+        let latest = self.graph.read_latest();
+        let has_demands = !latest.catalog().rules().is_empty() || latest.valid_instant().is_some();
+        has_demands && (events.only_creates() || events.only_creates_relationships())
     }
 
     /// Keeps a batch for its next piece.

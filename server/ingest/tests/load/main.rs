@@ -13,6 +13,7 @@ mod forms;
 mod resuming;
 mod schema;
 mod support;
+mod times;
 
 use std::fs;
 use std::process::Command;

@@ -392,6 +392,7 @@ impl Replica {
             Entry::Ingest {
                 header,
                 grants,
+                periods,
                 plan,
             } => {
                 let decoded = CommitHeader::decode(header)?;
@@ -404,7 +405,7 @@ impl Replica {
                     batch,
                     kind,
                     (header, &decoded),
-                    plan,
+                    (periods, plan),
                     contents.as_deref(),
                 )?;
                 self.blocks.write().extend(&grants);

@@ -11,6 +11,7 @@ use super::adjacency::{Adjacency, Link};
 use super::conflicts::View;
 use super::draft::Draft;
 use super::ingest::{contents, remove_files};
+use super::periods::Periods;
 use super::room::{empty_alike, reserve_times};
 use super::unique::UniqueValues;
 use crate::background;
@@ -37,6 +38,8 @@ pub(super) struct Batch {
     pub bytes: Vec<u8>,
     /// Its relationships once it is closed: for their rows of adjacency, and for the keys that others are certified against.
     pub links: Arc<Vec<Link>>,
+    /// The stated times of its relationships.
+    pub periods: Periods,
     /// The labels of its nodes. Their rows come before those of rules.
     pub labels: Vec<(LabelId, NodeId)>,
     /// Keys of the rows of rules to come.
@@ -59,6 +62,7 @@ impl Batch {
             records: Vec::new(),
             bytes: Vec::new(),
             links: Arc::default(),
+            periods: Periods::default(),
             labels: Vec::new(),
             index: Vec::new(),
             texts: Vec::new(),
@@ -178,7 +182,11 @@ impl Batch {
                 info,
                 footprint: Arc::new(self.footprint(view)),
                 keys,
-                body: Body::Ingest { plan, contents },
+                body: Body::Ingest {
+                    periods: self.periods.encode(),
+                    plan,
+                    contents,
+                },
                 effect_count,
                 effects_root,
             })

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use retrograph_ledger::Hash;
 
+use super::periods::Periods;
 use crate::apply::{Change, Machine, Outcome, Stop};
 use crate::catalog::Catalog;
 use crate::commit::CommitHeader;
@@ -183,7 +184,7 @@ impl Replica {
         mut batch: WriteBatch,
         kind: u8,
         header: (&[u8], &CommitHeader),
-        plan: &[u8],
+        (periods, plan): (&[u8], &[u8]),
         contents: Option<&[u8]>,
     ) -> Result<(), Stop> {
         let version = header.1.version;
@@ -201,6 +202,7 @@ impl Replica {
                 batch.put(Family::Meta, &token_key(kind, id), &value);
             }
         }
+        self.note_stated(version, &Periods::told(periods, header.1.time)?, &mut batch);
         self.note_batch();
         // Files are durable when they are taken over. Whatever else is in the store must be durable
         // before, or a crash would leave rows of this entry beside a state long before it.
