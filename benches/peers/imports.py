@@ -34,6 +34,10 @@ class Import:
     elements: int
 
 
+def person(id: int) -> str:
+    return f"{id},Person {id},{18 + id % 72},City {id % 100}"
+
+
 class Files:
     """Writes the files of imports into a folder."""
 
@@ -48,17 +52,27 @@ class Files:
         return path
 
     def people(self, ids: list[int] | range) -> Import:
-        path = self.write("id:ID{id-type:long},name,age:int,city", (f"{id},Person {id},{18 + id % 72},City {id % 100}" for id in ids))
+        path = self.write("id:ID{id-type:long},name,age:int,city", map(person, ids))
         return Import([f"--schema={self.folder}/schema.cypher", f"--nodes=Person={path}"], len(ids))
 
+    def acquaintances(self, ids: range) -> Iterator[str]:
+        """Twenty lines from each of some people to others of them."""
+        return (f"{id},{other},{other % 9973}" for id in ids for other in self.rng.choices(ids, k=20))
+
     def relationships(self, ids: range) -> Import:
-        """Twenty from each of some people to others of them."""
-        lines = (f"{id},{other},{other % 9973}" for id in ids for other in self.rng.choices(ids, k=20))
-        return Import([f"--relationships=KNOWS={self.write(':START_ID,:END_ID,since:int', lines)}"], 20 * len(ids))
+        path = self.write(":START_ID,:END_ID,since:int", self.acquaintances(ids))
+        return Import([f"--relationships=KNOWS={path}"], 20 * len(ids))
 
     def both(self, ids: range) -> Import:
         people, known = self.people(ids), self.relationships(ids)
         return Import(people.arguments + known.arguments, people.elements + known.elements)
+
+    def with_periods(self, ids: range) -> Import:
+        """The same, where people hold from a day on, and relationships from a later one; half of them until a day to come."""
+        people = self.write("id:ID{id-type:long},name,age:int,city,:VALID_FROM", (f"{person(id)},1990-01-01" for id in ids))
+        lines = (f"{line},{1995 + at % 30}-06-01,{'' if at % 2 else '2200-01-01'}" for at, line in enumerate(self.acquaintances(ids)))
+        known = self.write(":START_ID,:END_ID,since:int,:VALID_FROM,:VALID_TO", lines)
+        return Import([f"--schema={self.folder}/schema.cypher", f"--nodes=Person={people}", f"--relationships=KNOWS={known}"], 21 * len(ids))
 
     def kinds(self, people: int, count: int) -> Iterator[tuple[str, list[Import]]]:
         """So many imports of each kind."""
@@ -66,6 +80,7 @@ class Files:
         yield f"{people:,} new people, and {20 * people:,} relationships between them", both
         later = (self.relationships(range(people)) for _ in range(count - 1))
         yield "as many between the first people", [both[0], *(Import([*it.arguments, "--existing=Person.id"], it.elements) for it in later)]
+        yield "as many of both, with stated times", [self.with_periods(range(at * people, (at + 1) * people)) for at in range(count)]
         many = 10 * people
         ids = list(range(count * many))
         yield f"{many:,} people whose keys ascend", [self.people(ids[at * many:][:many]) for at in range(count)]

@@ -10,6 +10,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use retrograph_engine::{Collected, Engine, EngineSettings, Output, Parameters, RunOptions};
 use retrograph_graph::kv::{RocksOptions, RocksStore};
+use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, GraphOptions};
 
 /// Measures what many types, labels and keys, stated times and own writes cost.
@@ -28,6 +29,8 @@ struct Kind {
     node: fn(u32) -> String,
     /// What makes relationship number `i`.
     relationship: &'static str,
+    /// What is written then. `$then` is a millisecond before that.
+    later: &'static [&'static str],
     /// What stands before each question.
     moment: &'static str,
     /// What the transaction that asks has done before.
@@ -38,6 +41,7 @@ const PLAIN: Kind = Kind {
     name: "plain",
     node: |k| format!("CREATE (:X {{k: {k}}})"),
     relationship: "CREATE (a)-[:T {w: i % 100}]->(b)",
+    later: &[],
     moment: "",
     before: None,
 };
@@ -45,11 +49,18 @@ const PLAIN: Kind = Kind {
 const PERIODS: Kind = Kind {
     name: "periods",
     node: |k| (PLAIN.node)(k) + " VALID FROM date('2000-01-01')",
-    relationship: "CREATE (a)-[:T {w: i % 100}]->(b) VALID FROM date({year: 2000 + i % 10}) TO date({year: 2200 + i % 7})",
+    relationship: "CREATE (a)-[:T {w: i % 100}]->(b) VALID FROM date({year: 2000 + i % 10}) TO date({year: 2200 + i % 7})
+        CREATE (b)-[:T {w: 5}]->(a) VALID FROM date({year: 2000 + i % 10}) TO date({year: 2010 + i % 5})",
     ..PLAIN
 };
 
-const KINDS: [Kind; 6] = [
+const VALID_THEN: Kind = Kind {
+    name: "valid then",
+    moment: "FOR VALID_TIME AS OF date('2015-01-01')",
+    ..PERIODS
+};
+
+const KINDS: [Kind; 8] = [
     Kind {
         name: "3,000 types",
         relationship: "CREATE (a)-[:$('T' + i * i % 5987) {w: i % 100}]->(b)",
@@ -73,10 +84,23 @@ const KINDS: [Kind; 6] = [
         ..PLAIN
     },
     PERIODS,
+    VALID_THEN,
     Kind {
-        name: "valid then",
-        moment: "FOR VALID_TIME AS OF date('2015-01-01')",
-        ..PERIODS
+        name: "corrected",
+        later: &[
+            "MATCH ()-[r {w: 7}]->() DELETE r VALID FROM date('2020-01-01')",
+            "MATCH ()-[r {w: 8}]->() SET r.w = 5",
+        ],
+        ..VALID_THEN
+    },
+    Kind {
+        name: "told late",
+        later: &[
+            "MATCH (a)-->(b) CALL (a, b) { CREATE (b)-[:T {w: 5}]->(a) VALID FROM datetime({epochMillis: $then + 1}) } IN TRANSACTIONS",
+        ],
+        moment: "FOR VALID_TIME AS OF datetime({epochMillis: $then})",
+        node: PERIODS.node,
+        ..PLAIN
     },
 ];
 
@@ -129,6 +153,12 @@ fn measure(kind: &Kind, nodes: u32) -> anyhow::Result<Measured> {
     for text in statements(kind, nodes) {
         engine.run(&graph, &text, &none, &options, &mut Collected::default())?;
     }
+    let then = Value::Int(graph.read_latest().time()?.0 / 1_000 + 1);
+    std::thread::sleep(Duration::from_millis(3));
+    let given = Parameters::from([("then".to_owned(), then)]);
+    for text in kind.later {
+        engine.run(&graph, text, &given, &options, &mut Collected::default())?;
+    }
     let writing = begun.elapsed();
     graph.warm()?;
     let transaction = kind
@@ -138,8 +168,8 @@ fn measure(kind: &Kind, nodes: u32) -> anyhow::Result<Measured> {
     let ask = |text: &str| {
         let (mut found, begun) = (Collected::default(), Instant::now());
         match &transaction {
-            Some(transaction) => engine.run_in(transaction, text, &none, &options, &mut found)?,
-            None => engine.run(&graph, text, &none, &options, &mut found)?,
+            Some(transaction) => engine.run_in(transaction, text, &given, &options, &mut found)?,
+            None => engine.run(&graph, text, &given, &options, &mut found)?,
         };
         anyhow::Ok((found.rows, begun.elapsed()))
     };
@@ -183,11 +213,11 @@ fn main() -> anyhow::Result<()> {
         .iter()
         .map(|(name, _)| format!("{name}, ms"))
         .chain(["writing, s", "read images, MB"].map(str::to_owned));
-    let mut head = format!("{:<18}{:>8}", "", PLAIN.name);
+    let mut head = format!("{:<18}{:>7}", "", PLAIN.name);
     let mut lines = Vec::from_iter(
         names
             .zip(&plain.figures)
-            .map(|(name, figure)| format!("{name:<18}{figure:>8.3}")),
+            .map(|(name, figure)| format!("{name:<18}{figure:>7.3}")),
     );
     for kind in &KINDS {
         let own = measure(kind, nodes)?;
@@ -197,9 +227,9 @@ fn main() -> anyhow::Result<()> {
             kind.name,
             own.answers
         );
-        head += &format!("{:>13}", kind.name);
+        head += &format!("{:>12}", kind.name);
         for ((line, own), plain) in lines.iter_mut().zip(own.figures).zip(&plain.figures) {
-            *line += &format!("{:>11.1} ×", own / plain);
+            *line += &format!("{:>10.1} ×", own / plain);
         }
     }
     Ok(writeln!(out, "{head}\n{}", lines.join("\n"))?)
