@@ -2,6 +2,7 @@
 
 mod copies;
 mod history;
+mod imports;
 mod outcomes;
 mod reads;
 mod receipts;
