@@ -280,9 +280,10 @@ impl GraphRead {
             }
         }
         // Where nothing is left any rows will do, but the version before the first has no pages.
-        Some(self.rows)
-            .filter(|rows| *rows > Version(0))
-            .or(Some(newer))
+        Some(match self.rows {
+            Version(0) => newer,
+            rows => rows,
+        })
     }
 
     /// The verdicts of a block, with none unsure from an id on. `None` if one of these is not as a record has it, or they are more
