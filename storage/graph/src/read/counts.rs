@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::columns::ROWS_PER_MISS;
 use super::members::Among;
 use super::valid::Apart;
 use super::verdicts::Verdict;
@@ -45,7 +46,7 @@ impl GraphRead {
             if self.may_have_members(among, block) {
                 let (change, unsure) = match self.change_by_pages(among, block) {
                     Some(found) => found,
-                    None => (0, self.with_times_in(space, block)?),
+                    None => (0, self.without_pages(among, block)?),
                 };
                 by_pages += change;
                 self.each_unwritten(space, block, unsure, look)?;
@@ -71,6 +72,19 @@ impl GraphRead {
         let shown = (self.newer(among.space())).map_or(Some(0), |newer| count(late, newer.rows));
         let change = shown? - count(hidden, self.rows)?;
         Some((change, verdicts.with(Verdict::Unsure)))
+    }
+
+    /// Those of a block that have to be looked at for want of pages. Many count as further misses of these.
+    fn without_pages(&self, among: Among<'_>, block: u64) -> Result<Mask> {
+        let space = among.space();
+        let elements = self.with_times_in(space, block)?;
+        for _ in 0..elements.count() / ROWS_PER_MISS {
+            self.block_verdicts(space, block);
+            for read in self.newer(space).into_iter().chain([self]) {
+                self.members(among, block, read.rows);
+            }
+        }
+        Ok(elements)
     }
 
     /// A statistic at the version as stored, without own writes.
