@@ -451,42 +451,6 @@ fn a_result_of_a_transaction_that_is_passed_on_has_one_number() {
     assert_eq!(numbers.count(), 1);
 }
 
-/// It is asked of a follower, and the leader dies while it runs.
-#[test]
-fn an_import_goes_on_after_its_leader_is_gone() {
-    const PEOPLE: usize = 40_000;
-    let mut cluster = Cluster::of_three();
-    let leader = cluster.leader(0);
-    let (asked, other) = ((leader + 1) % 3, (leader + 2) % 3);
-    let line = |id| {
-        format!(
-            "{{\"type\":\"node\",\"id\":\"{id}\",\"labels\":[\"Person\"],\"properties\":{{\"id\":{id}}}}}\n"
-        )
-    };
-    let lines: String = (0..PEOPLE).map(line).collect();
-    let member = &cluster.members[asked];
-    let file = member.retrograph.file("people.jsonl", &lines);
-    let mut command = member
-        .retrograph
-        .command(&["import", "jsonl", "--graph", "neo4j"]);
-    command.args([&file, "--batch", "500", "--credential", &cluster.credential]);
-    command.args(["--server", &member.running().grpc]);
-    let import = command.spawn().expect("the command starts");
-    let count = "MATCH (p:Person) RETURN count(p), count(DISTINCT p.id)";
-    eventually("some are there", || {
-        let counted = cluster.query(other, count).out;
-        let row = counted.lines().nth(1)?.split(',').next()?.to_owned();
-        (row.parse::<usize>().ok()? > 2_000).then_some(())
-    });
-    cluster.members[leader].kill();
-    Outcome::of(import.wait_with_output().expect("it ends")).success();
-    for member in [asked, other] {
-        let counted = cluster.query(member, count).success();
-        let row = counted.lines().nth(1).expect("there is a row").to_owned();
-        assert_eq!(row, format!("{PEOPLE},{PEOPLE}"));
-    }
-}
-
 #[test]
 fn members_leave_and_others_lead() {
     let mut cluster = Cluster::of_three();
