@@ -133,8 +133,7 @@ impl Graph {
     /// Whether all members can apply batches whose relationships say when they hold.
     #[must_use]
     pub fn can_load_times(&self) -> bool {
-        let can_apply = self.options.can_apply.as_ref();
-        can_apply.is_none_or(|can_apply| can_apply(TIMED_LEVEL))
+        self.can_apply(TIMED_LEVEL)
     }
 
     /// A loader of new nodes and relationships.
@@ -149,7 +148,7 @@ impl Graph {
             view: View::latest(&leader),
             catalog: leader.replica.catalog.load_full(),
             stated: leader.replica.stated.get(),
-            now: self.options.clock.now().max(leader.replica.applied().time),
+            now: leader.replica.now(&*self.options.clock),
             leader,
             graph: Arc::clone(self),
             before: None,
@@ -582,7 +581,7 @@ impl BulkLoader {
         }
         let replica = &self.leader.replica;
         (self.catalog, self.stated) = (replica.catalog.load_full(), replica.stated.get());
-        self.now = self.graph.options.clock.now().max(replica.applied().time);
+        self.now = replica.now(&*self.graph.options.clock);
         self.before = None;
         view
     }

@@ -328,6 +328,12 @@ impl Graph {
         self.replica().version_at(time)
     }
 
+    /// Whether all members can apply the entries of a [level](crate::entry::LEVEL).
+    pub(crate) fn can_apply(&self, level: u32) -> bool {
+        let can_apply = self.options.can_apply.as_ref();
+        can_apply.is_none_or(|can_apply| can_apply(level))
+    }
+
     /// The oldest instant that can be read: that of the horizon if there is one, else when the graph was made, or its
     /// first commit if that has an asserted time before.
     ///

@@ -107,7 +107,7 @@ impl GraphRead {
         version: Version,
         own: Option<OwnWrites>,
     ) -> Self {
-        let moment = Moment::now(&replica, own.as_ref(), || graph.options.clock.now());
+        let moment = Moment::now(&replica, own.as_ref(), &*graph.options.clock);
         Self {
             graph,
             replica,

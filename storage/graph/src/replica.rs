@@ -16,6 +16,7 @@ use crate::apply::{ApplyObserver, Machine};
 use crate::blocks::Blocks;
 use crate::bulk::Checksums;
 use crate::catalog::{Catalog, ReadCatalog};
+use crate::clock::Clock;
 use crate::commit::CommitHeader;
 use crate::encoding::DecodeError;
 use crate::encoding::varint::Reader;
@@ -132,6 +133,11 @@ impl Replica {
     /// How far the log has been applied.
     pub fn applied(&self) -> Applied {
         *self.published.lock()
+    }
+
+    /// The present by a clock, which is never before what has been applied.
+    pub fn now(&self, clock: &dyn Clock) -> SystemTime {
+        clock.now().max(self.applied().time)
     }
 
     /// Who the graph is; `None` before its first entry.

@@ -15,6 +15,7 @@ use super::late_elements::local_of;
 use super::verdicts::{Judged, Verdict};
 use super::{GraphRead, Result, place};
 use crate::blocks::{BLOCK_IDS, Space};
+use crate::clock::Clock;
 use crate::encoding::record::ElementState;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, NodeId, SystemTime, TypeId, Version};
@@ -68,14 +69,10 @@ pub(super) struct Apart {
 
 impl Moment {
     /// The present of a view; `None` if no times were ever stated.
-    pub fn now(
-        replica: &Replica,
-        own: Option<&OwnWrites>,
-        clock: impl FnOnce() -> SystemTime,
-    ) -> Option<Self> {
+    pub fn now(replica: &Replica, own: Option<&OwnWrites>, clock: &dyn Clock) -> Option<Self> {
         let stated = replica.stated.get()?;
         Some(Self {
-            instant: own.map_or_else(|| clock().max(replica.applied().time), OwnWrites::began),
+            instant: own.map_or_else(|| replica.now(clock), OwnWrites::began),
             stated,
             late: None,
             judged: Arc::default(),

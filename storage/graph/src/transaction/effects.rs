@@ -150,9 +150,7 @@ impl Transaction {
 
     /// Whether all members can apply a deletion that says where it comes from. If not, it has what its commit says.
     fn keeps_provenance_of_deletions(&self) -> bool {
-        let can_apply = self.state.graph.options.can_apply.as_ref();
-        self.state.replica.format() >= DELETION_FORMAT
-            || can_apply.is_none_or(|can_apply| can_apply(DELETION_LEVEL))
+        self.state.replica.format() >= DELETION_FORMAT || self.state.graph.can_apply(DELETION_LEVEL)
     }
 
     /// The bytes of the effects in their order, and the keys they write. Adds to the footprint what every

@@ -151,10 +151,7 @@ impl TransactionState {
 
     /// The instant that is the present to the transaction: the later of its start and of the time of its view.
     fn began(&self) -> SystemTime {
-        *self.began.get_or_init(|| {
-            let now = self.graph.options.clock.now();
-            now.max(self.replica.applied().time)
-        })
+        *(self.began).get_or_init(|| self.replica.now(&*self.graph.options.clock))
     }
 }
 
