@@ -192,3 +192,38 @@ fn what_a_later_statement_mends_counts_at_the_end_of_the_transaction() {
     assert!(error.to_string().contains("N.x"), "{error}");
     assert_eq!(fixture.rows("MATCH (n) RETURN count(n)"), ["1"]);
 }
+
+#[test]
+fn a_column_that_is_asked_for_alone_is_what_it_is_among_all() {
+    let fixture = Fixture::new();
+    for text in [
+        "CREATE (:P {n: 1})-[:R {n: 1}]->(:Q)",
+        "MATCH (p:P)-[r]->() SET p.n = 2, r.n = 2 PROVENANCE {source: 's', activity: 'a', purpose: 'p'}",
+        "CREATE INDEX FOR (p:P) ON (p.n)",
+        "MATCH (p:P) DETACH DELETE p",
+        "CALL graph.restoreAll(1)",
+    ] {
+        fixture.rows(text);
+    }
+    let (history, commit) = (
+        "change labels type properties before after",
+        "version time actor actorName onBehalfOf source activity purpose commit",
+    );
+    for (call, own) in [
+        ("commits()", "changes nodes relationships"),
+        ("changes(1)", "kind change id before after complete"),
+        ("history('n:0')", history),
+        ("history('r:0', true)", history),
+    ] {
+        let columns = Vec::from_iter(commit.split(' ').chain(own.split(' ')));
+        let all = columns.join(", ");
+        for column in columns {
+            let among_all = fixture.rows(&format!(
+                "CALL graph.{call} YIELD {all} RETURN [{column}, {all}][0]"
+            ));
+            assert!(among_all.len() >= 4, "{call}");
+            let alone = fixture.rows(&format!("CALL graph.{call} YIELD {column} RETURN {column}"));
+            assert_eq!(alone, among_all, "{call}: {column}");
+        }
+    }
+}

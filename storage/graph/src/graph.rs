@@ -20,6 +20,7 @@ use crate::apply::{ApplyObserver, Tiles, Verdict};
 use crate::build::BuildWaker;
 use crate::clock::{Clock, MachineClock};
 use crate::commit::{CommitHeader, JobStep};
+use crate::commits::{Commits, record_of};
 use crate::effect::Effect;
 use crate::error::{ApplyError, GraphError};
 use crate::ids::{ElementId, SystemTime, Version};
@@ -29,7 +30,7 @@ use crate::leader::Leader;
 use crate::line::Line;
 use crate::marks::NotClosed;
 use crate::read::GraphRead;
-use crate::replica::{Commits, Replica};
+use crate::replica::Replica;
 use crate::replicate::Loopback;
 use crate::rows::closed::version_in;
 use crate::rows::meta::{Identity, job_step_prefix, read_job_step};
@@ -381,7 +382,9 @@ impl Graph {
         &self,
         from: Version,
     ) -> impl Iterator<Item = Result<CommitRecord, GraphError>> + use<> {
-        Commits::new(self.replica(), from)
+        let replica = self.replica();
+        let versions = from..replica.latest().next();
+        Commits::new(replica, versions, false, record_of)
     }
 
     /// The commits that are steps of jobs, in their order.

@@ -26,6 +26,8 @@ pub mod catalog;
 pub mod clock;
 pub mod column;
 pub mod commit;
+mod commit_times;
+mod commits;
 mod condition;
 mod digest;
 mod disclosure;
@@ -77,6 +79,7 @@ pub use bulk::BulkLoader;
 pub use catalog::ReadCatalog;
 pub use column::{Bitmap, Column, IntegerSum, NULL_CODE};
 pub use commit::{CommitHeader, CommitInfo, Committed, JobStep};
+pub use commits::Commits;
 pub use condition::{Condition, Filter};
 pub use digest::{Stretch, StretchEnd};
 pub use disclosure::{ProvenEffect, ProvenProperty};
@@ -89,9 +92,9 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Churn, EndCheck, EndLabel, Found, GraphRead, Holding, Life, NextProperty, NodeData, NodeWatch,
-    Noted, OrderedSeek, RelationshipData, RelationshipRow, RowsSought, ScanCursor, Selection,
-    Sought, TextIndex, TextSearch, ViewStamp,
+    Churn, EndCheck, EndLabel, Found, GraphRead, Holding, Life, NextProperty,
+    NodeData, NodeWatch, Noted, OrderedSeek, RelationshipData, RelationshipRow, RowsSought,
+    ScanCursor, Selection, Sought, TextIndex, TextSearch, ViewStamp,
 };
 pub use reads::Reads;
 pub use rule::{

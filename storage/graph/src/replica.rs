@@ -3,7 +3,7 @@
 //! A [`Graph`](crate::graph::Graph) points to one. A view holds on to the replica that it began on, so it goes on
 //! when another is installed; the old one is closed when the last view of it is gone.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Instant;
@@ -18,18 +18,18 @@ use crate::bulk::Checksums;
 use crate::catalog::{Catalog, ReadCatalog};
 use crate::clock::Clock;
 use crate::commit::CommitHeader;
+use crate::commit_times::CommitTimes;
+use crate::commits::record_of;
 use crate::encoding::DecodeError;
-use crate::encoding::varint::Reader;
 use crate::error::GraphError;
 use crate::graph::{Applied, CommitRecord, GraphOptions};
-use crate::ids::{ElementId, IndexId, LabelId, SystemTime, Version};
+use crate::ids::{IndexId, LabelId, SystemTime, Version};
 use crate::image::{Everything, Images, ValuesOf};
 use crate::kv::{Family, OrderedStore, WriteBatch};
 use crate::migration::migrate;
 use crate::moments::Moments;
 use crate::retention::read_horizon;
-use crate::rows::closed::version_in;
-use crate::rows::entry::{CommitRow, Touched, commit_key, read_time_key, time_key, time_prefix};
+use crate::rows::entry::{CommitRow, commit_key, read_time_key, time_key, time_prefix};
 use crate::rows::meta::{
     FORMAT_KEY, Identity, Statistic, TokenKind, format_value, read_format, read_integer,
 };
@@ -59,6 +59,7 @@ pub(crate) struct Replica {
     /// The format of the store; 0 before its first entry.
     format: AtomicU32,
     pub moments: Moments,
+    pub commit_times: CommitTimes,
     pub stated: StatedTimes,
     /// When the last batch of a bulk load came, while that lasts.
     pub last_batch: Mutex<Option<Instant>>,
@@ -105,6 +106,7 @@ impl Replica {
             format: AtomicU32::new(format),
             unindexed: Mutex::default(),
             moments: Moments::default(),
+            commit_times: CommitTimes::default(),
             last_batch: Mutex::default(),
             checksums: Checksums::default(),
             stated: StatedTimes::load(store.as_ref())?,
@@ -183,7 +185,8 @@ impl Replica {
 
     /// The last version at or before an instant up to which history is final.
     pub fn version_at(&self, time: SystemTime) -> Result<Version, GraphError> {
-        if let Some(version) = self.moments.version_at(time) {
+        let known = self.moments.version_at(time);
+        if let Some(version) = known.or_else(|| self.commit_times.version_at(time)) {
             return Ok(version);
         }
         let latest = self.applied().version;
@@ -203,6 +206,7 @@ impl Replica {
                 self.moments.note(version, from, read_time_key(next.key())?);
             }
             next.status()?;
+            self.note_time_missed(version)?;
             return Ok(version);
         }
         cursor.status()?;
@@ -251,7 +255,8 @@ impl Replica {
 
     /// The time of a version. That of version 0 is when the graph was made.
     pub fn version_time(&self, version: Version) -> Result<SystemTime, GraphError> {
-        if let Some(time) = self.moments.time_of(version) {
+        let known = self.moments.time_of(version);
+        if let Some(time) = known.or_else(|| self.commit_times.time_of(version)) {
             return Ok(time);
         }
         match self.commit_header(version)? {
@@ -260,6 +265,7 @@ impl Replica {
                     true => self.moments.note_latest(version, header.time),
                     false => self.moments.note_time(version, header.time),
                 }
+                self.note_time_missed(version)?;
                 Ok(header.time)
             }
             None => Ok(self
@@ -305,11 +311,7 @@ impl Replica {
 
     /// One commit with what it touched; `None` for version 0.
     pub fn commit_record(&self, version: Version) -> Result<Option<CommitRecord>, GraphError> {
-        self.check_readable(version)?;
-        match self.store.get(Family::Entry, &commit_key(version))? {
-            Some(bytes) => read_commit(version, &bytes).map(Some),
-            None => Ok(None),
-        }
+        self.with_commit(version, record_of)
     }
 
     /// The catalog as of a version.
@@ -364,87 +366,4 @@ impl Replica {
                 .collect(),
         }
     }
-}
-
-/// How many commits are read at a time.
-const COMMITS_AT_ONCE: usize = 64;
-
-/// Fewer are, once their rows have so many bytes.
-const BYTES_AT_ONCE: usize = 64 << 10;
-
-/// The commits of a replica from a version on.
-pub(crate) struct Commits {
-    replica: Arc<Replica>,
-    next: Version,
-    end: Version,
-    read: VecDeque<Result<CommitRecord, GraphError>>,
-}
-
-impl Commits {
-    pub fn new(replica: Arc<Replica>, from: Version) -> Self {
-        Self {
-            next: from,
-            end: replica.latest().next(),
-            replica,
-            read: VecDeque::new(),
-        }
-    }
-
-    fn fill(&mut self) -> Result<(), GraphError> {
-        let (first, end) = (commit_key(self.next), commit_key(self.end));
-        self.next = self.end;
-        let store = self.replica.store.as_ref();
-        let mut rows = store.scan(Family::Entry, &first, &end, false)?;
-        let mut bytes = 0;
-        while rows.valid() {
-            let version = version_in(rows.key(), 1).unwrap_or_default();
-            if self.read.len() == COMMITS_AT_ONCE || bytes >= BYTES_AT_ONCE {
-                self.next = version;
-                return Ok(());
-            }
-            bytes += rows.value().len();
-            self.read.push_back(read_commit(version, rows.value()));
-            rows.next();
-        }
-        Ok(rows.status()?)
-    }
-}
-
-impl Iterator for Commits {
-    type Item = Result<CommitRecord, GraphError>;
-
-    fn next(&mut self) -> Option<Self::Item> {
-        if self.read.is_empty()
-            && self.next < self.end
-            && let Err(error) = self.fill()
-        {
-            self.read.push_back(Err(error));
-        }
-        self.read.pop_front()
-    }
-}
-
-fn read_commit(version: Version, bytes: &[u8]) -> Result<CommitRecord, GraphError> {
-    let read = || {
-        let row = CommitRow::decode(bytes)?;
-        let touched = Touched::decode(&mut Reader::new(row.touched))?;
-        Ok::<_, DecodeError>(CommitRecord {
-            header: CommitHeader::decode(row.header)?,
-            index: row.index,
-            leaf: row.leaf,
-            changes_schema: !touched.schema.is_empty(),
-            touched: touched
-                .nodes
-                .into_iter()
-                .map(ElementId::Node)
-                .chain(
-                    touched
-                        .relationships
-                        .into_iter()
-                        .map(ElementId::Relationship),
-                )
-                .collect(),
-        })
-    };
-    read().map_err(|error| GraphError::corrupt(format!("commit {version}"), error))
 }

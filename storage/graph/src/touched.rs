@@ -25,12 +25,8 @@ pub struct TouchedCursor {
 }
 
 impl TouchedCursor {
-    /// Begins at the first element, or at the first behind one.
-    pub(crate) fn new(
-        version: Version,
-        bytes: &[u8],
-        after: Option<ElementId>,
-    ) -> Result<Self, DecodeError> {
+    /// Begins at the first element.
+    pub(crate) fn new(version: Version, bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         Touched::decode_without_ids(&mut reader)?;
         let left = reader.count(1, "touched ids")?;
@@ -44,13 +40,16 @@ impl TouchedCursor {
             current: None,
         };
         cursor.advance()?;
-        while let (Some(current), Some(last)) = (cursor.current, after)
-            && current <= last
-        {
-            cursor.pass_runs(last);
-            cursor.advance()?;
-        }
         Ok(cursor)
+    }
+
+    /// Goes on behind an element.
+    pub fn pass(&mut self, last: ElementId) -> Result<(), GraphError> {
+        while self.current.is_some_and(|current| current <= last) {
+            self.pass_runs(last);
+            self.take()?;
+        }
+        Ok(())
     }
 
     /// The memory that it takes.
@@ -116,7 +115,8 @@ mod tests {
     use crate::ids::IndexId;
 
     fn read(bytes: &[u8], after: Option<ElementId>) -> Option<Vec<ElementId>> {
-        let mut cursor = TouchedCursor::new(Version(1), bytes, after).ok()?;
+        let mut cursor = TouchedCursor::new(Version(1), bytes).ok()?;
+        after.map(|last| cursor.pass(last)).transpose().ok()?;
         std::iter::from_fn(|| cursor.take().transpose())
             .map(Result::ok)
             .collect()

@@ -302,6 +302,7 @@ impl Replica {
         drop(machine);
         self.images.clear();
         self.moments.clear();
+        self.commit_times.clear();
         self.expect_images();
         Ok(())
     }

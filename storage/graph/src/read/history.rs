@@ -2,11 +2,17 @@
 //!
 //! Own writes of a transaction belong to no version, so they are no part of it.
 
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
 use super::{GraphRead, Result};
 use crate::commit::CommitHeader;
+use crate::commits::{Commits, ReadRow, record_of};
+use crate::encoding::varint::Reader;
 use crate::error::GraphError;
 use crate::graph::CommitRecord;
 use crate::ids::{ElementId, SystemTime, Version};
+use crate::rows::entry::Touched;
 use crate::touched::TouchedCursor;
 
 impl GraphRead {
@@ -48,30 +54,58 @@ impl GraphRead {
         self.replica.commit_record(version)
     }
 
-    /// The same with the elements one by one: all, or those behind one.
-    ///
-    /// # Errors
-    /// The version lies behind the view.
-    pub fn commit_cursor(
+    /// The commits from a version up to the view, in their order.
+    #[must_use]
+    pub fn commits(&self, from: Version) -> Commits<CommitRecord> {
+        self.commits_within(from..=self.version, false, record_of)
+    }
+
+    /// Some commits, as far as the view reaches; the last first if `is_descending`. Each comes with the numbers of the nodes and of the
+    /// relationships that it touched if `is_counted`, else with zeros.
+    #[must_use]
+    pub fn commit_headers(
         &self,
-        version: Version,
-        after: Option<ElementId>,
-    ) -> Result<Option<(CommitHeader, TouchedCursor)>> {
-        self.check_reached(version)?;
-        self.replica.with_commit(version, |row| {
-            let touched = TouchedCursor::new(version, row.touched, after)?;
-            Ok((CommitHeader::decode(row.header)?, touched))
+        versions: RangeInclusive<Version>,
+        is_descending: bool,
+        is_counted: bool,
+    ) -> Commits<(CommitHeader, [usize; 2])> {
+        self.commits_within(
+            versions,
+            is_descending,
+            match is_counted {
+                true => |row| {
+                    let touched = Touched::decode(&mut Reader::new(row.touched))?;
+                    Ok((
+                        CommitHeader::decode(row.header)?,
+                        [touched.nodes.len(), touched.relationships.len()],
+                    ))
+                },
+                false => |row| Ok((CommitHeader::decode(row.header)?, [0; 2])),
+            },
+        )
+    }
+
+    /// Some commits in their order, as far as the view reaches, with their elements one by one.
+    #[must_use]
+    pub fn commit_cursors(
+        &self,
+        versions: RangeInclusive<Version>,
+    ) -> Commits<(CommitHeader, TouchedCursor)> {
+        self.commits_within(versions, false, |row| {
+            let header = CommitHeader::decode(row.header)?;
+            let touched = TouchedCursor::new(header.version, row.touched)?;
+            Ok((header, touched))
         })
     }
 
-    /// The commits from a version up to the view, in their order.
-    pub fn commits(&self, from: Version) -> impl Iterator<Item = Result<CommitRecord>> + '_ {
-        let last = self.version;
-        let is_reached = move |record: &Result<CommitRecord>| match record {
-            Ok(record) => record.header.version <= last,
-            Err(_) => true,
-        };
-        self.graph.commits(from).take_while(is_reached)
+    fn commits_within<T>(
+        &self,
+        versions: RangeInclusive<Version>,
+        is_descending: bool,
+        read_row: ReadRow<T>,
+    ) -> Commits<T> {
+        let versions = *versions.start()..self.version.min(*versions.end()).next();
+        Commits::new(Arc::clone(&self.replica), versions, is_descending, read_row)
     }
 
     /// The oldest version of the graph that can be read.
@@ -113,7 +147,13 @@ impl GraphRead {
             .replica
             .record(element, last, |record| Ok(record.from()))?
         {
-            None => self.replica.stored(last).last_end(element)?,
+            None => {
+                let versions = self.horizon().max(Version(1))..=last;
+                match self.images().lives(element, &versions, |_| Ok(()))? {
+                    Some(lives) => lives.last().and_then(|life| life.to),
+                    None => self.replica.stored(last).last_end(element)?,
+                }
+            }
             from => from,
         };
         Ok(change.filter(|version| *version > self.horizon()))

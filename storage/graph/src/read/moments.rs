@@ -53,6 +53,14 @@ impl GraphRead {
         self.graph.version_time(version)
     }
 
+    /// The same of many.
+    ///
+    /// # Errors
+    /// There is no such version yet.
+    pub fn version_times(&self, versions: &[Version]) -> Result<Vec<SystemTime>> {
+        self.graph.replica().version_times(versions)
+    }
+
     /// The last version of the graph at or before an instant. The answer is final, which may take a while.
     ///
     /// # Errors

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_graph::{CommitHeader, GraphRead, TouchedCursor};
+use retrograph_graph::{GraphRead, TouchedCursor};
 
-use super::element::{change, kind, state, with_id};
+use super::element::{change, kind, state_if, with_id};
 use super::moment::{first_from, not_there_yet};
-use super::{COMMIT, Commits, recorded, tell_provenance};
+use super::{COMMIT, Commits, asks_for_provenance, recorded_in, tell_provenance};
 use crate::base::error::QueryError;
 use crate::base::host::Host;
 use crate::base::output::element_id;
@@ -16,6 +16,9 @@ use crate::functions::{CallContext, Rows, text};
 
 /// The columns that take the states of an element: `change`, `before` and `after`.
 const STATES: [usize; 3] = [COMMIT.len() + 1, COMMIT.len() + 3, COMMIT.len() + 4];
+
+/// The column `commit`.
+const RECORDED: usize = COMMIT.len() + 6;
 
 /// A commit that is being told.
 struct Open {
@@ -35,7 +38,7 @@ pub(super) fn changes(
     let Some(from) = arguments.first().filter(|from| !from.is_null()) else {
         return Ok(Rows::found(0, || None));
     };
-    let mut version = first_from(&read, from)?;
+    let version = first_from(&read, from)?;
     // The next one is what a reader waits for who has seen all.
     if version > read.version().next() {
         return Err(not_there_yet(&read, version));
@@ -44,6 +47,7 @@ pub(super) fn changes(
         Some(Value::String(id)) => Some(with_id(id)?),
         _ => None,
     };
+    let mut commits = read.commit_cursors(version..=read.version());
     let mut columns = Commits::new(host);
     let mut open: Option<Open> = None;
     Ok(Rows {
@@ -56,43 +60,28 @@ pub(super) fn changes(
                     }
                     open = None;
                 }
-                if version > read.version() {
+                let Some((header, mut touched)) = commits.next().transpose()? else {
                     return Ok(None);
-                }
-                (context.check)(0)?;
+                };
+                (context.check)(touched.bytes())?;
                 (context.count)(1);
-                let resumed = after.take();
-                if let Some((header, touched)) = read.commit_cursor(version, resumed)? {
-                    (context.check)(touched.bytes())?;
-                    let begun = begin(&mut columns, &header, &read, touched)?;
-                    if begun.touched.is_done() && resumed.is_none() {
-                        version = version.next();
-                        return Ok(Some(begun.row(
-                            begun.columns.clone(),
-                            [const { Value::Null }; 5],
-                            true,
-                        )));
-                    }
-                    open = Some(begun);
+                let has_elements = !touched.is_done();
+                let resumed = after.take().filter(|_| header.version == version);
+                resumed.map(|last| touched.pass(last)).transpose()?;
+                let before = Version(header.version.0.saturating_sub(1));
+                let begun = Open {
+                    columns: columns.columns(&header)?,
+                    commit: recorded_in(RECORDED, &header, context),
+                    views: [read.at(before)?, read.at(header.version)?],
+                    touched,
+                };
+                if !has_elements && resumed.is_none() {
+                    let nothing = [const { Value::Null }; 5];
+                    return Ok(Some(begun.row(begun.columns.clone(), nothing, true)));
                 }
-                version = version.next();
+                open = Some(begun);
             }
         }),
-    })
-}
-
-fn begin(
-    columns: &mut Commits,
-    header: &CommitHeader,
-    read: &GraphRead,
-    touched: TouchedCursor,
-) -> Result<Open, QueryError> {
-    let before = Version(header.version.0.saturating_sub(1));
-    Ok(Open {
-        columns: columns.columns(header)?,
-        commit: recorded(header),
-        views: [read.at(before)?, read.at(header.version)?],
-        touched,
     })
 }
 
@@ -107,14 +96,16 @@ impl Open {
         if STATES.iter().any(|column| context.asks_for(*column)) {
             (context.check)(0)?;
             (context.count)(2);
-            before = state(&self.views[0], element)?;
-            after = state(&self.views[1], element)?;
+            before = state_if(context.asks_for(STATES[1]), &self.views[0], element)?;
+            after = state_if(context.asks_for(STATES[2]), &self.views[1], element)?;
             became = text(change(&before, &after));
         }
         let id = text(element_id(element));
         let change = [text(kind(element)), became, id, before, after];
         let mut columns = self.columns.clone();
-        tell_provenance(&mut columns, &self.views[1], element)?;
+        if asks_for_provenance(context) {
+            tell_provenance(&mut columns, &self.views[1], element)?;
+        }
         Ok(Some(self.row(columns, change, is_last)))
     }
 

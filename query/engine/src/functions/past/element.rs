@@ -65,6 +65,24 @@ pub(super) fn state(read: &GraphRead, element: ElementId) -> Result<Value, Query
     Ok(Value::map(state))
 }
 
+/// The same if that `is_asked`; else only whether it was there, as true or null.
+pub(super) fn state_if(
+    is_asked: bool,
+    read: &GraphRead,
+    element: ElementId,
+) -> Result<Value, QueryError> {
+    let is_there = match element {
+        _ if is_asked => return state(read, element),
+        ElementId::Node(id) => read.node(id)?.is_some(),
+        ElementId::Relationship(id) => read.relationship(id)?.is_some(),
+    };
+    Ok(if is_there {
+        Value::Bool(true)
+    } else {
+        Value::Null
+    })
+}
+
 /// An entry of a state; null if there is none.
 pub(super) fn entry(state: &Value, name: &str) -> Value {
     match state {

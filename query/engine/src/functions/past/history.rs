@@ -1,15 +1,19 @@
 //! `graph.history`: what became of one element.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 
-use super::element::{change, entry, named, state};
-use super::{Commits, is_ascending, recorded};
+use super::element::{change, entry, named, state_if};
+use super::{COMMIT, Commits, asks_for_provenance, is_ascending, recorded_in};
 use crate::base::error::QueryError;
 use crate::base::host::Host;
 use crate::functions::{CallContext, Rows, text};
+
+/// The columns that are made of states: from `labels` to `after`.
+const STATES: Range<usize> = COMMIT.len() + 1..COMMIT.len() + 6;
 
 pub(super) fn history(
     host: &Arc<Host>,
@@ -30,6 +34,7 @@ pub(super) fn history(
     // The state on the side where the next row is.
     let mut known: Option<Value> = None;
     let mut columns = Commits::new(host);
+    let has_states = STATES.into_iter().any(|column| context.asks_for(column));
     Ok(Rows {
         bytes: 0,
         next: Box::new(move |context| {
@@ -47,7 +52,7 @@ pub(super) fn history(
             let state_at = |version, known: Option<Value>| -> Result<Value, QueryError> {
                 match known {
                     Some(known) => Ok(known),
-                    None => state(&read.at(version)?, element),
+                    None => state_if(has_states, &read.at(version)?, element),
                 }
             };
             let (before, after) = if is_ascending {
@@ -66,7 +71,10 @@ pub(super) fn history(
             let Some(header) = read.commit(version)? else {
                 return Ok(None);
             };
-            let mut row = columns.columns_of(&header, &read.at(version)?, element)?;
+            let mut row = match asks_for_provenance(context) {
+                true => columns.columns_of(&header, &read.at(version)?, element)?,
+                false => columns.columns(&header)?,
+            };
             row.extend([
                 text(change(&before, &after)),
                 entry(&after, "labels"),
@@ -74,8 +82,8 @@ pub(super) fn history(
                 entry(&after, "properties"),
                 before,
                 after,
-                recorded(&header),
             ]);
+            row.push(recorded_in(row.len(), &header, context));
             Ok(Some(row))
         }),
     })

@@ -292,6 +292,21 @@ fn tell_provenance(
     Ok(())
 }
 
+/// The value of the column `commit`, which has a number; null unless it is asked for.
+fn recorded_in(column: usize, header: &CommitHeader, context: &CallContext<'_>) -> Value {
+    match context.asks_for(column) {
+        true => recorded(header),
+        false => Value::Null,
+    }
+}
+
+/// Whether one of the columns is asked for that may be said of a single change.
+fn asks_for_provenance(context: &CallContext<'_>) -> bool {
+    let columns = COMMIT.iter().enumerate();
+    let mut asked = columns.filter(|(column, _)| context.asks_for(*column));
+    asked.any(|(_, (name, _))| matches!(*name, "source" | "activity" | "purpose"))
+}
+
 /// All that is recorded of a commit, as a map without what is absent.
 fn recorded(header: &CommitHeader) -> Value {
     let step = header.job.as_ref();
