@@ -22,6 +22,7 @@ mod expands;
 mod fulltext;
 mod history;
 mod holdings;
+mod intervals;
 mod late;
 mod late_elements;
 mod members;

@@ -8,6 +8,7 @@ use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
 use retrograph_graph::value::Value;
 
 use super::context::Context;
+use super::system_times;
 use super::vector::{NULL_ID, Vector};
 use crate::base::error::QueryError;
 use crate::functions::graph::key_names;
@@ -80,7 +81,7 @@ pub(super) fn of(
             rows,
             context,
         ),
-        _ => Ok(None),
+        _ => system_times::of(function, argument, rows, context),
     }
 }
 

@@ -14,7 +14,7 @@
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
-//! | `expression`, `kernels`, `elements`, `calls`, `names`, `lists`, `reduce`, `made`, `depth`, `membership`, `subquery` | expressions over batches |
+//! | `expression`, `kernels`, `elements`, `calls`, `system_times`, `names`, `lists`, `reduce`, `made`, `depth`, `membership`, `subquery` | expressions over batches |
 //! | `liveness`, `live` | which slots a step still needs |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
@@ -93,6 +93,7 @@ mod stack_set;
 mod stated;
 mod stored_counts;
 mod subquery;
+mod system_times;
 mod trail;
 mod trail_list;
 pub(crate) mod transactions;

@@ -20,6 +20,7 @@ mod searches;
 mod seeks;
 mod shapes;
 mod stated;
+mod system_times;
 mod texts;
 mod times;
 mod trails;

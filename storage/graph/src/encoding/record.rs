@@ -419,28 +419,34 @@ fn fixed(bytes: &[u8], at: usize, width: usize) -> u32 {
     }
 }
 
+/// The flags of a record, and the version that wrote it.
+#[inline(always)]
+pub(crate) fn read_start(reader: &mut Reader<'_>) -> Result<(u8, Version), DecodeError> {
+    let found = reader.u8("record")?;
+    if found != FORMAT {
+        return Err(DecodeError::Unknown {
+            what: "record format",
+            found,
+            offset: 0,
+        });
+    }
+    let flags = reader.u8("record flags")?;
+    check_widths(flags, 1)?;
+    if flags & RESERVED != 0 {
+        return Err(DecodeError::Unknown {
+            what: "record flags",
+            found: flags,
+            offset: 1,
+        });
+    }
+    Ok((flags, Version(reader.varint("version")?)))
+}
+
 impl Layout {
     #[inline(always)]
     fn parse(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
-        let found = reader.u8("record")?;
-        if found != FORMAT {
-            return Err(DecodeError::Unknown {
-                what: "record format",
-                found,
-                offset: 0,
-            });
-        }
-        let flags = reader.u8("record flags")?;
-        check_widths(flags, 1)?;
-        if flags & RESERVED != 0 {
-            return Err(DecodeError::Unknown {
-                what: "record flags",
-                found: flags,
-                offset: 1,
-            });
-        }
-        let from = Version(reader.varint("version")?);
+        let (flags, from) = read_start(&mut reader)?;
         let head = if flags & RELATIONSHIP == 0 {
             let count = reader.count(1, "labels")?;
             let offset = reader.offset();

@@ -516,29 +516,4 @@ impl GraphRead {
         }
         Ok((types.len() == ids.len()).then_some(types))
     }
-
-    /// The versions between which the version of an element that is seen lasts: the first, and the
-    /// first in which it is replaced or gone, if there is one yet. `None` if it does not exist or
-    /// was created by the transaction itself.
-    pub fn interval(&self, element: ElementId) -> Result<Option<(Version, Option<Version>)>> {
-        if let Seen::Own(None) = self.see(element)? {
-            return Ok(None);
-        }
-        self.note_record(element);
-        self.stored_interval(element)
-    }
-
-    /// The same as it is stored.
-    pub(super) fn stored_interval(
-        &self,
-        element: ElementId,
-    ) -> Result<Option<(Version, Option<Version>)>> {
-        let lives = self
-            .images()
-            .lives(element, &(self.rows..=self.rows), |_| Ok(()))?;
-        lives.map_or_else(
-            || self.stored().interval(element),
-            |lives| Ok(lives.first().map(|life| (life.from, life.to))),
-        )
-    }
 }
