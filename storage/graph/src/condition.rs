@@ -20,6 +20,29 @@ pub enum Filter {
     All(Vec<Self>),
 }
 
+impl Filter {
+    /// Whether it is true of an element with some properties.
+    pub(crate) fn holds<E>(
+        &self,
+        property: &impl Fn(KeyId) -> Result<Value, E>,
+    ) -> Result<bool, E> {
+        let (parts, decisive) = match self {
+            Self::One(condition) => return Ok(condition.holds(&property(condition.key)?)),
+            Self::Text(key, test, other) => {
+                return Ok(matches!(property(*key)?, Value::String(text) if test(&text, other)));
+            }
+            Self::Any(parts) => (parts, true),
+            Self::All(parts) => (parts, false),
+        };
+        for part in parts {
+            if part.holds(property)? == decisive {
+                return Ok(decisive);
+            }
+        }
+        Ok(!decisive)
+    }
+}
+
 /// What a property has to be: `<`, `<=`, `=`, `>=` or `>` a value, as the language compares.
 #[derive(Clone, Debug)]
 pub struct Condition {

@@ -92,7 +92,7 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Churn, EndCheck, EndLabel, Found, GraphRead, Holding, Life, NextProperty,
+    Among, Churn, Demand, EndCheck, EndLabel, Found, GraphRead, Holding, Life, NextProperty,
     NodeData, NodeWatch, Noted, OrderedSeek, RelationshipData, RelationshipRow, RowsSought,
     ScanCursor, Selection, Sought, TextIndex, TextSearch, ViewStamp,
 };

@@ -93,6 +93,16 @@ impl IdSet {
         self.count += added;
     }
 
+    /// Whether it has an id.
+    #[inline]
+    pub(crate) fn contains(&self, id: u64) -> bool {
+        if id >= DENSE_MAX || self.is_hashed {
+            return self.sparse.contains(&id);
+        }
+        let word = self.words.get((id / 64) as usize);
+        word.is_some_and(|word| word >> (id % 64) & 1 == 1)
+    }
+
     /// The number of ids.
     pub(crate) fn len(&self) -> u64 {
         self.count

@@ -12,6 +12,7 @@ use super::join::patterns::PatternJoin;
 use super::membership::Membership;
 use super::repeated::{Last, Subject};
 use super::subquery::memoize::Memoized;
+use super::versions::Narrowing;
 use crate::plan::Slot;
 
 /// By the [`address`] of a part of the plan.
@@ -27,6 +28,8 @@ pub(super) struct Memo {
     pub(super) distances: ByAddress<Distances>,
     /// For a walk, with the view that it is about.
     pub(super) end_checks: ByAddress<(View, EndCheck)>,
+    /// For a pattern over a range of time.
+    pub(super) narrowings: ByAddress<Narrowing>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) subqueries: ByAddress<Memoized>,
     pub(super) last: ByAddress<Last, Subject>,

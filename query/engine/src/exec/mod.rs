@@ -5,7 +5,7 @@
 //! | `vector`, `trail_list`, `batch`, `row_expander`, `result_rows` | columns of values, rows in columns, rows that multiply, rows as they leave |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
-//! | `scan`, `scan_relationships`, `stored_counts`, `pushdown`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `scan`, `scan_relationships`, `stored_counts`, `pushdown`, `filters`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `best_rows`, `held`, `runs` | operators that hold rows back |
 //! | `memo`, `repeated` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
@@ -46,6 +46,7 @@ mod elements;
 mod end_labels;
 mod expand;
 mod expression;
+mod filters;
 mod first_trails;
 mod flat_calls;
 mod fork;

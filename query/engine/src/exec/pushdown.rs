@@ -5,30 +5,20 @@
 //! and turns to this once its batches are full, so that a LIMIT wastes little. Where the store cannot, it goes on as usual.
 //! The plan is the same either way, and so are the rows that PROFILE counts.
 
-use std::cmp::Ordering;
-
 use retrograph_graph::ids::{Direction, LabelId, TypeId};
-use retrograph_graph::value::Value;
-use retrograph_graph::{Condition, Filter, Selection};
+use retrograph_graph::{Filter, Selection};
 use smallvec::SmallVec;
 
 use super::batch::Batch;
-use super::block_aggregation::{BlockAggregation, key_of};
+use super::block_aggregation::BlockAggregation;
 use super::context::Context;
-use super::expression::{eval_single, used};
+use super::filters::Filters;
 use super::morsels::Part;
 use super::pipeline::{Flow, Kind, Rest, State};
 use super::row_expander::{RowExpander, node_vector, relationship_vector};
-use super::scan::known;
 use super::scan_relationships::RelationshipScan;
 use crate::base::error::QueryError;
-use crate::functions::operators::substring_test;
-use crate::plan::expression::Comparison;
-use crate::plan::purity::is_steady;
-use crate::plan::{Expression, Operator, Slot};
-
-/// `IN` is a comparison for each item of a list of so many at most.
-const ITEMS_MAX: usize = 15;
+use crate::plan::{Operator, Slot};
 
 /// The filters behind a scan, as far as it can apply them.
 pub(super) struct Pushdown {
@@ -199,12 +189,12 @@ impl Pushdown {
             return Ok(false);
         }
         if self.conditions.is_none() {
-            let mut conditions = Vec::new();
+            let (filters, mut conditions) = (Filters::on(self.slot), Vec::new());
             for step in rest.steps() {
                 let Operator::Filter(test) = &step.operator else {
                     break;
                 };
-                match self.filter(test, context)? {
+                match filters.of(test, context)? {
                     Some(condition) => conditions.push(condition),
                     None => break,
                 }
@@ -217,88 +207,6 @@ impl Pushdown {
             self.conditions = Some(conditions);
         }
         Ok(true)
-    }
-
-    fn filter(
-        &self,
-        test: &Expression,
-        context: &mut Context<'_>,
-    ) -> Result<Option<Filter>, QueryError> {
-        let mut each = |parts: &[Expression]| {
-            parts
-                .iter()
-                .map(|part| self.filter(part, context))
-                .collect::<Result<Option<_>, _>>()
-        };
-        Ok(match test {
-            Expression::Or(parts) => each(parts)?.map(Filter::Any),
-            Expression::And(parts) => each(parts)?.map(Filter::All),
-            Expression::Compare(comparison, left, right) => self
-                .condition(*comparison, left, right, context)?
-                .map(Filter::One),
-            Expression::StringTest(test, subject, other) => {
-                let Some((key, test)) =
-                    key_of(subject, self.slot, context).zip(substring_test(*test))
-                else {
-                    return Ok(None);
-                };
-                match constant(other, context)? {
-                    Some(Value::String(other)) => Some(Filter::Text(key, test, other)),
-                    _ => None,
-                }
-            }
-            Expression::In(item, list) => {
-                let Some(key) = key_of(item, self.slot, context) else {
-                    return Ok(None);
-                };
-                let equal = |value: &Value| {
-                    Filter::One(Condition {
-                        key,
-                        side: Ordering::Equal,
-                        or_equal: true,
-                        value: value.clone(),
-                    })
-                };
-                match constant(list, context)? {
-                    Some(Value::List(items)) if items.len() <= ITEMS_MAX => {
-                        Some(Filter::Any(items.iter().map(equal).collect()))
-                    }
-                    _ => None,
-                }
-            }
-            _ => None,
-        })
-    }
-
-    fn condition(
-        &self,
-        comparison: Comparison,
-        left: &Expression,
-        right: &Expression,
-        context: &mut Context<'_>,
-    ) -> Result<Option<Condition>, QueryError> {
-        let (key, comparison, value) = match (
-            key_of(left, self.slot, context),
-            key_of(right, self.slot, context),
-        ) {
-            (Some(key), _) => (key, comparison, right),
-            (_, Some(key)) => (key, comparison.mirrored(), left),
-            _ => return Ok(None),
-        };
-        let (side, or_equal) = match comparison {
-            Comparison::Less => (Ordering::Less, false),
-            Comparison::LessOrEqual => (Ordering::Less, true),
-            Comparison::Equal => (Ordering::Equal, true),
-            Comparison::GreaterOrEqual => (Ordering::Greater, true),
-            Comparison::Greater => (Ordering::Greater, false),
-            Comparison::NotEqual => return Ok(None),
-        };
-        Ok(constant(value, context)?.map(|value| Condition {
-            key,
-            side,
-            or_equal,
-            value,
-        }))
     }
 }
 
@@ -315,15 +223,4 @@ fn labels_of_end(
         .iter()
         .map(|label| context.label_in(context.view, label));
     Some((end, labels.collect::<Option<_>>()?))
-}
-
-/// The value of an expression, if all rows have the same. What cannot be computed fails in the filter, if a row comes to it.
-fn constant(
-    expression: &Expression,
-    context: &mut Context<'_>,
-) -> Result<Option<Value>, QueryError> {
-    match used(expression).is_empty() && is_steady(expression) {
-        true => known(eval_single(expression, context)),
-        false => Ok(None),
-    }
 }

@@ -4,6 +4,8 @@
 //! before it were. So a row has one version of each element and a time at which all of them held, in which the
 //! conditions are tested and the elements are seen by later steps.
 
+mod changed;
+mod narrowing;
 mod periods;
 mod starts;
 
@@ -16,6 +18,7 @@ use super::context::Context;
 use super::expression::eval;
 use super::kernels::{self, Selected};
 use super::live::Live;
+use super::memo::address;
 use super::moment::{self, Moment};
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
@@ -24,6 +27,7 @@ use crate::base::error::QueryError;
 use crate::plan::operator::Each;
 use crate::plan::versions::{Axis, Find, MatchVersions, VersionRange, VersionsNode, VersionsWalk};
 use crate::plan::{Expression, Slot};
+pub(super) use narrowing::Narrowing;
 use periods::{Lasting, Period};
 
 /// The versions of a range, for all rows.
@@ -57,16 +61,21 @@ pub(crate) fn find(
 ) -> Result<Flow, QueryError> {
     let (_, fills) = pattern.slots();
     let mut slots: Vec<Slot> = fills
-        .into_iter()
+        .iter()
+        .copied()
         .filter(|slot| live.contains(slot))
         .collect();
     slots.sort_unstable();
     slots.dedup();
+    let shows_elements = slots.iter().any(|slot| !pattern.period.contains(slot));
     let added = slots
         .into_iter()
         .map(|slot| Added::Values(slot, Vec::new()));
+    let narrowing = context.memo().narrowings.remove(&address(pattern));
     let mut search = Search {
         pattern,
+        fills,
+        shows_elements,
         out: RowExpander::new(batch, live, 0, added.collect()),
         rest,
         probe: context.probe()?,
@@ -78,6 +87,7 @@ pub(crate) fn find(
         used: Vec::new(),
         covered: Vec::new(),
         lasting: Lasting::default(),
+        narrowing: narrowing.unwrap_or_default(),
     };
     let mut found = Ok(Flow::More);
     for row in 0..batch.rows {
@@ -87,12 +97,25 @@ pub(crate) fn find(
         }
     }
     context.resize_memo(&mut search.lasting.bytes, 0);
-    let Search { mut out, rest, .. } = search;
+    let Search {
+        mut out,
+        rest,
+        narrowing,
+        ..
+    } = search;
+    context
+        .memo()
+        .narrowings
+        .insert(address(pattern), narrowing);
     out.end(found, context, rest)
 }
 
 struct Search<'p, 'b, 'r, 's> {
     pattern: &'p MatchVersions,
+    /// The slots that it fills.
+    fills: Vec<Slot>,
+    /// Whether later steps need more of it than when it held.
+    shows_elements: bool,
     out: RowExpander<'b>,
     rest: &'r mut Rest<'s>,
     /// The number of the view in which conditions are tested.
@@ -112,6 +135,7 @@ struct Search<'p, 'b, 'r, 's> {
     /// Of an OPTIONAL MATCH: when it found something.
     covered: Vec<Period>,
     lasting: Lasting,
+    narrowing: Narrowing,
 }
 
 impl Search<'_, '_, '_, '_> {
@@ -140,6 +164,7 @@ impl Search<'_, '_, '_, '_> {
             to: last.saturating_add(1),
         };
         self.row = row as u32;
+        (self.narrowing).begin_row((self.window, self.read.version()), context);
         self.known = batch.row(row, &All);
         let before = match self.pattern.before {
             None => Period::ALL,
@@ -216,6 +241,9 @@ impl Search<'_, '_, '_, '_> {
         context: &mut Context<'_>,
     ) -> Result<Flow, QueryError> {
         context.tick(1)?;
+        if !self.narrowing.admits(node.slot, id.0) {
+            return Ok(Flow::More);
+        }
         let labels: Option<Vec<LabelId>> = node
             .labels
             .iter()
@@ -303,7 +331,9 @@ impl Search<'_, '_, '_, '_> {
                 .expand_within(self.versions(period), from, walk.direction, types)?
         {
             context.tick(1)?;
-            if known.is_some_and(|known| known != id) || self.is_used(id) {
+            let is_admitted = self.narrowing.admits(walk.slot, id.0)
+                && self.narrowing.admits(walk.to.slot, neighbour.0);
+            if !is_admitted || known.is_some_and(|known| known != id) || self.is_used(id) {
                 continue;
             }
             self.used.push(id);
@@ -446,7 +476,11 @@ impl Search<'_, '_, '_, '_> {
             context.charge("MatchVersions", size_of::<Period>())?;
             self.covered.push(period);
         }
-        let view = context.view_at(self.moment(period))?;
+        // A view lasts as long as the query.
+        let view = match self.shows_elements {
+            true => context.view_at(self.moment(period))?,
+            false => 0,
+        };
         self.push(period, view, context)
     }
 

@@ -155,7 +155,12 @@ impl MatchVersions {
         legs.chain(paths).chain(&self.tests)
     }
 
-    /// The same to be changed.
+    /// What is demanded of single elements, before the paths are there.
+    pub fn element_tests(&self) -> impl Iterator<Item = &Expression> {
+        self.legs.iter().flat_map(|leg| &leg.tests)
+    }
+
+    /// What it computes, to be changed.
     pub fn expressions_mut(&mut self, f: &mut dyn FnMut(&mut Expression)) {
         for leg in &mut self.legs {
             match &mut leg.find {

@@ -15,6 +15,7 @@ mod joins;
 mod late_columns;
 mod lists;
 mod long;
+mod ranges;
 mod reports;
 mod searches;
 mod seeks;

@@ -1,5 +1,6 @@
 //! Column pages: one property of a block of elements, in [stages](super::stages) of [arrays](super::values).
 
+mod ever;
 mod locals;
 mod stage;
 mod total;

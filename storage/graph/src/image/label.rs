@@ -199,6 +199,32 @@ impl LabelPage {
             })
     }
 
+    /// Adds the nodes that have the label at some version of a range to those of their blocks; beside them some that had it before.
+    pub fn add_within(&self, versions: &Range<u64>, blocks: &mut BTreeMap<u64, Mask>) {
+        let is_within = |run: &&Run| run.life.from < versions.end && versions.start < run.life.to;
+        // Where each node came with a commit of its own, a block has as many runs.
+        for runs in self
+            .runs
+            .chunk_by(|one, next| one.start / BLOCK_IDS == next.start / BLOCK_IDS)
+        {
+            let end = runs.iter().filter(is_within).map(|run| run.end).max();
+            for block in runs[0].start / BLOCK_IDS..end.unwrap_or(0).div_ceil(BLOCK_IDS) {
+                let local = |id: u64| id.saturating_sub(block * BLOCK_IDS).min(BLOCK_IDS) as usize;
+                let mask = blocks.entry(block).or_default();
+                for run in runs.iter().filter(is_within) {
+                    mask.set_all(local(run.start)..local(run.end), true);
+                }
+            }
+        }
+        for block in self.nodes.blocks_from(0) {
+            *blocks.entry(block.number).or_default() |= &block.mask();
+        }
+        for (place, change) in self.delta.all(versions.end - 1) {
+            let mask = blocks.entry(place / BLOCK_WORDS).or_default();
+            mask.words_mut()[(place % BLOCK_WORDS) as usize] |= change.have;
+        }
+    }
+
     /// Whether a node has the label.
     pub fn contains(&self, node: NodeId, version: u64) -> bool {
         let (place, bit) = (node.0 / 64, 1 << (node.0 % 64));

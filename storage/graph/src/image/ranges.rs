@@ -1,14 +1,19 @@
 //! Reads of a range of versions. Pages answer one after the other, each from where the one before it ends: as a rule that of
 //! an interval, and then that of the present. If one is missing there is no answer.
 
-use std::ops::RangeInclusive;
+use std::collections::BTreeMap;
+use std::ops::{Range, RangeInclusive};
 
+use super::column::ColumnPage;
 use super::directory::{Directory, Found, Page};
+use super::label::LabelPage;
+use super::mask::Mask;
+use super::record::RecordPage;
 use super::{Images, What};
-use crate::blocks::BLOCK_IDS;
+use crate::blocks::{BLOCK_IDS, Space};
 use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::ids::{Direction, ElementId, NodeId, RelationshipId, TypeId, Version};
+use crate::ids::{Direction, ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::read::{Life, place};
 use crate::reads::count_pages;
 
@@ -94,21 +99,87 @@ impl Images {
         versions: &RangeInclusive<Version>,
         mut visit: impl FnMut(NodeId, RelationshipId),
     ) -> bool {
-        let (directory, block) = (
-            &self.shared.adjacency[direction as usize],
-            node.0 / BLOCK_IDS,
-        );
+        let directory = &self.shared.adjacency[direction as usize];
+        let (block, local) = (node.0 / BLOCK_IDS, node.0 % BLOCK_IDS);
+        let what = What::Adjacency(direction, block);
+        self.pages_within(directory, block, versions, what, |page, versions| {
+            page.visit_within(local, types, versions, &mut visit);
+        })
+    }
+
+    /// The nodes that had a label within a range, and some others, by their blocks.
+    pub fn label_within(
+        &self,
+        label: LabelId,
+        versions: &RangeInclusive<Version>,
+    ) -> Option<BTreeMap<u64, Mask>> {
+        let (directory, mut blocks) = (&self.shared.labels, BTreeMap::new());
+        let add = |page: &LabelPage, versions| page.add_within(&versions, &mut blocks);
+        self.pages_within(directory, label.0.into(), versions, What::Label(label), add)
+            .then_some(blocks)
+    }
+
+    /// The elements of a block that `find` finds in some page of a property, which is given its part of a range.
+    pub fn column_within(
+        &self,
+        (space, block): (Space, u64),
+        key: KeyId,
+        versions: &RangeInclusive<Version>,
+        find: impl Fn(&ColumnPage, &Range<u64>) -> Mask,
+    ) -> Option<Mask> {
+        let (what, mut mask) = (What::Column(space, key, block), Mask::default());
+        let columns = self.shared.columns[space as usize].load();
+        let Some(directory) = columns.get(&key) else {
+            // That counts as a miss.
+            self.column(space, key, block, *versions.start());
+            return None;
+        };
+        let add = |page: &ColumnPage, versions| mask |= &find(page, &versions);
+        self.pages_within(directory, block, versions, what, add)
+            .then_some(mask)
+    }
+
+    /// The elements of a block that had a record within a range which passes a test, and some others.
+    pub fn records_within(
+        &self,
+        (space, block): (Space, u64),
+        versions: &RangeInclusive<Version>,
+        passes: impl Fn(&RecordRef<'_>) -> bool,
+    ) -> Option<Mask> {
+        let (directory, mut mask) = (&self.shared.records[space as usize], Mask::default());
+        let add = |page: &RecordPage, versions| {
+            for (local, bytes) in page.within(versions) {
+                // Who reads the element is told if its record is damaged.
+                let local = local as usize;
+                let passes = mask.contains(local)
+                    || RecordRef::parse(bytes)
+                        .ok()
+                        .is_none_or(|record| passes(&record));
+                mask.set(local, passes);
+            }
+        };
+        self.pages_within(directory, block, versions, What::Records(space, block), add)
+            .then_some(mask)
+    }
+
+    /// Visits the pages of a slot, each with its part of a range. Returns whether none was missing.
+    #[inline]
+    fn pages_within<P: Page>(
+        &self,
+        directory: &Directory<P>,
+        slot: u64,
+        versions: &RangeInclusive<Version>,
+        what: What,
+        mut visit: impl FnMut(&P, Range<u64>),
+    ) -> bool {
         let mut at = *versions.start();
         while at <= *versions.end() {
-            let Some(found) = self.longest(directory, block, at, What::Adjacency(direction, block))
-            else {
+            let Some(found) = self.longest(directory, slot, at, what) else {
                 return false;
             };
             let end = found.to().min(versions.end().next());
             if at < end {
-                found
-                    .page
-                    .visit_within(node.0 % BLOCK_IDS, types, at.0..end.0, &mut visit);
+                visit(&found.page, at.0..end.0);
                 at = end;
             }
         }

@@ -1,5 +1,6 @@
 //! Record pages: the records of a block of elements as they are stored, one after another.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::delta::Delta;
@@ -237,6 +238,26 @@ impl RecordPage {
         } else {
             life.from
         })
+    }
+
+    /// The records that elements had at some version of a range, with their numbers; beside them some that were replaced before.
+    pub fn within(&self, versions: Range<u64>) -> impl Iterator<Item = (u64, &[u8])> {
+        let changes = self.delta.all(versions.end - 1);
+        let changes = changes.filter_map(|(local, record)| Some((local, record.as_deref()?)));
+        let starts = self
+            .intervals
+            .as_ref()
+            .map_or(&self.starts, |(starts, _)| starts);
+        let base = (0..).zip(starts.windows(2)).flat_map(move |(local, own)| {
+            let (entries, lives) = match &self.intervals {
+                Some((_, lives)) => (own[0] as usize..own[1] as usize, &lives[..]),
+                None => (local as usize..local as usize + 1, &[][..]),
+            };
+            let is_within = move |life: &Life| life.from < versions.end && versions.start < life.to;
+            let entries = entries.filter(move |entry| lives.get(*entry).is_none_or(is_within));
+            entries.filter_map(move |entry| Some((local, self.base(entry)?)))
+        });
+        base.chain(changes)
     }
 
     /// The record of an element, if it exists.

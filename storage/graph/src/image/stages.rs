@@ -179,6 +179,17 @@ impl<T> Stage<T> {
             entries: make(&entries),
         }
     }
+
+    /// As it is at a version from its beginning on.
+    #[inline]
+    fn at(&self, version: u64) -> StageAt<'_, T> {
+        StageAt {
+            entries: &self.entries,
+            width: self.width,
+            changes: self.changes.as_deref(),
+            after: u32::try_from(version - self.from).unwrap_or(u32::MAX),
+        }
+    }
 }
 
 impl<T> Stages<T> {
@@ -237,12 +248,31 @@ impl<T> Stages<T> {
                 &self.earlier[begun.checked_sub(1)?]
             }
         };
-        Some(StageAt {
-            entries: &stage.entries,
-            width: stage.width,
-            changes: stage.changes.as_deref(),
-            after: u32::try_from(version - stage.from).unwrap_or(u32::MAX),
-        })
+        Some(stage.at(version))
+    }
+
+    /// The elements that have an entry whose bit is set at some version of a range. `bits` takes the entries of a stage, and their number.
+    pub fn ever(&self, versions: &Range<u64>, bits: impl Fn(&T, usize) -> Vec<u64>) -> Mask {
+        let mut mask = Mask::default();
+        let ends = self.all().skip(1).map(|next| next.from).chain([u64::MAX]);
+        for (stage, end) in self.all().zip(ends) {
+            let within = versions.start.max(stage.from)..versions.end.min(end);
+            if within.is_empty() {
+                continue;
+            }
+            let (locals, after) = match &stage.changes {
+                Some(changes) => (&changes.locals[..], &changes.after[..]),
+                None => Default::default(),
+            };
+            let bits = bits(&stage.entries, stage.width + locals.len());
+            mask |= &stage.at(within.start).mask(&bits);
+            for (entry, (local, after)) in (stage.width..).zip(locals.iter().zip(after)) {
+                if is_set(&bits, entry) && within.contains(&(stage.from + u64::from(*after))) {
+                    mask.set((*local).into(), true);
+                }
+            }
+        }
+        mask
     }
 
     /// The versions around one in which nothing changes.

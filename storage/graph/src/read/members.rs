@@ -6,22 +6,24 @@ use crate::encoding::record::ElementState;
 use crate::ids::{LabelId, NodeId, TypeId, Version};
 use crate::image::mask::Mask;
 
-/// The nodes of a label or all; the relationships of some types, of all if none is given.
-#[derive(Clone, Copy)]
-pub(super) enum Among<'t> {
+/// Some elements of one kind.
+#[derive(Clone, Copy, Debug)]
+pub enum Among<'t> {
+    /// The nodes of a label, or all.
     Nodes(Option<LabelId>),
+    /// The relationships of some types; of all if none is given.
     Relationships(&'t [TypeId]),
 }
 
 impl Among<'_> {
-    pub const fn all(space: Space) -> Self {
+    pub(super) const fn all(space: Space) -> Self {
         match space {
             Space::Nodes => Self::Nodes(None),
             Space::Relationships => Self::Relationships(&[]),
         }
     }
 
-    pub const fn space(self) -> Space {
+    pub(super) const fn space(self) -> Space {
         match self {
             Self::Nodes(_) => Space::Nodes,
             Self::Relationships(_) => Space::Relationships,
@@ -29,7 +31,7 @@ impl Among<'_> {
     }
 
     /// Whether an element is among them in a state.
-    pub fn has(self, state: &ElementState) -> bool {
+    pub(super) fn has(self, state: &ElementState) -> bool {
         match (self, ends_of(state)) {
             (Self::Nodes(label), None) => label.is_none_or(|label| state.labels().contains(&label)),
             (Self::Relationships(types), Some((type_id, ..))) => {

@@ -3,11 +3,14 @@
 //! The answers are candidates, each once: who asks goes through their versions ([`GraphRead::lives`]) to see when what
 //! he looks for was so. They are those of the graph: a transaction's own writes belong to no version.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use super::{GraphRead, Result};
+use crate::blocks::BLOCK_IDS;
 use crate::encoding::record::{ElementState, RecordRef};
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
+use crate::image::mask::Mask;
 use crate::kv::Family;
 use crate::replica::Replica;
 use crate::rows::closed::SetRange;
@@ -96,33 +99,56 @@ impl GraphRead {
         Ok(has_times)
     }
 
-    /// The nodes that were there, with the label if one is given, at some time since `first`, ascending.
+    /// The nodes that were there at some time since `first`, ascending. With a label, those that had it, and maybe some others.
     ///
     /// # Errors
     /// The store cannot be read.
     pub fn nodes_since(&self, first: Version, label: Option<LabelId>) -> Result<Vec<NodeId>> {
         let mut nodes = Vec::new();
-        match label {
-            None => self
-                .stored()
-                .elements_since(NodeId(0).into(), first, &mut |element| {
-                    if let ElementId::Node(node) = element {
-                        nodes.push(node);
-                    }
-                    Ok(())
-                })?,
-            Some(label) => {
-                let set = SetRange::new(Family::Index, label_prefix(label));
-                self.stored()
-                    .set_since(first, &set, &[], None, &mut |rest| {
-                        nodes.push(read_trailing_node(rest)?);
-                        Ok(())
-                    })?;
+        if let Some(label) = label {
+            for (block, mask) in self.label_since(first, label)? {
+                let id = |local: usize| NodeId(block * BLOCK_IDS + local as u64);
+                mask.extend(usize::MAX, id, &mut nodes);
             }
+            return Ok(nodes);
         }
+        let like = NodeId(0).into();
+        self.stored().elements_since(like, first, &mut |element| {
+            if let ElementId::Node(node) = element {
+                nodes.push(node);
+            }
+            Ok(())
+        })?;
         nodes.sort_unstable();
         nodes.dedup();
         Ok(nodes)
+    }
+
+    /// The same of a label, by blocks.
+    pub(super) fn label_since(
+        &self,
+        first: Version,
+        label: LabelId,
+    ) -> Result<BTreeMap<u64, Mask>> {
+        if let Some(blocks) = self.images().label_within(label, &self.paged_since(first)) {
+            return Ok(blocks);
+        }
+        let set = SetRange::new(Family::Index, label_prefix(label));
+        let mut blocks = BTreeMap::<u64, Mask>::new();
+        self.stored()
+            .set_since(first, &set, &[], None, &mut |rest| {
+                let NodeId(id) = read_trailing_node(rest)?;
+                let mask = blocks.entry(id / BLOCK_IDS).or_default();
+                mask.set((id % BLOCK_IDS) as usize, true);
+                Ok(())
+            })?;
+        Ok(blocks)
+    }
+
+    /// The versions from `first` to that of the rows which pages are asked for. Version 0 has neither elements nor pages.
+    pub(super) fn paged_since(&self, first: Version) -> RangeInclusive<Version> {
+        let first = *self.replica.kept(first..=self.rows).start();
+        first.max(Version(1))..=self.rows
     }
 
     /// The relationships that were there at some time since `first`, ascending.
@@ -148,7 +174,15 @@ impl GraphRead {
     /// # Errors
     /// The store cannot be read.
     pub fn ends_ever(&self, id: RelationshipId) -> Result<Option<(TypeId, NodeId, NodeId)>> {
-        let mut found = None;
+        let ends =
+            |record: &RecordRef<'_>| Ok(record.ends().filter(|_| record.from() <= self.rows));
+        let latest = self
+            .replica
+            .record(id.into(), self.replica.latest(), ends)?;
+        let mut found = latest.flatten();
+        if found.is_some() {
+            return Ok(found);
+        }
         self.stored()
             .lives(id.into(), Version(0), &mut |record, _| {
                 if let ElementState::Relationship {

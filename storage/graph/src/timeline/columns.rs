@@ -44,6 +44,22 @@ pub(crate) fn column_value(
     Ok(bounds(&timeline)?[bound].map(Value::Int))
 }
 
+/// Whether the timeline of a record may say that the element holds within a period; `None` if it has none.
+pub(crate) fn may_hold(
+    record: &RecordRef<'_>,
+    period: Period,
+) -> Result<Option<bool>, DecodeError> {
+    let Some(Value::Bytes(timeline)) = record.property(TIMELINE_KEY)? else {
+        return Ok(None);
+    };
+    Ok(Some(match bounds(&timeline)? {
+        [_, last, Some(first)] => {
+            period.to.is_none_or(|to| first < to.0) && last.is_none_or(|last| period.from.0 <= last)
+        }
+        _ => true,
+    }))
+}
+
 /// The keys of the columns that a property of a record goes into.
 pub(crate) fn columns_of(key: &KeyId) -> &[KeyId] {
     match *key {

@@ -31,6 +31,14 @@ impl Period {
         let to = self.to.min(other.to);
         (from < to).then_some(Self { from, to })
     }
+
+    /// As one of valid time.
+    pub fn instants(self) -> retrograph_graph::Period {
+        retrograph_graph::Period {
+            from: SystemTime(self.from),
+            to: (self.to < i64::MAX).then_some(SystemTime(self.to)),
+        }
+    }
 }
 
 /// When elements with a long history were there with some labels. All of it is read to tell that, so a hub is asked once.
@@ -67,6 +75,7 @@ impl Search<'_, '_, '_, '_> {
             false => self.lasting(element, labels, context)?,
         };
         context.tick(all.len())?;
+        self.look(all.len().max(1), context)?;
         let parts = all.into_iter().filter_map(|own| own.meet(period));
         Ok(parts
             .filter(|part| part.meet(self.window).is_some())
@@ -109,11 +118,7 @@ impl Search<'_, '_, '_, '_> {
             || Version(0)..=self.read.latest(),
             |period| self.versions(period),
         );
-        let Period { from, to } = within.unwrap_or(Period::ALL);
-        let instants = retrograph_graph::Period {
-            from: SystemTime(from),
-            to: (to < i64::MAX).then_some(SystemTime(to)),
-        };
+        let instants = within.unwrap_or(Period::ALL).instants();
         Ok(match self.pattern.axis {
             Axis::Valid => self
                 .read

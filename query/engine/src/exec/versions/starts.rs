@@ -14,7 +14,7 @@ use crate::plan::versions::{Sought, SoughtBy, VersionsNode};
 impl Search<'_, '_, '_, '_> {
     /// All that may match a node of the pattern within a period, ascending.
     pub(super) fn candidates(
-        &self,
+        &mut self,
         node: &VersionsNode,
         sought: Option<&Sought>,
         period: Period,
@@ -25,12 +25,24 @@ impl Search<'_, '_, '_, '_> {
         {
             return Ok(nodes);
         }
-        Ok(
-            match node.labels.first().map(|label| context.label(label)) {
-                Some(None) => Vec::new(),
-                label => self.read.nodes_since(self.first, label.flatten())?,
-            },
-        )
+        if let Some(nodes) = self.narrowing.nodes(node.slot) {
+            return Ok(nodes);
+        }
+        match node.labels.first().map(|label| context.label(label)) {
+            Some(None) => Ok(Vec::new()),
+            Some(label) => {
+                let nodes = self.read.nodes_since(self.first, label)?;
+                self.look(nodes.len(), context)?;
+                Ok(self.narrowing.nodes(node.slot).unwrap_or(nodes))
+            }
+            // To list all nodes takes a pass over their rows, which may be spared.
+            None => {
+                self.look(self.read.node_ids_granted(), context)?;
+                self.narrowing
+                    .nodes(node.slot)
+                    .map_or_else(|| Ok(self.read.nodes_since(self.first, None)?), Ok)
+            }
+        }
     }
 
     /// None if the index is gone, or the value is wrong: that fails where a node is tested.
