@@ -18,6 +18,7 @@
 //! | [`write`] | the families that write |
 //! | [`bolt`] | what a server over Bolt costs, beside the same in the process |
 //! | [`shapes`] | histories of difficult shapes beside shallow ones |
+//! | [`pairs`] | questions beside plainer ones, at two sizes |
 //! | [`scale`] | reads as the graph grows, as memory shrinks, and beside writes |
 //! | [`store`] | what the settings of RocksDB are worth |
 //! | [`peers`] | the client of the comparison with other databases |
@@ -32,6 +33,7 @@ pub mod limit;
 pub mod load;
 pub mod measure;
 pub mod mode;
+pub mod pairs;
 pub mod peers;
 pub mod report;
 pub mod resources;

@@ -1,14 +1,7 @@
 //! `retrograph-bench-transfers`: questions about accounts, transfers and their history, each beside a plainer one that touches as much.
 
-use std::io::Write as _;
-use std::sync::Arc;
-use std::time::Instant;
-
-use anyhow::ensure;
 use clap::Parser;
-use retrograph_engine::{Collected, Engine, EngineSettings, Parameters, RunOptions};
-use retrograph_graph::kv::{RocksOptions, RocksStore};
-use retrograph_graph::{Graph, GraphOptions};
+use retrograph_bench::pairs::{self, Question};
 
 /// Measures ranges of versions, dates, orders, indexes, fuzzy names and paths.
 #[derive(Parser)]
@@ -19,8 +12,7 @@ struct Settings {
     accounts: u32,
 }
 
-/// A name, a text, and what stands for `@` in the question and in the plainer one.
-const QUESTIONS: [(&str, &str, [&str; 2]); 25] = [
+const QUESTIONS: [Question; 25] = [
     (
         "all versions of a 1-hop / now",
         "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
@@ -181,56 +173,7 @@ fn statements(accounts: u32) -> [String; 8] {
     ]
 }
 
-/// The least milliseconds of each question and of its plainer one.
-fn measure(accounts: u32) -> anyhow::Result<Vec<[f64; 2]>> {
-    let directory = tempfile::tempdir()?;
-    let store = RocksStore::open(directory.path(), &RocksOptions::default())?;
-    let graph = Graph::loopback(Arc::new(store), GraphOptions::default())?;
-    let (engine, none) = (Engine::new(EngineSettings::default()), Parameters::new());
-    let options = RunOptions {
-        is_anew: true,
-        ..RunOptions::default()
-    };
-    for text in statements(accounts) {
-        engine.run(&graph, &text, &none, &options, &mut Collected::default())?;
-        graph.build_indexes(|| true)?;
-    }
-    graph.warm()?;
-    let mut figures = vec![[f64::MAX; 2]; QUESTIONS.len()];
-    for ((_, text, parts), least) in QUESTIONS.iter().zip(&mut figures) {
-        for side in [0, 1].repeat(9) {
-            graph.build_images()?;
-            let (text, mut found, begun) = (
-                text.replace('@', parts[side])
-                    .replace("$accounts", &accounts.to_string()),
-                Collected::default(),
-                Instant::now(),
-            );
-            engine.run(&graph, &text, &none, &options, &mut found)?;
-            least[side] = least[side].min(begun.elapsed().as_secs_f64() * 1e3);
-            ensure!(!found.rows.is_empty(), "nothing was found: {text}");
-        }
-    }
-    Ok(figures)
-}
-
 fn main() -> anyhow::Result<()> {
-    let (accounts, mut out) = (Settings::parse().accounts, std::io::stdout().lock());
-    let (small, large) = (measure(accounts / 10)?, measure(accounts)?);
-    writeln!(
-        out,
-        "{:<32}{:>10}{accounts:>10}{:>10}{:>8}",
-        "milliseconds, by accounts",
-        accounts / 10,
-        "plainer",
-        "ratio"
-    )?;
-    for (((name, ..), [small, _]), [large, plain]) in QUESTIONS.iter().zip(small).zip(large) {
-        writeln!(
-            out,
-            "{name:<32}{small:>10.3}{large:>10.3}{plain:>10.3}{:>8.2}",
-            large / plain
-        )?;
-    }
-    Ok(())
+    let accounts = Settings::parse().accounts;
+    pairs::report(accounts, statements, &QUESTIONS)
 }

@@ -1,0 +1,126 @@
+//! `retrograph-bench-history`: questions about all of a history of small commits, each beside a plainer one.
+
+use clap::Parser;
+use retrograph_bench::pairs::{self, Question};
+
+/// Measures ranges of time, the times of elements, and the procedures that tell of commits.
+#[derive(Parser)]
+#[command(version)]
+struct Settings {
+    /// The accounts of the larger graphs. They have ten times as many transfers, and the first has twice as many commits.
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
+    accounts: u32,
+}
+
+const EVER_AND_NOW: [&str; 2] = ["FOR SYSTEM_TIME ALL", ""];
+
+const OF_COMMITS: [Question; 10] = [
+    (
+        "ever a name / now",
+        "@ MATCH (a:A {name: 'c4ca42'}) RETURN a.k",
+        EVER_AND_NOW,
+    ),
+    (
+        "ever an amount / now",
+        "@ MATCH (a)-[r:T]->() WHERE r.amount = 77 RETURN max(a.k)",
+        EVER_AND_NOW,
+    ),
+    (
+        "ever paid to a name / now",
+        "@ MATCH (a:A)-->(:A {name: 'c4ca42'}) RETURN count(a)",
+        EVER_AND_NOW,
+    ),
+    (
+        "all versions / now",
+        "@ MATCH (a:A) RETURN count(DISTINCT a.name)",
+        EVER_AND_NOW,
+    ),
+    (
+        "all, valid / system time",
+        "FOR @_TIME ALL MATCH (a:A) RETURN count(*)",
+        ["VALID", "SYSTEM"],
+    ),
+    (
+        "ended of late / diff",
+        "@ RETURN count(*)",
+        [
+            "FOR SYSTEM_TIME FROM 2 * $accounts - 100 TO 2 * $accounts MATCH (a:A) WHERE system_to(a) IS NOT NULL",
+            "CALL graph.diff(2 * $accounts - 100) YIELD id",
+        ],
+    ),
+    (
+        "last changed / greatest",
+        "MATCH (a:A) RETURN a ORDER BY @ DESC LIMIT 10",
+        ["system_from(a)", "a.k * 2"],
+    ),
+    (
+        "commits, maps / authors",
+        "CALL graph.commits() YIELD @ AS x RETURN count(x)",
+        ["commit", "actor"],
+    ),
+    (
+        "changes, states / ids",
+        "CALL graph.changes($accounts) YIELD @ AS x WITH x LIMIT $accounts RETURN count(x)",
+        ["after", "id"],
+    ),
+    (
+        "history, states / authors",
+        "MATCH (a:A) CALL graph.history(a) YIELD @ AS x RETURN count(x)",
+        ["after", "actor"],
+    ),
+];
+
+const OF_PERIODS: [Question; 2] = [
+    (
+        "held in a month / on a day",
+        "FOR VALID_TIME @ MATCH ()-[r:T]->() RETURN count(r)",
+        [
+            "FROM date('2021-01-01') TO date('2021-02-01')",
+            "AS OF date('2021-01-15')",
+        ],
+    ),
+    (
+        "ever an amount / on a day",
+        "FOR VALID_TIME @ MATCH ()-[r:T]->() WHERE r.amount = 77 RETURN count(r)",
+        ["ALL", "AS OF date('2021-01-15')"],
+    ),
+];
+
+const KEY: &str = "CREATE CONSTRAINT FOR (a:A) REQUIRE a.k IS UNIQUE";
+
+/// Ten transfers from each account, with something behind `CREATE`.
+fn transfers(accounts: u32, times: &str) -> String {
+    format!(
+        "UNWIND range(0, 10 * {accounts} - 1) AS i CALL (i) {{
+           MATCH (a:A {{k: i / 10}}), (b:A {{k: i * i % 1000003 % {accounts}}}) CREATE (a)-[:T {{amount: i % 9973}}]->(b) {times}
+         }} IN TRANSACTIONS OF 10000 ROWS"
+    )
+}
+
+/// Each account is made by a commit of its own, and changed by another, in no order.
+fn with_commits(accounts: u32) -> [String; 4] {
+    [
+        KEY.to_owned(),
+        format!("UNWIND range(0, {accounts} - 1) AS k CALL (k) {{ CREATE (:A {{k: k, name: 'new'}}) }} IN TRANSACTIONS OF 1 ROW"),
+        transfers(accounts, ""),
+        "MATCH (a:A) WITH a, left(apoc.util.md5([a.k]), 6) AS name ORDER BY name CALL (a, name) { SET a.name = name } IN TRANSACTIONS OF 1 ROW".to_owned(),
+    ]
+}
+
+/// Each transfer holds for ten days of ten years.
+fn with_periods(accounts: u32) -> [String; 3] {
+    let day = |later| format!("date('2015-01-01') + duration({{days: i * 7919 % 3650 + {later}}})");
+    [
+        KEY.to_owned(),
+        format!(
+            "UNWIND range(0, {accounts} - 1) AS k CREATE (:A {{k: k}}) VALID FROM date('2015-01-01')"
+        ),
+        transfers(accounts, &format!("VALID FROM {} TO {}", day(0), day(10))),
+    ]
+}
+
+fn main() -> anyhow::Result<()> {
+    let accounts = Settings::parse().accounts;
+    pairs::report(accounts, with_commits, &OF_COMMITS)?;
+    pairs::report(accounts, with_periods, &OF_PERIODS)
+}
