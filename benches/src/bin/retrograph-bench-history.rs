@@ -7,7 +7,7 @@ use retrograph_bench::pairs::{self, Question};
 #[derive(Parser)]
 #[command(version)]
 struct Settings {
-    /// The accounts of the larger graphs. They have ten times as many transfers, and the first has twice as many commits.
+    /// The accounts of the larger graphs. The first has twice as many commits.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     accounts: u32,
 }
@@ -86,6 +86,12 @@ const OF_PERIODS: [Question; 2] = [
     ),
 ];
 
+const OF_LATE_COMMITS: [Question; 1] = [(
+    "told late, valid / system time",
+    "FOR @_TIME ALL MATCH (a:A) RETURN sum(a.k)",
+    ["VALID", "SYSTEM"],
+)];
+
 const KEY: &str = "CREATE CONSTRAINT FOR (a:A) REQUIRE a.k IS UNIQUE";
 
 /// Ten transfers from each account, with something behind `CREATE`.
@@ -119,8 +125,18 @@ fn with_periods(accounts: u32) -> [String; 3] {
     ]
 }
 
+/// Each account is made by a commit of its own, which says that it began a moment before.
+fn with_late_commits(accounts: u32) -> [String; 1] {
+    [format!(
+        "UNWIND range(0, {accounts} - 1) AS k CALL (k) {{
+           CREATE (:A {{k: k}}) VALID FROM datetime.realtime() - duration('PT0.01S')
+         }} IN TRANSACTIONS OF 1 ROW"
+    )]
+}
+
 fn main() -> anyhow::Result<()> {
     let accounts = Settings::parse().accounts;
     pairs::report(accounts, with_commits, &OF_COMMITS)?;
-    pairs::report(accounts, with_periods, &OF_PERIODS)
+    pairs::report(accounts, with_periods, &OF_PERIODS)?;
+    pairs::report(accounts, with_late_commits, &OF_LATE_COMMITS)
 }
