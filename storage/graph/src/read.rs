@@ -73,7 +73,7 @@ pub use end_labels::{EndCheck, EndLabel};
 pub(crate) use exceptions::keep_taken;
 pub use fulltext::{TextIndex, TextSearch};
 pub use holdings::Holding;
-pub(crate) use late_elements::LateElements;
+pub(crate) use late_elements::{LateElements, Touches};
 pub use meeting::Demand;
 pub use members::Among;
 pub use nearest::{Found, Sought};

@@ -4,17 +4,18 @@
 //! [timelines](crate::timeline) of the elements tell.
 
 use std::collections::{HashSet, VecDeque};
+use std::ops::Range;
 use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use foldhash::fast::RandomState;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::error::GraphError;
-use crate::ids::Version;
+use crate::ids::{SystemTime, Version};
 use crate::kv::{Family, OrderedStore, WriteBatch};
-use crate::read::LateElements;
+use crate::read::{LateElements, Touches};
 use crate::rows::closed::version_in;
 use crate::rows::meta::{
     late_key, late_prefix, read_block_key, timed_block_key, timed_block_prefix,
@@ -28,11 +29,11 @@ type Blocks = HashSet<u64, RandomState>;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stated {
     /// The blocks of ids in which an element does not always hold, or not always alike, from its commit on.
-    blocks: [Blocks; 2],
+    blocks: [Arc<Blocks>; 2],
     /// Whether elements of a space have other properties at other times.
     varies: [bool; 2],
-    /// The versions whose commits say something of instants before them, ascending.
-    late: Vec<Version>,
+    /// The versions whose commits say something of instants before them, ascending. Copies share them, as a view asks for none behind its own.
+    late: Arc<RwLock<Vec<Version>>>,
 }
 
 impl Stated {
@@ -58,21 +59,33 @@ impl Stated {
 
     /// Whether the commit of a version says something of instants before it.
     pub fn is_late(&self, version: Version) -> bool {
-        self.late.binary_search(&version).is_ok()
+        self.late.read().binary_search(&version).is_ok()
     }
 
-    /// The versions after `first` and up to `last` whose commits say something of instants before them.
-    pub fn late_between(&self, first: Version, last: Version) -> &[Version] {
-        let place = |version| self.late.partition_point(|late| *late <= version);
-        &self.late[place(first)..place(last).max(place(first))]
+    /// The first and the last of those after one version and up to another, if there is any.
+    pub fn late_bounds(&self, after: Version, last: Version) -> Option<[Version; 2]> {
+        let late = self.late.read();
+        let late = &late[places(&late, after.next()..last.next())];
+        Some([*late.first()?, *late.last()?])
     }
+}
+
+/// Where those of a range are among some ascending versions.
+fn places(versions: &[Version], range: Range<Version>) -> Range<usize> {
+    let place = |version| versions.partition_point(|own| *own < version);
+    place(range.start)..place(range.end.max(range.start))
 }
 
 /// How many sets of late elements are kept at hand.
 const LATE_SETS_MAX: usize = 8;
 
 /// The elements that the commits between two late ones touched, these two among them.
-type LateSet = ([Version; 2], Arc<LateElements>);
+struct LateSet {
+    between: [Version; 2],
+    /// The first commit that its touches tell of, which may be an earlier one.
+    known_from: Version,
+    elements: Arc<LateElements>,
+}
 
 /// [`Stated`] of a replica, if there is any.
 #[derive(Default)]
@@ -91,7 +104,7 @@ impl StatedTimes {
         while rows.valid() {
             let (space, block) = read_block_key(rows.key())?;
             let space = usize::from(space != 0);
-            stated.blocks[space].insert(block);
+            Arc::make_mut(&mut stated.blocks[space]).insert(block);
             stated.varies[space] |= rows.value() == [1];
             rows.next();
         }
@@ -99,11 +112,12 @@ impl StatedTimes {
         let prefix = late_prefix();
         let mut rows = store.scan(Family::Meta, &prefix, &prefix_end(&prefix), false)?;
         while rows.valid() {
-            stated.late.extend(version_in(rows.key(), 1));
+            stated.late.write().extend(version_in(rows.key(), 1));
             rows.next();
         }
         rows.status()?;
-        let is_any = !stated.late.is_empty() || stated.blocks.iter().any(|of| !of.is_empty());
+        let is_any =
+            !stated.late.read().is_empty() || stated.blocks.iter().any(|of| !of.is_empty());
         Ok(Self {
             stated: ArcSwapOption::new(is_any.then(|| Arc::new(stated))),
             late: Mutex::default(),
@@ -115,35 +129,56 @@ impl StatedTimes {
         self.stated.load_full()
     }
 
-    /// The elements that late commits touched. `with` adds to the longest set at hand those of the commits that it lacks.
+    /// The elements that the late commits between two touched, of which the first has a time. `with` adds to the touches at hand that
+    /// lack the fewest those of the commits that they lack.
     pub fn late_elements(
         &self,
-        versions: &[Version],
-        with: impl FnOnce(&LateElements, &[Version]) -> Result<LateElements, GraphError>,
+        stated: &Stated,
+        between: [Version; 2],
+        time: SystemTime,
+        with: impl FnOnce(&Touches, &[Version]) -> Result<Touches, GraphError>,
     ) -> Result<Arc<LateElements>, GraphError> {
-        let (Some(first), Some(last)) = (versions.first(), versions.last()) else {
-            return Ok(Arc::default());
-        };
-        let between = [*first, *last];
         let mut sets = self.late.lock();
-        if let Some(at) = sets.iter().position(|(known, _)| *known == between)
+        if let Some(at) = sets.iter().position(|set| set.between == between)
             && let Some(found) = sets.remove(at)
         {
-            let elements = Arc::clone(&found.1);
+            let elements = Arc::clone(&found.elements);
             sets.push_back(found);
             return Ok(elements);
         }
-        let shorter = sets
+        let ([first, last], late) = (between, stated.late.read());
+        let around = |known: Range<Version>| {
+            [first..known.start, known.end..last.next()].map(|range| &late[places(&late, range)])
+        };
+        let lacking = |set: &LateSet| around(set.known_from..set.between[1].next());
+        let usable = sets
             .iter()
-            .filter(|([from, to], _)| from == first && to < last);
-        let elements = Arc::new(match shorter.max_by_key(|(between, _)| *between) {
-            Some(([_, to], elements)) => {
-                let known = versions.partition_point(|version| version <= to);
-                with(elements, &versions[known..])?
-            }
-            None => with(&LateElements::default(), versions)?,
+            .filter(|set| (first..=last).contains(&set.between[1]));
+        let (touches, known_from, more) = match usable.min_by_key(|set| {
+            (
+                lacking(set).map(<[_]>::len).iter().sum::<usize>(),
+                set.known_from,
+            )
+        }) {
+            Some(set) => (
+                Arc::clone(&set.elements.touches),
+                set.known_from.min(first),
+                lacking(set).concat(),
+            ),
+            None => (Arc::default(), first, around(first..first).concat()),
+        };
+        // Commits go on meanwhile.
+        drop(late);
+        let touches = match more.is_empty() {
+            true => touches,
+            false => Arc::new(with(&touches, &more)?),
+        };
+        let elements = Arc::new(LateElements::new(touches, time));
+        sets.push_back(LateSet {
+            between,
+            known_from,
+            elements: Arc::clone(&elements),
         });
-        sets.push_back((between, Arc::clone(&elements)));
         if sets.len() > LATE_SETS_MAX {
             sets.pop_front();
         }
@@ -165,15 +200,16 @@ impl StatedTimes {
             .get()
             .map_or_else(Stated::default, Arc::unwrap_or_clone);
         for (space, id, told) in told {
-            if told.is_late && stated.late.last() != Some(&version) {
-                stated.late.push(version);
+            if told.is_late && stated.late.read().last() != Some(&version) {
+                stated.late.write().push(version);
                 batch.put(Family::Meta, &late_key(version), &[]);
             }
             if !told.is_apart {
                 continue;
             }
             let (at, block) = (*space as usize, id / BLOCK_IDS);
-            let is_new = stated.blocks[at].insert(block);
+            let is_new =
+                !stated.has(*space, *id) && Arc::make_mut(&mut stated.blocks[at]).insert(block);
             if is_new || (told.varies && !stated.varies[at]) {
                 stated.varies[at] |= told.varies;
                 let key = timed_block_key(*space as u8, block);
@@ -189,23 +225,55 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_late_commits_only_those_are_read_that_no_set_begins_with() {
-        let (stated, all) = (StatedTimes::default(), [2, 3, 5, 8, 9].map(Version));
-        for (asked, lacking) in [
-            (0..2, 2),
-            (0..4, 2),
-            (0..3, 1),
-            (0..4, 0),
-            (1..5, 4),
-            (0..5, 1),
+    fn of_late_commits_only_those_are_read_that_no_set_has() {
+        let (times, stated) = (StatedTimes::default(), Stated::default());
+        stated
+            .late
+            .write()
+            .extend([2, 3, 5, 8, 9, 11, 12].map(Version));
+        for (between, lacking) in [
+            ([5, 8], &[5, 8][..]),
+            ([3, 9], &[3, 9]),
+            ([8, 9], &[]),
+            ([2, 9], &[2]),
+            ([2, 5], &[2, 3, 5]),
+            ([12, 12], &[12]),
+            ([3, 12], &[11, 12]),
         ] {
-            let (versions, mut read) = (&all[asked], Vec::new());
-            let found = stated.late_elements(versions, |_, more| {
-                read.extend_from_slice(more);
-                Ok(LateElements::default())
-            });
+            let mut read = Vec::new();
+            let found =
+                times.late_elements(&stated, between.map(Version), SystemTime(0), |_, more| {
+                    read.extend(more.iter().map(|version| version.0));
+                    Ok(Touches::default())
+                });
             assert!(found.is_ok());
-            assert_eq!(read, versions[versions.len() - lacking..]);
+            assert_eq!(read, lacking, "{between:?}");
         }
+    }
+
+    #[test]
+    fn a_commit_copies_nothing_of_what_those_before_it_stated() {
+        let told = Told {
+            is_apart: true,
+            varies: false,
+            is_late: true,
+        };
+        let times = StatedTimes::default();
+        let [before, after] = [1, 2].map(|version| {
+            times.note(
+                Version(version),
+                &[(Space::Nodes, version, told)],
+                &mut WriteBatch::default(),
+            );
+            times.get().unwrap()
+        });
+        assert!(
+            Arc::ptr_eq(&before.late, &after.late)
+                && Arc::ptr_eq(&before.blocks[0], &after.blocks[0])
+        );
+        assert_eq!(
+            before.late_bounds(Version(0), Version(1)),
+            Some([Version(1); 2])
+        );
     }
 }

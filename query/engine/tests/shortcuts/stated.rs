@@ -161,3 +161,16 @@ fn what_was_told_later_is_passed_once() {
     });
     assert!(large < 8 * small, "{small} and {large} pages");
 }
+
+#[test]
+fn instants_share_what_is_read_of_late_commits() {
+    let runner = Runner::new(&[
+        "UNWIND range(1, 300) AS k CALL (k) { CREATE (:N {k: k, n: 0}) VALID FROM datetime.realtime() - duration('PT0.002S') } IN TRANSACTIONS OF 1 ROW",
+        "MATCH (a:N) CALL (a) { SET a.n = 1 VALID FROM valid_from(a) + duration('PT0.000001S') } IN TRANSACTIONS OF 1 ROW",
+    ]);
+    let text = "PROFILE FOR VALID_TIME ALL MATCH (a:N) RETURN count(*), sum(a.n)";
+    let (rows, summary) = runner.run(text, &RunOptions::default()).unwrap();
+    assert_eq!(rows, runner.rows("RETURN 600, 300"));
+    let reads = most_reads(&summary);
+    assert!(reads < 20 * 600, "{reads}");
+}

@@ -495,9 +495,9 @@ impl GraphRead {
         for run in ids.chunk_by(|id, next| id.0 / BLOCK_IDS == next.0 / BLOCK_IDS) {
             let block = run[0].0 / BLOCK_IDS;
             // A relationship has one type, in whichever rows it is.
-            let rows = match self.late_of_block(Space::Relationships, block) {
-                Some(_) => self.newer(Space::Relationships).unwrap_or(self).rows,
-                None => self.rows,
+            let rows = match self.has_late_in(Space::Relationships, block) {
+                true => self.newer(Space::Relationships).unwrap_or(self).rows,
+                false => self.rows,
             };
             let is_written = self.is_written_within(Space::Relationships, block, block);
             let page = (!is_written)

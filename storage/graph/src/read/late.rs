@@ -5,11 +5,11 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use super::exceptions::{places_of, taken};
-use super::late_elements::{LateElements, local_of};
+use super::late_elements::{LateElements, Touches};
 use super::members::Among;
 use super::valid::Moment;
 use super::verdicts::Verdict;
-use super::{GraphRead, RelationshipRow, Result, ends_of, id_of};
+use super::{GraphRead, RelationshipRow, Result, ends_of};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::encoding::record::{ElementState, RecordRef};
@@ -18,6 +18,7 @@ use crate::ids::{ElementId, KeyId, RelationshipId, TypeId, Version};
 use crate::image::mask::Mask;
 use crate::rows::Key;
 use crate::rows::closed::SetRange;
+use crate::stated::Stated;
 use crate::timeline::record_state_at;
 
 /// Elements of which something was said after the rows of a view.
@@ -29,16 +30,21 @@ pub(super) struct Late {
 }
 
 impl Late {
-    /// Those of some commits that a view knows, if there is one.
-    pub fn new(known: &GraphRead, versions: &[Version]) -> Result<Option<Self>> {
-        let (Some(last), replica) = (versions.last(), &known.replica) else {
+    /// Those of the commits that a view knows behind some rows, if there is one.
+    pub fn new(known: &GraphRead, stated: &Stated, rows: Version) -> Result<Option<Self>> {
+        let (Some([first, last]), replica) =
+            (stated.late_bounds(rows, known.version), &known.replica)
+        else {
             return Ok(None);
         };
-        let with = |late: &LateElements, more: &[Version]| late.with(replica, more);
+        let with = |touches: &Touches, more: &[Version]| touches.with(replica, more);
+        let time = replica.version_time(first)?;
         Ok(Some(Self {
-            elements: replica.stated.late_elements(versions, with)?,
+            elements: replica
+                .stated
+                .late_elements(stated, [first, last], time, with)?,
             newer: Arc::new(GraphRead {
-                rows: *last,
+                rows: last,
                 own: None,
                 ..known.without_times()
             }),
@@ -66,9 +72,7 @@ impl GraphRead {
         };
         // Its last version is in a page. If that is silent and the only late one, the rows of the view decide.
         let is_only = |version| {
-            let block = late.elements.block_with(element);
-            moment.stated.is_late(version)
-                && block.is_some_and(|block| !block.repeated.contains(local_of(id_of(element))))
+            moment.stated.is_late(version) && late.elements.only_touch(element).flatten().is_some()
         };
         match late
             .newer
@@ -102,8 +106,8 @@ impl GraphRead {
     /// Whether the view is of an instant before the first commit, and all that it knows of then was said from a version on.
     pub(super) fn is_all_said_since(&self, version: Version) -> bool {
         let stated = self.moment.as_ref().map(|moment| &moment.stated);
-        let first = stated.and_then(|stated| stated.late_between(self.rows, self.version).first());
-        self.rows == Version(0) && version <= *first.unwrap_or(&self.version)
+        let late = stated.and_then(|stated| stated.late_bounds(self.rows, self.version));
+        self.rows == Version(0) && version <= late.map_or(self.version, |[first, _]| first)
     }
 
     fn late(&self) -> Option<(&Moment, &Late)> {
@@ -163,9 +167,12 @@ impl GraphRead {
             return Ok(());
         };
         let blocks = elements.blocks_from(space, first / BLOCK_IDS);
-        let blocks = blocks.take_while(|(block, _)| *block <= last / BLOCK_IDS);
-        for (block, late) in blocks.filter(|(block, _)| self.may_have_members(among, *block)) {
-            let (mut sure, mut all) = (Mask::default(), late.all.clone());
+        let blocks = blocks.take_while(|block| *block <= last / BLOCK_IDS);
+        for block in blocks.filter(|block| self.may_have_members(among, *block)) {
+            let (mut sure, mut all) = (
+                Mask::default(),
+                self.late_of_block(space, block).unwrap_or_default(),
+            );
             let members = self.members(among, block, newer.rows);
             if let Some((verdicts, members)) = self.block_verdicts(space, block).zip(members) {
                 sure = verdicts.with(Verdict::Newer);
@@ -284,11 +291,16 @@ impl GraphRead {
     pub(super) fn late_blocks(&self, space: Space, first: u64) -> impl Iterator<Item = u64> {
         let late = self.late_in(space).into_iter();
         late.flat_map(move |late| late.elements.blocks_from(space, first))
-            .map(|(block, _)| block)
     }
 
-    /// The late elements of a block.
-    pub(super) fn late_of_block(&self, space: Space, block: u64) -> Option<&Mask> {
-        Some(&self.late_in(space)?.elements.block(space, block)?.all)
+    /// Whether a block has late elements.
+    pub(super) fn has_late_in(&self, space: Space, block: u64) -> bool {
+        let late = self.late_in(space);
+        late.is_some_and(|late| late.elements.are_in_block(space, block))
+    }
+
+    /// Those, if it has any.
+    pub(super) fn late_of_block(&self, space: Space, block: u64) -> Option<Mask> {
+        Some(self.late_in(space)?.elements.block(space, block)?.all)
     }
 }

@@ -95,7 +95,7 @@ impl GraphRead {
         if instant < replica.version_time(known)? {
             rows = replica.version_or_zero(instant)?.min(known);
             replica.check_at_hand(rows)?;
-            late = Late::new(self, stated.late_between(rows, known))?;
+            late = Late::new(self, &stated, rows)?;
         }
         Ok(Self {
             rows,
@@ -150,7 +150,7 @@ impl GraphRead {
 
     /// Whether that is so for a block, or it has late elements.
     pub(super) fn has_times_in(&self, space: Space, block: u64) -> bool {
-        self.is_timed_at(space, block * BLOCK_IDS) || self.late_of_block(space, block).is_some()
+        self.is_timed_at(space, block * BLOCK_IDS) || self.has_late_in(space, block)
     }
 
     /// Those blocks of a space.
@@ -304,10 +304,7 @@ impl GraphRead {
 
     /// The elements of a block that are late, or whose records have a timeline.
     pub(super) fn with_times_in(&self, space: Space, block: u64) -> Result<Mask> {
-        let mut found = self
-            .late_of_block(space, block)
-            .cloned()
-            .unwrap_or_default();
+        let mut found = self.late_of_block(space, block).unwrap_or_default();
         if self.is_timed_at(space, block * BLOCK_IDS) {
             let first = space.element(block * BLOCK_IDS);
             self.stored().scan_block(first, &mut |element, record| {

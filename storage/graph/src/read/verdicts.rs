@@ -179,8 +179,8 @@ impl GraphRead {
         };
         let (late, mut timed, mut told_late) = (self.late_in(space), Vec::new(), Vec::new());
         for (at, &id) in ids.iter().enumerate() {
-            match late.and_then(|late| late.elements.block_with(id.into())) {
-                Some(block) => told_late.push((at, block)),
+            match late.and_then(|late| late.elements.only_touch(id.into())) {
+                Some(only) => told_late.push((at, only)),
                 None if self.is_timed_at(space, id_of(id)) => timed.push(at),
                 None => {}
             }
@@ -200,14 +200,13 @@ impl GraphRead {
         };
         let told_ids = told_late.iter().map(|(at, _)| ids[*at]).collect();
         let bounds = newer.bounds_of(space, told_ids, KNOWN_KEYS)?;
-        for ((at, block), bounds) in told_late.into_iter().zip(bounds) {
+        for ((at, only), bounds) in told_late.into_iter().zip(bounds) {
             verdicts[at] = match bounds {
                 (Some(first), last) if (first..=last.unwrap_or(i64::MAX)).contains(&instant) => {
                     Verdict::Newer
                 }
                 (Some(first), _)
-                    if first < block.since.0
-                        && !block.repeated.contains(local_of(id_of(ids[at])))
+                    if only.is_some_and(|time| first < time.0)
                         && !self.is_stored(ids[at].into())? =>
                 {
                     Verdict::Absent
@@ -257,16 +256,16 @@ impl GraphRead {
         let [first, last] = KNOWN_KEYS.map(|key| late.newer.compared(space, block, key));
         let stored = self.members(Among::all(space), block, self.rows);
         let ((first, last), stored) = first.zip(last).zip(stored)?;
-        // A period that began before the first late commit was stated by a late one. If there is no other, and the rows of the view
+        // A period that began before the late commit of its element was stated by a late one. If there is no other, and the rows of the view
         // lack the element, that period is all there is.
         let mut stated_once = first(Ordering::Less, since.0);
-        stated_once &= all;
+        stated_once &= &all;
         stated_once.remove(repeated.words());
         stated_once.remove(stored.words());
         let mut holding = first(Ordering::Less, instant.saturating_add(1));
-        holding &= all;
+        holding &= &all;
         holding.remove(last(Ordering::Less, instant).words());
-        verdicts.set(all, Verdict::Unsure);
+        verdicts.set(&all, Verdict::Unsure);
         verdicts.set(&stated_once, Verdict::Absent);
         verdicts.set(&holding, Verdict::Newer);
         Some(verdicts)
