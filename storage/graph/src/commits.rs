@@ -14,6 +14,7 @@ use crate::kv::Family;
 use crate::replica::Replica;
 use crate::rows::closed::version_in;
 use crate::rows::entry::{CommitRow, Touched, commit_key};
+use crate::touched::TouchedCursor;
 
 /// How many commits are read at first, and at most: twice as many each time.
 const COMMITS_AT_ONCE: [u64; 2] = [4, 256];
@@ -114,6 +115,13 @@ pub(crate) fn record_of(row: CommitRow<'_>) -> Result<CommitRecord, DecodeError>
         changes_schema: !touched.schema.is_empty(),
         touched: nodes.chain(relationships).collect(),
     })
+}
+
+/// The same with the elements one by one.
+pub(crate) fn cursor_of(row: CommitRow<'_>) -> Result<(CommitHeader, TouchedCursor), DecodeError> {
+    let header = CommitHeader::decode(row.header)?;
+    let touched = TouchedCursor::new(header.version, row.touched)?;
+    Ok((header, touched))
 }
 
 #[cfg(test)]

@@ -44,7 +44,7 @@ impl TouchedCursor {
     }
 
     /// Goes on behind an element.
-    pub fn pass(&mut self, last: ElementId) -> Result<(), GraphError> {
+    pub(crate) fn pass(&mut self, last: ElementId) -> Result<(), GraphError> {
         while self.current.is_some_and(|current| current <= last) {
             self.pass_runs(last);
             self.take()?;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::{GraphRead, Result};
 use crate::commit::CommitHeader;
-use crate::commits::{Commits, ReadRow, record_of};
+use crate::commits::{Commits, ReadRow, cursor_of, record_of};
 use crate::encoding::varint::Reader;
 use crate::error::GraphError;
 use crate::graph::CommitRecord;
@@ -54,6 +54,23 @@ impl GraphRead {
         self.replica.commit_record(version)
     }
 
+    /// The same with the elements one by one: all, or those behind one.
+    ///
+    /// # Errors
+    /// The version lies behind the view.
+    pub fn commit_cursor(
+        &self,
+        version: Version,
+        after: Option<ElementId>,
+    ) -> Result<Option<(CommitHeader, TouchedCursor)>> {
+        self.check_reached(version)?;
+        let mut found = self.replica.with_commit(version, cursor_of)?;
+        if let Some(((_, touched), last)) = found.as_mut().zip(after) {
+            touched.pass(last)?;
+        }
+        Ok(found)
+    }
+
     /// The commits from a version up to the view, in their order.
     #[must_use]
     pub fn commits(&self, from: Version) -> Commits<CommitRecord> {
@@ -91,11 +108,7 @@ impl GraphRead {
         &self,
         versions: RangeInclusive<Version>,
     ) -> Commits<(CommitHeader, TouchedCursor)> {
-        self.commits_within(versions, false, |row| {
-            let header = CommitHeader::decode(row.header)?;
-            let touched = TouchedCursor::new(header.version, row.touched)?;
-            Ok((header, touched))
-        })
+        self.commits_within(versions, false, cursor_of)
     }
 
     fn commits_within<T>(

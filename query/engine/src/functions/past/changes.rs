@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_graph::{GraphRead, TouchedCursor};
+use retrograph_graph::{CommitHeader, GraphRead, TouchedCursor};
 
 use super::element::{change, kind, state_if, with_id};
 use super::moment::{first_from, not_there_yet};
@@ -38,18 +38,23 @@ pub(super) fn changes(
     let Some(from) = arguments.first().filter(|from| !from.is_null()) else {
         return Ok(Rows::found(0, || None));
     };
-    let version = first_from(&read, from)?;
+    let mut version = first_from(&read, from)?;
     // The next one is what a reader waits for who has seen all.
     if version > read.version().next() {
         return Err(not_there_yet(&read, version));
     }
-    let mut after = match arguments.get(1) {
+    let after = match arguments.get(1) {
         Some(Value::String(id)) => Some(with_id(id)?),
         _ => None,
     };
+    let (mut columns, mut open) = (Commits::new(host), None);
+    if after.is_some() && version <= read.version() {
+        if let Some(commit) = read.commit_cursor(version, after)? {
+            open = Some(Open::new(commit, &mut columns, &read, context)?);
+        }
+        version = version.next();
+    }
     let mut commits = read.commit_cursors(version..=read.version());
-    let mut columns = Commits::new(host);
-    let mut open: Option<Open> = None;
     Ok(Rows {
         bytes: 0,
         next: Box::new(move |context| {
@@ -60,22 +65,11 @@ pub(super) fn changes(
                     }
                     open = None;
                 }
-                let Some((header, mut touched)) = commits.next().transpose()? else {
+                let Some(commit) = commits.next().transpose()? else {
                     return Ok(None);
                 };
-                (context.check)(touched.bytes())?;
-                (context.count)(1);
-                let has_elements = !touched.is_done();
-                let resumed = after.take().filter(|_| header.version == version);
-                resumed.map(|last| touched.pass(last)).transpose()?;
-                let before = Version(header.version.0.saturating_sub(1));
-                let begun = Open {
-                    columns: columns.columns(&header)?,
-                    commit: recorded_in(RECORDED, &header, context),
-                    views: [read.at(before)?, read.at(header.version)?],
-                    touched,
-                };
-                if !has_elements && resumed.is_none() {
+                let begun = Open::new(commit, &mut columns, &read, context)?;
+                if begun.touched.is_done() {
                     let nothing = [const { Value::Null }; 5];
                     return Ok(Some(begun.row(begun.columns.clone(), nothing, true)));
                 }
@@ -86,6 +80,23 @@ pub(super) fn changes(
 }
 
 impl Open {
+    fn new(
+        (header, touched): (CommitHeader, TouchedCursor),
+        columns: &mut Commits,
+        read: &GraphRead,
+        context: &CallContext<'_>,
+    ) -> Result<Self, QueryError> {
+        (context.check)(touched.bytes())?;
+        (context.count)(1);
+        let before = Version(header.version.0.saturating_sub(1));
+        Ok(Self {
+            columns: columns.columns(&header)?,
+            commit: recorded_in(RECORDED, &header, context),
+            views: [read.at(before)?, read.at(header.version)?],
+            touched,
+        })
+    }
+
     /// The row of the next element.
     fn next(&mut self, context: &CallContext<'_>) -> Result<Option<Vec<Value>>, QueryError> {
         let Some(element) = self.touched.take()? else {
