@@ -250,3 +250,19 @@ fn vector_of(mut column: Column) -> Vector {
         _ => column.into_vector(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn groups_are_mostly_new_where_more_than_seven_of_eight_rows_bring_one() {
+        for (rows, groups, expected) in [(0, 1, None), (80, 70, None), (80, 71, Some(71))] {
+            let mut state = AggregateState::new(&[(Slot(0), Expression::Slot(Slot(1)))], &[]);
+            let keys = Vector::ints((0..rows).map(|row| row % groups).collect());
+            state.rows = rows as usize;
+            state.groups.of_rows(&[keys], state.rows);
+            assert_eq!(state.count_if_mostly_new(), expected);
+        }
+    }
+}
