@@ -1,4 +1,5 @@
 //! `id()`, `startNode()`, `endNode()`, `type()`, `labels()` and `keys()` of many elements. The last three have few distinct values, and come as a dictionary.
+//! Their [times](super::system_times) are asked for here, too.
 
 use std::hash::Hash;
 

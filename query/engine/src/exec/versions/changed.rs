@@ -10,6 +10,7 @@ use super::Search;
 use crate::base::error::QueryError;
 use crate::exec::context::Context;
 use crate::exec::filters::Filters;
+use crate::exec::moment::instant;
 use crate::plan::expression::Comparison;
 use crate::plan::{Expression, Slot};
 
@@ -97,11 +98,11 @@ impl Search<'_, '_, '_, '_> {
                 }
             };
             is_asked = true;
-            let Some(Value::DateTime(bound)) = Filters::on(slot).constant(bound, context)? else {
+            let bound = Filters::on(slot).constant(bound, context)?;
+            let bound = bound.filter(|bound| matches!(bound, Value::DateTime(_)));
+            let Some(Ok(SystemTime(time))) = bound.map(|bound| instant(&bound, name)) else {
                 continue;
             };
-            let second = bound.epoch_second.saturating_mul(1_000_000);
-            let time = second.saturating_add((bound.nanosecond / 1_000).into());
             if matches!(
                 comparison,
                 Comparison::Equal | Comparison::Greater | Comparison::GreaterOrEqual
