@@ -575,10 +575,16 @@ impl<'a> Context<'a> {
         if let Some(number) = self.past.get(&moment) {
             return Ok(*number);
         }
-        let view = moment.view(&self.views.reads[0])?;
+        let view = self.view_of(moment)?;
         let number = self.add_view(view)?;
         self.past.insert(moment, number);
         Ok(number)
+    }
+
+    /// A new view. What is read in it may take far longer than a tick, so the limits are looked at.
+    fn view_of(&self, moment: Moment) -> Result<GraphRead, QueryError> {
+        self.check_limits()?;
+        moment.view(&self.views.reads[0])
     }
 
     /// The number of a view for what is tested in one version after the other.
@@ -595,7 +601,7 @@ impl<'a> Context<'a> {
     pub(crate) fn move_probe(&mut self, moment: Moment) -> Result<(), QueryError> {
         let probe = self.probe()? as usize;
         if self.probed != Some(moment) {
-            self.views.reads[probe] = moment.view(&self.views.reads[0])?;
+            self.views.reads[probe] = self.view_of(moment)?;
             self.probed = Some(moment);
         }
         Ok(())

@@ -64,6 +64,8 @@ fn with(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
+    // A write may pass all that is stated of an element, which takes far longer than a tick.
+    context.check_limits()?;
     let outer = std::mem::replace(&mut context.stated, stated);
     let flow = rest.push(context, batch);
     context.stated = outer;
