@@ -17,6 +17,15 @@ use crate::functions::{list, text};
 /// What an element was: `labels` and `properties` of a node; `type`, `start`, `end` and `properties` of a
 /// relationship; and `times` of either, if it was stated when it holds. Null if a view does not have it.
 pub(super) fn state(read: &GraphRead, element: ElementId) -> Result<Value, QueryError> {
+    state_with(true, read, element)
+}
+
+/// The same, without `times` unless it `has_times`: they take time by all that was ever stated of the element.
+pub(super) fn state_with(
+    has_times: bool,
+    read: &GraphRead,
+    element: ElementId,
+) -> Result<Value, QueryError> {
     let catalog = read.catalog();
     let properties = |properties: Vec<(KeyId, Value)>| {
         let named = properties.into_iter();
@@ -48,7 +57,7 @@ pub(super) fn state(read: &GraphRead, element: ElementId) -> Result<Value, Query
             ]
         }
     };
-    if read.has_stated_times(element)? {
+    if has_times && read.has_stated_times(element)? {
         let holdings = read.holdings(element, Period::ALWAYS)?.into_iter();
         let times = holdings.map(|holding| {
             let bound =
@@ -65,7 +74,7 @@ pub(super) fn state(read: &GraphRead, element: ElementId) -> Result<Value, Query
     Ok(Value::map(state))
 }
 
-/// The same if that `is_asked`; else only whether it was there, as true or null.
+/// The whole state if that `is_asked`; else only whether it was there, as true or null.
 pub(super) fn state_if(
     is_asked: bool,
     read: &GraphRead,

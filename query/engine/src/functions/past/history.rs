@@ -6,14 +6,17 @@ use std::sync::Arc;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 
-use super::element::{change, entry, named, state_if};
+use super::element::{change, entry, named, state_if, state_with};
 use super::{COMMIT, Commits, asks_for_provenance, is_ascending, recorded_in};
 use crate::base::error::QueryError;
 use crate::base::host::Host;
 use crate::functions::{CallContext, Rows, text};
 
-/// The columns that are made of states: from `labels` to `after`.
-const STATES: Range<usize> = COMMIT.len() + 1..COMMIT.len() + 6;
+/// The columns that are entries of a state: `labels`, `type` and `properties`.
+const ENTRIES: Range<usize> = COMMIT.len() + 1..COMMIT.len() + 4;
+
+/// Those that are states: `before` and `after`.
+const STATES: Range<usize> = ENTRIES.end..ENTRIES.end + 2;
 
 pub(super) fn history(
     host: &Arc<Host>,
@@ -34,7 +37,8 @@ pub(super) fn history(
     // The state on the side where the next row is.
     let mut known: Option<Value> = None;
     let mut columns = Commits::new(host);
-    let has_states = STATES.into_iter().any(|column| context.asks_for(column));
+    let [has_entries, has_states] =
+        [ENTRIES, STATES].map(|mut columns| columns.any(|column| context.asks_for(column)));
     Ok(Rows {
         bytes: 0,
         next: Box::new(move |context| {
@@ -52,6 +56,7 @@ pub(super) fn history(
             let state_at = |version, known: Option<Value>| -> Result<Value, QueryError> {
                 match known {
                     Some(known) => Ok(known),
+                    None if has_entries => state_with(has_states, &read.at(version)?, element),
                     None => state_if(has_states, &read.at(version)?, element),
                 }
             };
