@@ -53,9 +53,26 @@ struct OwnState {
     state: Option<Arc<ElementState>>,
     /// Where a deletion comes from; a state says so itself.
     provenance: Option<Arc<Provenance>>,
-    /// About what it takes in an effect, and in memory.
+    /// About what it takes in an effect, and in memory, beyond the state before it.
     bytes: usize,
     memory: usize,
+}
+
+impl OwnState {
+    /// Sets what it takes. A timeline grows write by write, and its states share most of it.
+    fn measure(&mut self, before: Option<&Self>) {
+        let (state, provenance) = (self.state.as_deref(), self.provenance.as_deref());
+        let before = before.and_then(|before| before.state.as_deref());
+        let before = before.filter(|before| before.has_timeline());
+        let unshared = state
+            .zip(before)
+            .and_then(|(state, before)| state.since(before));
+        let [bytes, known] = [state, before].map(|state| state.map_or(0, size_of_state));
+        let provenance = provenance.map_or(0, Provenance::bytes);
+        self.bytes = 12 + bytes.saturating_sub(known) + provenance;
+        self.memory =
+            STATE_MEMORY + unshared.as_ref().or(state).map_or(0, memory_of_state) + provenance;
+    }
 }
 
 impl Written {
@@ -265,6 +282,22 @@ impl Overlay {
         elements
     }
 
+    /// The last own state of an element, without the layers of its timeline that a check has passed already.
+    pub fn unchecked_state(&self, element: ElementId) -> Option<Arc<ElementState>> {
+        let states = &self.elements.get(&element)?.states;
+        let state = states.last()?.state.as_ref()?;
+        let since_check = || {
+            let checked = states
+                .partition_point(|own| own.noted < self.checked)
+                .checked_sub(1)?;
+            let checked = states[checked].state.as_deref()?;
+            let is_passed =
+                checked.labels() == state.labels() && !self.unfinished.contains(&element);
+            state.since(checked).filter(|_| is_passed).map(Arc::new)
+        };
+        Some(since_check().unwrap_or_else(|| Arc::clone(state)))
+    }
+
     /// All is checked up to now; what is overwritten after this is noted anew.
     pub fn all_checked(&mut self) {
         self.checked = self.journal.len();
@@ -322,17 +355,14 @@ impl Overlay {
         let (space, id) = place(element);
         *self.ids[space as usize].entry(id / 64).or_default() |= 1 << (id % 64);
         let provenance = writing.provenance.clone().filter(|_| state.is_none());
-        let provenance_bytes = provenance.as_deref().map_or(0, Provenance::bytes);
         let mut own = OwnState {
             sequence,
             noted: self.journal.len(),
             provenance,
-            bytes: 12 + state.as_ref().map_or(0, size_of_state) + provenance_bytes,
-            memory: STATE_MEMORY + state.as_ref().map_or(0, memory_of_state) + provenance_bytes,
+            bytes: 0,
+            memory: 0,
             state: state.map(Arc::new),
         };
-        self.bytes += own.bytes;
-        self.memory += own.memory;
         let Some(written) = self.elements.get_mut(&element) else {
             return;
         };
@@ -340,28 +370,40 @@ impl Overlay {
             && written.base.is_some()
             && own.state.as_ref().is_none_or(|state| state.has_timeline());
         // A state nobody can see any more need not be kept; the new one is noted in its place.
-        match written.states.as_mut_slice() {
+        let (gone, new) = match written.states.as_mut_slice() {
             [.., last] if last.sequence == sequence && last.noted >= self.marked => {
-                self.bytes = self.bytes.saturating_sub(last.bytes);
-                self.memory = self.memory.saturating_sub(last.memory);
                 own.noted = last.noted;
-                *last = own;
+                (Some(std::mem::replace(last, own)), 1)
             }
             [.., before, last]
                 if before.sequence >= self.settled.0
                     && last.sequence < self.settled.1
                     && before.noted >= self.marked =>
             {
-                self.bytes = self.bytes.saturating_sub(before.bytes);
-                self.memory = self.memory.saturating_sub(before.memory);
                 own.noted = last.noted;
                 last.noted = before.noted;
-                *before = std::mem::replace(last, own);
+                (
+                    Some(std::mem::replace(before, std::mem::replace(last, own))),
+                    2,
+                )
             }
             _ => {
                 written.states.push(own);
                 self.journal.push(element);
+                (None, 1)
             }
+        };
+        if let Some(gone) = gone {
+            self.bytes = self.bytes.saturating_sub(gone.bytes);
+            self.memory = self.memory.saturating_sub(gone.memory);
+        }
+        // Those that have another before them now.
+        for at in written.states.len() - new..written.states.len() {
+            let (earlier, later) = written.states.split_at_mut(at);
+            let (bytes, memory, own) = (later[0].bytes, later[0].memory, &mut later[0]);
+            own.measure(earlier.last());
+            self.bytes = self.bytes.saturating_sub(bytes) + own.bytes;
+            self.memory = self.memory.saturating_sub(memory) + own.memory;
         }
     }
 

@@ -28,6 +28,7 @@ use crate::image::{Everything, Images, ValuesOf};
 use crate::kv::{Family, OrderedStore, WriteBatch};
 use crate::migration::migrate;
 use crate::moments::Moments;
+use crate::read::Summaries;
 use crate::retention::read_horizon;
 use crate::rows::entry::{CommitRow, commit_key, read_time_key, time_key, time_prefix};
 use crate::rows::meta::{
@@ -61,6 +62,7 @@ pub(crate) struct Replica {
     pub moments: Moments,
     pub commit_times: CommitTimes,
     pub stated: StatedTimes,
+    pub summaries: Summaries,
     /// When the last batch of a bulk load came, while that lasts.
     pub last_batch: Mutex<Option<Instant>>,
     pub checksums: Checksums,
@@ -106,6 +108,7 @@ impl Replica {
             format: AtomicU32::new(format),
             unindexed: Mutex::default(),
             moments: Moments::default(),
+            summaries: Summaries::default(),
             commit_times: CommitTimes::default(),
             last_batch: Mutex::default(),
             checksums: Checksums::default(),

@@ -10,41 +10,31 @@
 //! A record keeps the timeline as one more property, under a key that no name has ([`TIMELINE_KEY`]); hashes of
 //! effects cover it like any other. The other properties of the record are those of one of its times: of the
 //! moment of writing, if the element holds then.
-//!
-//! ```text
-//! timeline := kind(1) steps [steps]        kind 1: known is as ahead, and silent where that is absent;
-//!                                          2: ahead, then known
-//! steps    := count content (instant content)*       count of those behind the first; instants ascend
-//! content  := 0 absent | 1 the properties of the record | 2 nothing is said | 3 count (key value)*
-//! ```
-//!
-//! Instants are signed varints of microseconds since 1970, values `bytes` as in records.
+//! [`encoded`] has its bytes.
 
 pub(crate) mod columns;
+mod draft;
+pub(crate) mod encoded;
+mod instants;
+mod steps;
 
 use std::fmt;
 use std::sync::Arc;
 
+use self::encoded::{Content, Encoded, encode, put_properties};
 use crate::encoding::DecodeError;
 use crate::encoding::record::{ElementState, Properties, RecordRef};
-use crate::encoding::value::{decode_value, encode_value};
-use crate::encoding::varint::{Reader, put_i64, put_u64};
 use crate::ids::{KeyId, SystemTime};
 use crate::provenance::PROVENANCE_KEY;
-use crate::rows::{put_bytes, read_bytes};
 use crate::value::Value;
 use crate::value::temporal::DateTime;
 
+pub(crate) use draft::Draft;
+pub(crate) use instants::{Instants, ended_by};
+pub(crate) use steps::Steps;
+
 /// The key of the property that keeps the timeline. Names are numbered from 0 on and never come to it.
 pub(crate) const TIMELINE_KEY: KeyId = KeyId(u32::MAX);
-
-const SAME: u8 = 1;
-const OWN: u8 = 2;
-
-const ABSENT: u8 = 0;
-const OF_RECORD: u8 = 1;
-const SILENT: u8 = 2;
-const OTHER: u8 = 3;
 
 /// A stretch of valid time, from its first instant up to, not including, its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,6 +56,24 @@ impl Period {
     #[must_use]
     pub const fn since(from: SystemTime) -> Self {
         Self { from, to: None }
+    }
+
+    /// Up to an instant.
+    pub(crate) const fn before(to: SystemTime) -> Self {
+        Self {
+            to: Some(to),
+            ..Self::ALWAYS
+        }
+    }
+
+    /// One instant.
+    pub(crate) fn at(from: SystemTime) -> Self {
+        let to = from.0.checked_add(1).map(SystemTime);
+        Self { from, to }
+    }
+
+    pub(crate) fn contains(&self, instant: SystemTime) -> bool {
+        self.from <= instant && self.to.is_none_or(|to| instant < to)
     }
 
     /// What it has in common with another; `None` if nothing.
@@ -100,77 +108,6 @@ impl fmt::Display for Period {
     }
 }
 
-/// A value for every instant, which changes at some of them.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Steps<T>(Vec<(SystemTime, T)>);
-
-impl<T: Clone + PartialEq> Steps<T> {
-    pub fn always(value: T) -> Self {
-        Self(vec![(Period::ALWAYS.from, value)])
-    }
-
-    pub fn at(&self, instant: SystemTime) -> &T {
-        let behind = self.0.partition_point(|(from, _)| *from <= instant);
-        &self.0[behind.saturating_sub(1)].1
-    }
-
-    /// The value if it is the same always.
-    pub fn constant(&self) -> Option<&T> {
-        match self.0.as_slice() {
-            [(_, value)] => Some(value),
-            _ => None,
-        }
-    }
-
-    /// The stretches with their values, in order.
-    pub fn pieces(&self) -> impl Iterator<Item = (Period, &T)> {
-        let ends = self.0.iter().skip(1).map(|(from, _)| Some(*from));
-        let ends = ends.chain([None]);
-        let starts = self.0.iter();
-        starts.zip(ends).map(|((from, value), to)| {
-            let from = *from;
-            (Period { from, to }, value)
-        })
-    }
-
-    /// Changes the values within a period.
-    pub fn change(&mut self, period: Period, mut change: impl FnMut(&T) -> T) {
-        let first = self.split(period.from);
-        let end = period.to.map_or(self.0.len(), |to| self.split(to));
-        for (_, value) in &mut self.0[first..end.max(first)] {
-            *value = change(value);
-        }
-        // Earlier steps are not looked at, so that changes in the order of time cost by their number.
-        let mut later = self.0.split_off(first.saturating_sub(1));
-        later.dedup_by(|next, before| next.1 == before.1);
-        self.0.append(&mut later);
-    }
-
-    /// Changes the values within a period to those that another has there, where `change` tells from both.
-    pub fn join<U: Clone + PartialEq>(
-        &mut self,
-        period: Period,
-        other: &Steps<U>,
-        mut change: impl FnMut(&T, &U) -> T,
-    ) {
-        for (piece, value) in other.pieces() {
-            if let Some(common) = piece.meet(&period) {
-                self.change(common, |own| change(own, value));
-            }
-        }
-    }
-
-    /// Lets a step begin at an instant; gives its place.
-    fn split(&mut self, at: SystemTime) -> usize {
-        let place = self.0.partition_point(|(from, _)| *from < at);
-        if self.0.get(place).is_none_or(|(from, _)| *from != at) {
-            let value = self.0[place.saturating_sub(1)].1.clone();
-            self.0.insert(place, (at, value));
-        }
-        place
-    }
-}
-
 /// The properties of an element at one time; `None` if it does not hold then.
 pub(crate) type Held = Option<Arc<Properties>>;
 
@@ -183,13 +120,8 @@ pub(crate) struct Timeline {
     pub known: Steps<Option<Held>>,
 }
 
-/// What a timeline says of one instant.
-enum Said {
-    Silent,
-    Absent,
-    OfRecord,
-    Other(Properties),
-}
+/// Of an element at an instant: nothing, that it does not hold, or its state.
+pub(crate) type Said = Option<Option<Arc<ElementState>>>;
 
 impl Timeline {
     /// That of an element that holds from its commit on, or of none.
@@ -202,198 +134,95 @@ impl Timeline {
 
     /// That of a state.
     pub fn of(state: &ElementState) -> Result<Self, DecodeError> {
-        let properties = shown(state.properties()).to_vec();
-        let Some((TIMELINE_KEY, Value::Bytes(bytes))) = state.properties().last() else {
-            return Ok(Self::plain(Some(properties)));
-        };
-        let main = Arc::new(properties);
-        let mut reader = Reader::new(bytes);
-        let kind = read_kind(&mut reader)?;
-        let mut read = || {
-            read_steps(&mut reader, |content| {
-                Some(match content {
-                    Said::Silent => return None,
-                    Said::Absent => None,
-                    Said::OfRecord => Some(Arc::clone(&main)),
-                    Said::Other(properties) => Some(Arc::new(properties)),
-                })
-            })
-        };
-        let ahead = read()?;
-        let ahead = Steps(
-            ahead
-                .0
-                .into_iter()
-                .map(|(from, held)| (from, held.flatten()))
-                .collect(),
-        );
-        let known = match kind {
-            SAME => as_known(&ahead),
-            _ => read()?,
-        };
-        Ok(Self { ahead, known })
+        Draft::of(state)?.whole()
     }
 
-    /// The timeline that the next commit goes on from: what was said of earlier instants stays with the version that
-    /// said it.
-    pub fn next(mut self) -> Self {
-        self.known = Steps::always(None);
-        self
+    /// The one that the next commit goes on from: what was said of earlier instants stays with the version that said it.
+    pub fn after(state: &ElementState) -> Result<Self, DecodeError> {
+        let ahead = decode(Encoded::of(state), true, Period::ALWAYS, &main_of(state))?;
+        Ok(Self {
+            ahead: ahead.map(|said| said.clone().flatten()),
+            known: Steps::always(None),
+        })
     }
 
     /// The state that a record keeps, for an element of the labels or of the type and ends of `like`; `None` if the
     /// element is simply gone. `now` is when it is written.
     pub fn state(&self, like: &ElementState, now: SystemTime) -> Option<ElementState> {
-        let is_silent = self.known.constant() == Some(&None);
-        if is_silent && let Some(held) = self.ahead.constant() {
+        if let Some(held) = self.as_plain() {
             return held.as_ref().map(|held| like.with(held.to_vec()));
         }
+        let mut properties = self.main(like, now);
+        let bytes = self.bytes(&properties);
+        properties.push((TIMELINE_KEY, Value::Bytes(bytes)));
+        Some(like.with(properties))
+    }
+
+    /// What holds from the commit on, if that is all it says.
+    fn as_plain(&self) -> Option<&Held> {
+        self.ahead
+            .constant()
+            .filter(|_| self.known.constant() == Some(&None))
+    }
+
+    /// The properties of that record.
+    fn main(&self, like: &ElementState, now: SystemTime) -> Properties {
         let all = self.ahead.pieces().map(|(_, held)| held.as_ref());
         let known = self.known.pieces().map(|(_, held)| held.as_ref());
         let mut any = all.chain(known.map(|held| held.and_then(Option::as_ref)));
-        let main = self
-            .ahead
-            .at(now)
-            .as_ref()
-            .or_else(|| any.find_map(|held| held));
-        let main = main.map_or_else(|| shown(like.properties()).to_vec(), |held| held.to_vec());
-        let mut bytes = Vec::with_capacity(24);
-        let put = |held: &Held, out: &mut Vec<u8>| match held {
-            None => out.push(ABSENT),
-            Some(held) if **held == main => out.push(OF_RECORD),
-            Some(held) => {
-                out.push(OTHER);
-                put_u64(held.len() as u64, out);
-                for (key, value) in held.iter() {
-                    put_u64(u64::from(key.0), out);
-                    let mut bytes = Vec::new();
-                    // What cannot be stored was refused before.
-                    let _ = encode_value(value, &mut bytes);
-                    put_bytes(&bytes, out);
-                }
-            }
-        };
-        let is_same = self.known == as_known(&self.ahead);
-        bytes.push(if is_same { SAME } else { OWN });
-        put_steps(&self.ahead, &mut bytes, put);
-        if !is_same {
-            put_steps(&self.known, &mut bytes, |said, out| match said {
-                None => out.push(SILENT),
-                Some(held) => put(held, out),
-            });
-        }
-        let mut properties = main;
-        properties.push((TIMELINE_KEY, Value::Bytes(bytes.into())));
-        Some(like.with(properties))
+        let main = self.ahead.at(now).as_ref();
+        let main = main.or_else(|| any.find_map(|held| held));
+        main.map_or_else(|| shown(like.properties()).to_vec(), |held| held.to_vec())
     }
+
+    /// Its bytes in a record of some properties.
+    fn bytes(&self, main: &[(KeyId, Value)]) -> Arc<[u8]> {
+        let known = Some(&self.known).filter(|known| **known != as_known(&self.ahead));
+        encode(
+            (&self.ahead, |held, out| {
+                put_said(Some(held), Some(main), out)
+            }),
+            (known, |said, out| put_said(said.as_ref(), Some(main), out)),
+        )
+    }
+}
+
+/// Appends the content for what is said of an instant, in a record of some properties or by itself.
+fn put_said(said: Option<&Held>, main: Option<&[(KeyId, Value)]>, out: &mut Vec<u8>) {
+    match said {
+        None => Content::Silent.put(out),
+        Some(None) => Content::Absent.put(out),
+        Some(Some(held)) if Some(&held[..]) == main => Content::OfRecord.put(out),
+        Some(Some(held)) => put_properties(held, out),
+    }
+}
+
+fn main_of(state: &ElementState) -> Arc<Properties> {
+    Arc::new(shown(state.properties()).to_vec())
+}
+
+/// What is ahead, or known, within a period, in a record of some properties.
+fn decode(
+    timeline: Encoded<'_>,
+    is_ahead: bool,
+    period: Period,
+    main: &Arc<Properties>,
+) -> Result<Steps<Option<Held>>, DecodeError> {
+    timeline.steps(is_ahead, period, |content| {
+        content.said(|| Ok(Arc::clone(main)), Arc::new)
+    })
 }
 
 /// What is known where what is ahead is also said of earlier instants, wherever the element holds.
 fn as_known(ahead: &Steps<Held>) -> Steps<Option<Held>> {
-    let said = |held: &Held| held.clone().map(Some);
-    let steps = ahead.0.iter().map(|(from, held)| (*from, said(held)));
-    Steps(steps.collect())
+    ahead.map(|held| held.clone().map(Some))
 }
 
 /// The timeline of a new element that holds in one period, as its record keeps it.
 pub(crate) fn timeline_of(period: Period) -> Value {
-    let (mut steps, mut bytes) = (Steps::always(ABSENT), Vec::with_capacity(24));
-    steps.change(period, |_| OF_RECORD);
-    bytes.push(SAME);
-    put_steps(&steps, &mut bytes, |content, out| out.push(*content));
-    Value::Bytes(bytes.into())
-}
-
-fn put_steps<T>(steps: &Steps<T>, out: &mut Vec<u8>, put: impl Fn(&T, &mut Vec<u8>)) {
-    put_u64(steps.0.len() as u64 - 1, out);
-    for (place, (from, value)) in steps.0.iter().enumerate() {
-        if place > 0 {
-            put_i64(from.0, out);
-        }
-        put(value, out);
-    }
-}
-
-fn read_kind(reader: &mut Reader<'_>) -> Result<u8, DecodeError> {
-    match reader.u8("timeline")? {
-        kind @ (SAME | OWN) => Ok(kind),
-        found => Err(DecodeError::Unknown {
-            what: "timeline",
-            found,
-            offset: 0,
-        }),
-    }
-}
-
-fn read_content(reader: &mut Reader<'_>) -> Result<Said, DecodeError> {
-    let offset = reader.offset();
-    Ok(match reader.u8("content of a timeline")? {
-        ABSENT => Said::Absent,
-        OF_RECORD => Said::OfRecord,
-        SILENT => Said::Silent,
-        OTHER => {
-            let count = reader.count(3, "properties")?;
-            let mut properties = Properties::with_capacity(count);
-            for _ in 0..count {
-                let key = KeyId(reader.varint_u32("key")?);
-                let value = decode_value(&mut Reader::new(read_bytes(reader, "value")?))?;
-                properties.push((key, value));
-            }
-            Said::Other(properties)
-        }
-        found => {
-            return Err(DecodeError::Unknown {
-                what: "content of a timeline",
-                found,
-                offset,
-            });
-        }
-    })
-}
-
-fn read_steps<T: Clone + PartialEq>(
-    reader: &mut Reader<'_>,
-    mut value: impl FnMut(Said) -> T,
-) -> Result<Steps<T>, DecodeError> {
-    let count = reader.count(2, "timeline")?;
-    let mut steps = vec![(Period::ALWAYS.from, value(read_content(reader)?))];
-    for _ in 0..count {
-        let offset = reader.offset();
-        let from = SystemTime(reader.signed("valid time")?);
-        if steps.last().is_some_and(|(before, _)| *before >= from) {
-            return Err(DecodeError::Invalid {
-                what: "valid time",
-                offset,
-            });
-        }
-        steps.push((from, value(read_content(reader)?)));
-    }
-    Ok(Steps(steps))
-}
-
-/// What one function of a timeline says of an instant, read without the rest of it.
-fn said(bytes: &[u8], is_ahead: bool, instant: SystemTime) -> Result<Said, DecodeError> {
-    let mut reader = Reader::new(bytes);
-    let kind = read_kind(&mut reader)?;
-    let mut at = || -> Result<Said, DecodeError> {
-        let count = reader.count(2, "timeline")?;
-        let mut found = read_content(&mut reader)?;
-        for _ in 0..count {
-            let from = SystemTime(reader.signed("valid time")?);
-            let content = read_content(&mut reader)?;
-            if from <= instant {
-                found = content;
-            }
-        }
-        Ok(found)
-    };
-    let ahead = at()?;
-    Ok(match (is_ahead, kind, ahead) {
-        (true, _, ahead) => ahead,
-        (false, SAME, Said::Absent) => Said::Silent,
-        (false, SAME, ahead) => ahead,
-        (false, ..) => at()?,
-    })
+    let mut steps = Steps::always(Content::Absent);
+    steps.change(period, |_| Content::OfRecord);
+    Value::Bytes(encode((&steps, Content::put), (None, Content::put)))
 }
 
 /// Properties without those that have no name, which no query may see.
@@ -434,69 +263,66 @@ impl ElementState {
 
     /// The states that it has at any time, each once, without their timeline.
     pub(crate) fn at_any_time(&self) -> Vec<Self> {
-        let Ok(timeline) = Timeline::of(self) else {
-            return Vec::new();
-        };
-        let ahead = timeline
-            .ahead
-            .pieces()
-            .filter_map(|(_, held)| held.as_ref());
-        let known = timeline.known.pieces();
-        let known = known.filter_map(|(_, said)| said.as_ref()?.as_ref());
-        let mut states: Vec<Self> = Vec::new();
-        for held in ahead.chain(known) {
-            if !states.iter().any(|state| state.properties() == &held[..]) {
-                states.push(self.with(held.to_vec()));
+        let all = || -> Result<_, DecodeError> {
+            let (state, mut contents) = (self.finished()?, Vec::new());
+            for is_ahead in [true, false] {
+                Encoded::of(&state).each(is_ahead, Period::ALWAYS, |_, content| {
+                    contents.push(content);
+                    Ok(())
+                })?;
             }
-        }
-        states
+            contents.sort_unstable();
+            contents.dedup();
+            let states = contents
+                .iter()
+                .map(|content| self.said(*content).map(Option::flatten));
+            states.filter_map(Result::transpose).collect()
+        };
+        all().unwrap_or_default()
+    }
+
+    /// What a content of its timeline comes to.
+    fn said(&self, content: Content<'_>) -> Result<Option<Option<Self>>, DecodeError> {
+        let main = || Ok(self.with(shown(self.properties()).to_vec()));
+        content.said(main, |properties| self.with(properties))
     }
 }
 
-/// What a version of an element says of an instant: nothing, or the state that it has then, if any. `is_ahead` tells
-/// whether its commit was at or before the instant.
+/// What a version of an element says of an instant. `is_ahead` tells whether its commit was at or before the instant.
 pub(crate) fn state_at(
     state: &Arc<ElementState>,
     is_ahead: bool,
     instant: SystemTime,
-) -> Result<Option<Option<Arc<ElementState>>>, DecodeError> {
-    let [.., (TIMELINE_KEY, Value::Bytes(bytes))] = state.properties() else {
+) -> Result<Said, DecodeError> {
+    if !state.has_timeline() {
         return Ok(is_ahead.then(|| Some(Arc::clone(state))));
-    };
-    Ok(match said(bytes, is_ahead, instant)? {
-        Said::Silent => None,
-        Said::Absent => Some(None),
-        Said::OfRecord => Some(Some(Arc::new(
-            state.with(shown(state.properties()).to_vec()),
-        ))),
-        Said::Other(properties) => Some(Some(Arc::new(state.with(properties)))),
-    })
+    }
+    let content = draft::content_at(state, is_ahead, instant)?;
+    Ok(state.said(content)?.map(|held| held.map(Arc::new)))
 }
 
-/// The same of a record, whose properties are decoded only if they hold.
-pub(crate) fn record_state_at(
-    record: &RecordRef<'_>,
-    is_ahead: bool,
-    instant: SystemTime,
-) -> Result<Option<Option<Arc<ElementState>>>, DecodeError> {
-    let Some(Value::Bytes(bytes)) = record.property(TIMELINE_KEY)? else {
-        return is_ahead
-            .then(|| Ok(Some(Arc::new(record.state()?))))
-            .transpose();
+/// What a content of the timeline of a record comes to. The properties of the record are decoded only if they hold.
+pub(crate) fn said_by(record: &RecordRef<'_>, content: Content<'_>) -> Result<Said, DecodeError> {
+    let with = |properties| {
+        Arc::new(match record.ends() {
+            None => ElementState::Node {
+                labels: record.labels().collect(),
+                properties,
+            },
+            Some((type_id, start, end)) => ElementState::Relationship {
+                type_id,
+                start,
+                end,
+                properties,
+            },
+        })
     };
-    let other = match said(&bytes, is_ahead, instant)? {
-        Said::Silent => return Ok(None),
-        Said::Absent => return Ok(Some(None)),
-        Said::OfRecord => None,
-        Said::Other(properties) => Some(properties),
+    let main = || {
+        let shown = record.keys().take_while(|key| *key < PROVENANCE_KEY);
+        let properties = record.properties().take(shown.count());
+        Ok(with(properties.collect::<Result<_, _>>()?))
     };
-    let mut state = record.state()?;
-    let own = state.properties_mut();
-    match other {
-        Some(other) => *own = other,
-        None => own.truncate(shown(own).len()),
-    }
-    Ok(Some(Some(Arc::new(state))))
+    content.said(main, with)
 }
 
 /// What a record's timeline comes to for who keeps track of them.
@@ -520,13 +346,6 @@ impl Told {
         let main = shown(state.properties());
         let Timeline { ahead, known } = Timeline::of(&state)?;
         let is_main = |held: &Held| held.as_ref().is_some_and(|held| held[..] == *main);
-        let (since, until) = (
-            Period::since(time),
-            Period {
-                to: Some(time),
-                ..Period::ALWAYS
-            },
-        );
         // Indexes have rows of all states, whenever they hold.
         let varies = state
             .at_any_time()
@@ -535,12 +354,12 @@ impl Told {
         Ok(Self {
             is_apart: varies
                 || ahead
-                    .pieces()
-                    .any(|(piece, held)| piece.meet(&since).is_some() && !is_main(held)),
+                    .within(Period::since(time))
+                    .any(|(_, held)| !is_main(held)),
             varies,
             is_late: known
-                .pieces()
-                .any(|(piece, said)| piece.meet(&until).is_some() && said.is_some()),
+                .within(Period::before(time))
+                .any(|(_, said)| said.is_some()),
         })
     }
 }
@@ -626,20 +445,5 @@ mod tests {
             let _ = state_at(&kept, true, SystemTime(3));
             let _ = state_at(&kept, false, SystemTime(3));
         }
-    }
-
-    #[test]
-    fn a_change_of_a_period_leaves_the_rest() {
-        let mut steps = Steps::always(0);
-        let period = |from, to| Period {
-            from: SystemTime(from),
-            to: Some(SystemTime(to)),
-        };
-        steps.change(period(10, 20), |_| 1);
-        steps.change(period(15, 30), |value| value + 1);
-        let at = |instant| *steps.at(SystemTime(instant));
-        assert_eq!([9, 10, 15, 19, 20, 29, 30].map(at), [0, 1, 2, 2, 1, 1, 0]);
-        steps.change(Period::ALWAYS, |_| 7);
-        assert_eq!(steps.constant(), Some(&7));
     }
 }

@@ -303,6 +303,7 @@ impl Replica {
         self.images.clear();
         self.moments.clear();
         self.commit_times.clear();
+        self.summaries.clear();
         self.expect_images();
         Ok(())
     }

@@ -120,12 +120,9 @@ fn stated_period(first: Option<Value>, last: Option<Value>) -> Option<Period> {
 
 /// The longest periods in which a node holds, in their order.
 fn holding(replica: &Replica, view: Version, node: NodeId) -> Result<Vec<Period>, GraphError> {
-    let (held, mut all) = (replica.held(view, node.into(), Period::ALWAYS)?, Vec::new());
-    for (piece, _) in held.pieces().filter(|(_, state)| state.is_some()) {
-        match all.last_mut() {
-            Some(Period { to, .. }) if *to == Some(piece.from) => *to = piece.to,
-            _ => all.push(piece),
-        }
-    }
-    Ok(all)
+    let holds = replica.holds(view, node.into(), Period::ALWAYS)?;
+    Ok(holds
+        .pieces()
+        .filter_map(|(piece, holds)| holds.then_some(piece))
+        .collect())
 }

@@ -272,6 +272,16 @@ pub(crate) enum Plain<'a> {
     String(&'a str),
 }
 
+/// The bytes within an encoded value of that type; `None` for other values.
+pub(crate) fn bytes_within(encoded: &[u8]) -> Result<Option<&[u8]>, DecodeError> {
+    let mut reader = Reader::new(encoded);
+    if reader.u8("tag")? != tag::BYTES {
+        return Ok(None);
+    }
+    let length = reader.count(1, "bytes")?;
+    reader.take(length, "bytes").map(Some)
+}
+
 /// The integer or short string that some bytes are, all of them; `None` for other values, and for what is none.
 #[inline(always)]
 pub(crate) fn decode_plain(bytes: &[u8]) -> Option<Plain<'_>> {

@@ -1,12 +1,10 @@
 //! When an element holds, and with which properties, from all that its versions say.
 
-use std::sync::Arc;
-
-use super::{GraphRead, Life, Result};
-use crate::encoding::record::{ElementState, RecordRef};
-use crate::ids::{ElementId, KeyId, LabelId, SystemTime, Version};
-use crate::replica::Replica;
-use crate::timeline::{Held, Period, Steps, TIMELINE_KEY, Timeline};
+use super::{GraphRead, Result};
+use crate::encoding::record::RecordRef;
+use crate::error::GraphError;
+use crate::ids::{ElementId, KeyId, LabelId, SystemTime};
+use crate::timeline::{Period, TIMELINE_KEY};
 use crate::value::Value;
 
 /// A state of an element, and when it holds.
@@ -20,96 +18,9 @@ pub struct Holding {
     pub properties: Vec<(KeyId, Value)>,
 }
 
-/// Of an element at an instant: nothing, that it does not hold, or its state.
-type Said = Option<Option<Arc<ElementState>>>;
-
-impl Replica {
-    /// What a version knows of an element at the instants of a period, without timelines; elsewhere nothing. The last
-    /// word counts. What ended up to the horizon is not known.
-    pub fn held(
-        &self,
-        known: Version,
-        element: ElementId,
-        period: Period,
-    ) -> Result<Steps<Option<Arc<ElementState>>>> {
-        // The last version often says all.
-        let last = self.record(element, known, |record| {
-            Ok(Life {
-                from: record.from(),
-                to: None,
-                state: record.state()?,
-            })
-        })?;
-        let mut steps = self.said_by(last.as_slice(), known, period)?;
-        if steps
-            .pieces()
-            .any(|(piece, said)| said.is_none() && piece.meet(&period).is_some())
-        {
-            // Only stated times say anything of instants before their commit.
-            let end = period.to.filter(|_| self.stated.get().is_none());
-            let last = end
-                .map_or(Ok(known), |end| self.version_or_zero(end))?
-                .min(known);
-            let lives = self.lives(
-                element,
-                self.version_or_zero(period.from)?..=last,
-                |record| Ok(record.state()?),
-            )?;
-            steps = self.said_by(&lives, known, period)?;
-        }
-        let mut held = Steps::always(None);
-        held.join(period, &steps, |_, said: &Said| said.clone().flatten());
-        Ok(held)
-    }
-
-    /// What some versions of an element say of the instants of a period.
-    fn said_by(
-        &self,
-        lives: &[Life<ElementState>],
-        known: Version,
-        period: Period,
-    ) -> Result<Steps<Said>> {
-        let mut steps: Steps<Said> = Steps::always(None);
-        for Life { from, to, state } in lives {
-            let timeline = Timeline::of(state)?;
-            let of = |held: &Held| {
-                held.as_ref()
-                    .map(|held| Arc::new(state.with(held.to_vec())))
-            };
-            let since = self.version_time(*from)?;
-            let until = to.filter(|to| *to <= known);
-            let until = until.map(|to| self.version_time(to)).transpose()?;
-            let in_force = Period {
-                from: since,
-                to: until,
-            };
-            if let Some(period) = in_force.meet(&period) {
-                steps.join(period, &timeline.ahead, |_, held| Some(of(held)));
-            }
-            if let Some(period) = until.and_then(|until| Period::since(until).meet(&period)) {
-                steps.change(period, |_| Some(None));
-            }
-            let earlier = Period {
-                to: Some(since),
-                ..Period::ALWAYS
-            };
-            for (piece, known) in timeline.known.pieces() {
-                if let Some((period, held)) = earlier
-                    .meet(&period)
-                    .and_then(|period| period.meet(&piece))
-                    .zip(known.as_ref())
-                {
-                    steps.change(period, |_| Some(of(held)));
-                }
-            }
-        }
-        Ok(steps)
-    }
-}
-
 impl GraphRead {
-    /// The states that an element has within a period, as far as the view knows, and when: not cut off at the ends of the
-    /// period if they last longer within it. A transaction's own writes are no part of it.
+    /// The states that an element has within a period, as far as the view knows, and when they hold within it.
+    /// A transaction's own writes are no part of it.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -125,6 +36,36 @@ impl GraphRead {
             })
         });
         Ok(pieces.collect())
+    }
+
+    /// Those of them that reach into a window. Of a long history the others are not read.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn holdings_into(
+        &self,
+        element: ElementId,
+        period: Period,
+        window: Period,
+    ) -> Result<Vec<Holding>> {
+        let near = period
+            .meet(&window)
+            .filter(|_| self.replica.summaries.is_long(element));
+        let mut holdings = self.holdings(element, near.unwrap_or(period))?;
+        holdings.retain(|holding| holding.period.meet(&window).is_some());
+        let is_cut = |own: Period| {
+            near.is_some_and(|near| {
+                (own.from == near.from && own.from != period.from)
+                    || (own.to == near.to && own.to != period.to)
+            })
+        };
+        for holding in holdings.iter_mut().filter(|holding| is_cut(holding.period)) {
+            let whole = self.period_around(element, holding.period.from)?;
+            holding.period = whole
+                .and_then(|whole| whole.meet(&period))
+                .unwrap_or(holding.period);
+        }
+        Ok(holdings)
     }
 
     /// Whether times were stated for an element as the view's version has it.
@@ -161,16 +102,60 @@ impl GraphRead {
                 to: to.map(|to| self.replica.version_time(to)).transpose()?,
             }));
         }
-        let holdings = self.holdings(element, Period::ALWAYS)?;
-        let mut periods = holdings.into_iter().map(|holding| holding.period);
-        Ok(periods.find(|period| period.meet(&at(instant)).is_some()))
+        self.period_around(element, instant)
     }
-}
 
-/// One instant as a period.
-fn at(instant: SystemTime) -> Period {
-    Period {
-        from: instant,
-        to: Some(SystemTime(instant.0.saturating_add(1))),
+    /// The longest period around an instant in which an element is known to be as it is then; `None` if it does not hold.
+    fn period_around(&self, element: ElementId, instant: SystemTime) -> Result<Option<Period>> {
+        let within = |around| {
+            let held = self.replica.held(self.version, element, around)?;
+            let mut periods = held
+                .pieces()
+                .filter_map(|(period, state)| state.as_ref().and(Some(period)));
+            Ok::<_, GraphError>(periods.find(|period| period.contains(instant)))
+        };
+        if !self.replica.summaries.is_long(element) {
+            return within(Period::ALWAYS);
+        }
+        let word = |instant| self.replica.last_word(self.version, element, instant);
+        let (mut period, state @ Some(_)) = word(instant)? else {
+            return Ok(None);
+        };
+        let alike = |instant: Option<SystemTime>| {
+            let word = instant.map(word).transpose()?;
+            Ok::<_, GraphError>(
+                word.filter(|(_, other)| *other == state)
+                    .map(|(period, _)| period),
+            )
+        };
+        let mut shortest = i64::MAX;
+        for round in 0.. {
+            let before = alike(period.from.0.checked_sub(1).map(SystemTime))?;
+            let behind = alike(period.to)?;
+            if before.or(behind).is_none() {
+                break;
+            }
+            period.from = before.unwrap_or(period).from;
+            period.to = behind.unwrap_or(period).to;
+            let length = |piece: Period| Some(piece.to?.0.saturating_sub(piece.from.0));
+            shortest = [before, behind]
+                .into_iter()
+                .flatten()
+                .filter_map(length)
+                .fold(shortest, i64::min);
+            // Where many versions in a row say the same, ever more of them are read together.
+            if round >= 2 {
+                let reach = shortest.saturating_mul(4_i64.saturating_pow(round));
+                let around = Period {
+                    from: SystemTime(period.from.0.saturating_sub(reach)),
+                    to: period
+                        .to
+                        .and_then(|to| to.0.checked_add(reach))
+                        .map(SystemTime),
+                };
+                period = within(around)?.unwrap_or(period);
+            }
+        }
+        Ok(Some(period))
     }
 }

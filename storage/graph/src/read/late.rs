@@ -7,19 +7,18 @@ use std::sync::Arc;
 use super::exceptions::{places_of, taken};
 use super::late_elements::{LateElements, Touches};
 use super::members::Among;
+use super::summaries::Summary;
 use super::valid::Moment;
 use super::verdicts::Verdict;
 use super::{GraphRead, RelationshipRow, Result, ends_of};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::column::Column;
 use crate::encoding::record::{ElementState, RecordRef};
-use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, RelationshipId, TypeId, Version};
 use crate::image::mask::Mask;
 use crate::rows::Key;
 use crate::rows::closed::SetRange;
 use crate::stated::Stated;
-use crate::timeline::record_state_at;
 
 /// Elements of which something was said after the rows of a view.
 #[derive(Clone)]
@@ -64,17 +63,15 @@ impl GraphRead {
             return Ok(None);
         };
         let said_by = |record: &RecordRef<'_>| {
-            Ok::<_, GraphError>(record_state_at(
-                record,
-                record.from() <= self.rows,
-                moment.instant,
-            )?)
+            let is_ahead = record.from() <= self.rows;
+            self.replica
+                .said_at(element, record, is_ahead, moment.instant)
         };
         // Its last version is in a page. If that is silent and the only late one, the rows of the view decide.
         let is_only = |version| {
             moment.stated.is_late(version) && late.elements.only_touch(element).flatten().is_some()
         };
-        match late
+        let end = match late
             .newer
             .record(element, |record| Ok((record.from(), said_by(record)?)))?
         {
@@ -82,16 +79,17 @@ impl GraphRead {
             Some((from, None)) if is_only(from) => {
                 return Ok(self.record(element, said_by)?.flatten().flatten());
             }
-            _ => {}
+            Some((from, None)) => from,
+            None => late.newer.rows.next(),
+        };
+        let is_silent = |summary: &Summary, _| summary.silence_around(moment.instant).is_some();
+        let mut earlier = self.replica.backwards(element, self.rows..end);
+        while let Some(lives) = earlier.next(is_silent, said_by)? {
+            if let Some(state) = lives.into_iter().rev().find_map(|life| life.state) {
+                return Ok(state);
+            }
         }
-        let lives = self
-            .replica
-            .lives(element, self.rows..=late.newer.rows, said_by)?;
-        Ok(lives
-            .into_iter()
-            .rev()
-            .find_map(|life| life.state)
-            .flatten())
+        Ok(None)
     }
 
     /// Whether any element of a space is late.

@@ -26,7 +26,7 @@ use crate::replica::Replica;
 use crate::rows::adjacency_type_prefix;
 use crate::rows::closed::SetRange;
 use crate::stated::Stated;
-use crate::timeline::{TIMELINE_KEY, record_state_at, state_at};
+use crate::timeline::{TIMELINE_KEY, state_at};
 use crate::transaction::OwnWrites;
 
 /// The instant that a view is about, and where times were stated.
@@ -236,7 +236,7 @@ impl GraphRead {
             if record.property_bytes(TIMELINE_KEY)?.is_none() {
                 return Ok(None);
             }
-            Ok(record_state_at(record, true, moment.instant)?)
+            self.replica.said_at(element, record, true, moment.instant)
         })?;
         Ok(state.flatten())
     }

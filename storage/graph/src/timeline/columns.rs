@@ -2,10 +2,10 @@
 //!
 //! They have keys, and so pages, like properties. No record has these keys: the values follow from what is *ahead* in its timeline.
 
-use super::{Period, SAME, Said, TIMELINE_KEY, read_kind, read_steps};
+use super::encoded::{Content, Encoded};
+use super::{Period, TIMELINE_KEY};
 use crate::encoding::DecodeError;
 use crate::encoding::record::RecordRef;
-use crate::encoding::varint::Reader;
 use crate::ids::KeyId;
 use crate::value::Value;
 
@@ -38,10 +38,10 @@ pub(crate) fn column_value(
     let Some(bound) = TIMELINE_COLUMNS.iter().position(|own| *own == key) else {
         return record.property(key);
     };
-    let Some(Value::Bytes(timeline)) = record.property(TIMELINE_KEY)? else {
+    let Some(timeline) = Encoded::in_record(record)? else {
         return Ok(None);
     };
-    Ok(bounds(&timeline)?[bound].map(Value::Int))
+    Ok(bounds(timeline)?[bound].map(Value::Int))
 }
 
 /// Whether the timeline of a record may say that the element holds within a period; `None` if it has none.
@@ -49,10 +49,10 @@ pub(crate) fn may_hold(
     record: &RecordRef<'_>,
     period: Period,
 ) -> Result<Option<bool>, DecodeError> {
-    let Some(Value::Bytes(timeline)) = record.property(TIMELINE_KEY)? else {
+    let Some(timeline) = Encoded::in_record(record)? else {
         return Ok(None);
     };
-    Ok(Some(match bounds(&timeline)? {
+    Ok(Some(match bounds(timeline)? {
         [_, last, Some(first)] => {
             period.to.is_none_or(|to| first < to.0) && last.is_none_or(|last| period.from.0 <= last)
         }
@@ -68,22 +68,21 @@ pub(crate) fn columns_of(key: &KeyId) -> &[KeyId] {
     }
 }
 
-fn bounds(timeline: &[u8]) -> Result<Bounds, DecodeError> {
-    let mut reader = Reader::new(timeline);
-    let kind = read_kind(&mut reader)?;
-    let ahead = read_steps(&mut reader, |said| match said {
-        Said::Absent => None,
-        said => Some(matches!(said, Said::OfRecord)),
-    })?;
-    let mut held = ahead
-        .pieces()
-        .filter_map(|(period, is_as_recorded)| Some((period, (*is_as_recorded)?)));
-    Ok(match (held.next(), held.next()) {
+fn bounds(timeline: Encoded<'_>) -> Result<Bounds, DecodeError> {
+    let is_same = timeline.is_same()?;
+    let mut ahead = timeline.seek(false, Period::ALWAYS.from)?;
+    let mut next_held = || loop {
+        match ahead.next() {
+            Ok(Some((_, Content::Absent))) => {}
+            other => break other,
+        }
+    };
+    Ok(match (next_held()?, next_held()?) {
         (None, _) => NEVER,
-        (Some((Period { from, to }, true)), None) => [
+        (Some((Period { from, to }, Content::OfRecord)), None) => [
             (from != Period::ALWAYS.from).then_some(from.0),
             to.map(|to| to.0 - 1),
-            (kind == SAME).then_some(from.0),
+            is_same.then_some(from.0),
         ],
         _ => [Some(IRREGULAR), None, None],
     })

@@ -7,6 +7,7 @@
 
 use std::sync::Arc;
 
+use super::holders::Overlaps;
 use super::{Result, Transaction};
 use crate::error::GraphError;
 use crate::footprint::fact;
@@ -43,13 +44,15 @@ impl Transaction {
             }
             checked => checked,
         };
-        let read = self.read();
+        let (read, mut overlaps) = (self.read(), Overlaps::default());
         for element in self.to_be_checked(is_end) {
             let (state, before, is_once) = {
                 let overlay = self.state.overlay.read();
                 match overlay.written(element) {
                     Some(written) => (
-                        written.latest().cloned(),
+                        overlay
+                            .unchecked_state(element)
+                            .or_else(|| written.latest().cloned()),
                         written.before().map(|(_, state)| Arc::clone(state)),
                         written.is_written_once(),
                     ),
@@ -59,7 +62,7 @@ impl Transaction {
             if let Some(state) = &state {
                 settle(
                     element,
-                    self.check_rules(element, before.as_deref(), state, is_once),
+                    self.check_rules(element, before.as_deref(), state, is_once, &mut overlaps),
                 )?;
             }
             settle(element, self.check_times(element))?;

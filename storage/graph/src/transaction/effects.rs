@@ -171,7 +171,8 @@ impl Transaction {
         let keeps_deletions = LazyCell::new(|| self.keeps_provenance_of_deletions());
         for (element, written) in changed {
             let before = written.before().map(|(_, state)| &**state);
-            let after = written.latest().map(|state| &**state);
+            let after = written.latest().map(|state| state.finished()).transpose()?;
+            let after = after.as_deref();
             if before.is_some() {
                 footprint.point(&fact::element(element));
             }

@@ -33,6 +33,7 @@ mod constraints;
 mod create;
 mod effects;
 mod existing;
+mod holders;
 pub(crate) mod rules;
 mod texts;
 mod valid;
@@ -439,7 +440,7 @@ impl Transaction {
             return Err(too_large());
         }
         if let Some(state) = &state {
-            Self::note_values(catalog, overlay, element, state);
+            Self::note_values(catalog, overlay, element, &state.recent());
         }
         overlay.put(element, writing, state);
         let first = &self.state.first_writes[place(element).0 as usize];

@@ -8,6 +8,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::existing::GoOn;
+use super::holders::Overlaps;
 use super::{Result, SchemaChange, Transaction, TransactionState};
 use crate::build::Build;
 use crate::catalog::ReadCatalog;
@@ -197,6 +198,7 @@ impl Transaction {
         before: Option<&ElementState>,
         state: &ElementState,
         is_written_once: bool,
+        overlaps: &mut Overlaps,
     ) -> Result<()> {
         let catalog = self.state.replica.catalog.load();
         if catalog.has_no_rule() {
@@ -232,7 +234,7 @@ impl Transaction {
                     }
                 }
                 if rule.kind.is_unique() {
-                    self.check_row(rule, element, &row, state)?;
+                    self.check_row(rule, element, &row, state, overlaps)?;
                 }
             }
         }
@@ -246,12 +248,14 @@ impl Transaction {
         element: ElementId,
         row: &Key,
         state: &ElementState,
+        overlaps: &mut Overlaps,
     ) -> Result<()> {
         let start = &row[..row.len() - 8];
         let end = prefix_end(start);
         self.require((fact::index(start), fact::index(&end)));
         if self.has_stated_times() {
-            return self.check_row_at_times(rule, element, row, state);
+            let other = self.holder_beside(rule, start, element, overlaps)?;
+            return other.map_or(Ok(()), |other| Err(self.taken(rule, element, other, state)));
         }
         let overlay = self.state.overlay.read();
         // An element of the view that the transaction has written is judged by what it is now.
@@ -272,45 +276,6 @@ impl Transaction {
             None => Ok(()),
             Some(existing) => Err(self.taken(rule, element, existing, state)),
         }
-    }
-
-    /// Checks that nothing else has the row's values at a time of which the transaction speaks.
-    fn check_row_at_times(
-        &self,
-        rule: &RuleDefinition,
-        element: ElementId,
-        row: &Key,
-        state: &ElementState,
-    ) -> Result<()> {
-        let set = rule.set();
-        let value = &row[..row.len() - 8];
-        let end = prefix_end(value);
-        let view = self.state.view;
-        let first = self.speaks_since(element)?.unwrap_or(view);
-        let mut others = Vec::new();
-        self.state.replica.stored(view).set_since(
-            first,
-            &set,
-            &value[set.prefix.len()..],
-            Some(&end[set.prefix.len()..]),
-            &mut |rest| {
-                others.push(rule.element_of(rest)?);
-                Ok(())
-            },
-        )?;
-        let overlay = self.state.overlay.read();
-        for candidate in overlay.values().range(Key::from_slice(value)..end) {
-            others.push(rule.element_of(candidate)?);
-        }
-        drop(overlay);
-        others.sort_unstable();
-        others.dedup();
-        for other in others {
-            if other != element && self.have_row_at_once(rule, value, element, other)? {
-                return Err(self.taken(rule, element, other, state));
-            }
-        }
-        Ok(())
     }
 
     fn taken(

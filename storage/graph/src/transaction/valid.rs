@@ -4,8 +4,7 @@
 //! transaction says of an element it says of two stretches: of instants from its commit on, and of earlier ones
 //! ([`Timeline`]). Since the commit has no time yet, the present of the transaction stands for it.
 //!
-//! A relationship holds only while both its nodes do, and no two elements have a unique value at one instant. Both are
-//! asked only where times were ever stated.
+//! A relationship holds only while both its nodes do. That is asked only where times were ever stated.
 
 use std::sync::Arc;
 
@@ -13,12 +12,10 @@ use super::{Result, Sequence, Transaction};
 use crate::encoding::record::{ElementState, Properties, RecordRef};
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime, Version};
+use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime};
 use crate::provenance::Provenance;
 use crate::read::Holding;
-use crate::rows::Key;
-use crate::rule::RuleDefinition;
-use crate::timeline::{Held, Period, Steps, Timeline};
+use crate::timeline::{Draft, Held, Period, Steps, Timeline};
 use crate::transaction::rules::named;
 
 /// The place of a write within its transaction, and what is said of it.
@@ -43,7 +40,7 @@ impl From<Sequence> for Writing {
 }
 
 /// What a transaction goes on from, for an element whose times count.
-enum Latest {
+pub(super) enum Latest {
     /// As the view has it.
     Stored(Arc<ElementState>),
     /// As the transaction left it.
@@ -53,17 +50,17 @@ enum Latest {
 }
 
 impl Latest {
-    fn state(&self) -> &ElementState {
+    pub fn state(&self) -> &ElementState {
         let (Self::Stored(state) | Self::Own(state) | Self::Gone(state)) = self;
         state
     }
 
     /// What was said of earlier instants stays with the version that said it.
-    fn timeline(&self) -> Result<Timeline> {
+    pub fn draft(&self) -> Result<Draft> {
         Ok(match self {
-            Self::Stored(state) => Timeline::of(state)?.next(),
-            Self::Own(state) => Timeline::of(state)?,
-            Self::Gone(_) => Timeline::plain(None),
+            Self::Stored(state) => Timeline::after(state)?.into(),
+            Self::Own(state) => Draft::of(state)?,
+            Self::Gone(_) => Timeline::plain(None).into(),
         })
     }
 }
@@ -89,11 +86,16 @@ impl Transaction {
         let mut timeline = Timeline::plain(None);
         timeline.ahead.change(period, |_| held.clone());
         timeline.known.change(period, |_| Some(held.clone()));
-        self.state_of(&timeline, &state).unwrap_or(state)
+        self.noted(timeline.state(&state, self.state.began()))
+            .unwrap_or(state)
     }
 
-    fn state_of(&self, timeline: &Timeline, like: &ElementState) -> Option<ElementState> {
-        let state = timeline.state(like, self.state.began());
+    fn state_of(&self, draft: Draft, like: &ElementState) -> Result<Option<ElementState>> {
+        Ok(self.noted(draft.state(like, self.state.began())?))
+    }
+
+    /// Notes if a state has times.
+    fn noted(&self, state: Option<ElementState>) -> Option<ElementState> {
         if state.as_ref().is_some_and(ElementState::has_timeline) {
             use std::sync::atomic::Ordering;
 
@@ -103,7 +105,7 @@ impl Transaction {
     }
 
     /// What there is to go on from; `None` if there never was such an element.
-    fn latest(&self, element: ElementId) -> Result<Option<Latest>> {
+    pub(super) fn latest(&self, element: ElementId) -> Result<Option<Latest>> {
         let overlay = self.state.overlay.read();
         let is_own = overlay.has_state(element);
         let written = overlay.written(element);
@@ -161,7 +163,7 @@ impl Transaction {
         if !change(&mut like) {
             return Ok(());
         }
-        let state = self.state_of(&latest.timeline()?, &like);
+        let state = self.state_of(latest.draft()?, &like)?;
         self.put_at_times(writing, element, Some(state))
     }
 
@@ -184,8 +186,8 @@ impl Transaction {
             like = state;
             is_changed.then(|| Some(Arc::new(properties)))
         };
-        let timeline = self.with_times(element, &latest, valid, &mut changed)?;
-        Ok(timeline.map(|timeline| self.state_of(&timeline, &like)))
+        let draft = self.with_times(element, &latest, valid, &mut changed)?;
+        draft.map(|draft| self.state_of(draft, &like)).transpose()
     }
 
     /// Says of all of time when an element holds, and with which properties. Labels, type and ends stay.
@@ -212,7 +214,7 @@ impl Transaction {
             timeline.ahead.change(*period, |_| held.clone());
             timeline.known.change(*period, |_| Some(held.clone()));
         }
-        let state = self.state_of(&timeline, latest.state());
+        let state = self.state_of(timeline.into(), latest.state())?;
         self.put_at_times(&writing.into(), element, Some(state))
     }
 
@@ -225,8 +227,10 @@ impl Transaction {
         let Some(latest) = self.latest(element)? else {
             return Err(GraphError::NoSuchElement(element));
         };
-        let timeline = self.with_times(element, &latest, valid, &mut |_| Some(None))?;
-        Ok(timeline.map(|timeline| self.state_of(&timeline, latest.state())))
+        let draft = self.with_times(element, &latest, valid, &mut |_| Some(None))?;
+        draft
+            .map(|draft| self.state_of(draft, latest.state()))
+            .transpose()
     }
 
     /// The timeline of an element after a change of what it holds in a period, or from the commit on; `None` if `change`
@@ -237,8 +241,8 @@ impl Transaction {
         latest: &Latest,
         valid: Option<Period>,
         change: &mut dyn FnMut(&Arc<Properties>) -> Option<Held>,
-    ) -> Result<Option<Timeline>> {
-        let mut timeline = latest.timeline()?;
+    ) -> Result<Option<Draft>> {
+        let mut draft = latest.draft()?;
         let began = self.state.began();
         let (mut is_held, mut is_changed) = (false, false);
         let mut apply = |steps: &Steps<Held>, period: Period| {
@@ -257,84 +261,109 @@ impl Transaction {
         };
         // Nothing is said of the past unless a period is.
         let then = match valid {
-            Some(period) => apply(&self.over(element, period)?, period),
+            Some(period) => apply(&self.held(element, &draft, period)?, period),
             None => Vec::new(),
         };
-        let ahead = timeline.ahead.clone();
         let since = Period::since(began);
-        if let Some(period) = valid.map_or(Some(since), |period| period.meet(&since)) {
-            for (piece, held) in apply(&ahead, period) {
-                timeline.ahead.change(piece, |_| held.clone());
-            }
+        let ahead = match valid.map_or(Some(since), |period| period.meet(&since)) {
+            Some(period) => apply(&draft.ahead(period)?, period),
+            None => Vec::new(),
+        };
+        // The rows of indexes are noted for what is recent, so each state has to be that once.
+        if matches!(latest, Latest::Own(_)) {
+            draft.make_room()?;
         }
-        for (piece, held) in then {
-            timeline.known.change(piece, |_| Some(held.clone()));
+        for (is_ahead, pieces) in [(true, ahead), (false, then)] {
+            pieces
+                .iter()
+                .for_each(|(piece, held)| draft.say(is_ahead, *piece, held));
         }
         // Before the present it makes no difference, and one piece takes less.
-        let now = timeline.ahead.at(began).clone();
-        let before = Period {
-            to: Some(began),
-            ..Period::ALWAYS
-        };
-        timeline.ahead.change(before, |_| now.clone());
+        draft.say(true, Period::before(began), &draft.ahead_at(began)?);
         if !is_held {
             return Err(GraphError::NeverHeld {
                 element: named(element),
                 period: valid.unwrap_or(Period::since(began)),
             });
         }
-        Ok(is_changed.then_some(timeline))
+        Ok(is_changed.then_some(draft))
     }
 
-    /// What an element holds at the instants of a period, as the transaction leaves it; elsewhere nothing.
-    pub(super) fn over(&self, element: ElementId, period: Period) -> Result<Steps<Held>> {
-        let began = self.state.began();
-        let timeline = match self.latest(element)? {
-            Some(latest) => latest.timeline()?,
-            None => Timeline::plain(None),
-        };
-        let before = Period {
-            to: Some(began),
-            ..Period::ALWAYS
-        };
-        let mut steps = Steps::always(None);
-        if let Some(past) = period.meet(&before) {
-            let known = self.state.replica.held(self.state.view, element, past)?;
-            steps.join(past, &known, |_, state: &Option<Arc<ElementState>>| {
+    /// The timeline of an element as the transaction leaves it.
+    fn draft(&self, element: ElementId) -> Result<Draft> {
+        let latest = self.latest(element)?;
+        latest.map_or_else(|| Ok(Timeline::plain(None).into()), |latest| latest.draft())
+    }
+
+    /// What an element holds at the instants of a period, with what its draft says; elsewhere nothing.
+    pub(super) fn held(
+        &self,
+        element: ElementId,
+        draft: &Draft,
+        period: Period,
+    ) -> Result<Steps<Held>> {
+        self.over(draft, period, Held::clone, |past| {
+            let states = self.state.replica.held(self.state.view, element, past)?;
+            Ok(states.map(|state| {
                 state
                     .as_ref()
                     .map(|state| Arc::new(state.properties().to_vec()))
+            }))
+        })
+    }
+
+    /// Whether it holds then, as the transaction leaves it.
+    fn holds(&self, element: ElementId, period: Period) -> Result<Steps<bool>> {
+        let stored = |past| self.state.replica.holds(self.state.view, element, past);
+        self.over(&self.draft(element)?, period, Held::is_some, stored)
+    }
+
+    /// The `value` of what a draft says of the instants of a period. Where it says nothing of the past, what is `stored` counts.
+    fn over<T: Clone + Default + PartialEq>(
+        &self,
+        draft: &Draft,
+        period: Period,
+        value: fn(&Held) -> T,
+        stored: impl FnOnce(Period) -> Result<Steps<T>>,
+    ) -> Result<Steps<T>> {
+        let began = self.state.began();
+        let mut steps = Steps::always(T::default());
+        if let Some(past) = period.meet(&Period::before(began)) {
+            let known = draft.said(false, past)?;
+            let silent = known.within(past).filter(|(_, said)| said.is_none());
+            let silent = silent.map(|(piece, _)| piece).reduce(|first, last| Period {
+                to: last.to,
+                ..first
             });
-            steps.join(past, &timeline.known, |held, said| {
-                said.clone().unwrap_or_else(|| held.clone())
+            steps = silent.map_or(Ok(steps), stored)?;
+            steps.join(past, &known, |stored, said| {
+                said.as_ref().map_or_else(|| stored.clone(), value)
             });
         }
         if let Some(ahead) = period.meet(&Period::since(began)) {
-            steps.join(ahead, &timeline.ahead, |_, held| held.clone());
+            steps.join(ahead, &draft.ahead(ahead)?, |_, held| value(held));
         }
         Ok(steps)
     }
 
-    /// The stretches of which the transaction says something about an element, with what it holds there.
-    fn said(&self, element: ElementId) -> Result<Vec<(Period, Held)>> {
-        let timeline = match self.latest(element)? {
-            Some(latest) => latest.timeline()?,
-            None => Timeline::plain(None),
+    /// The stretches of which the transaction says something about an element, with what it holds there. Those that were checked
+    /// before may be left out.
+    pub(super) fn said(&self, element: ElementId) -> Result<Vec<(Period, Held)>> {
+        let unchecked = self.state.overlay.read().unchecked_state(element);
+        let draft = match unchecked {
+            Some(state) => Draft::of(&state)?,
+            None => self.draft(element)?,
         };
-        let began = self.state.began();
-        let before = Period {
-            to: Some(began),
-            ..Period::ALWAYS
-        };
-        let ahead = timeline.ahead.pieces().filter_map(|(piece, held)| {
-            let piece = piece.meet(&Period::since(began))?;
-            Some((piece, held.clone()))
-        });
-        let known = timeline.known.pieces().filter_map(|(piece, said)| {
-            let piece = piece.meet(&before)?;
-            Some((piece, said.clone()?))
-        });
-        Ok(ahead.chain(known).collect())
+        let (began, mut all) = (self.state.began(), Vec::new());
+        for (is_ahead, side) in [(true, Period::since(began)), (false, Period::before(began))] {
+            let steps = draft.said(is_ahead, side)?;
+            all.extend(
+                steps
+                    .pieces()
+                    .filter_map(|(piece, said)| Some((piece, said.clone()?))),
+            );
+        }
+        Ok(all)
     }
 
     /// The relationships of a node that hold at any time in a period, or from now on.
@@ -349,8 +378,8 @@ impl Transaction {
         let period = period.unwrap_or(Period::since(self.state.began()));
         let mut found = self.ever_connected(node, period.from)?;
         let mut failed = Ok(());
-        found.retain(|id| match self.over((*id).into(), period) {
-            Ok(steps) => steps.pieces().any(|(_, held)| held.is_some()),
+        found.retain(|id| match self.holds((*id).into(), period) {
+            Ok(steps) => steps.pieces().any(|(_, holds)| *holds),
             Err(error) => {
                 failed = Err(error);
                 false
@@ -406,13 +435,15 @@ impl Transaction {
                 let gone = said.into_iter().filter(|(_, held)| held.is_none());
                 for (piece, _) in gone {
                     for id in self.ever_connected(node, piece.from)? {
-                        for (held, state) in self.over(id.into(), piece)?.pieces() {
-                            if state.is_some() && held.meet(&piece).is_some() {
-                                return Err(GraphError::NodeStillConnected {
-                                    node,
-                                    relationship: id,
-                                });
-                            }
+                        if self
+                            .holds(id.into(), piece)?
+                            .pieces()
+                            .any(|(_, holds)| *holds)
+                        {
+                            return Err(GraphError::NodeStillConnected {
+                                node,
+                                relationship: id,
+                            });
                         }
                     }
                 }
@@ -422,60 +453,17 @@ impl Transaction {
     }
 
     fn check_within(&self, id: RelationshipId, node: NodeId, period: Period) -> Result<()> {
-        for (piece, held) in self.over(node.into(), period)?.pieces() {
-            if let Some(piece) = piece.meet(&period)
-                && held.is_none()
-            {
-                return Err(GraphError::OutsideNode {
-                    relationship: id,
-                    node,
-                    period: piece,
-                });
-            }
+        match self
+            .holds(node.into(), period)?
+            .within(period)
+            .find(|(_, holds)| !**holds)
+        {
+            Some((period, _)) => Err(GraphError::OutsideNode {
+                relationship: id,
+                node,
+                period,
+            }),
+            None => Ok(()),
         }
-        Ok(())
-    }
-
-    /// The versions since which other elements may have had a value at a time of which the transaction speaks; `None` if
-    /// it speaks of none before its view.
-    pub(super) fn speaks_since(&self, element: ElementId) -> Result<Option<Version>> {
-        let held = self.said(element)?.into_iter();
-        let first = held.filter(|(_, held)| held.is_some());
-        let Some(first) = first.map(|(piece, _)| piece.from).min() else {
-            return Ok(None);
-        };
-        let version = self.state.replica.version_or_zero(first)?;
-        Ok((version == Version(0) || version < self.state.view).then_some(version))
-    }
-
-    /// Whether two elements have a row of a rule at the same instant, of which the transaction speaks for the first.
-    pub(super) fn have_row_at_once(
-        &self,
-        rule: &RuleDefinition,
-        value: &[u8],
-        element: ElementId,
-        other: ElementId,
-    ) -> Result<bool> {
-        let (Some(of_element), Some(of_other)) = (self.latest(element)?, self.latest(other)?)
-        else {
-            return Ok(false);
-        };
-        let has = |id: ElementId, like: &Latest, held: &Held| {
-            held.as_ref().is_some_and(|held| {
-                let rows = rule.rows_of_state(id, &like.state().with(held.to_vec()));
-                rows.iter().any(|row: &Key| row[..row.len() - 8] == *value)
-            })
-        };
-        for (piece, held) in self.said(element)? {
-            if !has(element, &of_element, &held) {
-                continue;
-            }
-            for (common, held) in self.over(other, piece)?.pieces() {
-                if common.meet(&piece).is_some() && has(other, &of_other, held) {
-                    return Ok(true);
-                }
-            }
-        }
-        Ok(false)
     }
 }
