@@ -118,11 +118,13 @@ impl Search<'_, '_, '_, '_> {
             || Version(0)..=self.read.latest(),
             |period| self.versions(period),
         );
-        let instants = within.unwrap_or(Period::ALL).instants();
+        let [instants, window] = within
+            .map_or([Period::ALL; 2], |period| [period, self.window])
+            .map(Period::instants);
         Ok(match self.pattern.axis {
             Axis::Valid => self
                 .read
-                .holdings(element, instants)?
+                .holdings_into(element, instants, window)?
                 .into_iter()
                 .filter(|holding| labels.iter().all(|label| holding.labels.contains(label)))
                 .map(|holding| Period {
