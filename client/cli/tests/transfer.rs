@@ -307,3 +307,22 @@ fn rows_say_when_they_hold_and_who_says_so() {
         assert_eq!(asked[0], asked[1], "{instant}");
     }
 }
+
+#[test]
+fn an_export_of_thousands_of_values_of_one_element_is_imported() {
+    let retrograph = Retrograph::empty();
+    let series = "CREATE (p:Price) VALID FROM date('2000-01-01') WITH p UNWIND range(1, 4000) AS day \
+                  SET p.cents = day, p.currency = 'Swiss francs' VALID FROM date('2000-01-01') + duration({days: day})";
+    retrograph.run(&["graph", "create", "g"]).success();
+    retrograph.query(series).success();
+    let times = retrograph.run(&["export", "g", "--times"]).success();
+    let file = retrograph.file("times.jsonl", &times);
+    retrograph
+        .run(&["import", "jsonl", "--graph", "copy", &file])
+        .success();
+    assert_eq!(times.lines().count(), 4_001);
+    assert_eq!(
+        retrograph.run(&["export", "copy", "--times"]).success(),
+        times
+    );
+}

@@ -7,12 +7,16 @@
 )]
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
+use retrograph_admission::CancelToken;
 use retrograph_engine::{
     Collected, Engine, EngineSettings, Output, Parameters, QueryError, RunOptions,
 };
+use retrograph_graph::clock::Clock;
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::text::to_text;
-use retrograph_graph::{CommitInfo, Graph};
+use retrograph_graph::{CommitInfo, Graph, Reads};
 
 struct Fixture {
     engine: Engine,
@@ -225,5 +229,92 @@ fn a_column_that_is_asked_for_alone_is_what_it_is_among_all() {
             let alone = fixture.rows(&format!("CALL graph.{call} YIELD {column} RETURN {column}"));
             assert_eq!(alone, among_all, "{call}: {column}");
         }
+    }
+}
+
+/// A node whose value on each of 120 days is the number of the day, as so many days are told in each commit.
+fn with_days(each: u32) -> Fixture {
+    let fixture = Fixture::new();
+    fixture.rows("CREATE (:P {n: -1}) VALID FROM date('2020-01-01')");
+    fixture.rows(&format!(
+        "UNWIND range(0, 119) AS i CALL (i) {{
+           WITH i * 7 % 120 AS day MATCH (p:P) SET p.n = day
+           VALID FROM date('2020-01-01') + duration({{days: day}}) TO date('2020-01-02') + duration({{days: day}})
+         }} IN TRANSACTIONS OF {each} ROWS"
+    ));
+    fixture
+}
+
+#[test]
+fn a_series_of_values_reads_alike_however_it_was_told_and_asked_before() {
+    for each in [1, 50, 120] {
+        let fixture = with_days(each);
+        let window = "FOR VALID_TIME FROM '2020-02-01T12:00:00Z' TO '2020-02-03T12:00:00Z' MATCH (p:P)
+                      RETURN p.n, date(valid_from()), date(valid_to()), date(valid_from(p)) ORDER BY p.n";
+        let day = |n| format!("{n} 2020-02-0{} 2020-02-0{} 2020-02-0{0}", n - 30, n - 29);
+        for _ in 0..2 {
+            assert_eq!(fixture.rows(window), [31, 32, 33].map(day), "{each}");
+            let all = fixture.rows("FOR VALID_TIME ALL MATCH (p:P) RETURN count(*), sum(p.n)");
+            assert_eq!(all, [format!("121 {}", 119 * 60 - 1)]);
+            assert_eq!(
+                fixture.rows("MATCH (p:P) RETURN date(valid_from(p)), valid_to(p) IS NULL"),
+                ["2020-04-30 true"]
+            );
+        }
+        let last = "MATCH (p:P) CALL graph.history(p) YIELD properties, after RETURN properties.n, size(after.times) LIMIT 1";
+        assert_eq!(fixture.rows(last), ["-1 121"]);
+    }
+}
+
+#[test]
+fn the_properties_in_a_history_are_read_without_all_times_of_each_version() {
+    let (fixture, before) = (with_days(1), Reads::of_thread());
+    let found =
+        fixture.rows("MATCH (p:P) CALL graph.history(p) YIELD properties RETURN sum(properties.n)");
+    assert_eq!(found, ["-121"]);
+    let now = Reads::of_thread();
+    let reads = now.rows + now.pages - before.rows - before.pages;
+    assert!(reads < 20 * 120, "{reads}");
+}
+
+/// A clock that cancels a statement when it is read for the tenth time.
+#[derive(Default)]
+struct Cancelling(CancelToken, AtomicI64);
+
+impl Clock for Cancelling {
+    fn now(&self) -> SystemTime {
+        let readings = self.1.fetch_add(1, Ordering::Relaxed);
+        if readings == 9 {
+            self.0.cancel();
+        }
+        SystemTime(readings)
+    }
+}
+
+#[test]
+fn a_statement_is_cancelled_between_two_views_and_two_stated_writes() {
+    let graph = with_days(1).graph;
+    for text in [
+        "FOR VALID_TIME ALL MATCH (p:P) WHERE datetime.realtime().year > p.n RETURN count(*)",
+        "UNWIND range(1, 99) AS i MATCH (p:P) SET p.n = datetime.realtime() VALID FROM date('2021-01-01') + duration({days: i})",
+    ] {
+        let clock = Arc::new(Cancelling::default());
+        let engine = Engine::new(EngineSettings {
+            clock: Arc::clone(&clock) as _,
+            ..EngineSettings::default()
+        });
+        let options = RunOptions {
+            cancel: Some(clock.0.clone()),
+            ..RunOptions::default()
+        };
+        let ran = engine.run(
+            &graph,
+            text,
+            &Parameters::new(),
+            &options,
+            &mut Collected::default(),
+        );
+        assert!(matches!(ran, Err(QueryError::Cancelled)), "{text}: {ran:?}");
+        assert!(clock.now() < SystemTime(15), "{text}");
     }
 }
