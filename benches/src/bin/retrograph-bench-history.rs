@@ -92,6 +92,38 @@ const OF_LATE_COMMITS: [Question; 1] = [(
     ["VALID", "SYSTEM"],
 )];
 
+const OF_SERIES: [Question; 8] = [
+    ("a series, early / now", "@ MATCH (a:A {k: 0}) RETURN a.v", [EARLY, ""]),
+    ("in one commit, early / now", "@ MATCH (a:A {k: 1}) RETURN a.v", [EARLY, ""]),
+    ("valid_from / its value", "MATCH (a:A {k: 0}) RETURN @", ["valid_from(a)", "a.v"]),
+    (
+        "ten values / one",
+        "@ MATCH (a:A {k: 0}) RETURN a.v",
+        ["FOR VALID_TIME FROM '2000-01-02T00:00:00Z' TO '2000-01-02T10:00:00Z'", EARLY],
+    ),
+    ("its values / its versions", "FOR @_TIME ALL MATCH (a:A {k: 0}) RETURN sum(a.v)", ["VALID", "SYSTEM"]),
+    (
+        "stating a series / nodes",
+        "CREATE (a:B) VALID FROM date('2000-01-01') WITH a UNWIND range(1, $accounts / 10) AS i
+         @ VALID FROM datetime('2000-01-01') + duration({hours: i}) RETURN count(*)",
+        ["SET a.v = i", "CREATE (:B {v: i})"],
+    ),
+    (
+        "of the future / nodes",
+        "CREATE (a:B) WITH a UNWIND range(1, $accounts / 10) AS i
+         @ VALID FROM datetime('2100-01-01') + duration({hours: i}) RETURN count(*)",
+        ["SET a.v = i", "CREATE (:B {v: i})"],
+    ),
+    (
+        "holders of a key / of many",
+        "WITH randomUUID() AS k UNWIND range(1, $accounts / 10) AS i WITH k, i, datetime('2000-01-01') + duration({hours: i}) AS t
+         CREATE (:A {k: @}) VALID FROM t TO t + duration('PT1H') RETURN count(*)",
+        ["k", "k + i"],
+    ),
+];
+
+const EARLY: &str = "FOR VALID_TIME AS OF date('2000-01-02')";
+
 const KEY: &str = "CREATE CONSTRAINT FOR (a:A) REQUIRE a.k IS UNIQUE";
 
 /// Ten transfers from each account, with something behind `CREATE`.
@@ -134,9 +166,27 @@ fn with_late_commits(accounts: u32) -> [String; 1] {
     )]
 }
 
+/// Two accounts get a value for each hour, a tenth as many as `accounts`: the first in a commit for each, the second in one.
+fn with_series(accounts: u32) -> [String; 4] {
+    let of = |k, each| {
+        format!(
+            "UNWIND range(1, {accounts} / 10) AS i CALL (i) {{
+               MATCH (a:A {{k: {k}}}) SET a.v = i VALID FROM datetime('2000-01-01') + duration({{hours: i}})
+             }} IN TRANSACTIONS OF {each} ROWS"
+        )
+    };
+    [
+        KEY.to_owned(),
+        "CREATE (:A {k: 0}), (:A {k: 1}) VALID FROM date('2000-01-01')".to_owned(),
+        of(0, 1),
+        of(1, accounts),
+    ]
+}
+
 fn main() -> anyhow::Result<()> {
     let accounts = Settings::parse().accounts;
     pairs::report(accounts, with_commits, &OF_COMMITS)?;
     pairs::report(accounts, with_periods, &OF_PERIODS)?;
-    pairs::report(accounts, with_late_commits, &OF_LATE_COMMITS)
+    pairs::report(accounts, with_late_commits, &OF_LATE_COMMITS)?;
+    pairs::report(accounts, with_series, &OF_SERIES)
 }
