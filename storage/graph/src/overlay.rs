@@ -17,10 +17,10 @@ use smallvec::SmallVec;
 use crate::blocks::Space;
 use crate::encoding::record::ElementState;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
-use crate::provenance::Provenance;
+use crate::provenance::{PROVENANCE_KEY, Provenance};
 use crate::read::{ends_of, place};
 use crate::rows::{AdjacencyKey, Key};
-use crate::transaction::{Sequence, Writing};
+use crate::transaction::{Changed, Sequence, Writing};
 use crate::value::Value;
 
 /// About what an entry of a set of candidates takes beside its key.
@@ -207,6 +207,16 @@ impl Overlay {
         self.elements
             .get(&element)
             .is_some_and(|written| !written.states.is_empty())
+    }
+
+    /// Where the writes to an element that are still to be committed come from, as far as that was said and it exists.
+    pub fn provenance(&self, element: ElementId) -> Option<Provenance> {
+        let last = self.elements.get(&element)?.states.last()?;
+        let state = last
+            .state
+            .as_ref()
+            .filter(|_| last.noted >= self.committed)?;
+        Provenance::of(state.property(PROVENANCE_KEY).cloned())
     }
 
     /// The adjacency rows of the relationships created at a node: of some types or all, and to `other` only, if given. No other

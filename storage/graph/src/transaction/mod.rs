@@ -21,7 +21,7 @@ use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, 
 use crate::leader::Leader;
 use crate::overlay::{NodeWrites, Overlay, Seen, size_of_state};
 use crate::own_tokens::OwnTokens;
-use crate::provenance::{PROVENANCE_KEY, Provenance, set_provenance};
+use crate::provenance::set_provenance;
 use crate::read::{GraphRead, place};
 use crate::replica::Replica;
 use crate::rows::Key;
@@ -429,10 +429,7 @@ impl Transaction {
         self.note_base(overlay, element)?;
         if let Some(state) = &mut state {
             // What the transaction said of an earlier change of its own still counts.
-            let own = overlay
-                .has_state(element)
-                .then(|| state.property(PROVENANCE_KEY).cloned());
-            let own = Provenance::of(own.flatten());
+            let own = overlay.provenance(element);
             set_provenance(state, writing.provenance.as_deref().or(own.as_ref()));
         }
         // One value may be named in a list many times over, and then takes little until it is written.
