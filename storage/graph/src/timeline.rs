@@ -18,8 +18,11 @@ pub(crate) mod encoded;
 mod instants;
 mod steps;
 
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
+
+use smallvec::SmallVec;
 
 use self::encoded::{Content, Encoded, encode, put_properties};
 use crate::encoding::DecodeError;
@@ -66,6 +69,11 @@ impl Period {
         }
     }
 
+    /// The instants that are ahead of a commit at a time, and those that are not.
+    pub(crate) const fn sides_of(time: SystemTime) -> [(bool, Self); 2] {
+        [(true, Self::since(time)), (false, Self::before(time))]
+    }
+
     /// One instant.
     pub(crate) fn at(from: SystemTime) -> Self {
         let to = from.0.checked_add(1).map(SystemTime);
@@ -74,6 +82,14 @@ impl Period {
 
     pub(crate) fn contains(&self, instant: SystemTime) -> bool {
         self.from <= instant && self.to.is_none_or(|to| instant < to)
+    }
+
+    /// The shortest period that has it and another.
+    pub(crate) fn span(self, other: Self) -> Self {
+        Self {
+            from: self.from.min(other.from),
+            to: self.to.zip(other.to).map(|(own, other)| own.max(other)),
+        }
     }
 
     /// What it has in common with another; `None` if nothing.
@@ -261,30 +277,17 @@ impl ElementState {
         matches!(self.properties(), [.., (TIMELINE_KEY, _)])
     }
 
-    /// The states that it has at any time, each once, without their timeline.
-    pub(crate) fn at_any_time(&self) -> Vec<Self> {
+    /// The states that it has at any time, each once. Where that is the state itself, it keeps its timeline.
+    pub(crate) fn at_any_time(&self) -> SmallVec<[Cow<'_, Self>; 2]> {
         let all = || -> Result<_, DecodeError> {
-            let (state, mut contents) = (self.finished()?, Vec::new());
-            for is_ahead in [true, false] {
-                Encoded::of(&state).each(is_ahead, Period::ALWAYS, |_, content| {
-                    contents.push(content);
-                    Ok(())
-                })?;
+            let (state, mut states) = (self.finished()?, SmallVec::new());
+            for content in Encoded::of(&state).holding()? {
+                let other = |properties| Cow::Owned(self.with(properties));
+                states.extend(content.said(|| Ok(Cow::Borrowed(self)), other)?.flatten());
             }
-            contents.sort_unstable();
-            contents.dedup();
-            let states = contents
-                .iter()
-                .map(|content| self.said(*content).map(Option::flatten));
-            states.filter_map(Result::transpose).collect()
+            Ok(states)
         };
         all().unwrap_or_default()
-    }
-
-    /// What a content of its timeline comes to.
-    fn said(&self, content: Content<'_>) -> Result<Option<Option<Self>>, DecodeError> {
-        let main = || Ok(self.with(shown(self.properties()).to_vec()));
-        content.said(main, |properties| self.with(properties))
     }
 }
 
@@ -297,8 +300,9 @@ pub(crate) fn state_at(
     if !state.has_timeline() {
         return Ok(is_ahead.then(|| Some(Arc::clone(state))));
     }
-    let content = draft::content_at(state, is_ahead, instant)?;
-    Ok(state.said(content)?.map(|held| held.map(Arc::new)))
+    let with = |properties| Arc::new(state.with(properties));
+    let main = || Ok(with(shown(state.properties()).to_vec()));
+    draft::content_at(state, is_ahead, instant)?.said(main, with)
 }
 
 /// What a content of the timeline of a record comes to. The properties of the record are decoded only if they hold.
@@ -339,28 +343,23 @@ pub(crate) struct Told {
 impl Told {
     /// Of a record that a commit writes at a time.
     pub fn of(record: &RecordRef<'_>, time: SystemTime) -> Result<Self, DecodeError> {
-        if record.property_bytes(TIMELINE_KEY)?.is_none() {
+        let Some(timeline) = Encoded::in_record(record)? else {
             return Ok(Self::default());
-        }
-        let state = record.state()?;
-        let main = shown(state.properties());
-        let Timeline { ahead, known } = Timeline::of(&state)?;
-        let is_main = |held: &Held| held.as_ref().is_some_and(|held| held[..] == *main);
+        };
+        let mut told = Self::default();
         // Indexes have rows of all states, whenever they hold.
-        let varies = state
-            .at_any_time()
-            .iter()
-            .any(|state| state.properties() != main);
-        Ok(Self {
-            is_apart: varies
-                || ahead
-                    .within(Period::since(time))
-                    .any(|(_, held)| !is_main(held)),
-            varies,
-            is_late: known
-                .within(Period::before(time))
-                .any(|(_, said)| said.is_some()),
-        })
+        for content in timeline.holding()? {
+            told.varies = told.varies
+                || (content != Content::OfRecord
+                    && said_by(record, content)? != said_by(record, Content::OfRecord)?);
+        }
+        told.is_apart =
+            told.varies || timeline.holds_throughout(time, Period::since(time))? != Some(true);
+        timeline.each(false, Period::before(time), |_, content| {
+            told.is_late |= content != Content::Silent;
+            Ok(())
+        })?;
+        Ok(told)
     }
 }
 
@@ -410,7 +409,22 @@ mod tests {
                 return Ok(());
             };
             prop_assert_eq!(&Timeline::of(&kept).unwrap(), &timeline);
-            let kept = Arc::new(kept);
+            let (time, held) = (SystemTime(now), |held: &Held| held.as_ref().map(|it| it.to_vec()));
+            let mut all = Vec::from_iter(timeline.ahead.pieces().filter_map(|(_, it)| held(it)));
+            all.extend(timeline.known.pieces().filter_map(|(_, it)| held(it.as_ref()?)));
+            let states = kept.at_any_time();
+            let found = Vec::from_iter(states.iter().map(|it| shown(it.properties()).to_vec()));
+            prop_assert!(found.iter().all(|it| all.contains(it)) && all.iter().all(|it| found.contains(it)));
+            for from in (-60..100).step_by(7) {
+                let holds = |at| match SystemTime(at) {
+                    at if at >= time => Some(timeline.ahead.at(at).is_some()),
+                    at => timeline.known.at(at).as_ref().map(Held::is_some),
+                };
+                let expected = holds(from).filter(|it| (from..from + 9).all(|at| holds(at) == Some(*it)));
+                let period = Period { from: SystemTime(from), to: Some(SystemTime(from + 9)) };
+                prop_assert_eq!(Encoded::of(&kept).holds_throughout(time, period).unwrap(), expected);
+            }
+            let kept = Arc::new(kept.clone());
             for instant in (-120..120).map(SystemTime) {
                 let held = |held: &Held| {
                     held.as_ref().map(|held| Arc::new(state.with(held.to_vec())))

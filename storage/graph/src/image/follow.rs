@@ -14,7 +14,7 @@ use super::label::LabelChange;
 use super::{Shared, ValuesOf, VectorsOf, What, When};
 use crate::apply::{ApplyObserver, Change};
 use crate::blocks::{BLOCK_IDS, Space};
-use crate::encoding::record::RecordRef;
+use crate::encoding::record::{ElementState, RecordRef};
 use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, Version};
 use crate::read::place;
 use crate::rows::Key;
@@ -73,9 +73,9 @@ fn indexed_values(record: &RecordRef<'_>, key: KeyId) -> SmallVec<[Key; 1]> {
     if !matches!(record.property_bytes(TIMELINE_KEY), Ok(Some(_))) {
         return record.property(key).iter().flatten().map(of).collect();
     }
-    let states = record.state().map(|state| state.at_any_time());
-    let values = states.iter().flatten().filter_map(|it| it.property(key));
-    let mut keys = SmallVec::from_iter(values.map(of));
+    let state = record.state();
+    let states = state.iter().flat_map(ElementState::at_any_time);
+    let mut keys = SmallVec::from_iter(states.filter_map(|it| it.property(key).map(of)));
     keys.sort_unstable();
     keys.dedup();
     keys

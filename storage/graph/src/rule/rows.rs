@@ -110,7 +110,7 @@ impl RuleDefinition {
         if !state.has_timeline() || !self.keeps_all_times() {
             return rows_of(state);
         }
-        let mut rows: Rows = state.at_any_time().iter().flat_map(rows_of).collect();
+        let mut rows = Rows::from_iter(state.at_any_time().iter().flat_map(|it| rows_of(it)));
         rows.sort_unstable();
         rows.dedup();
         rows

@@ -13,6 +13,8 @@
 
 use std::sync::Arc;
 
+use smallvec::SmallVec;
+
 use super::{Period, Steps, TIMELINE_KEY};
 use crate::encoding::DecodeError;
 use crate::encoding::record::{ElementState, Properties, RecordRef};
@@ -210,7 +212,7 @@ impl<'b> Encoded<'b> {
     }
 
     /// That of a state; of a [draft](super::draft), its recent part.
-    pub(super) fn of(state: &'b ElementState) -> Self {
+    pub fn of(state: &'b ElementState) -> Self {
         match super::draft::parts(state) {
             [Value::Bytes(bytes), ..] => Self::new(bytes),
             _ => Self::PLAIN,
@@ -314,12 +316,48 @@ impl<'b> Encoded<'b> {
         period: Period,
         value: impl Fn(Content<'b>) -> Result<T, DecodeError>,
     ) -> Result<Steps<T>, DecodeError> {
-        let mut pieces = Vec::new();
+        let mut pieces = SmallVec::<[_; 4]>::new();
         self.each(is_ahead, period, |piece, content| {
             pieces.push((piece, value(content)?));
             Ok(())
         })?;
         Ok(Steps::of(pieces))
+    }
+
+    /// Whether it says that the element holds throughout a period, or at no instant of it, if it is committed at a time; `None` if neither.
+    pub fn holds_throughout(
+        self,
+        time: SystemTime,
+        period: Period,
+    ) -> Result<Option<bool>, DecodeError> {
+        let (mut holds, mut is_absent) = (true, true);
+        for (is_ahead, side) in Period::sides_of(time) {
+            if let Some(part) = period.meet(&side) {
+                self.each_step(is_ahead, part, |_, content| {
+                    holds &= content.holds();
+                    is_absent &= content == Content::Absent;
+                    Ok(())
+                })?;
+            }
+        }
+        Ok((holds != is_absent).then_some(holds))
+    }
+
+    /// The contents in which the element holds, each once, ascending.
+    pub(super) fn holding(self) -> Result<SmallVec<[Content<'b>; 4]>, DecodeError> {
+        let mut contents = SmallVec::new();
+        for is_ahead in [true]
+            .into_iter()
+            .chain((!self.is_same()?).then_some(false))
+        {
+            self.each_step(is_ahead, Period::ALWAYS, |_, content| {
+                contents.extend(content.holds().then_some(content));
+                Ok(())
+            })?;
+        }
+        contents.sort_unstable();
+        contents.dedup();
+        Ok(contents)
     }
 
     /// The whole step that has an instant.

@@ -1,15 +1,20 @@
 //! Values that change at some instants.
 
+use smallvec::{SmallVec, smallvec};
+
 use super::Period;
 use crate::ids::SystemTime;
 
+/// Values with their first instants. One period takes three.
+type List<T> = SmallVec<[(SystemTime, T); 4]>;
+
 /// A value for every instant, which changes at some of them.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Steps<T>(pub(super) Vec<(SystemTime, T)>);
+pub(crate) struct Steps<T>(pub(super) List<T>);
 
 impl<T: Clone + PartialEq> Steps<T> {
     pub fn always(value: T) -> Self {
-        Self(vec![(Period::ALWAYS.from, value)])
+        Self(smallvec![(Period::ALWAYS.from, value)])
     }
 
     /// The values of some periods, which ascend and do not overlap, and the default elsewhere.
@@ -17,9 +22,11 @@ impl<T: Clone + PartialEq> Steps<T> {
     where
         T: Default,
     {
-        let mut steps = vec![(Period::ALWAYS.from, T::default())];
+        let Self(mut steps) = Self::always(T::default());
         for (period, value) in pieces {
-            steps.pop_if(|(from, _)| *from == period.from);
+            if steps.last().is_some_and(|(from, _)| *from == period.from) {
+                steps.pop();
+            }
             steps.push((period.from, value));
             steps.extend(period.to.map(|to| (to, T::default())));
         }
@@ -27,7 +34,7 @@ impl<T: Clone + PartialEq> Steps<T> {
     }
 
     /// Values from ascending instants on, of which some may be as the one before.
-    fn beginning(mut steps: Vec<(SystemTime, T)>) -> Self {
+    fn beginning(mut steps: List<T>) -> Self {
         steps.dedup_by(|next, before| next.1 == before.1);
         Self(steps)
     }
@@ -81,8 +88,8 @@ impl<T: Clone + PartialEq> Steps<T> {
         }
         // Other steps are not looked at, so that changes cost by their number.
         let near = first.saturating_sub(1)..self.0.len().min(end.max(first) + 1);
-        let distinct = Self::beginning(self.0[near.clone()].to_vec());
-        self.0.splice(near, distinct.0);
+        let distinct = Self::beginning(self.0.drain(near.clone()).collect());
+        self.0.insert_many(near.start, distinct.0);
     }
 
     /// Changes the values within a period to those that another has there, where `change` tells from both.
@@ -93,7 +100,8 @@ impl<T: Clone + PartialEq> Steps<T> {
         mut change: impl FnMut(&T, &U) -> T,
     ) {
         let others = other.0.iter().map(|(from, _)| *from);
-        let mut starts = Vec::from_iter(others.filter(|from| period.contains(*from)));
+        let mut starts =
+            SmallVec::<[_; 12]>::from_iter(others.filter(|from| period.contains(*from)));
         starts.extend(self.0.iter().map(|(from, _)| *from));
         starts.extend([period.from].into_iter().chain(period.to));
         starts.sort();

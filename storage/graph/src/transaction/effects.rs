@@ -186,10 +186,14 @@ impl Transaction {
             }
             if let Some(after) = after {
                 used.extend(after.labels().iter().map(|id| (TokenKind::Label, id.0)));
-                let timed = after.has_timeline().then(|| after.at_any_time());
-                let states = timed.as_deref().unwrap_or(std::slice::from_ref(after));
-                let keys = states.iter().flat_map(|state| shown(state.properties()));
-                used.extend(keys.map(|(id, _)| (TokenKind::Key, id.0)));
+                let mut note_keys = |state: &ElementState| {
+                    let keys = shown(state.properties()).iter();
+                    used.extend(keys.map(|(id, _)| (TokenKind::Key, id.0)));
+                };
+                match after.has_timeline() {
+                    true => after.at_any_time().iter().for_each(|it| note_keys(it)),
+                    false => note_keys(after),
+                }
                 if let ElementState::Relationship { type_id, .. } = after {
                     used.insert((TokenKind::Type, type_id.0));
                 }
