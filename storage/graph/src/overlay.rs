@@ -42,6 +42,8 @@ pub(crate) struct Written {
     states: SmallVec<[OwnState; 1]>,
     /// Its state after the last commit ahead of the transaction's end that changed it.
     committed: Option<Option<(Version, Arc<ElementState>)>>,
+    /// What its writes may have changed, also those that were taken back.
+    pub changed: Changed,
 }
 
 /// A state that the transaction gave an element.
@@ -327,6 +329,7 @@ impl Overlay {
                 base,
                 states: SmallVec::new(),
                 committed: None,
+                changed: Changed::default(),
             };
             self.memory += written.memory();
             place.insert(written);
@@ -355,7 +358,13 @@ impl Overlay {
     }
 
     /// Gives an element a state. Its base must have been noted.
-    pub fn put(&mut self, element: ElementId, writing: &Writing, state: Option<ElementState>) {
+    pub fn put(
+        &mut self,
+        element: ElementId,
+        writing: &Writing,
+        changed: Changed,
+        state: Option<ElementState>,
+    ) {
         if let Some(state) = &state {
             self.note_candidates(element, state);
         }
@@ -376,6 +385,7 @@ impl Overlay {
         let Some(written) = self.elements.get_mut(&element) else {
             return;
         };
+        written.changed |= changed;
         self.hides_relationships |= space == Space::Relationships
             && written.base.is_some()
             && own.state.as_ref().is_none_or(|state| state.has_timeline());
@@ -585,7 +595,12 @@ mod tests {
                 end,
                 properties,
             };
-            overlay.put(id.into(), &Sequence::new(0, 1).into(), Some(state));
+            overlay.put(
+                id.into(),
+                &Sequence::new(0, 1).into(),
+                Changed::ALL,
+                Some(state),
+            );
             all.extend(both_ways(id, type_id, start, end));
         }
         all.sort();
@@ -616,7 +631,12 @@ mod tests {
             (ElementId::Node(NodeId(id)), Some(state))
         };
         let put = |overlay: &mut Overlay, (element, state), clause| {
-            overlay.put(element, &Sequence::new(0, clause).into(), state);
+            overlay.put(
+                element,
+                &Sequence::new(0, clause).into(),
+                Changed::ALL,
+                state,
+            );
         };
         put(&mut overlay, node(1, "a text"), 1);
         let kept = (overlay.bytes, overlay.memory);

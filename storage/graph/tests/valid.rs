@@ -36,10 +36,27 @@ fn instant(place: usize) -> SystemTime {
 
 #[derive(Clone, Debug)]
 enum Write {
-    CreateNode { label: u8, value: u8 },
-    CreateRelationship { start: u8, end: u8, value: u8 },
-    Set { element: u8, value: u8 },
-    Delete { element: u8 },
+    CreateNode {
+        label: u8,
+        value: u8,
+    },
+    CreateRelationship {
+        start: u8,
+        end: u8,
+        value: u8,
+    },
+    Set {
+        element: u8,
+        value: u8,
+    },
+    /// Sets a property that the model does not have, and that no rule is about.
+    Note {
+        element: u8,
+        value: u8,
+    },
+    Delete {
+        element: u8,
+    },
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -57,6 +74,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         4 => (byte(), byte(), 0_u8..6)
             .prop_map(|(start, end, value)| Write::CreateRelationship { start, end, value }),
         5 => (byte(), 0_u8..6).prop_map(|(element, value)| Write::Set { element, value }),
+        2 => (byte(), 0_u8..6).prop_map(|(element, value)| Write::Note { element, value }),
         2 => byte().prop_map(|element| Write::Delete { element }),
     ];
     let said = (0_u8..60, 0_u8..30).prop_map(|(from, length)| Said { from, length });
@@ -444,6 +462,20 @@ fn run(steps: &[Step]) {
                         is_any,
                         "{element:?} {write:?} {valid:?} {set:?}"
                     );
+                }
+                Write::Note { element, value } => {
+                    if let Some(element) = pick(*element, &world) {
+                        let (key, value) = (
+                            transaction.key_id("y").unwrap(),
+                            Value::Int(i64::from(*value)),
+                        );
+                        let set = transaction.set_property(writing, element, key, value);
+                        assert_eq!(
+                            set.is_ok(),
+                            change(element, &mut world.clone(), None),
+                            "{set:?}"
+                        );
+                    }
                 }
                 Write::Delete { element } => {
                     let Some(element) = pick(*element, &world) else {

@@ -83,6 +83,24 @@ impl Replica {
         })
     }
 
+    /// Whether it holds throughout a period or at no instant of it, if its last version says either.
+    pub fn holds_throughout(
+        &self,
+        known: Version,
+        element: ElementId,
+        period: Period,
+    ) -> Result<Option<bool>> {
+        let told = self.record(element, known, |record| {
+            let time = self.version_time(record.from())?;
+            self.with_timeline(element, record, |timeline| {
+                timeline
+                    .unwrap_or(Encoded::PLAIN)
+                    .holds_throughout(time, period)
+            })
+        })?;
+        Ok(told.flatten())
+    }
+
     fn last_words<T: Clone + Default + PartialEq>(
         &self,
         known: Version,

@@ -116,6 +116,14 @@ impl Stored<'_> {
         Ok(closed.status().map_err(GraphError::from)?)
     }
 
+    /// Whether any row of a set has ended, at whichever version.
+    pub fn has_ended_rows(&self, set: &SetRange) -> Result<bool> {
+        let (first, end) = set.closed_bounds();
+        let rows = self.store.scan(Family::Closed, &first, &end, false)?;
+        rows.status()?;
+        Ok(rows.valid())
+    }
+
     /// Visits the rows of a set that held at some time from `first` to this version, some of them several times;
     /// `lower` and `upper` as in [`Self::scan_set`].
     pub fn set_since(

@@ -7,8 +7,8 @@
 
 use std::sync::Arc;
 
-use super::holders::Overlaps;
-use super::{Result, Transaction};
+use super::holders::Holders;
+use super::{Changed, Result, Transaction};
 use crate::error::GraphError;
 use crate::footprint::fact;
 use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId};
@@ -44,9 +44,10 @@ impl Transaction {
             }
             checked => checked,
         };
-        let (read, mut overlaps) = (self.read(), Overlaps::default());
-        for element in self.to_be_checked(is_end) {
-            let (state, before, is_once) = {
+        let (read, has_times) = (self.read(), self.has_stated_times());
+        let mut holders = Holders::default();
+        for element in self.to_be_checked(is_end, has_times) {
+            let (state, before, is_once, changed) = {
                 let overlay = self.state.overlay.read();
                 match overlay.written(element) {
                     Some(written) => (
@@ -55,6 +56,7 @@ impl Transaction {
                             .or_else(|| written.latest().cloned()),
                         written.before().map(|(_, state)| Arc::clone(state)),
                         written.is_written_once(),
+                        written.changed,
                     ),
                     None => continue,
                 }
@@ -62,10 +64,18 @@ impl Transaction {
             if let Some(state) = &state {
                 settle(
                     element,
-                    self.check_rules(element, before.as_deref(), state, is_once, &mut overlaps),
+                    self.check_rules(
+                        element,
+                        before.as_deref(),
+                        state,
+                        (is_once, changed),
+                        &mut holders,
+                    ),
                 )?;
             }
-            settle(element, self.check_times(element))?;
+            if has_times {
+                settle(element, self.check_times(element, changed))?;
+            }
             let ElementId::Node(id) = element else {
                 continue;
             };
@@ -82,14 +92,15 @@ impl Transaction {
         Ok(())
     }
 
-    /// The elements that are unchecked, without those of which nothing is demanded: they exist, and have neither rules nor times.
-    fn to_be_checked(&self, is_end: bool) -> Vec<ElementId> {
-        let has_times = self.has_stated_times();
+    /// The elements that are unchecked, without those of which nothing is demanded: they exist, have no rules, and hold when they did.
+    fn to_be_checked(&self, is_end: bool, has_times: bool) -> Vec<ElementId> {
         let (overlay, catalog) = (self.state.overlay.read(), self.state.replica.catalog.load());
         let mut elements = overlay.unchecked(is_end);
         elements.retain(|element| {
-            let state = overlay.written(*element).and_then(Written::latest);
-            has_times || state.is_none_or(|state| catalog.has_rules_of(state))
+            let written = overlay.written(*element);
+            let state = written.and_then(Written::latest);
+            (has_times && written.is_some_and(|written| written.changed.meets(Changed::EXISTENCE)))
+                || state.is_none_or(|state| catalog.has_rules_of(state))
         });
         elements
     }

@@ -2,7 +2,7 @@
 //!
 //! Many are created together, with each lock taken once: at every lock the processor waits for all memory that it has begun to write.
 
-use super::{Result, Transaction, Writing, check_storable, too_large};
+use super::{Changed, Result, Transaction, Writing, check_storable, too_large};
 use crate::blocks::{BLOCK_IDS, Owner, Space};
 use crate::encoding::record::{ElementState, normalize_properties};
 use crate::entry::TRANSACTION_BYTES_MAX;
@@ -114,7 +114,14 @@ impl Transaction {
             }
             let (element, state) = ((*id).into(), self.created(state, writing.valid));
             overlay.note_base(element, None);
-            self.put_by(&catalog, &mut overlay, element, writing, Some(state))?;
+            self.put_by(
+                &catalog,
+                &mut overlay,
+                element,
+                writing,
+                Changed::ALL,
+                Some(state),
+            )?;
         }
         Ok(())
     }

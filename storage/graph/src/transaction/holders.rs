@@ -2,11 +2,12 @@
 //!
 //! A value is the start of a row of a rule, all but its element.
 
+use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};
 
 use super::valid::Latest;
 use super::{Result, Transaction};
-use crate::ids::{ElementId, Version};
+use crate::ids::{ElementId, IndexId, Version};
 use crate::rows::{Key, prefix_end};
 use crate::rule::RuleDefinition;
 use crate::timeline::{Held, Period};
@@ -14,9 +15,14 @@ use crate::timeline::{Held, Period};
 /// An element is compared with each other holder while there are no more.
 const HOLDERS_FEW: usize = 4;
 
-/// The values with many holders that one check has come to. From the second time on, each has those of them that have it beside another.
+/// What one check has found out.
 #[derive(Default)]
-pub(super) struct Overlaps(HashMap<Key, Option<HashSet<ElementId>>>);
+pub(super) struct Holders {
+    /// The values with many holders that it has come to. From the second time on, each has those of them that have it beside another.
+    overlaps: HashMap<Key, Option<HashSet<ElementId>>>,
+    /// For rules, whether any of their rows has ever ended.
+    have_ended: HashMap<IndexId, bool>,
+}
 
 /// Whether an element has a value with some properties.
 fn has(
@@ -38,21 +44,31 @@ impl Transaction {
         rule: &RuleDefinition,
         value: &[u8],
         element: ElementId,
-        overlaps: &mut Overlaps,
+        known: &mut Holders,
     ) -> Result<Option<ElementId>> {
-        if let Some(known) = overlaps.0.get_mut(value) {
-            let overlapping = match known {
+        if let Some(overlaps) = known.overlaps.get_mut(value) {
+            let overlapping = match overlaps {
                 Some(overlapping) => overlapping,
-                None => known.insert(self.overlapping(rule, value)?),
+                None => overlaps.insert(self.overlapping(rule, value)?),
             };
             if !overlapping.contains(&element) {
                 return Ok(None);
             }
         }
-        let first = self.speaks_since(element)?.unwrap_or(self.state.view);
+        let has_ended = match known.have_ended.entry(rule.id) {
+            Entry::Occupied(known) => *known.get(),
+            Entry::Vacant(place) => {
+                let stored = self.state.replica.stored(self.state.view);
+                *place.insert(stored.has_ended_rows(&rule.set())?)
+            }
+        };
+        let first = match has_ended {
+            true => self.speaks_since(element)?,
+            false => None,
+        };
         let holders = self.holders(rule, value, first)?;
         if holders.len() > HOLDERS_FEW {
-            overlaps.0.entry(Key::from_slice(value)).or_default();
+            known.overlaps.entry(Key::from_slice(value)).or_default();
         }
         for other in holders {
             if other != element && self.have_at_once(rule, value, element, other)? {
@@ -74,20 +90,27 @@ impl Transaction {
         Ok((version == Version(0) || version < self.state.view).then_some(version))
     }
 
-    /// The elements that may have had a value since a version, ascending.
+    /// The elements that may have had a value since a version, or in the view, ascending.
     fn holders(
         &self,
         rule: &RuleDefinition,
         value: &[u8],
-        first: Version,
+        first: Option<Version>,
     ) -> Result<Vec<ElementId>> {
         let (set, end, mut holders) = (rule.set(), prefix_end(value), Vec::new());
         let (lower, upper) = (&value[set.prefix.len()..], &end[set.prefix.len()..]);
-        let stored = self.state.replica.stored(self.state.view);
-        stored.set_since(first, &set, lower, Some(upper), &mut |rest| {
-            holders.push(rule.element_of(rest)?);
-            Ok(())
-        })?;
+        let (replica, view) = (&self.state.replica, self.state.view);
+        if let Some(first) = first {
+            (replica.stored(view)).set_since(first, &set, lower, Some(upper), &mut |rest| {
+                holders.push(rule.element_of(rest)?);
+                Ok(())
+            })?;
+        } else {
+            replica.having(rule, value, view, |holder| {
+                holders.push(holder);
+                false
+            })?;
+        }
         let overlay = self.state.overlay.read();
         for candidate in overlay.values().range(Key::from_slice(value)..end) {
             holders.push(rule.element_of(candidate)?);
@@ -124,7 +147,7 @@ impl Transaction {
     /// The holders of a value that have it at some instant beside another.
     fn overlapping(&self, rule: &RuleDefinition, value: &[u8]) -> Result<HashSet<ElementId>> {
         let mut periods = Vec::new();
-        for holder in self.holders(rule, value, Version(0))? {
+        for holder in self.holders(rule, value, Some(Version(0)))? {
             if let Some(latest) = self.latest(holder)? {
                 let steps = self.held(holder, &latest.draft()?, Period::ALWAYS)?;
                 let own = steps

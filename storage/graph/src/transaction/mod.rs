@@ -29,15 +29,18 @@ use crate::rows::meta::TokenKind;
 use crate::rule::RuleDefinition;
 use crate::value::Value;
 
+mod changed;
 mod constraints;
 mod create;
 mod effects;
+mod ends;
 mod existing;
 mod holders;
 pub(crate) mod rules;
 mod texts;
 mod valid;
 
+pub(crate) use changed::Changed;
 pub use create::NewRelationship;
 pub use effects::PipelinedCommit;
 pub(crate) use effects::write_keys;
@@ -403,7 +406,13 @@ impl Transaction {
         // Of two transactions that bring it back, one has to see the other.
         self.state.footprint.lock().point(&fact::element(element));
         let mut overlay = self.state.overlay.write();
-        self.put(&mut overlay, element, &sequence.into(), Some(state))
+        self.put(
+            &mut overlay,
+            element,
+            &sequence.into(),
+            Changed::ALL,
+            Some(state),
+        )
     }
 
     fn put(
@@ -411,10 +420,11 @@ impl Transaction {
         overlay: &mut Overlay,
         element: ElementId,
         writing: &Writing,
+        changed: Changed,
         state: Option<ElementState>,
     ) -> Result<()> {
         let catalog = self.state.replica.catalog.load();
-        self.put_by(&catalog, overlay, element, writing, state)
+        self.put_by(&catalog, overlay, element, writing, changed, state)
     }
 
     fn put_by(
@@ -423,6 +433,7 @@ impl Transaction {
         overlay: &mut Overlay,
         element: ElementId,
         writing: &Writing,
+        changed: Changed,
         mut state: Option<ElementState>,
     ) -> Result<()> {
         // Without it the commit would create the element over the version that is there, which would be lost.
@@ -439,7 +450,7 @@ impl Transaction {
         if let Some(state) = &state {
             Self::note_values(catalog, overlay, element, &state.recent());
         }
-        overlay.put(element, writing, state);
+        overlay.put(element, writing, changed, state);
         let first = &self.state.first_writes[place(element).0 as usize];
         if writing.sequence.0 < first.load(Ordering::Relaxed) {
             first.fetch_min(writing.sequence.0, Ordering::Relaxed);
@@ -481,6 +492,7 @@ impl Transaction {
         &self,
         writing: Writing,
         element: ElementId,
+        changed: Changed,
         mut change: impl FnMut(&mut ElementState) -> bool,
     ) -> Result<()> {
         self.check_room()?;
@@ -491,15 +503,15 @@ impl Transaction {
             .and_then(|written| written.latest());
         if writing.valid.is_some() || latest.is_some_and(|latest| latest.has_timeline()) {
             drop(overlay);
-            let changed = self.changed_at_times(element, writing.valid, &mut change)?;
-            return self.put_at_times(&writing, element, changed);
+            let state = self.changed_at_times(element, writing.valid, &mut change)?;
+            return self.put_at_times(&writing, element, changed, state);
         }
         let Some(latest) = latest else {
             return Err(GraphError::NoSuchElement(element));
         };
         let mut state = ElementState::clone(latest);
         if change(&mut state) {
-            self.put(&mut overlay, element, &writing, Some(state))?;
+            self.put(&mut overlay, element, &writing, changed, Some(state))?;
         }
         Ok(())
     }
@@ -517,7 +529,7 @@ impl Transaction {
         };
         match self.has_stated_times() {
             true => self.change_always(&writing, node.into(), of_node),
-            false => self.change(writing, node.into(), of_node),
+            false => self.change(writing, node.into(), Changed::CONTENT, of_node),
         }
     }
 
@@ -555,19 +567,24 @@ impl Transaction {
         properties: &[(KeyId, Value)],
     ) -> Result<()> {
         check_storable(properties)?;
-        self.change(writing.into(), element, |state| {
-            let mut is_changed = false;
-            for (key, value) in properties {
-                if !state
-                    .property(*key)
-                    .map_or(value.is_null(), |before| before.same(value))
-                {
-                    set_property(state.properties_mut(), *key, value.clone());
-                    is_changed = true;
+        self.change(
+            writing.into(),
+            element,
+            Changed::properties(properties),
+            |state| {
+                let mut is_changed = false;
+                for (key, value) in properties {
+                    if !state
+                        .property(*key)
+                        .map_or(value.is_null(), |before| before.same(value))
+                    {
+                        set_property(state.properties_mut(), *key, value.clone());
+                        is_changed = true;
+                    }
                 }
-            }
-            is_changed
-        })
+                is_changed
+            },
+        )
     }
 
     /// Gives an element exactly these properties.
@@ -579,7 +596,7 @@ impl Transaction {
     ) -> Result<()> {
         normalize_properties(&mut properties);
         check_storable(&properties)?;
-        self.change(writing.into(), element, |state| {
+        self.change(writing.into(), element, Changed::CONTENT, |state| {
             state.properties_mut().clone_from(&properties);
             true
         })
@@ -639,12 +656,12 @@ impl Transaction {
         if writing.valid.is_some() || latest.is_some_and(|latest| latest.has_timeline()) {
             drop(overlay);
             let deleted = self.deleted_at_times(element, writing.valid)?;
-            return self.put_at_times(&writing, element, deleted);
+            return self.put_at_times(&writing, element, Changed::ENDS, deleted);
         }
         match (written, latest) {
             (None, _) => Err(GraphError::NoSuchElement(element)),
             (_, None) => Ok(()),
-            _ => self.put(&mut overlay, element, &writing, None),
+            _ => self.put(&mut overlay, element, &writing, Changed::ENDS, None),
         }
     }
 

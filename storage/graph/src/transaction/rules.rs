@@ -8,8 +8,8 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::existing::GoOn;
-use super::holders::Overlaps;
-use super::{Result, SchemaChange, Transaction, TransactionState};
+use super::holders::Holders;
+use super::{Changed, Result, SchemaChange, Transaction, TransactionState};
 use crate::build::Build;
 use crate::catalog::ReadCatalog;
 use crate::encoding::record::ElementState;
@@ -156,7 +156,7 @@ impl Replica {
         rule: &RuleDefinition,
         start: &[u8],
         version: Version,
-        counts: impl Fn(ElementId) -> bool,
+        mut counts: impl FnMut(ElementId) -> bool,
     ) -> Result<Option<ElementId>> {
         let set = rule.set();
         let values = &start[set.prefix.len()..];
@@ -190,24 +190,28 @@ impl Replica {
 }
 
 impl Transaction {
-    /// Checks the rules about an element as the transaction leaves it. If it was written once, only those whose values it
-    /// changes: else it may have got back a unique value that another one has taken meanwhile.
+    /// Checks the rules about an element as the transaction leaves it, if their properties were written. If it was written once, only
+    /// those whose values it changes: else it may have got back a unique value that another one has taken meanwhile.
     pub(super) fn check_rules(
         &self,
         element: ElementId,
         before: Option<&ElementState>,
         state: &ElementState,
-        is_written_once: bool,
-        overlaps: &mut Overlaps,
+        (is_written_once, changed): (bool, Changed),
+        holders: &mut Holders,
     ) -> Result<()> {
         let catalog = self.state.replica.catalog.load();
         if catalog.has_no_rule() {
             return Ok(());
         }
         let names = || self.read().catalog();
-        let is_plain = is_written_once && !state.has_timeline() && !self.has_stated_times();
+        let shows_changes = is_written_once && !before.is_some_and(ElementState::has_timeline);
         for rule in catalog.rules_of(state) {
-            if is_plain && !rule.values_differ(before, Some(state)) {
+            let is_written = changed.meets(Changed::keys(rule.keys.iter().copied()));
+            let is_same =
+                || !is_written || (shows_changes && !rule.values_differ(before, Some(state)));
+            // A timeline may have taken up states from before the rule.
+            if !state.has_timeline() && is_same() {
                 continue;
             }
             match state.has_timeline() {
@@ -233,8 +237,8 @@ impl Transaction {
                         false => return Err(error),
                     }
                 }
-                if rule.kind.is_unique() {
-                    self.check_row(rule, element, &row, state, overlaps)?;
+                if rule.kind.is_unique() && is_written {
+                    self.check_row(rule, element, &row, state, holders)?;
                 }
             }
         }
@@ -248,13 +252,13 @@ impl Transaction {
         element: ElementId,
         row: &Key,
         state: &ElementState,
-        overlaps: &mut Overlaps,
+        holders: &mut Holders,
     ) -> Result<()> {
         let start = &row[..row.len() - 8];
         let end = prefix_end(start);
         self.require((fact::index(start), fact::index(&end)));
         if self.has_stated_times() {
-            let other = self.holder_beside(rule, start, element, overlaps)?;
+            let other = self.holder_beside(rule, start, element, holders)?;
             return other.map_or(Ok(()), |other| Err(self.taken(rule, element, other, state)));
         }
         let overlay = self.state.overlay.read();

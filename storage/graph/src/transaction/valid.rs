@@ -3,19 +3,20 @@
 //! Labels, types and ends of elements hold always; existence and properties may differ from time to time. What a
 //! transaction says of an element it says of two stretches: of instants from its commit on, and of earlier ones
 //! ([`Timeline`]). Since the commit has no time yet, the present of the transaction stands for it.
-//!
-//! A relationship holds only while both its nodes do. That is asked only where times were ever stated.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-use super::{Result, Sequence, Transaction};
-use crate::encoding::record::{ElementState, Properties, RecordRef};
+use super::{Changed, Result, Sequence, Transaction};
+use crate::encoding::record::{ElementState, Properties, RecordRef, set_property};
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime};
+use crate::ids::ElementId;
+use crate::overlay::Written;
 use crate::provenance::Provenance;
 use crate::read::Holding;
-use crate::timeline::{Draft, Held, Period, Steps, Timeline};
+use crate::timeline::encoded::Encoded;
+use crate::timeline::{Draft, Held, Period, Steps, TIMELINE_KEY, Timeline, timeline_of};
 use crate::transaction::rules::named;
 
 /// The place of a write within its transaction, and what is said of it.
@@ -72,36 +73,28 @@ impl Transaction {
     /// Whether times were stated in the graph or by the transaction, so that what holds differs from time to time.
     #[must_use]
     pub fn has_stated_times(&self) -> bool {
-        use std::sync::atomic::Ordering;
-
         self.state.states_times.load(Ordering::Relaxed) || self.state.replica.stated.get().is_some()
     }
 
     /// The state to be kept of an element that is created.
-    pub(super) fn created(&self, state: ElementState, valid: Option<Period>) -> ElementState {
-        let Some(period) = valid else {
-            return state;
-        };
-        let held: Held = Some(Arc::new(state.properties().to_vec()));
-        let mut timeline = Timeline::plain(None);
-        timeline.ahead.change(period, |_| held.clone());
-        timeline.known.change(period, |_| Some(held.clone()));
-        self.noted(timeline.state(&state, self.state.began()))
-            .unwrap_or(state)
+    pub(super) fn created(&self, mut state: ElementState, valid: Option<Period>) -> ElementState {
+        if let Some(period) = valid {
+            set_property(state.properties_mut(), TIMELINE_KEY, timeline_of(period));
+            self.note_times(&state);
+        }
+        state
     }
 
     fn state_of(&self, draft: Draft, like: &ElementState) -> Result<Option<ElementState>> {
-        Ok(self.noted(draft.state(like, self.state.began())?))
+        let state = draft.state(like, self.state.began())?;
+        Ok(state.inspect(|state| self.note_times(state)))
     }
 
     /// Notes if a state has times.
-    fn noted(&self, state: Option<ElementState>) -> Option<ElementState> {
-        if state.as_ref().is_some_and(ElementState::has_timeline) {
-            use std::sync::atomic::Ordering;
-
+    fn note_times(&self, state: &ElementState) {
+        if state.has_timeline() {
             self.state.states_times.store(true, Ordering::Relaxed);
         }
-        state
     }
 
     /// What there is to go on from; `None` if there never was such an element.
@@ -137,15 +130,16 @@ impl Transaction {
         &self,
         writing: &Writing,
         element: ElementId,
-        changed: Option<Option<ElementState>>,
+        changed: Changed,
+        state: Option<Option<ElementState>>,
     ) -> Result<()> {
-        let Some(state) = changed else {
+        let Some(state) = state else {
             return Ok(());
         };
         // Of two transactions that speak of one that is gone, one has to see the other.
         self.state.footprint.lock().point(&fact::element(element));
         let mut overlay = self.state.overlay.write();
-        self.put(&mut overlay, element, writing, state)
+        self.put(&mut overlay, element, writing, changed, state)
     }
 
     /// Changes what does not differ from time to time.
@@ -163,8 +157,11 @@ impl Transaction {
         if !change(&mut like) {
             return Ok(());
         }
-        let state = self.state_of(latest.draft()?, &like)?;
-        self.put_at_times(writing, element, Some(state))
+        let state = match like.has_timeline() {
+            true => self.state_of(latest.draft()?, &like)?,
+            false => Some(like),
+        };
+        self.put_at_times(writing, element, Changed::CONTENT, Some(state))
     }
 
     /// Changes an element in a period, or from the commit on; `None` if that changes nothing, else the state to be kept,
@@ -215,7 +212,7 @@ impl Transaction {
             timeline.known.change(*period, |_| Some(held.clone()));
         }
         let state = self.state_of(timeline.into(), latest.state())?;
-        self.put_at_times(&writing.into(), element, Some(state))
+        self.put_at_times(&writing.into(), element, Changed::ALL, Some(state))
     }
 
     /// Ends an element in a period, or from the commit on.
@@ -313,9 +310,29 @@ impl Transaction {
     }
 
     /// Whether it holds then, as the transaction leaves it.
-    fn holds(&self, element: ElementId, period: Period) -> Result<Steps<bool>> {
+    pub(super) fn holds(&self, element: ElementId, period: Period) -> Result<Steps<bool>> {
+        if let Some(holds) = self.holds_throughout(element, period)? {
+            return Ok(Steps::of([(period, holds)]));
+        }
         let stored = |past| self.state.replica.holds(self.state.view, element, past);
         self.over(&self.draft(element)?, period, Held::is_some, stored)
+    }
+
+    /// Whether it holds throughout a period or at no instant of it, if its last state says either.
+    pub(super) fn holds_throughout(
+        &self,
+        element: ElementId,
+        period: Period,
+    ) -> Result<Option<bool>> {
+        let overlay = self.state.overlay.read();
+        if overlay.has_state(element) {
+            let state = overlay.written(element).and_then(Written::latest);
+            let tell =
+                |state: &Arc<_>| Encoded::of(state).holds_throughout(self.state.began(), period);
+            return Ok(state.map_or(Ok(None), tell)?);
+        }
+        drop(overlay);
+        (self.state.replica).holds_throughout(self.state.view, element, period)
     }
 
     /// The `value` of what a draft says of the instants of a period. Where it says nothing of the past, what is `stored` counts.
@@ -331,10 +348,7 @@ impl Transaction {
         if let Some(past) = period.meet(&Period::before(began)) {
             let known = draft.said(false, past)?;
             let silent = known.within(past).filter(|(_, said)| said.is_none());
-            let silent = silent.map(|(piece, _)| piece).reduce(|first, last| Period {
-                to: last.to,
-                ..first
-            });
+            let silent = silent.map(|(piece, _)| piece).reduce(Period::span);
             steps = silent.map_or(Ok(steps), stored)?;
             steps.join(past, &known, |stored, said| {
                 said.as_ref().map_or_else(|| stored.clone(), value)
@@ -355,7 +369,7 @@ impl Transaction {
             None => self.draft(element)?,
         };
         let (began, mut all) = (self.state.began(), Vec::new());
-        for (is_ahead, side) in [(true, Period::since(began)), (false, Period::before(began))] {
+        for (is_ahead, side) in Period::sides_of(began) {
             let steps = draft.said(is_ahead, side)?;
             all.extend(
                 steps
@@ -364,106 +378,5 @@ impl Transaction {
             );
         }
         Ok(all)
-    }
-
-    /// The relationships of a node that hold at any time in a period, or from now on.
-    ///
-    /// # Errors
-    /// The store cannot be read.
-    pub fn relationships_within(
-        &self,
-        node: NodeId,
-        period: Option<Period>,
-    ) -> Result<Vec<RelationshipId>> {
-        let period = period.unwrap_or(Period::since(self.state.began()));
-        let mut found = self.ever_connected(node, period.from)?;
-        let mut failed = Ok(());
-        found.retain(|id| match self.holds((*id).into(), period) {
-            Ok(steps) => steps.pieces().any(|(_, holds)| *holds),
-            Err(error) => {
-                failed = Err(error);
-                false
-            }
-        });
-        failed.map(|()| found)
-    }
-
-    /// The relationships that a node had at some time since an instant, as far as the view and the transaction know.
-    fn ever_connected(&self, node: NodeId, since: SystemTime) -> Result<Vec<RelationshipId>> {
-        self.require(fact::starting_with(fact::adjacency(&node.0.to_be_bytes())));
-        let replica = &self.state.replica;
-        let first = replica.version_or_zero(since)?.min(self.state.view);
-        let found = self
-            .read()
-            .expand_within(first..=self.state.view, node, None, &[])?;
-        let mut found: Vec<RelationshipId> = found.into_iter().map(|(id, _)| id).collect();
-        let overlay = self.state.overlay.read();
-        for direction in Direction::ALL {
-            let own = overlay.adjacency(node, direction, &[], None);
-            found.extend(own.map(|row| row.relationship));
-        }
-        found.sort_unstable();
-        found.dedup();
-        Ok(found)
-    }
-
-    /// Checks that a relationship holds only while its nodes do, and that the relationships of a node do so.
-    pub(super) fn check_times(&self, element: ElementId) -> Result<()> {
-        if !self.has_stated_times() {
-            return Ok(());
-        }
-        let said = self.said(element)?;
-        match element {
-            ElementId::Relationship(id) => {
-                let overlay = self.state.overlay.read();
-                let latest = overlay
-                    .written(element)
-                    .and_then(|written| written.latest());
-                let Some(ElementState::Relationship { start, end, .. }) = latest.map(|of| &**of)
-                else {
-                    return Ok(());
-                };
-                let nodes = [*start, *end];
-                drop(overlay);
-                for (piece, _) in said.iter().filter(|(_, held)| held.is_some()) {
-                    for node in nodes {
-                        self.check_within(id, node, *piece)?;
-                    }
-                }
-            }
-            ElementId::Node(node) => {
-                let gone = said.into_iter().filter(|(_, held)| held.is_none());
-                for (piece, _) in gone {
-                    for id in self.ever_connected(node, piece.from)? {
-                        if self
-                            .holds(id.into(), piece)?
-                            .pieces()
-                            .any(|(_, holds)| *holds)
-                        {
-                            return Err(GraphError::NodeStillConnected {
-                                node,
-                                relationship: id,
-                            });
-                        }
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn check_within(&self, id: RelationshipId, node: NodeId, period: Period) -> Result<()> {
-        match self
-            .holds(node.into(), period)?
-            .within(period)
-            .find(|(_, holds)| !**holds)
-        {
-            Some((period, _)) => Err(GraphError::OutsideNode {
-                relationship: id,
-                node,
-                period,
-            }),
-            None => Ok(()),
-        }
     }
 }
