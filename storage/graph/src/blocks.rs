@@ -89,19 +89,15 @@ impl Blocks {
         Ok(blocks)
     }
 
-    /// How many will have been given out once some more are.
-    pub fn given_with(&self, grants: &[Grant]) -> [u64; 2] {
-        grants.iter().fold(self.given, |mut given, grant| {
-            let given_of = &mut given[usize::from(grant.space != 0)];
-            *given_of = (*given_of).max(grant.block + 1);
-            given
-        })
+    /// How many were ever given out, by space.
+    pub const fn given(&self) -> [u64; 2] {
+        self.given
     }
 
     /// Takes over a grant.
     pub fn add(&mut self, grant: &Grant) {
-        self.given = self.given_with(std::slice::from_ref(grant));
         let space = usize::from(grant.space != 0);
+        self.given[space] = self.given[space].max(grant.block + 1);
         self.owners[space].insert(grant.block, Owner::from_slice(&grant.owner));
         if space == Space::Relationships as usize {
             self.by_type
@@ -130,6 +126,12 @@ impl Blocks {
     pub fn count_of(&self, label: LabelId) -> u64 {
         let owners = self.owners[Space::Nodes as usize].values();
         owners.filter(|owner| owner.contains(&label.0)).count() as u64
+    }
+
+    /// The type to which a block of relationships was granted, unless it is shared.
+    pub fn type_of(&self, block: u64) -> Option<TypeId> {
+        let owner = self.owners[Space::Relationships as usize].get(&block)?;
+        owner.first().copied().map(TypeId)
     }
 
     /// The first granted block of nodes from a block on.

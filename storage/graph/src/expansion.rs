@@ -148,7 +148,7 @@ impl GraphRead {
             with_relationships,
             limit,
         };
-        if self.hides_no_relationship() {
+        if self.hides_none_of(types) {
             return self.append_lists(nodes, wanted, out);
         }
         let is_written = self.written_in(Space::Relationships).is_some();

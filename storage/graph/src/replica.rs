@@ -81,6 +81,7 @@ impl Replica {
         let (machine, counts) = Machine::load(store.as_ref())?;
         let catalog = Arc::new(ArcSwap::from_pointee(Catalog::load(store.as_ref())?));
         let blocks = Blocks::load(store.as_ref())?;
+        let stated = StatedTimes::load(store.as_ref(), &blocks)?;
         let applied = machine.applied();
         let writing = Arc::new(AtomicU64::new(applied.version.0));
         let images = Images::new(
@@ -112,7 +113,7 @@ impl Replica {
             commit_times: CommitTimes::default(),
             last_batch: Mutex::default(),
             checksums: Checksums::default(),
-            stated: StatedTimes::load(store.as_ref())?,
+            stated,
             version: AtomicU64::new(applied.version.0),
             published: Mutex::new(applied),
             advanced: Condvar::new(),

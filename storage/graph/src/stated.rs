@@ -11,11 +11,11 @@ use arc_swap::ArcSwapOption;
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, RwLock};
 
-use crate::blocks::{BLOCK_IDS, Space};
+use crate::blocks::{BLOCK_IDS, Blocks, Space};
 use crate::error::GraphError;
-use crate::ids::{SystemTime, Version};
+use crate::ids::{SystemTime, TypeId, Version};
 use crate::kv::{Family, OrderedStore, WriteBatch};
-use crate::read::{LateElements, Touches};
+use crate::read::{Among, LateElements, Touches};
 use crate::rows::closed::version_in;
 use crate::rows::meta::{
     late_key, late_prefix, read_block_key, timed_block_key, timed_block_prefix,
@@ -23,13 +23,15 @@ use crate::rows::meta::{
 use crate::rows::prefix_end;
 use crate::timeline::Told;
 
-type Blocks = HashSet<u64, RandomState>;
+type Set<T> = Arc<HashSet<T, RandomState>>;
 
 /// Where times were stated in a graph.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stated {
     /// The blocks of ids in which an element does not always hold, or not always alike, from its commit on.
-    blocks: [Arc<Blocks>; 2],
+    blocks: [Set<u64>; 2],
+    /// The types to which those of relationships were granted; `None` for one that is shared.
+    types: Set<Option<TypeId>>,
     /// Whether elements of a space have other properties at other times.
     varies: [bool; 2],
     /// The versions whose commits say something of instants before them, ascending. Copies share them, as a view asks for none behind its own.
@@ -42,9 +44,24 @@ impl Stated {
         self.blocks[space as usize].contains(&(id / BLOCK_IDS))
     }
 
-    /// Whether no element of a space has to be looked at.
-    pub fn is_without(&self, space: Space) -> bool {
-        self.blocks[space as usize].is_empty()
+    /// Whether none of some elements has to be looked at.
+    pub fn is_without(&self, among: Among<'_>) -> bool {
+        match among {
+            Among::Nodes(_) => self.blocks[Space::Nodes as usize].is_empty(),
+            Among::Relationships(types) => {
+                let has = |type_id: &TypeId| self.types.contains(&Some(*type_id));
+                self.types.is_empty()
+                    || !(types.is_empty() || self.types.contains(&None) || types.iter().any(has))
+            }
+        }
+    }
+
+    /// Adds a block to look at.
+    fn add(&mut self, space: Space, block: u64, owners: &Blocks) {
+        Arc::make_mut(&mut self.blocks[space as usize]).insert(block);
+        if space == Space::Relationships {
+            Arc::make_mut(&mut self.types).insert(owners.type_of(block));
+        }
     }
 
     /// The blocks of a space to look at.
@@ -97,15 +114,15 @@ pub(crate) struct StatedTimes {
 
 impl StatedTimes {
     /// Reads the rows.
-    pub fn load(store: &dyn OrderedStore) -> Result<Self, GraphError> {
+    pub fn load(store: &dyn OrderedStore, owners: &Blocks) -> Result<Self, GraphError> {
         let mut stated = Stated::default();
         let prefix = timed_block_prefix();
         let mut rows = store.scan(Family::Meta, &prefix, &prefix_end(&prefix), false)?;
         while rows.valid() {
             let (space, block) = read_block_key(rows.key())?;
-            let space = usize::from(space != 0);
-            Arc::make_mut(&mut stated.blocks[space]).insert(block);
-            stated.varies[space] |= rows.value() == [1];
+            let space = Space::ALL[usize::from(space != 0)];
+            stated.add(space, block, owners);
+            stated.varies[space as usize] |= rows.value() == [1];
             rows.next();
         }
         rows.status()?;
@@ -192,10 +209,13 @@ impl StatedTimes {
 
     /// Notes what a commit stated, at hand and in its batch. Views see it before the commit is published, which at
     /// worst has them look at more elements.
-    pub fn note(&self, version: Version, told: &[(Space, u64, Told)], batch: &mut WriteBatch) {
-        if told.is_empty() {
-            return;
-        }
+    pub fn note(
+        &self,
+        version: Version,
+        told: &[(Space, u64, Told)],
+        owners: &Blocks,
+        batch: &mut WriteBatch,
+    ) {
         let mut stated = self
             .get()
             .map_or_else(Stated::default, Arc::unwrap_or_clone);
@@ -208,9 +228,8 @@ impl StatedTimes {
                 continue;
             }
             let (at, block) = (*space as usize, id / BLOCK_IDS);
-            let is_new =
-                !stated.has(*space, *id) && Arc::make_mut(&mut stated.blocks[at]).insert(block);
-            if is_new || (told.varies && !stated.varies[at]) {
+            if !stated.has(*space, *id) || (told.varies && !stated.varies[at]) {
+                stated.add(*space, block, owners);
                 stated.varies[at] |= told.varies;
                 let key = timed_block_key(*space as u8, block);
                 batch.put(Family::Meta, &key, &[u8::from(told.varies)]);

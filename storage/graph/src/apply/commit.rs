@@ -204,8 +204,8 @@ impl Replica {
     ) {
         if !told.is_empty() {
             self.raise_format(TIMELINE_FORMAT, batch);
+            self.stated.note(version, told, &self.blocks.read(), batch);
         }
-        self.stated.note(version, told, batch);
     }
 }
 

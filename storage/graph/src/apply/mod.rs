@@ -291,8 +291,8 @@ impl Replica {
         catalog.epoch = self.catalog.load().epoch + 1;
         self.catalog.store(Arc::new(catalog));
         *self.counts.write() = counts;
+        self.stated.replace(&StatedTimes::load(store, &blocks)?);
         *self.blocks.write() = blocks;
-        self.stated.replace(&StatedTimes::load(store)?);
         self.distinct.lock().clear();
         self.begin_writing(loaded.applied.version);
         self.horizon
@@ -308,7 +308,7 @@ impl Replica {
         Ok(())
     }
 
-    /// Puts the owners of blocks that come into use, and how many were ever given out.
+    /// Puts the owners of blocks that come into use, and how many were ever given out. They are known before their elements are.
     fn put_grants(&self, grants: &[Grant], batch: &mut WriteBatch) {
         if grants.is_empty() {
             return;
@@ -318,8 +318,13 @@ impl Replica {
             put_owner(&grant.owner, &mut value);
             batch.put(Family::Meta, &block_key(grant.space, grant.block), &value);
         }
-        let given = self.blocks.read().given_with(grants);
-        batch.put(Family::Meta, &BLOCKS_GIVEN_KEY, &blocks_given_value(given));
+        let mut blocks = self.blocks.write();
+        blocks.extend(grants);
+        batch.put(
+            Family::Meta,
+            &BLOCKS_GIVEN_KEY,
+            &blocks_given_value(blocks.given()),
+        );
     }
 
     fn apply_entry(
@@ -389,7 +394,6 @@ impl Replica {
                     (header, &decoded),
                     whole.as_deref().unwrap_or(effects),
                 )?;
-                self.blocks.write().extend(&grants);
             }
             Entry::Ingest {
                 header,
@@ -410,7 +414,6 @@ impl Replica {
                     (periods, plan),
                     contents.as_deref(),
                 )?;
-                self.blocks.write().extend(&grants);
             }
             Entry::Lead => {
                 machine.drop_parts(&mut batch);

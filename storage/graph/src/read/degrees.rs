@@ -173,7 +173,7 @@ impl GraphRead {
             || self.images().adjacency(node, counted.direction, self.rows),
             [0],
         );
-        match self.hides_no_relationship().then(page).flatten() {
+        match self.hides_none_of(counted.types).then(page).flatten() {
             Some(found) => self.count_by_page(&found, &[node], counted, &mut count),
             None => self.adjacency(
                 node,
@@ -193,7 +193,7 @@ impl GraphRead {
         counted: Counted<'_>,
         counts: &mut [u64],
     ) -> Result<()> {
-        if !self.hides_no_relationship() {
+        if !self.hides_none_of(counted.types) {
             return self.count_by_lists(nodes, counted, counts);
         }
         let (mut page, mut page_block, mut done) = (None, None, 0);

@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 
 use smallvec::SmallVec;
 
+use super::members::Among;
 use super::valid::adjacency_set;
 use super::{GraphRead, Result};
 use crate::blocks::{BLOCK_IDS, Space};
@@ -79,7 +80,7 @@ impl GraphRead {
         mut f: impl FnMut(NodeId, RelationshipId, TypeId),
     ) -> Result<()> {
         let is_plain = |direction| {
-            self.hides_no_relationship() && !self.has_created_at(node, direction, types, other)
+            self.hides_none_of(types) && !self.has_created_at(node, direction, types, other)
         };
         // A page gives one direction in order, so nothing need be collected and sorted.
         if let Some(direction) = direction
@@ -150,12 +151,12 @@ impl GraphRead {
         Ok(())
     }
 
-    /// Whether every stored relationship counts, and no other does but those that the transaction has created.
+    /// Whether every stored relationship of some types counts, of all if none is given, and no other does but those that the transaction has created.
     #[inline]
-    pub(crate) fn hides_no_relationship(&self) -> bool {
+    pub(crate) fn hides_none_of(&self, types: &[TypeId]) -> bool {
         // Earlier rows may have one that the transaction takes for new.
         let own = self.written_in(Space::Relationships);
-        self.is_without_times(Space::Relationships)
+        self.are_without_times(Among::Relationships(types))
             && own.is_none_or(|own| {
                 self.rows == self.version && own.with(|overlay, _| !overlay.hides_relationships)
             })
@@ -218,7 +219,7 @@ impl GraphRead {
         f: Visit<'_>,
     ) -> Result<()> {
         self.note_adjacency(node, direction, types, other);
-        if self.hides_no_relationship() {
+        if self.hides_none_of(types) {
             self.stored_adjacency(node, direction, types, other, f)?;
         } else {
             let mut listed = Listed::default();

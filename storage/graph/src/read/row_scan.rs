@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use super::scans::ScanCursor;
 use super::verdicts::Verdict;
-use super::{GraphRead, Result, RowsSought, proceed};
+use super::{GraphRead, Result, RowsSought, id_of, proceed};
 use crate::encoding::record::ElementState;
 use crate::ids::ElementId;
 use crate::image::sorted::Between;
@@ -113,8 +113,7 @@ impl GraphRead {
         stored: impl FnOnce(&mut Vec<T>) -> Option<Key>,
     ) -> Result<bool> {
         let (set, space, (lower, upper)) = (scan.rule.set(), scan.rule.space(), scan.between);
-        // An element has rows for its values of all times.
-        if !self.has_all_values(space) || self.has_late(space) {
+        if self.has_late(space) {
             return Ok(false);
         }
         let before = out.len();
@@ -126,7 +125,9 @@ impl GraphRead {
                     set.current_key(lower)..set.current_key(last.as_deref().unwrap_or(upper));
                 own.with(|overlay, _| overlay.values().range(rows).next().is_some())
             });
-            if has_own {
+            // An element has rows for its values of all times.
+            let is_timed = |id: &T| self.is_timed_at(space, id_of(*id));
+            if has_own || (!self.has_all_values(space) && ids.iter().any(is_timed)) {
                 return Ok(false);
             }
             let verdicts = self.verdicts(space, &ids)?.unwrap_or_default();

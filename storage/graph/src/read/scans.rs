@@ -406,7 +406,8 @@ impl GraphRead {
         }
         self.note_relationships(types);
         let first = RelationshipId(cursor.next_id());
-        if self.is_plain(Space::Relationships) {
+        let among = Among::Relationships(types);
+        if self.written_in(Space::Relationships).is_none() && self.are_without_times(among) {
             let (mut left, mut last, mut is_cut) = (limit.max(1), None, false);
             self.each_relationship(first, types, |row| {
                 is_cut = left == 0;
@@ -420,7 +421,6 @@ impl GraphRead {
             cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), !is_cut);
             return Ok(());
         }
-        let among = Among::Relationships(types);
         let id_in = |row: RelationshipRow| row.0;
         let base = self.scanned(among, first.0, limit, id_in, |from, count, rows| {
             self.each_relationship(RelationshipId(from), types, |row| {

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use super::late::Late;
 use super::late_elements::local_of;
+use super::members::Among;
 use super::verdicts::{Judged, Verdict};
 use super::{GraphRead, Result, place};
 use crate::blocks::{BLOCK_IDS, Space};
@@ -133,8 +134,14 @@ impl GraphRead {
 
     /// The same, but for own writes.
     pub(super) fn is_without_times(&self, space: Space) -> bool {
+        self.are_without_times(Among::all(space))
+    }
+
+    /// The same of some of its elements.
+    #[inline]
+    pub(super) fn are_without_times(&self, among: Among<'_>) -> bool {
         let moment = self.moment.as_ref();
-        moment.is_none_or(|moment| moment.stated.is_without(space) && !self.has_late(space))
+        moment.is_none_or(|moment| moment.stated.is_without(among) && !self.has_late(among.space()))
     }
 
     /// Where times were stated, unless the view has no rows.
