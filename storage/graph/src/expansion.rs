@@ -201,7 +201,7 @@ impl GraphRead {
         if self.rows > Version(0) {
             done = self.append_shown(&self.without_times(), &nodes[..done], rest, &mut stored)?;
         } else {
-            self.note_lists(&nodes[..done], wanted);
+            self.note_wanted(&nodes[..done], wanted);
             if ended.is_empty() {
                 out.append(&late, 0..late.len(), wanted);
                 return Ok(done);
@@ -276,7 +276,7 @@ impl GraphRead {
                     })
                 }
             };
-            if self.notes_reads() {
+            if self.written_in(Space::Relationships).is_some() {
                 others |= bits(some, pages, |node, page| {
                     page.take_if(|_| self.has_created_at(node, direction, wanted.types, None))
                         .is_some()
@@ -295,18 +295,16 @@ impl GraphRead {
             }
             done = self.append_together(paged, fetched, others, wanted, out)?;
         }
-        self.note_lists(&nodes[..done], wanted);
+        self.note_wanted(&nodes[..done], wanted);
         Ok(done)
     }
 
     /// Notes that the lists of some nodes were read.
     #[inline]
-    fn note_lists(&self, nodes: &[NodeId], wanted: Wanted<'_>) {
+    fn note_wanted(&self, nodes: &[NodeId], wanted: Wanted<'_>) {
         for direction in Direction::ALL {
             if self.notes_reads() && wanted.direction.is_none_or(|own| own == direction) {
-                for node in nodes {
-                    self.note_adjacency(*node, direction, wanted.types, None);
-                }
+                self.note_lists(nodes, direction, wanted.types);
             }
         }
     }

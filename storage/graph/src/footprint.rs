@@ -29,6 +29,7 @@ const NODE_EXISTS: u8 = b'n';
 const RELATIONSHIP_EXISTS: u8 = b'r';
 const ADJACENCY: u8 = b'a';
 const INDEX: u8 = b'i';
+const UNLABELLED: u8 = b'u';
 const TOKEN: u8 = b't';
 const SCHEMA: u8 = b's';
 
@@ -128,6 +129,11 @@ pub(crate) mod fact {
         (prefix, end)
     }
 
+    /// That a label is taken from some node that stays.
+    pub fn unlabelled(label: LabelId) -> Key {
+        key(UNLABELLED, &label.0.to_be_bytes())
+    }
+
     /// What a name stands for.
     pub fn token(kind: TokenKind, name: &str) -> Key {
         let mut key = key(TOKEN, &[kind as u8]);
@@ -167,7 +173,7 @@ fn describe(key: &[u8]) -> String {
             Some(node) => format!("the relationships of node {}", u64::from_be_bytes(*node)),
             None => "relationships".to_owned(),
         },
-        Some(&INDEX) => "a label or an indexed or unique property".to_owned(),
+        Some(&(INDEX | UNLABELLED)) => "a label or an indexed or unique property".to_owned(),
         Some(&TOKEN) => "a label, type or property name".to_owned(),
         Some(&SCHEMA) => "the schema".to_owned(),
         _ => "something".to_owned(),
@@ -198,9 +204,10 @@ impl Footprint {
     }
 
     /// The same of the ids from 64 times `word` on whose bits are set.
+    #[inline]
     pub fn word(&mut self, fact: IdFact, word: u64, bits: u64) {
         self.by_id.insert(fact, word, bits);
-        if self.by_id.word_count() >= 2 * RANGES_MAX {
+        if self.by_id.weight() >= 2 * RANGES_MAX {
             self.coalesce();
         }
     }

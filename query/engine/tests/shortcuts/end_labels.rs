@@ -1,6 +1,6 @@
 //! Labels of ends that are not tested because all relationships have them, and degrees by the label of the other end.
 
-use retrograph_engine::{Edition, RunOptions};
+use retrograph_engine::{Collected, Edition, Parameters, RunOptions};
 use retrograph_graph::ids::Direction;
 use retrograph_graph::{BLOCK_IDS, EndCheck};
 
@@ -78,6 +78,51 @@ fn labels_of_ends_follow_own_writes_commits_and_the_past() {
     for (version, usual, expected) in history {
         let text = format!("AS OF VERSION {version} {usual}");
         assert_eq!(runner.rows(&text), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_transaction_that_tests_no_end_conflicts_with_whoever_changes_its_answer() {
+    let (runner, options) = (Runner::new(&GRAPH), RunOptions::default());
+    let questions = QUESTIONS.map(spellings).map(|[usual, _]| usual);
+    // The ends of the last two are not found by a scan of the label.
+    let questions = Vec::from_iter(questions.iter().map(String::as_str).chain([
+        "MATCH ()-[k:K]->(:P) WHERE k.x > 0 RETURN sum(k.x)",
+        "UNWIND range(0, 3999) AS i MATCH (a:P {i: i}) RETURN sum(COUNT { (a)-[:K]->(:P) })",
+    ]));
+    let changes = [
+        "MATCH (p:P {i: 4096}) REMOVE p:P SET p:Former",
+        "MATCH (p:Former) SET p:P",
+        "MATCH (p:Other) SET p:Also",
+        "MATCH (p:Also) REMOVE p:Also",
+    ];
+    for change in changes.into_iter().chain(CHANGES) {
+        runner.graph.warm().unwrap();
+        let open = Vec::from_iter(questions.iter().map(|question| {
+            let transaction = runner.engine.begin(&runner.graph, options.clone()).unwrap();
+            let [found, _] = [question, "CREATE (:Note)"].map(|text| {
+                let mut found = Collected::default();
+                (runner.engine.run_in(
+                    &transaction,
+                    text,
+                    &Parameters::new(),
+                    &options,
+                    &mut found,
+                ))
+                .expect(text);
+                found.rows
+            });
+            assert_eq!(found, runner.rows(question), "{question}");
+            (question, found, transaction)
+        }));
+        runner.rows(change);
+        for (question, found, transaction) in open {
+            if found != runner.rows(question) {
+                assert!(transaction.commit().is_err(), "{change} {question}");
+            } else if change.contains("Also") {
+                transaction.commit().expect(question);
+            }
+        }
     }
 }
 

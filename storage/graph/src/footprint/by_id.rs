@@ -3,7 +3,7 @@
 //! A scan reads millions of them, and a walk reads the same ones time and again. They become ranges of keys only when
 //! somebody is certified.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 use super::{RANGES_MAX, fact};
 use crate::ids::{Direction, LabelId, NodeId, RelationshipId, TypeId};
@@ -52,36 +52,94 @@ const LISTED_MAX: usize = 8_192;
 /// A kind of fact, the id over 64, and the bits of these ids, which are not zero.
 type Word = ((IdFact, u64), u64);
 
+/// An array has no more words than this, nor than [`ARRAY_PER_WORD`] for each word that came.
+const ARRAY_MAX: usize = 2 * RANGES_MAX;
+
+/// So many words of an array take the memory of one that is listed or hashed.
+const ARRAY_PER_WORD: usize = size_of::<Word>() / size_of::<u64>();
+
+/// The words of one kind of fact: those of low ids in an array, once there have been many.
+#[derive(Clone, Debug, Default)]
+struct Words {
+    array: Vec<u64>,
+    hashed: HashMap<u64, u64>,
+    came: usize,
+}
+
+impl Words {
+    fn extend(&mut self, words: &[Word]) {
+        self.came += words.len();
+        let length_max = ARRAY_MAX.min(self.came.saturating_mul(ARRAY_PER_WORD));
+        for &((_, word), bits) in words {
+            let at = usize::try_from(word).unwrap_or(usize::MAX);
+            if (self.array.len()..length_max).contains(&at) {
+                self.array.resize(at + 1, 0);
+            }
+            match self.array.get_mut(at) {
+                Some(own) => *own |= bits,
+                None => *self.hashed.entry(word).or_default() |= bits,
+            }
+        }
+    }
+
+    /// The ids over 64 with their bits, some of them in pieces.
+    fn all(&self) -> impl Iterator<Item = (u64, u64)> {
+        let hashed = self.hashed.iter().map(|(word, bits)| (*word, *bits));
+        let array = (0..).zip(self.array.iter().copied());
+        hashed.chain(array.filter(|(_, bits)| *bits != 0))
+    }
+
+    /// How many listed words take as much memory.
+    fn weight(&self) -> usize {
+        self.hashed.len() + self.array.len() / ARRAY_PER_WORD
+    }
+}
+
 /// See the module.
 #[derive(Clone, Debug, Default)]
 pub(super) struct IdFacts {
-    /// The latest as they came, and the earlier ones each once.
+    /// The latest as they came, and the earlier ones.
     listed: Vec<Word>,
-    words: HashMap<(IdFact, u64), u64, foldhash::fast::RandomState>,
+    earlier: HashMap<IdFact, Words>,
+    /// That of all the earlier ones.
+    weight: usize,
 }
 
 impl IdFacts {
+    #[inline]
     pub fn insert(&mut self, fact: IdFact, word: u64, bits: u64) {
         if bits == 0 {
             return;
         }
         if self.listed.len() == LISTED_MAX {
-            for (key, bits) in self.listed.drain(..) {
-                *self.words.entry(key).or_default() |= bits;
-            }
+            self.empty_list();
         }
         self.listed.push(((fact, word), bits));
     }
 
+    #[inline(never)]
+    fn empty_list(&mut self) {
+        for alike in self.listed.chunk_by(are_of_one_fact) {
+            let words = self.earlier.entry(alike[0].0.0).or_default();
+            self.weight -= words.weight();
+            words.extend(alike);
+            self.weight += words.weight();
+        }
+        self.listed.clear();
+    }
+
     /// All words, some of them in pieces.
     fn all(&self) -> impl Iterator<Item = Word> {
-        let earlier = self.words.iter().map(|(key, bits)| (*key, *bits));
+        let earlier = self
+            .earlier
+            .iter()
+            .flat_map(|(fact, words)| words.all().map(|(word, bits)| ((*fact, word), bits)));
         earlier.chain(self.listed.iter().copied())
     }
 
-    /// How many words it has at most.
-    pub fn word_count(&self) -> usize {
-        self.words.len() + self.listed.len()
+    /// How many listed words take as much memory.
+    pub const fn weight(&self) -> usize {
+        self.weight + self.listed.len()
     }
 
     /// How many ranges it makes at most.
@@ -89,9 +147,10 @@ impl IdFacts {
         self.all().map(range_count).sum()
     }
 
-    /// Bytes of memory.
+    /// About its bytes of memory. Tables and arrays may be half empty.
     pub fn size(&self) -> usize {
-        (self.words.capacity() + self.listed.capacity()) * size_of::<Word>()
+        (2 * self.weight + self.listed.capacity()) * size_of::<Word>()
+            + self.earlier.capacity() * size_of::<Words>()
     }
 
     /// Visits the ranges, in no particular order. A kind that has more than a footprint holds gets one for each word.
@@ -103,7 +162,7 @@ impl IdFacts {
             before.1 |= if is_same { next.1 } else { 0 };
             is_same
         });
-        for alike in words.chunk_by(|(one, _), (next, _)| one.0 == next.0) {
+        for alike in words.chunk_by(are_of_one_fact) {
             let is_exact = alike.iter().copied().map(range_count).sum::<usize>() <= RANGES_MAX;
             for &((fact, word), bits) in alike {
                 let (mut firsts, mut lasts) = match is_exact {
@@ -119,6 +178,10 @@ impl IdFacts {
             }
         }
     }
+}
+
+fn are_of_one_fact(((one, _), _): &Word, ((other, _), _): &Word) -> bool {
+    one == other
 }
 
 const fn range_count(((fact, _), bits): Word) -> usize {
@@ -184,6 +247,28 @@ mod tests {
         footprint.coalesce();
         assert_eq!(footprint.len(), ids().count() + LISTED_MAX / 4);
         assert!((0..640).all(|id| has(&footprint, fact, id) == (id % 2 == 0)));
+    }
+
+    #[test]
+    fn low_and_high_ids_of_several_facts_stay_exact_in_any_order() {
+        let (mut footprint, high) = (Footprint::default(), 64 * ARRAY_MAX as u64);
+        let ids = |kind: u64| {
+            (0..9_000).map(move |at| {
+                [0, 3_000_000, high - 500][at % 3] + at as u64 * 7_919 % 1_000 * 6 + kind
+            })
+        };
+        for _ in 0..5 {
+            for (kind, fact) in (0..3).zip(FACTS) {
+                footprint.ids(fact, ids(kind));
+            }
+        }
+        assert!(footprint.size() < 8 << 20, "{}", footprint.size());
+        footprint.coalesce();
+        for (kind, fact) in (0..3).zip(FACTS) {
+            assert!(
+                ids(kind).all(|id| has(&footprint, fact, id) && !has(&footprint, fact, id + 1))
+            );
+        }
     }
 
     #[test]

@@ -205,7 +205,10 @@ impl GraphRead {
         let mut hubs = BTreeMap::new();
         while done < nodes.len() {
             if let Some(listed) = &listed {
-                done += self.count_scattered(listed, &nodes[done..], counted, &mut counts[done..]);
+                let more =
+                    self.count_scattered(listed, &nodes[done..], counted, &mut counts[done..]);
+                self.note_lists(&nodes[done..done + more], counted.direction, counted.types);
+                done += more;
                 if done == nodes.len() {
                     break;
                 }
@@ -275,7 +278,6 @@ impl GraphRead {
                     std::slice::from_mut(count),
                 );
             }
-            self.note_adjacency(*node, counted.direction, counted.types, None);
         }
         nodes.len()
     }
@@ -302,9 +304,9 @@ impl GraphRead {
         if !with_loops {
             found.page.take_off_loops(run, types, self.rows.0, counts);
         }
-        if self.notes_reads() {
+        self.note_lists(run, direction, types);
+        if self.written_in(Space::Relationships).is_some() {
             for (&node, count) in run.iter().zip(counts) {
-                self.note_adjacency(node, direction, types, None);
                 self.own_adjacency(node, direction, types, None, &mut |_, other, _| {
                     *count += u64::from(with_loops || other != node)
                 });

@@ -2,11 +2,15 @@
 //!
 //! Mostly they do: all who know somebody are people. A page of ends is tested once and remembers it. That holds until the label is
 //! taken from a node, since ends never change and a deleted node takes its relationships along.
+//! Those with stated times may keep their records then, so their pages remember nothing. When nodes hold makes no difference: they do
+//! whenever their relationships do.
 
 use std::ops::ControlFlow;
 
+use super::members::Among;
 use super::{GraphRead, Result};
 use crate::blocks::{BLOCK_IDS, Space};
+use crate::footprint::fact;
 use crate::ids::{Direction, LabelId, TypeId};
 use crate::image::directory::Dated;
 use crate::image::ends::EndsPage;
@@ -39,7 +43,13 @@ impl GraphRead {
         more: u64,
     ) -> Result<bool> {
         check.allowance = check.allowance.saturating_add_unsigned(more);
-        let may_know = || self.has_plain_ends() && self.images().is_recent(self.rows);
+        if !self.has_stored_ends() {
+            return Ok(false);
+        }
+        let may_know = || {
+            self.are_without_times(Among::Relationships(types))
+                && self.images().is_recent(self.rows)
+        };
         if check.outcome.is_none() && !may_know() {
             check.outcome = Some(false);
         }
@@ -54,7 +64,8 @@ impl GraphRead {
             let mut cost = PAGE_COST;
             match self.images().ends(block, self.rows) {
                 Some(found) => {
-                    let have = |wanted: &_| self.have_all_ends(&found, *wanted, Some(&mut cost));
+                    let have =
+                        |wanted: &_| self.have_all_ends((block, &found), *wanted, Some(&mut cost));
                     check.outcome = (!wanted.iter().all(have)).then_some(false);
                 }
                 None => {
@@ -65,7 +76,15 @@ impl GraphRead {
             check.allowance = check.allowance.saturating_sub_unsigned(cost);
             check.next_block = block + 1;
         }
+        if check.outcome == Some(true) {
+            self.note_labels_kept(wanted.iter().map(|(_, label)| *label));
+        }
         Ok(check.outcome == Some(true))
+    }
+
+    /// Notes that ends were not tested for some labels, so that none must be taken from any node.
+    pub(super) fn note_labels_kept(&self, labels: impl Iterator<Item = LabelId>) {
+        self.note(|footprint| labels.for_each(|label| footprint.point(&fact::unlabelled(label))));
     }
 
     /// A block that only failed transactions have drawn from gets no page.
@@ -78,20 +97,21 @@ impl GraphRead {
         Ok(is_found)
     }
 
-    /// Whether the view is as it is stored, and nothing has to be noted of each node.
-    fn has_plain_ends(&self) -> bool {
-        !self.notes_reads() && Space::ALL.into_iter().all(|space| self.is_plain(space))
+    /// Whether the view sees no own writes, and the nodes that hold have the labels of their records.
+    fn has_stored_ends(&self) -> bool {
+        self.written().is_none() && !self.has_late(Space::Nodes)
     }
 
     /// Whether all relationships of a page are known to have a label at one end. Given a `cost` to add to, they are tested if need be.
     pub(super) fn have_all_ends(
         &self,
-        ends: &Dated<EndsPage>,
+        (block, ends): (u64, &Dated<EndsPage>),
         wanted @ (direction, label): EndLabel,
         cost: Option<&mut u64>,
     ) -> bool {
-        let is_as_stored = !self.notes_reads() && self.is_plain(Space::Nodes);
-        let found = is_as_stored.then(|| self.images().label(label, self.rows));
+        let found = self
+            .has_stored_ends()
+            .then(|| self.images().label(label, self.rows));
         let (Some(Some(labelled)), version) = (found, self.rows.0) else {
             return false;
         };
@@ -101,7 +121,7 @@ impl GraphRead {
         }
         // In a page of an interval relationships come that its delta does not tell of.
         let since = self.images().last_unlabelled(label).0;
-        if ends.is_interval || since > version || !self.has_plain_ends() {
+        if ends.is_interval || since > version || self.has_times_in(Space::Relationships, block) {
             return false;
         }
         let has = |node| labelled.page.contains(node, version);

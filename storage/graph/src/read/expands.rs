@@ -190,23 +190,33 @@ impl GraphRead {
         types: &[TypeId],
         other: Option<NodeId>,
     ) {
-        if self.own.is_none() {
+        if !self.notes_reads() {
             return;
         }
-        if types.is_empty() {
-            self.note_ids(IdFact::Adjacency(direction, None), [node.0]);
-        }
+        let Some(other) = other.filter(|_| !types.is_empty()) else {
+            return self.note_lists(&[node], direction, types);
+        };
         for type_id in types {
-            let Some(other) = other else {
-                self.note_ids(IdFact::Adjacency(direction, Some(*type_id)), [node.0]);
-                continue;
-            };
             self.note_range(|| {
                 let mut start = fact::adjacency(&adjacency_type_prefix(node, direction, *type_id));
                 start.extend_from_slice(&other.0.to_be_bytes());
                 fact::starting_with(start)
             });
         }
+    }
+
+    /// The same for all of it, of some nodes.
+    #[inline]
+    pub(crate) fn note_lists(&self, nodes: &[NodeId], direction: Direction, types: &[TypeId]) {
+        self.note(|footprint| {
+            let each = types.iter().copied().map(Some);
+            for type_id in each.chain(types.is_empty().then_some(None)) {
+                footprint.ids(
+                    IdFact::Adjacency(direction, type_id),
+                    nodes.iter().map(|node| node.0),
+                );
+            }
+        });
     }
 
     /// Visits the adjacency of a node in one direction, in no particular order.

@@ -183,14 +183,15 @@ impl GraphRead {
     ) -> bool {
         let (is_worth_a_test, mut cost) = (selection.count() >= SELECTED_FOR_TEST_MIN, 0);
         let passes = (selection.ends.as_ref())
-            .filter(|_| selection.version == self.rows)
+            .filter(|_| selection.version == self.rows && (is_worth_a_test || !self.notes_reads()))
             .is_some_and(|found| {
                 labels.iter().all(|label| {
                     let cost = is_worth_a_test.then_some(&mut cost);
-                    self.have_all_ends(found, (direction, *label), cost)
+                    self.have_all_ends((selection.block, found), (direction, *label), cost)
                 })
             });
         if passes {
+            self.note_labels_kept(labels.iter().copied());
             selection.tested.push(selection.count());
         }
         passes

@@ -343,6 +343,9 @@ pub(crate) fn write_keys(
                 .chain(new.iter().filter(|label| !old.contains(label)));
             for label in differing {
                 keys.push(&fact::index(&label_key(*label, id)));
+                if after.is_some() && !new.contains(label) {
+                    keys.push(&fact::unlabelled(*label));
+                }
             }
         }
         ElementId::Relationship(id) => {
