@@ -29,6 +29,8 @@ struct Kind {
     node: fn(u32) -> String,
     /// What makes relationship number `i`.
     relationship: &'static str,
+    /// What stands for `:T` in questions.
+    types: &'static str,
     /// What is written then. `$then` is a millisecond before that.
     later: &'static [&'static str],
     /// What stands before each question.
@@ -41,6 +43,7 @@ const PLAIN: Kind = Kind {
     name: "plain",
     node: |k| format!("CREATE (:X {{k: {k}}})"),
     relationship: "CREATE (a)-[:T {w: i % 100}]->(b)",
+    types: ":T",
     later: &[],
     moment: "",
     before: None,
@@ -60,10 +63,11 @@ const VALID_THEN: Kind = Kind {
     ..PERIODS
 };
 
-const KINDS: [Kind; 8] = [
+const KINDS: [Kind; 10] = [
     Kind {
         name: "3,000 types",
         relationship: "CREATE (a)-[:$('T' + i * i % 5987) {w: i % 100}]->(b)",
+        types: "",
         ..PLAIN
     },
     Kind {
@@ -77,10 +81,20 @@ const KINDS: [Kind; 8] = [
         ..PLAIN
     },
     Kind {
+        name: "transaction",
+        before: Some("RETURN 1"),
+        ..PLAIN
+    },
+    Kind {
         name: "own writes",
         before: Some(
             "MATCH (a:X {k: 7})-[r]->(b) WITH * LIMIT 1 SET a.x = 1 CREATE (a)-[:T {w: r.w}]->(b) DELETE r",
         ),
+        ..PLAIN
+    },
+    Kind {
+        name: "one period",
+        later: &["CREATE (a:Y)-[:U]->(a) VALID FROM date('2000-01-01') TO date('2001-01-01')"],
         ..PLAIN
     },
     PERIODS,
@@ -111,7 +125,7 @@ fn tags(node: u32) -> String {
     Vec::from_iter(drawn.map(|tag| format!(":L{tag}"))).concat()
 }
 
-const QUESTIONS: [(&str, &str); 7] = [
+const QUESTIONS: [(&str, &str); 8] = [
     ("count", "MATCH ()-[r]->() RETURN count(r)"),
     ("sum", "MATCH (a:X) RETURN sum(a.k)"),
     (
@@ -126,6 +140,7 @@ const QUESTIONS: [(&str, &str); 7] = [
         "3-hop",
         "MATCH (:X {k: 5})-[*1..3]->(b) RETURN count(DISTINCT b)",
     ),
+    ("labelled ends", "MATCH (:X)-[r:T]->(:X) RETURN count(r)"),
     ("top degree", "MATCH (a:X) RETURN max(COUNT { (a)--() })"),
     (
         "shortest path",
@@ -133,7 +148,10 @@ const QUESTIONS: [(&str, &str); 7] = [
     ),
 ];
 
-/// The answers of a graph. Its figures are the milliseconds of each, the seconds of writing it, and the megabytes of its read images.
+/// What is written at the end.
+const UPDATE: &str = "MATCH (a:X) CALL (a) { SET a.y = 1 WITH a MATCH (a)-[r]->() WHERE r.w < 20 SET r.y = 1 } IN TRANSACTIONS";
+
+/// The answers of a graph. Its figures are the milliseconds of each, the seconds of writing and of updating it, and the megabytes of its read images.
 #[derive(Default)]
 struct Measured {
     answers: Vec<Vec<Vec<Output>>>,
@@ -176,7 +194,8 @@ fn measure(kind: &Kind, nodes: u32) -> anyhow::Result<Measured> {
     kind.before.map(ask).transpose()?;
     let mut measured = Measured::default();
     for (_, text) in QUESTIONS {
-        let (text, mut least) = (format!("{} {text}", kind.moment), Duration::MAX);
+        let text = format!("{} {}", kind.moment, text.replace(":T", kind.types));
+        let mut least = Duration::MAX;
         measured.answers.push(ask(&text)?.0);
         for _ in 0..9 {
             graph.build_images()?;
@@ -184,10 +203,12 @@ fn measure(kind: &Kind, nodes: u32) -> anyhow::Result<Measured> {
         }
         measured.figures.push(least.as_secs_f64() * 1e3);
     }
-    measured.figures.extend([
-        writing.as_secs_f64(),
-        graph.image_statistics().bytes as f64 / 1e6,
-    ]);
+    let (megabytes, begun) = (graph.image_statistics().bytes as f64 / 1e6, Instant::now());
+    engine.run(&graph, UPDATE, &none, &options, &mut Collected::default())?;
+    let updating = begun.elapsed();
+    measured
+        .figures
+        .extend([writing.as_secs_f64(), updating.as_secs_f64(), megabytes]);
     Ok(measured)
 }
 
@@ -212,7 +233,7 @@ fn main() -> anyhow::Result<()> {
     let names = QUESTIONS
         .iter()
         .map(|(name, _)| format!("{name}, ms"))
-        .chain(["writing, s", "read images, MB"].map(str::to_owned));
+        .chain(["writing, s", "updating, s", "read images, MB"].map(str::to_owned));
     let mut head = format!("{:<18}{:>7}", "", PLAIN.name);
     let mut lines = Vec::from_iter(
         names
