@@ -18,6 +18,8 @@ use retrograph_graph::{
 const NOW: i64 = 1_000;
 const NODES: i64 = 50;
 
+type Write<'w> = &'w dyn Fn(&Transaction) -> Result<(), GraphError>;
+
 fn stating(from: i64, to: Option<i64>) -> Writing {
     let (from, to) = (SystemTime(from), to.map(SystemTime));
     Writing {
@@ -174,8 +176,10 @@ fn a_property_without_a_rule_is_set_without_a_look_at_others() {
                 .unwrap();
         }
         for element in all {
-            (transaction.set_property(writing.clone(), element, ring.keys[1], Value::Int(1)))
-                .unwrap();
+            for (key, writing) in [(1, Sequence(0).into()), (2, stating(5_000, Some(6_000)))] {
+                (transaction.set_property(writing, element, ring.keys[key], Value::Int(1)))
+                    .unwrap();
+            }
         }
         assert_eq!(reads_of(|| transaction.check_statement().unwrap()), (0, 0));
     }
@@ -219,7 +223,7 @@ fn a_node_that_gets_a_label_or_other_properties_is_checked() {
         ring.commit(|transaction| {
             nodes.extend(transaction.create_node(writing.clone(), &[], taken()))
         });
-        let writes: [&dyn Fn(&Transaction) -> Result<(), GraphError>; 2] = [
+        let writes: [Write<'_>; 2] = [
             &|transaction| transaction.add_labels(Sequence(0), nodes[0], &[ring.label]),
             &|transaction| {
                 transaction.replace_properties(writing.clone(), ring.nodes[0].into(), taken())
@@ -233,5 +237,33 @@ fn a_node_that_gets_a_label_or_other_properties_is_checked() {
                 Err(GraphError::NotUnique { .. })
             ));
         }
+    }
+}
+
+#[test]
+fn a_past_that_is_said_again_under_a_new_label_is_checked() {
+    let (ring, mut nodes) = (Ring::new(&stating(10, Some(500))), Vec::new());
+    let taken = vec![(ring.keys[0], Value::Int(3))];
+    ring.commit(|transaction| nodes.extend(transaction.create_node(stating(10, None), &[], taken)));
+    ring.commit(|transaction| {
+        transaction
+            .add_labels(Sequence(0), nodes[0], &[ring.label])
+            .unwrap()
+    });
+    for (from, is_taken) in [(499, true), (500, false)] {
+        let transaction = ring.graph.begin(Isolation::Serializable);
+        (transaction.set_property(
+            stating(from, None),
+            nodes[0].into(),
+            ring.keys[1],
+            Value::Int(1),
+        ))
+        .unwrap();
+        let checked = transaction.check_statement();
+        assert_eq!(
+            matches!(checked, Err(GraphError::NotUnique { .. })),
+            is_taken,
+            "{checked:?}"
+        );
     }
 }

@@ -3,7 +3,6 @@
 use std::ops::BitOrAssign;
 
 use crate::ids::KeyId;
-use crate::value::Value;
 
 /// A bit for each of the two changes of existence, and the others for the keys of properties, which share them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -22,11 +21,6 @@ impl Changed {
     pub const EXISTENCE: Self = Self(Self::BEGINS.0 | Self::ENDS.0);
     /// Any property or label, but not when it holds.
     pub const CONTENT: Self = Self(Self::BEGINS.0 - 1);
-
-    /// The properties that are set or removed.
-    pub fn properties(properties: &[(KeyId, Value)]) -> Self {
-        Self::keys(properties.iter().map(|(key, _)| *key))
-    }
 
     /// The properties of some keys.
     pub fn keys(keys: impl IntoIterator<Item = KeyId>) -> Self {

@@ -504,6 +504,11 @@ impl Transaction {
         if writing.valid.is_some() || latest.is_some_and(|latest| latest.has_timeline()) {
             drop(overlay);
             let state = self.changed_at_times(element, writing.valid, &mut change)?;
+            // States of the past are said again with today's labels, under today's rules.
+            let changed = match writing.valid {
+                Some(period) if period.from < self.state.began() => Changed::CONTENT,
+                _ => changed,
+            };
             return self.put_at_times(&writing, element, changed, state);
         }
         let Some(latest) = latest else {
@@ -567,24 +572,20 @@ impl Transaction {
         properties: &[(KeyId, Value)],
     ) -> Result<()> {
         check_storable(properties)?;
-        self.change(
-            writing.into(),
-            element,
-            Changed::properties(properties),
-            |state| {
-                let mut is_changed = false;
-                for (key, value) in properties {
-                    if !state
-                        .property(*key)
-                        .map_or(value.is_null(), |before| before.same(value))
-                    {
-                        set_property(state.properties_mut(), *key, value.clone());
-                        is_changed = true;
-                    }
+        let changed = Changed::keys(properties.iter().map(|(key, _)| *key));
+        self.change(writing.into(), element, changed, |state| {
+            let mut is_changed = false;
+            for (key, value) in properties {
+                if !state
+                    .property(*key)
+                    .map_or(value.is_null(), |before| before.same(value))
+                {
+                    set_property(state.properties_mut(), *key, value.clone());
+                    is_changed = true;
                 }
-                is_changed
-            },
-        )
+            }
+            is_changed
+        })
     }
 
     /// Gives an element exactly these properties.
