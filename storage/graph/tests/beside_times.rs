@@ -158,6 +158,16 @@ fn a_type_without_times_is_read_as_if_there_were_none() {
 }
 
 #[test]
+fn ends_are_tested_once_a_node_of_their_label_has_times() {
+    let ring = Ring::new(&Sequence(0).into());
+    ring.commit(|transaction| {
+        (transaction.create_node(stating(10, Some(20)), &[ring.label], Vec::new())).unwrap();
+    });
+    ring.graph.warm().unwrap();
+    assert!(!ring.end_at_label(&ring.types[..1]));
+}
+
+#[test]
 fn a_property_without_a_rule_is_set_without_a_look_at_others() {
     for writing in [
         Sequence(0).into(),

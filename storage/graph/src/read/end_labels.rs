@@ -2,8 +2,8 @@
 //!
 //! Mostly they do: all who know somebody are people. A page of ends is tested once and remembers it. That holds until the label is
 //! taken from a node, since ends never change and a deleted node takes its relationships along.
-//! Those with stated times may keep their records then, so their pages remember nothing. When nodes hold makes no difference: they do
-//! whenever their relationships do.
+//! Those with stated times may keep their records then, so their pages remember nothing. Nodes with stated times are tested: imports of
+//! earlier programs have left relationships that outlast their ends.
 
 use std::ops::ControlFlow;
 
@@ -17,6 +17,9 @@ use crate::image::ends::EndsPage;
 
 /// To ask a page what it remembers takes as long as to test so many ends.
 const PAGE_COST: u64 = 64;
+
+/// With more blocks of nodes that have stated times, it takes less to test the ends of a page than to look for a label in these.
+const TIMED_BLOCKS_MAX: usize = 64;
 
 /// An end of relationships, by the direction in which they are of it, and a label.
 pub type EndLabel = (Direction, LabelId);
@@ -97,9 +100,18 @@ impl GraphRead {
         Ok(is_found)
     }
 
-    /// Whether the view sees no own writes, and the nodes that hold have the labels of their records.
+    /// Whether the view sees no own writes, and no late nodes.
     fn has_stored_ends(&self) -> bool {
         self.written().is_none() && !self.has_late(Space::Nodes)
+    }
+
+    /// Whether it is known that no node of a label has stated times.
+    fn always_holds(&self, label: LabelId) -> bool {
+        let members = |block| self.members(Among::Nodes(Some(label)), block, self.rows);
+        let mut timed = self.timed_blocks(Space::Nodes).enumerate();
+        timed.all(|(at, block)| {
+            at < TIMED_BLOCKS_MAX && members(block).is_some_and(|members| members.is_empty())
+        })
     }
 
     /// Whether all relationships of a page are known to have a label at one end. Given a `cost` to add to, they are tested if need be.
@@ -109,8 +121,7 @@ impl GraphRead {
         wanted @ (direction, label): EndLabel,
         cost: Option<&mut u64>,
     ) -> bool {
-        let found = self
-            .has_stored_ends()
+        let found = (self.has_stored_ends() && self.always_holds(label))
             .then(|| self.images().label(label, self.rows));
         let (Some(Some(labelled)), version) = (found, self.rows.0) else {
             return false;

@@ -162,8 +162,14 @@ impl GraphRead {
 
     /// Those blocks of a space.
     pub(super) fn blocks_with_times(&self, space: Space) -> BTreeSet<u64> {
-        let timed = self.stated().into_iter().flat_map(|it| it.blocks(space));
-        timed.chain(self.late_blocks(space, 0)).collect()
+        (self.timed_blocks(space).chain(self.late_blocks(space, 0))).collect()
+    }
+
+    /// The same without those that only have late elements, in no order.
+    pub(super) fn timed_blocks(&self, space: Space) -> impl Iterator<Item = u64> {
+        self.stated()
+            .into_iter()
+            .flat_map(move |it| it.blocks(space))
     }
 
     /// Whether each element of a space has the values of its record whenever it holds.
