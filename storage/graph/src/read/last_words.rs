@@ -83,15 +83,18 @@ impl Replica {
         })
     }
 
-    /// Whether it holds throughout a period or at no instant of it, if its last version says either.
+    /// Whether it holds throughout a period or at no instant of it, if its last version says either. No commit that is known lies behind `now`.
     pub fn holds_throughout(
         &self,
-        known: Version,
+        (known, now): (Version, SystemTime),
         element: ElementId,
         period: Period,
     ) -> Result<Option<bool>> {
         let told = self.record(element, known, |record| {
-            let time = self.version_time(record.from())?;
+            let time = match period.from >= now {
+                true => now,
+                false => self.version_time(record.from())?,
+            };
             self.with_timeline(element, record, |timeline| {
                 timeline
                     .unwrap_or(Encoded::PLAIN)

@@ -332,7 +332,11 @@ impl Transaction {
             return Ok(state.map_or(Ok(None), tell)?);
         }
         drop(overlay);
-        (self.state.replica).holds_throughout(self.state.view, element, period)
+        (self.state.replica).holds_throughout(
+            (self.state.view, self.state.began()),
+            element,
+            period,
+        )
     }
 
     /// The `value` of what a draft says of the instants of a period. Where it says nothing of the past, what is `stored` counts.
