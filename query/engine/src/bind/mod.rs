@@ -14,6 +14,7 @@ mod administration;
 mod call;
 mod case;
 mod creation;
+mod draws;
 mod expression;
 mod function;
 mod graph_reference;

@@ -57,6 +57,7 @@ impl Binder<'_> {
             is_repeatable: mode == Some(MatchMode::RepeatableElements),
             ..QueryGraph::default()
         };
+        let earlier = self.earlier_slots();
         let elements = self.pattern_elements(patterns, names, &mut graph)?;
         self.demand_elements(elements, &mut graph)?;
         for pattern in patterns {
@@ -68,6 +69,10 @@ impl Binder<'_> {
             self.demand_predicate(Some(predicate), &mut graph)?;
         }
         graph.absorb_quantifiers();
+        // Over a range of time nothing is sought by a value that is drawn.
+        if self.range.is_none() {
+            self.draw_sought_values(&mut graph, earlier);
+        }
         Ok(graph)
     }
 

@@ -20,6 +20,7 @@ use crate::base::answers::Edition;
 use crate::base::types::Type;
 use crate::plan::expression::Arithmetic;
 use crate::plan::operator::SortKey;
+use crate::plan::purity::draws;
 use crate::plan::slots::{SlotSet, expression_reads};
 use crate::plan::{Expression, Operator, Slot};
 use crate::plan::{cost, top};
@@ -434,7 +435,9 @@ impl Binder<'_> {
             Some(written) => Some(self.row_count(written, "LIMIT")?),
             None => None,
         };
+        // The sort would draw a number of its own.
         if self.rewrites.top_n
+            && !skip.iter().chain(&limit).any(draws)
             && let (Some(limit), Some(step)) = (&limit, steps.steps.last_mut())
             && let Operator::Sort { limit: wanted, .. } = &mut step.operator
         {

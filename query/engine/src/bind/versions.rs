@@ -327,12 +327,12 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
         }
     }
 
-    /// The predicates that can be tested now. One that may raise an error waits for those before it.
+    /// The predicates that can be tested now. One that may raise an error waits for those before it, and one that draws for the whole match.
     fn ready(&mut self) -> Vec<Expression> {
         let mut tests = Vec::new();
         let mut is_guarded = false;
         for (predicate, waits) in self.graph.predicates.iter().zip(&mut self.waiting) {
-            if !*waits {
+            if !*waits || predicate.draws {
                 continue;
             }
             let is_ready = predicate.reads.is_subset(&self.known)

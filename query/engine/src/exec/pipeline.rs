@@ -34,6 +34,7 @@ use super::vector::Vector;
 use super::write;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::apoc;
+use crate::plan::purity::draws;
 use crate::plan::{Expression, Operator, Pipeline, Step};
 
 /// With more columns than this, each step looks at the clock, and is charged for them.
@@ -353,6 +354,7 @@ fn closed_from(
                 .iter()
                 .any(|step| matches!(step.operator, Operator::CallProcedure { .. }))
             && row_count("LIMIT", count, context)? == 0
+            && !draws(count)
         {
             return Ok(Some(at + 1));
         }

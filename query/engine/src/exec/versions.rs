@@ -468,9 +468,9 @@ impl Search<'_, '_, '_, '_> {
                 let path = eval(path, &self.known, context)?.into_owned();
                 self.known.set(*slot, path);
             }
-            if !self.holds(&pattern.tests, period, context)? {
-                return Ok(Flow::More);
-            }
+        }
+        if !self.holds(&pattern.tests, period, context)? {
+            return Ok(Flow::More);
         }
         if pattern.optional.is_some() {
             context.charge("MatchVersions", size_of::<Period>())?;

@@ -197,6 +197,14 @@ impl Function {
     pub fn is_random(&self) -> bool {
         matches!(self.name, "rand" | "randomUUID")
     }
+
+    /// Whether chance decides what a call gives, as for those and their kin of APOC. A clock only runs on.
+    #[must_use]
+    pub fn draws(&self) -> bool {
+        !(self.is_deterministic
+            || self.name.ends_with(".realtime")
+            || self.name == "apoc.date.currentTimestamp")
+    }
 }
 
 /// An aggregating function.

@@ -66,6 +66,16 @@ pub struct Candidates<'a> {
     pub bound: &'a SlotSet,
 }
 
+impl<'a> Candidates<'a> {
+    /// Those that are not dealt with yet, speak of an element and draw no random numbers, with their places.
+    pub fn about(&self, element: Slot) -> impl Iterator<Item = (usize, &'a Predicate)> + use<'a> {
+        let (all, placed) = (self.predicates.iter().enumerate(), self.placed);
+        all.filter(move |(place, predicate)| {
+            !placed[*place] && !predicate.draws && predicate.reads.contains(&element)
+        })
+    }
+}
+
 /// What a predicate says about a property of a node: the key, and how to seek it.
 pub(super) enum Bounded<'e> {
     Equal(&'e Expression),
@@ -125,10 +135,7 @@ fn scans<'a>(
 
 fn seeks(schema: &dyn Schema, node: &PatternNode, candidates: &Candidates<'_>) -> Vec<Access> {
     let mut found = Vec::new();
-    for (place, predicate) in candidates.predicates.iter().enumerate() {
-        if candidates.placed[place] || !predicate.reads.contains(&node.slot) {
-            continue;
-        }
+    for (place, predicate) in candidates.about(node.slot) {
         if let Some((names, any)) = computed_labels(predicate, node.slot, candidates.bound) {
             let rows = (schema.nodes(None) as f64 * COMPUTED_LABEL_SHARE).max(1.0);
             found.push(Access {
@@ -306,13 +313,9 @@ fn opposite<'a>(
     candidates: &Candidates<'a>,
 ) -> Option<(usize, Bound<&'a Expression>)> {
     candidates
-        .predicates
-        .iter()
-        .enumerate()
+        .about(node)
+        .filter(|(other, _)| *other != place)
         .find_map(|(other, predicate)| {
-            if other == place || candidates.placed[other] {
-                return None;
-            }
             match bounded(&predicate.expression, node, candidates.bound)? {
                 (found, Bounded::Upper(bound)) if found.name == key.name => Some((other, bound)),
                 _ => None,
@@ -363,13 +366,16 @@ fn mirrored(comparison: Comparison) -> Comparison {
     }
 }
 
+/// Whether an expression is the id of a node or a relationship.
+pub fn is_id_of(expression: &Expression, element: Slot) -> bool {
+    matches!(expression, Expression::Call(function, arguments)
+        if matches!(function.name, "id" | "elementId")
+            && matches!(&arguments[..], [Expression::Slot(slot)] if *slot == element))
+}
+
 /// Reads a predicate as a demand on the id of a node or a relationship.
 pub fn ids_of(predicate: &Expression, element: Slot, bound: &SlotSet) -> Option<Ids> {
-    let is_id = |expression: &Expression| {
-        matches!(expression, Expression::Call(function, arguments)
-            if matches!(function.name, "id" | "elementId")
-                && matches!(&arguments[..], [Expression::Slot(slot)] if *slot == element))
-    };
+    let is_id = |expression| is_id_of(expression, element);
     let value = match predicate {
         Expression::Compare(Comparison::Equal, left, right) if is_id(left) => right,
         Expression::Compare(Comparison::Equal, left, right) if is_id(right) => left,

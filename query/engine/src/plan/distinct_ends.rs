@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::expression::{Expression, Slot, SubqueryResult};
 use super::operator::{AggregateCall, Operator, Pipeline, Step, Walk};
+use super::purity::draws;
 use super::rewrite::each_pipeline;
 use super::slots::{SlotSet, Uses, expression_reads};
 use super::{Plan, visit};
@@ -40,7 +41,9 @@ fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, edition: Editi
         }
         drops_duplicates = match &step.operator {
             Operator::Distinct { .. } => true,
-            Operator::Aggregate { aggregates, .. } => aggregates.iter().all(ignores_duplicates),
+            Operator::Aggregate {
+                keys, aggregates, ..
+            } => !any_draws(keys) && aggregates.iter().all(ignores_duplicates),
             operator => drops_duplicates && treats_rows_alike(operator),
         };
     }
@@ -97,14 +100,14 @@ fn least_lengths(pipeline: &mut Pipeline, mut read: Option<SlotSet>, edition: Ed
                     keys, aggregates, ..
                 },
                 _,
-            ) if aggregates.iter().all(ignores_duplicates) => {
+            ) if !any_draws(keys) && aggregates.iter().all(ignores_duplicates) => {
                 let others = aggregates.iter().filter(|call| !is_least_length(call));
                 let values = others
                     .flat_map(|call| &call.arguments)
                     .chain(keys.iter().map(|(_, key)| key));
                 read = Some(values.flat_map(expression_reads).collect());
             }
-            (Operator::Project(items), Some(read)) => {
+            (Operator::Project(items), Some(read)) if !any_draws(items) => {
                 for (slot, value) in items.iter().rev() {
                     if read.contains(slot) || !matches!(value, Expression::Path(_)) {
                         read.extend(expression_reads(value));
@@ -192,28 +195,31 @@ pub(super) fn ignores_duplicates(call: &AggregateCall) -> bool {
     call.distinct || matches!(call.aggregator, Aggregator::Min | Aggregator::Max)
 }
 
+fn any_draws(items: &[(Slot, Expression)]) -> bool {
+    items.iter().any(|(_, value)| draws(value))
+}
+
 /// Whether a step makes the same rows of equal rows, however many, so that dropping duplicates before
 /// it or after it comes to the same.
 fn treats_rows_alike(operator: &Operator) -> bool {
-    matches!(
-        operator,
-        Operator::Filter(_)
-            | Operator::Project(_)
-            | Operator::ScanNodes { .. }
-            | Operator::SeekNodes { .. }
-            | Operator::SeekRows(_)
-            | Operator::SeekNodeIds { .. }
-            | Operator::ScanLabels { .. }
-            | Operator::ScanRelationships { .. }
-            | Operator::SeekRelationshipIds { .. }
-            | Operator::Expand { .. }
-            | Operator::Degree { .. }
-            | Operator::ExpandVariable { .. }
-            | Operator::ExpandPath { .. }
-            | Operator::BindEnds { .. }
-            | Operator::BindWalk { .. }
-            | Operator::Optional { .. }
-            | Operator::Unwind { .. }
-            | Operator::Sort { limit: None, .. }
-    )
+    match operator {
+        Operator::Filter(value) | Operator::Unwind { list: value, .. } => !draws(value),
+        Operator::Project(items) => !any_draws(items),
+        Operator::ScanNodes { .. }
+        | Operator::SeekNodes { .. }
+        | Operator::SeekRows(_)
+        | Operator::SeekNodeIds { .. }
+        | Operator::ScanLabels { .. }
+        | Operator::ScanRelationships { .. }
+        | Operator::SeekRelationshipIds { .. }
+        | Operator::Expand { .. }
+        | Operator::Degree { .. }
+        | Operator::ExpandVariable { .. }
+        | Operator::ExpandPath { .. }
+        | Operator::BindEnds { .. }
+        | Operator::BindWalk { .. }
+        | Operator::Optional { .. }
+        | Operator::Sort { limit: None, .. } => true,
+        _ => false,
+    }
 }

@@ -6,6 +6,7 @@ use retrograph_graph::value::Value;
 use super::expression::{Expression, LabelToken, PathPart, Quantifier, Slot, TypeToken};
 use super::operator::Each;
 use super::path::PathProgram;
+use super::purity::draws;
 use super::slots::{Earlier, SlotSet, expression_reads, may_raise};
 
 /// A node of a pattern. Each slot occurs once, however often the pattern names it.
@@ -85,6 +86,8 @@ pub struct Predicate {
     pub may_raise: bool,
     /// Whether it stands in WHERE, where the order of conjuncts guards, rather than in the pattern.
     pub in_where: bool,
+    /// Whether it draws random numbers. It then judges each whole match once, and serves no seek.
+    pub draws: bool,
 }
 
 /// What a MATCH asks for.
@@ -98,6 +101,8 @@ pub struct QueryGraph {
     pub paths: Vec<PathBinding>,
     /// The predicates, in the order written.
     pub predicates: Vec<Predicate>,
+    /// Random values that the predicates read. They are drawn before anything is looked for.
+    pub drawn: Vec<(Slot, Expression)>,
     /// Whether relationships may occur more than once.
     pub is_repeatable: bool,
     /// Whether a MERGE makes it where it is missing.
@@ -144,15 +149,20 @@ impl QueryGraph {
     }
 
     fn add(&mut self, expression: Expression, in_where: bool) {
+        self.predicates.push(self.predicate(expression, in_where));
+    }
+
+    /// An expression as one of its predicates.
+    pub fn predicate(&self, expression: Expression, in_where: bool) -> Predicate {
         let reads = expression_reads(&expression);
         let elements = self.elements().filter(|slot| reads.contains(slot));
-        let may_raise = may_raise(&expression, &elements.collect());
-        self.predicates.push(Predicate {
+        Predicate {
+            may_raise: may_raise(&expression, &elements.collect()),
+            draws: draws(&expression),
             expression,
             reads,
-            may_raise,
             in_where,
-        });
+        }
     }
 
     /// Lets a walk check what `all(…)` or `none(…)` demands of each of its relationships or nodes: it then
@@ -282,6 +292,11 @@ impl QueryGraph {
                     .iter()
                     .flat_map(|predicate| &predicate.reads)
                     .copied(),
+            )
+            .chain(
+                self.drawn
+                    .iter()
+                    .flat_map(|(_, value)| expression_reads(value)),
             )
             .chain(tests.flat_map(Each::needs))
             .chain(self.programs().flat_map(PathProgram::needs));

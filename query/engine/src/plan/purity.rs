@@ -11,6 +11,19 @@ pub fn is_steady(expression: &Expression) -> bool {
     })
 }
 
+/// Whether it draws random numbers, itself or in a subquery.
+pub fn draws(expression: &Expression) -> bool {
+    let is_draw =
+        |part: &Expression| matches!(part, Expression::Call(function, _) if function.draws());
+    !all_parts(expression, &|part| {
+        let mut has_draw = is_draw(part);
+        if let Expression::Subquery(inner, _) = part {
+            visit::all_expressions(&mut inner.clone(), &mut |part| has_draw |= is_draw(part));
+        }
+        !has_draw
+    })
+}
+
 /// Whether it reads no elements but those that it is given, and their ends. Some functions of APOC follow relationships.
 pub fn is_local(part: &Expression) -> bool {
     match part {

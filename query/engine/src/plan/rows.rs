@@ -166,15 +166,8 @@ struct Finder<'a> {
 impl<'a> Finder<'a> {
     /// The predicates that are not dealt with yet and speak of the element.
     fn open(&self) -> impl Iterator<Item = (usize, &'a Expression)> + '_ {
-        let candidates = self.candidates;
-        candidates
-            .predicates
-            .iter()
-            .enumerate()
-            .filter(|(place, predicate)| {
-                !candidates.placed[*place] && predicate.reads.contains(&self.element)
-            })
-            .map(|(place, predicate)| (place, &predicate.expression))
+        let about = self.candidates.about(self.element);
+        about.map(|(place, predicate)| (place, &predicate.expression))
     }
 
     /// What is said of a property, as bounds.

@@ -133,6 +133,12 @@ impl<'a> Solver<'a> {
             has_sought_list: false,
             avoids_hubs: false,
         };
+        if !graph.drawn.is_empty() {
+            solver
+                .bound
+                .extend(graph.drawn.iter().map(|(slot, _)| *slot));
+            solver.push(Operator::Project(graph.drawn.clone()));
+        }
         solver.check_bound_nodes();
         if graph.is_merged && setting.choose_order {
             solver.find_unique_neighbours();
@@ -282,6 +288,13 @@ impl<'a> Solver<'a> {
         if self.placed[place] || !predicate.reads.is_subset(&self.bound) {
             return false;
         }
+        let is_whole = || {
+            !self.found.contains(&false)
+                && self.graph.nodes.iter().all(|node| self.is_bound(node.slot))
+        };
+        if predicate.draws && !is_whole() {
+            return false;
+        }
         !predicate.may_raise
             || self.graph.predicates[..place]
                 .iter()
@@ -289,7 +302,7 @@ impl<'a> Solver<'a> {
                 .all(|(earlier, placed)| {
                     let is_guard = (earlier.in_where && predicate.in_where)
                         || !earlier.reads.is_disjoint(&predicate.reads);
-                    *placed || !is_guard
+                    *placed || earlier.draws || !is_guard
                 })
     }
 

@@ -49,7 +49,7 @@ pub struct MatchVersions {
     pub legs: Vec<Leg>,
     /// The named paths.
     pub paths: Vec<(Slot, Expression)>,
-    /// What is demanded of paths.
+    /// What is demanded of paths, or draws random numbers.
     pub tests: Vec<Expression>,
     /// Whether a relationship may be found more than once.
     pub is_repeatable: bool,

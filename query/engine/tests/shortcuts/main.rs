@@ -7,6 +7,7 @@
 mod best_rows;
 mod blocks;
 mod chains;
+mod draws;
 mod end_labels;
 mod first_items;
 mod groups;

@@ -37,9 +37,8 @@ impl Solver<'_> {
 
     /// The ids that a predicate demands of a relationship.
     pub(super) fn relationship_ids(&self, slot: Slot) -> Option<Ids> {
-        let open = self.graph.predicates.iter().zip(&self.placed);
-        open.filter(|(predicate, placed)| !**placed && predicate.reads.contains(&slot))
-            .find_map(|(predicate, _)| access::ids_of(&predicate.expression, slot, &self.bound))
+        (self.candidates().about(slot))
+            .find_map(|(_, predicate)| access::ids_of(&predicate.expression, slot, &self.bound))
             .or_else(|| {
                 let takes_lists =
                     self.setting.choose_order && self.setting.schema.edition() >= Edition::Ends;
