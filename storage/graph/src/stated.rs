@@ -282,6 +282,7 @@ mod tests {
             times.note(
                 Version(version),
                 &[(Space::Nodes, version, told)],
+                &Blocks::default(),
                 &mut WriteBatch::default(),
             );
             times.get().unwrap()
