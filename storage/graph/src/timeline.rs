@@ -409,11 +409,12 @@ mod tests {
                 return Ok(());
             };
             prop_assert_eq!(&Timeline::of(&kept).unwrap(), &timeline);
-            let (time, held) = (SystemTime(now), |held: &Held| held.as_ref().map(|it| it.to_vec()));
+            // The key of the timeline is among those that are drawn.
+            let named = |all: &[(KeyId, Value)]| Vec::from_iter(all.iter().filter(|it| it.0 != TIMELINE_KEY).cloned());
+            let (time, held) = (SystemTime(now), |held: &Held| held.as_ref().map(|it| named(it)));
             let mut all = Vec::from_iter(timeline.ahead.pieces().filter_map(|(_, it)| held(it)));
             all.extend(timeline.known.pieces().filter_map(|(_, it)| held(it.as_ref()?)));
-            let states = kept.at_any_time();
-            let found = Vec::from_iter(states.iter().map(|it| shown(it.properties()).to_vec()));
+            let found = Vec::from_iter(kept.at_any_time().iter().map(|it| named(it.properties())));
             prop_assert!(found.iter().all(|it| all.contains(it)) && all.iter().all(|it| found.contains(it)));
             for from in (-60..100).step_by(7) {
                 let holds = |at| match SystemTime(at) {
@@ -424,7 +425,7 @@ mod tests {
                 let period = Period { from: SystemTime(from), to: Some(SystemTime(from + 9)) };
                 prop_assert_eq!(Encoded::of(&kept).holds_throughout(time, period).unwrap(), expected);
             }
-            let kept = Arc::new(kept.clone());
+            let kept = Arc::new(kept);
             for instant in (-120..120).map(SystemTime) {
                 let held = |held: &Held| {
                     held.as_ref().map(|held| Arc::new(state.with(held.to_vec())))
