@@ -1,4 +1,4 @@
-//! Conditions that draw random numbers take no shortcut that would draw fewer, or twice. No count is expected within less than seven deviations.
+//! Conditions that draw random numbers take no shortcut that would draw fewer, or twice. Each expected range reaches seven deviations or more from its mean.
 
 use std::ops::RangeInclusive;
 
