@@ -62,11 +62,11 @@ pub(super) fn of(
             let read = context.read_in(*view);
             let catalog = read.catalog();
             let name = |label: &_| catalog.label_name(*label).map(Value::String);
-            dictionary(
-                ids,
-                |id| Ok(read.labels_of(id)?),
-                |labels| Value::List(labels.iter().filter_map(name).collect()),
-            )
+            let names = |set: &Vec<_>| Value::List(set.iter().filter_map(name).collect());
+            Ok(read.label_sets(ids)?.map(|found| Vector::Dictionary {
+                codes: found.places,
+                values: found.sets.iter().map(names).collect(),
+            }))
         }
         ("keys", Vector::Nodes { ids, view }) if !ids.contains(&NodeId(NULL_ID)) => {
             keys(ids, context.read_in(*view))

@@ -13,6 +13,7 @@ mod first_items;
 mod groups;
 mod index_pages;
 mod joins;
+mod label_sets;
 mod late_columns;
 mod lists;
 mod long;

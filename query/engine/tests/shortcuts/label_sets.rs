@@ -1,0 +1,86 @@
+//! `labels()` of many nodes, from the pages of the labels.
+
+use retrograph_engine::{Collected, Parameters, RunOptions};
+
+use super::{Runner, most_reads};
+
+const GRAPH: [&str; 2] = [
+    "UNWIND range(0, 2999) AS i CREATE (n {i: i})-[:R]->(:A:B {i: -1 - i})
+     SET n:$([bit IN [1, 2, 4] WHERE i / bit % 2 = 1 | 'L' + bit])",
+    "UNWIND range(3000, 3999) AS i CREATE (:C {i: i})",
+];
+
+const CHANGES: [&str; 7] = [
+    "RETURN 1",
+    "MATCH (n:B) WHERE n.i % 7 = 0 REMOVE n:A SET n:New",
+    "MATCH (n) WHERE n.i % 11 = 0 DETACH DELETE n CREATE (:A:Late {i: 5000})",
+    "MATCH (n:C) WHERE n.i % 5 = 0 REMOVE n:C",
+    "MATCH (n:L1) WHERE n.i % 3 = 0 CREATE (:Future:L1 {i: n.i}) VALID FROM datetime('2200-01-01')",
+    "MATCH (n:L2) WHERE n.i % 5 = 0 DETACH DELETE n VALID FROM datetime('2200-01-01')",
+    // More than there are bits for.
+    "MATCH (n:B) SET n:$('T' + n.i % 40)",
+];
+
+/// A question as people write it, and so that each node is asked by itself.
+fn spellings(pattern: &str) -> [String; 2] {
+    [
+        "WITH n, labels(n) AS labels",
+        "CALL (n) { RETURN labels(n) AS labels LIMIT 1 }",
+    ]
+    .map(|labels| {
+        format!("MATCH {pattern} {labels} RETURN labels, count(*), sum(n.i) ORDER BY labels")
+    })
+}
+
+#[test]
+fn labels_follow_own_writes_commits_and_both_times() {
+    let runner = Runner::new(&GRAPH);
+    let [all, ends] = ["(n)", "()--(n)"].map(spellings);
+    for change in CHANGES {
+        let own = runner.rows_behind(change, [&all[0], &all[1], &ends[0], &ends[1]]);
+        assert_eq!((&own[0], &own[2]), (&own[1], &own[3]), "{change}");
+        let before = format!("AS OF VERSION {}", runner.graph.latest().0 - 1);
+        for view in ["", &before, "FOR VALID_TIME AS OF datetime('2201-01-01')"] {
+            for [usual, single] in [&all, &ends] {
+                let expected = runner.rows(&format!("{view} {single}"));
+                for _ in 0..3 {
+                    let found = runner.rows(&format!("{view} {usual}"));
+                    assert_eq!(found, expected, "{change} {view} {usual}");
+                    runner.graph.warm().unwrap();
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_transaction_conflicts_with_whoever_changes_labels_that_it_has_listed() {
+    let (runner, options) = (Runner::new(&GRAPH), RunOptions::default());
+    let text = "MATCH (n:B) WITH count(DISTINCT labels(n)) AS sets CREATE (:Note {sets: sets})";
+    let transaction = runner.engine.begin(&runner.graph, options.clone()).unwrap();
+    let (parameters, mut found) = (Parameters::new(), Collected::default());
+    (runner.engine)
+        .run_in(&transaction, text, &parameters, &options, &mut found)
+        .unwrap();
+    runner.rows("MATCH (n:B {i: -2000}) SET n:C");
+    assert!(transaction.commit().is_err());
+}
+
+#[test]
+fn the_labels_of_many_nodes_take_no_records() {
+    let runner = Runner::new(&GRAPH);
+    let hits = |text: &str| {
+        let (_, summary) = runner
+            .run(&format!("PROFILE {text}"), &RunOptions::default())
+            .unwrap();
+        assert_eq!(most_reads(&summary), 0, "{text}");
+        summary
+            .profile
+            .iter()
+            .flatten()
+            .map(|step| step.page_hits)
+            .sum::<u64>()
+    };
+    let [usual, single] = spellings("(n:B)").map(|text| hits(&text));
+    assert!(4 * usual < single, "{usual} {single}");
+}
