@@ -156,6 +156,8 @@ pub(crate) struct Overlay {
     adjacency: OnceLock<BTreeSet<AdjacencyKey>>,
     /// Whether a stored relationship was deleted or given times, so that a row of one may not count.
     pub hides_relationships: bool,
+    /// Labels that a stored node has lost at some time: to a write, with its deletion, or perhaps to stated times.
+    pub lost_labels: BTreeSet<LabelId>,
     /// Nodes that got a label at some time.
     pub labels: BTreeSet<(LabelId, NodeId)>,
     /// Property rows that came to be at some time: as they came, and in order from when they are first asked for.
@@ -389,6 +391,12 @@ impl Overlay {
         self.hides_relationships |= space == Space::Relationships
             && written.base.is_some()
             && own.state.as_ref().is_none_or(|state| state.has_timeline());
+        if let Some((_, base)) = &written.base {
+            let plain = own.state.as_deref().filter(|state| !state.has_timeline());
+            let kept = plain.map_or(&[][..], ElementState::labels);
+            let lost = base.labels().iter().filter(|label| !kept.contains(label));
+            self.lost_labels.extend(lost);
+        }
         // A state nobody can see any more need not be kept; the new one is noted in its place.
         let (gone, new) = match written.states.as_mut_slice() {
             [.., last] if last.sequence == sequence && last.noted >= self.marked => {

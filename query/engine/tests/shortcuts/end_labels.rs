@@ -1,8 +1,8 @@
 //! Labels of ends that are not tested because all relationships have them, and degrees by the label of the other end.
 
 use retrograph_engine::{Collected, Edition, Parameters, RunOptions};
-use retrograph_graph::ids::Direction;
-use retrograph_graph::{BLOCK_IDS, EndCheck};
+use retrograph_graph::ids::{Direction, NodeId};
+use retrograph_graph::{BLOCK_IDS, EndCheck, Isolation, Sequence};
 
 use super::Runner;
 
@@ -79,6 +79,57 @@ fn labels_of_ends_follow_own_writes_commits_and_the_past() {
         let text = format!("AS OF VERSION {version} {usual}");
         assert_eq!(runner.rows(&text), expected, "{text}");
     }
+}
+
+#[test]
+fn labels_of_ends_follow_what_only_own_writes_do() {
+    let (runner, options) = (Runner::new(&GRAPH), RunOptions::default());
+    let questions = QUESTIONS.map(spellings);
+    for write in [
+        "MATCH (p:P {i: 7}) SET p.x = 1, p:Also",
+        "MATCH (:P {i: 7})-[k]->() SET k.x = 1 DELETE k",
+        "MATCH (p:P {i: 7}) CREATE (p)-[:K {x: 9}]->(:P)-[:K {x: 9}]->(), (p)-[:L]->()",
+        "MATCH (p:P {i: 7}) CREATE (p)-[:K {x: 9}]->(q:P) REMOVE q:P",
+        "MATCH (p:P {i: 4}) DETACH DELETE p VALID FROM date('2020-01-01')",
+    ] {
+        let transaction = runner.engine.begin(&runner.graph, options.clone()).unwrap();
+        let run = |text: &str| {
+            let (parameters, mut found) = (Parameters::new(), Collected::default());
+            (runner.engine)
+                .run_in(&transaction, text, &parameters, &options, &mut found)
+                .expect(text);
+            found.rows
+        };
+        run(write);
+        for [usual, plain] in &questions {
+            assert_eq!(run(usual), run(plain), "{write} {usual}");
+        }
+    }
+}
+
+#[test]
+fn own_writes_that_leave_the_labels_of_ends_leave_them_untested() {
+    let runner = Runner::new(&GRAPH);
+    let (transaction, at) = (runner.graph.begin(Isolation::Serializable), Sequence(1));
+    let label = transaction.label_id("P").unwrap();
+    let [type_id, other_type] = ["K", "L"].map(|name| transaction.type_id(name).unwrap());
+    let is_known = |end| {
+        let (read, mut check) = (transaction.read(), EndCheck::default());
+        read.check_ends(&mut check, &[type_id], &[(end, label)], 100 * BLOCK_IDS)
+            .unwrap()
+    };
+    let [person, other] =
+        [&[label][..], &[]].map(|labels| transaction.create_node(at, labels, Vec::new()).unwrap());
+    let connect = |type_id, end| {
+        (transaction.create_relationship(at, type_id, NodeId(7), end, Vec::new())).unwrap()
+    };
+    connect(type_id, person);
+    connect(other_type, other);
+    assert_eq!(Direction::ALL.map(is_known), [true, true]);
+    connect(type_id, other);
+    assert_eq!(Direction::ALL.map(is_known), [true, false]);
+    transaction.remove_labels(at, NodeId(14), &[label]).unwrap();
+    assert_eq!(Direction::ALL.map(is_known), [false, false]);
 }
 
 #[test]

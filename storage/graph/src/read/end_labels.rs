@@ -3,7 +3,7 @@
 //! Mostly they do: all who know somebody are people. A page of ends is tested once and remembers it. That holds until the label is
 //! taken from a node, since ends never change and a deleted node takes its relationships along.
 //! Those with stated times may keep their records then, so their pages remember nothing. Nodes with stated times are tested: imports of
-//! earlier programs have left relationships that outlast their ends.
+//! earlier programs have left relationships that outlast their ends. The relationships that a transaction has written are tested one by one.
 
 use std::ops::ControlFlow;
 
@@ -11,12 +11,15 @@ use super::members::Among;
 use super::{GraphRead, Result};
 use crate::blocks::{BLOCK_IDS, Space};
 use crate::footprint::fact;
-use crate::ids::{Direction, LabelId, TypeId};
+use crate::ids::{Direction, LabelId, RelationshipId, TypeId};
 use crate::image::directory::Dated;
 use crate::image::ends::EndsPage;
 
 /// To ask a page what it remembers takes as long as to test so many ends.
 const PAGE_COST: u64 = 64;
+
+/// The same for a relationship that the transaction has written.
+const OWN_COST: u64 = 256;
 
 /// With more blocks of nodes that have stated times, it takes less to test the ends of a page than to look for a label in these.
 const TIMED_BLOCKS_MAX: usize = 64;
@@ -27,6 +30,8 @@ pub type EndLabel = (Direction, LabelId);
 /// How far the relationships of a view were asked for the labels of their ends. Starts with `default()`.
 #[derive(Debug, Default)]
 pub struct EndCheck {
+    /// The id from which on written relationships are still to be tested, and the same of stored blocks.
+    next_own: u64,
     next_block: u64,
     /// How many ends may be tested; it may be in debt for a page.
     allowance: i64,
@@ -46,7 +51,10 @@ impl GraphRead {
         more: u64,
     ) -> Result<bool> {
         check.allowance = check.allowance.saturating_add_unsigned(more);
-        if !self.has_stored_ends() {
+        if !wanted
+            .iter()
+            .all(|(_, label)| self.has_stored_members(*label))
+        {
             return Ok(false);
         }
         let may_know = || {
@@ -57,6 +65,12 @@ impl GraphRead {
             check.outcome = Some(false);
         }
         while check.outcome.is_none() && check.allowance > 0 {
+            if let Some(id) = self.written_from(check.next_own) {
+                check.outcome = (!self.has_ends(id, types, wanted)?).then_some(false);
+                check.allowance = check.allowance.saturating_sub_unsigned(OWN_COST);
+                check.next_own = id.0 + 1;
+                continue;
+            }
             let blocks = self.replica.blocks.read();
             let block = blocks.relationships_from(check.next_block, types);
             drop(blocks);
@@ -100,9 +114,31 @@ impl GraphRead {
         Ok(is_found)
     }
 
-    /// Whether the view sees no own writes, and no late nodes.
-    fn has_stored_ends(&self) -> bool {
-        self.written().is_none() && !self.has_late(Space::Nodes)
+    /// The first relationship from an id on that the transaction has written.
+    fn written_from(&self, first: u64) -> Option<RelationshipId> {
+        let own = self.written_in(Space::Relationships)?;
+        let id = own.with(|overlay, _| overlay.ids_from(Space::Relationships, first).next());
+        id.map(RelationshipId)
+    }
+
+    /// Whether a relationship has some labels at its ends, or is gone, or of another type.
+    fn has_ends(&self, id: RelationshipId, types: &[TypeId], wanted: &[EndLabel]) -> Result<bool> {
+        let ends = self.ends(id)?;
+        let Some((_, start, end)) =
+            ends.filter(|(own, ..)| types.is_empty() || types.contains(own))
+        else {
+            return Ok(true);
+        };
+        wanted.iter().try_fold(true, |has, (direction, label)| {
+            Ok(has && self.has_label([start, end][*direction as usize], *label)?)
+        })
+    }
+
+    /// Whether neither own writes nor late nodes may take a label from a node whose rows have it.
+    fn has_stored_members(&self, label: LabelId) -> bool {
+        let own = self.written_in(Space::Nodes);
+        !self.has_late(Space::Nodes)
+            && own.is_none_or(|own| own.with(|overlay, _| !overlay.lost_labels.contains(&label)))
     }
 
     /// Whether it is known that no node of a label has stated times.
@@ -121,7 +157,7 @@ impl GraphRead {
         wanted @ (direction, label): EndLabel,
         cost: Option<&mut u64>,
     ) -> bool {
-        let found = (self.has_stored_ends() && self.always_holds(label))
+        let found = (self.has_stored_members(label) && self.always_holds(label))
             .then(|| self.images().label(label, self.rows));
         let (Some(Some(labelled)), version) = (found, self.rows.0) else {
             return false;

@@ -182,12 +182,14 @@ impl GraphRead {
         labels: &[LabelId],
     ) -> bool {
         let (is_worth_a_test, mut cost) = (selection.count() >= SELECTED_FOR_TEST_MIN, 0);
+        let block = selection.block;
         let passes = (selection.ends.as_ref())
             .filter(|_| selection.version == self.rows && (is_worth_a_test || !self.notes_reads()))
+            .filter(|_| !self.is_written_within(Space::Relationships, block, block))
             .is_some_and(|found| {
                 labels.iter().all(|label| {
                     let cost = is_worth_a_test.then_some(&mut cost);
-                    self.have_all_ends((selection.block, found), (direction, *label), cost)
+                    self.have_all_ends((block, found), (direction, *label), cost)
                 })
             });
         if passes {
