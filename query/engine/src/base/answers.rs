@@ -54,8 +54,11 @@ pub enum Edition {
     /// subquery that only counts relationships is a degree.
     Reports = 8,
     /// One that groups them by both ends walks from one of these. Counts by type or label are those that the store keeps.
-    #[default]
     Pairs = 9,
+    /// A pattern may begin at one in a condition, and be solved for each arm of an OR. Shortest paths of many rows share their
+    /// ends. An order by an entry of a map does not wait for the map.
+    #[default]
+    Conditions = 10,
 }
 
 /// The first two moves of the order of a pattern, each by its place among those that are possible then.
@@ -245,6 +248,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         7 => Ok(Edition::Keys),
         8 => Ok(Edition::Reports),
         9 => Ok(Edition::Pairs),
+        10 => Ok(Edition::Conditions),
         found => Err(DecodeError::Unknown {
             what,
             found,

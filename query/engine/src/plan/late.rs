@@ -1,21 +1,22 @@
 //! What is computed of the first rows of an order only: of a hundred thousand rows of which twenty are wanted, the others
 //! need no more than what they are ordered by.
 
-use super::expression::{Expression, Slot};
+use super::expression::{Expression, Projection, Slot};
 use super::operator::{Operator, Pipeline, Step};
 use super::repeats;
 use super::slots::{SlotSet, expression_reads, may_raise};
+use crate::base::answers::Edition;
 use crate::base::repeats::Repeats;
 use crate::functions::Aggregator;
 
 /// Moves what a projection computes behind the ORDER BY with a LIMIT that follows it, as far as its keys do not need it.
 /// What would fail in a row that the limit drops then does not, as in Neo4j.
-pub fn pipeline(pipeline: &mut Pipeline) {
+pub fn pipeline(pipeline: &mut Pipeline, edition: Edition) {
     let mut elements = SlotSet::new();
     let mut at = 0;
     while at + 1 < pipeline.steps.len() {
         note_elements(&pipeline.steps[at].operator, &mut elements);
-        if let Some(late) = take_late(&mut pipeline.steps[at..at + 2], &elements) {
+        if let Some(late) = take_late(&mut pipeline.steps[at..at + 2], &elements, edition) {
             pipeline.steps.insert(at + 2, late);
             let is_empty = matches!(&pipeline.steps[at].operator, Operator::Project(items) if items.is_empty());
             if is_empty {
@@ -26,7 +27,7 @@ pub fn pipeline(pipeline: &mut Pipeline) {
     }
 }
 
-fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
+fn take_late(steps: &mut [Step], elements: &SlotSet, edition: Edition) -> Option<Step> {
     let [projection, sort] = steps else {
         return None;
     };
@@ -42,6 +43,13 @@ fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
     else {
         return None;
     };
+    for key in keys.iter_mut().filter(|_| edition >= Edition::Conditions) {
+        if let Some(entry) = entry_of(&key.expression, items)
+            && !may_raise(&entry, elements)
+        {
+            key.expression = entry;
+        }
+    }
     // A property that only breaks ties is read by the sort, for the rows that get so far.
     for key in keys.iter_mut().skip(1) {
         let mut computed = items.iter();
@@ -79,6 +87,29 @@ fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
         id: 0,
         rows_estimated: sort.rows_estimated,
     })
+}
+
+/// What `map.key` is made of, where the map is among some items: `RETURN n {.name, …} AS n ORDER BY n.name`.
+fn entry_of(read: &Expression, items: &[(Slot, Expression)]) -> Option<Expression> {
+    let mut items = items.iter();
+    let (key, map) = items.find_map(|(slot, map)| Some((read.key_of(*slot)?, map)))?;
+    match map {
+        Expression::Map(entries) => {
+            let (_, value) = entries.iter().rfind(|(name, _)| *name == key.name)?;
+            Some(value.clone())
+        }
+        Expression::MapProjection(of, selectors) => {
+            let is_other = |it: &_| matches!(it, Projection::Entry(name, _) if *name == key.name);
+            let is_taken = |selector: &_| match selector {
+                Projection::Property(own) => own.name == key.name,
+                Projection::All => true,
+                Projection::Entry(..) => false,
+            };
+            (selectors.iter().any(is_taken) && !selectors.iter().any(is_other))
+                .then(|| Expression::Property(of.clone(), key.clone()))
+        }
+        _ => None,
+    }
 }
 
 /// The slots that hold a node or relationship, or null, in all rows that leave a step.

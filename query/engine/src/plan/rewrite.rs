@@ -113,7 +113,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
         plan.width = plan.slot_names.len();
     }
     if rewrites.late_columns {
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| late::pipeline(pipeline));
+        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
+            late::pipeline(pipeline, edition)
+        });
     }
     if may_begin_elsewhere {
         whole_type::scan_relationships(&mut plan.pipeline, schema);

@@ -142,3 +142,23 @@ fn the_first_rows_are_those_of_the_whole_order_whatever_ties_and_comes_later() {
         }
     }
 }
+
+#[test]
+fn an_order_by_an_entry_of_a_map_does_not_wait_for_the_map() {
+    let runner = circle();
+    let others = "others: [(a)-->(b) | b.i]";
+    for (map, is_late) in [
+        (format!("a {{.i, {others}}}"), true),
+        (format!("a {{.*, {others}}}"), true),
+        (format!("{{i: a.i, {others}}}"), true),
+        (format!("{{i: a.i, {others}, i: a.none}}"), true),
+        (format!("a {{.i, i: -a.i, {others}}}"), false),
+        (format!("a {{i: -a.i, .*, {others}}}"), false),
+        (format!("a {{{others}}}"), false),
+    ] {
+        let text = format!("MATCH (a:P) RETURN {map} AS a ORDER BY a.i DESC");
+        let (first, most) = runner.profile(&format!("{text} LIMIT 5"));
+        assert_eq!(first, runner.rows(&text)[..5], "{text}");
+        assert_eq!(most <= 500, is_late, "{text}");
+    }
+}
