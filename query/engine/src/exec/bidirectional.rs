@@ -36,6 +36,16 @@ pub(crate) trait Adjacent {
     ) -> Result<(), QueryError>;
 }
 
+/// What is searched for.
+#[derive(Clone, Copy)]
+pub(super) struct Demand<'a> {
+    /// How many relationships at most.
+    pub(super) max: u32,
+    /// All shortest paths, or one.
+    pub(super) all: bool,
+    pub(super) adjacent: &'a dyn Adjacent,
+}
+
 /// How a node was reached from one side.
 struct Reached {
     depth: u32,
@@ -128,26 +138,34 @@ impl Side {
 
     /// The relationships of each way that was kept from the origin of this side to a node, from the node backwards.
     fn ways(&self, node: NodeId) -> impl Iterator<Item = Vec<RelationshipId>> {
-        // For each node of the last way, its parents from the one that was taken on.
-        let (mut taken, mut next): (SmallVec<[&[Step]; 8]>, _) = (SmallVec::new(), Some(node));
-        std::iter::from_fn(move || {
-            while next.is_none() {
-                if let [_, others @ ..] = taken.pop()?
-                    && let Some((parent, _)) = others.first()
-                {
-                    next = Some(*parent);
-                    taken.push(others);
-                }
-            }
-            while let Some(node) = next.take()
-                && let parents @ [(parent, _), ..] = &self.reached.get(&node)?.parents[..]
-            {
-                next = Some(*parent);
-                taken.push(parents);
-            }
-            Some(taken.iter().map(|parents| parents[0].1).collect())
-        })
+        ways(node, |node| Some(&self.reached.get(&node)?.parents[..]))
     }
+}
+
+/// The relationships of all ways from a node to one without steps, in the order of the steps. None from a node that is unknown.
+pub(super) fn ways<'s>(
+    start: NodeId,
+    steps_of: impl Fn(NodeId) -> Option<&'s [Step]>,
+) -> impl Iterator<Item = Vec<RelationshipId>> {
+    // For each node of the last way, its steps from the one that was taken on.
+    let (mut taken, mut next) = (SmallVec::<[&[Step]; 8]>::new(), Some(start));
+    std::iter::from_fn(move || {
+        while next.is_none() {
+            if let [_, others @ ..] = taken.pop()?
+                && let Some((node, _)) = others.first()
+            {
+                next = Some(*node);
+                taken.push(others);
+            }
+        }
+        while let Some(node) = next.take()
+            && let steps @ [(node, _), ..] = steps_of(node)?
+        {
+            next = Some(*node);
+            taken.push(steps);
+        }
+        Some(taken.iter().map(|steps| steps[0].1).collect())
+    })
 }
 
 /// A search from both sides; it keeps its memory from one pair of nodes to the next.
@@ -166,16 +184,14 @@ impl BidirectionalSearch {
         }
     }
 
-    /// One of the shortest paths between two nodes, or all of them, of at most `max`
-    /// relationships. They are put together as they are drawn: a grid has more than any memory holds.
+    /// The shortest paths between two nodes. They are put together as they are drawn: a grid has more than any memory holds.
     pub(crate) fn search<'s>(
         &'s mut self,
         (from, to): (NodeId, NodeId),
-        max: u32,
-        wants_all: bool,
-        adjacent: &dyn Adjacent,
+        wanted: Demand<'_>,
         context: &mut Context<'_>,
     ) -> Result<impl Iterator<Item = Vec<RelationshipId>> + use<'s>, QueryError> {
+        let (max, wants_all, adjacent) = (wanted.max, wanted.all, wanted.adjacent);
         let (forward, backward) = (&mut self.forward, &mut self.backward);
         let followed = adjacent.followed().filter(|_| self.weighs_ends);
         forward.begin(from);

@@ -197,8 +197,10 @@ pub(super) fn operate(
             each,
             whole,
             weighs_ends,
+            shares_ends,
         } => {
             let search = shortest::Search {
+                shares_ends: *shares_ends,
                 weighs_ends: *weighs_ends,
                 walk,
                 relationships: *relationships,

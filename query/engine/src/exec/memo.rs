@@ -11,6 +11,7 @@ use super::join::nodes::NodeJoin;
 use super::join::patterns::PatternJoin;
 use super::membership::Membership;
 use super::repeated::{Last, Subject};
+use super::shared_ends::SharedEnds;
 use super::subquery::memoize::Memoized;
 use super::versions::Narrowing;
 use crate::plan::Slot;
@@ -26,6 +27,7 @@ pub(super) struct Memo {
     /// For the first step of a pattern or subquery.
     pub(super) pattern_joins: ByAddress<Option<Box<PatternJoin>>>,
     pub(super) distances: ByAddress<Distances>,
+    pub(super) shared_ends: ByAddress<Box<SharedEnds>>,
     /// For a walk, with the view that it is about.
     pub(super) end_checks: ByAddress<(View, EndCheck)>,
     /// For a pattern over a range of time.

@@ -88,6 +88,7 @@ mod schema_errors;
 mod seek;
 mod seek_rows;
 mod seek_top;
+mod shared_ends;
 mod shortest;
 mod sort;
 mod stack_set;

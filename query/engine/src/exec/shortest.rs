@@ -1,4 +1,4 @@
-//! Shortest paths between two bound nodes, by [a search from both sides](super::bidirectional).
+//! Shortest paths between two bound nodes, by [a search from both sides](super::bidirectional), of which [rows may share one](super::shared_ends).
 //!
 //! Conditions on the whole path are asked of what was found. If nothing meets them, trails are tried by their
 //! length ([`super::by_length`]).
@@ -10,16 +10,18 @@ use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::Value;
 
 use super::batch::{BATCH_ROWS_MAX, Batch};
-use super::bidirectional::{Adjacent, BidirectionalSearch};
+use super::bidirectional::{Adjacent, BidirectionalSearch, Demand};
 use super::by_length::ByLength;
 use super::context::Context;
 use super::expand::node_of;
 use super::expression::{eval, used};
 use super::kernels::{self, Selected};
 use super::live::Live;
+use super::memo::address;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
 use super::scan::known;
+use super::shared_ends::SharedEnds;
 use super::trail::{Neighbours, Range, Step};
 use super::trail_list::path_list;
 use super::vector::Vector;
@@ -35,6 +37,7 @@ pub(crate) struct Search<'p> {
     pub(crate) range: Range,
     pub(crate) wants_all: bool,
     pub(crate) weighs_ends: bool,
+    pub(crate) shares_ends: bool,
     pub(crate) each: &'p [Each],
     pub(crate) whole: Option<&'p WholePath>,
 }
@@ -78,13 +81,21 @@ pub(crate) fn search(
 ) -> Result<Flow, QueryError> {
     let added = vec![Added::Values(search.relationships, Vec::new())];
     let mut expander = RowExpander::new(batch, live, context.view, added);
-    let searched = search_rows(search, batch, &mut expander, context, rest);
+    let key = address(search.walk);
+    let mut shared =
+        (search.shares_ends).then(|| context.memo().shared_ends.remove(&key).unwrap_or_default());
+    let ends = shared.as_deref_mut();
+    let searched = search_rows(search, batch, ends, &mut expander, context, rest);
+    if let Some(shared) = shared {
+        context.memo().shared_ends.insert(key, shared);
+    }
     expander.end(searched, context, rest)
 }
 
 fn search_rows(
     search: &Search<'_>,
     batch: &Batch,
+    mut shared: Option<&mut SharedEnds>,
     expander: &mut RowExpander<'_>,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
@@ -134,8 +145,17 @@ fn search_rows(
             }
             expander.flush_full(context, rest)
         };
+        let wanted = Demand {
+            max,
+            all: search.wants_all,
+            adjacent: &adjacent,
+        };
+        let paths: &mut dyn Iterator<Item = Vec<RelationshipId>> = match &mut shared {
+            Some(shared) => &mut shared.search([from, to], wanted, context)?,
+            None => &mut bidirectional.search((from, to), wanted, context)?,
+        };
         let (mut length, mut is_given) = (None, false);
-        for path in bidirectional.search((from, to), max, search.wants_all, &adjacent, context)? {
+        for path in paths {
             context.tick(1)?;
             length = Some(path.len());
             if whole

@@ -30,6 +30,7 @@ pub(crate) mod repeats;
 pub mod rewrite;
 pub mod rows;
 pub mod schema;
+pub mod shared_ends;
 mod single_rows;
 pub(crate) mod slots;
 pub(crate) mod solve;

@@ -616,6 +616,8 @@ pub enum Operator {
         whole: Option<Box<WholePath>>,
         /// Whether a search from both ends weighs them by their degrees.
         weighs_ends: bool,
+        /// Whether rows share the search from an end that they have in common.
+        shares_ends: bool,
     },
 
     /// What a path program finds from a node. The types and the direction of the walk are those of

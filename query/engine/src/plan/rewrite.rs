@@ -11,7 +11,7 @@ use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
     Access, Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting,
-    ordered, stored_counts, unique_keys, unmatched, visit, whole_type,
+    ordered, shared_ends, stored_counts, unique_keys, unmatched, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -135,6 +135,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     liveness::mark(&mut plan.pipeline, &mut columns, rewrites.drop_unused);
     if rewrites.ends_only {
         distinct_ends::mark(plan, edition);
+    }
+    if rewrites.choose_order && edition >= Edition::Conditions {
+        shared_ends::mark(&mut plan.pipeline);
     }
     // These leave the order of rows as it is, and come behind all that may change it, so they need no edition.
     if rewrites.degrees {

@@ -661,6 +661,7 @@ impl<'a> Solver<'a> {
             },
             Length::Shortest { min, max, all } => Operator::ShortestPath {
                 weighs_ends: self.setting.schema.edition() >= Edition::Hubs,
+                shares_ends: false,
                 walk,
                 relationships: part.slot,
                 min,

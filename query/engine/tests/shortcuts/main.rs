@@ -22,6 +22,7 @@ mod reports;
 mod searches;
 mod seeks;
 mod shapes;
+mod shared_ends;
 mod stated;
 mod system_times;
 mod texts;

@@ -15,7 +15,7 @@ use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
 use self::machine::{Edge, Iteration, Machine};
 use self::search::{Task, Visited, Visitor};
 use super::batch::{Batch, Wanted};
-use super::bidirectional::{Adjacent, BidirectionalSearch};
+use super::bidirectional::{Adjacent, BidirectionalSearch, Demand};
 use super::context::Context;
 use super::distances::Distances;
 use super::expand::node_of;
@@ -410,7 +410,12 @@ fn both_sides(
         .and_then(|segment| segment.repeat);
     let max = max.and_then(|(_, max)| max).unwrap_or(u32::MAX);
     let wants_all = paths.program.select == Select::Groups(1);
-    for ids in bidirectional.search((start, end), max, wants_all, sides, context)? {
+    let wanted = Demand {
+        max,
+        all: wants_all,
+        adjacent: sides,
+    };
+    for ids in bidirectional.search((start, end), wanted, context)? {
         context.tick(1)?;
         let steps = steps_along(start, &ids, context)?;
         let passed: Vec<Passed<'_>> = steps
