@@ -1,5 +1,6 @@
 //! What the value of an expression depends on beside its row.
 
+use super::slots::{expression_reads, may_raise};
 use super::{Expression, visit};
 
 /// Whether an expression has the same value whenever it is computed for the same row.
@@ -9,6 +10,11 @@ pub fn is_steady(expression: &Expression) -> bool {
         Expression::Subquery(..) => false,
         _ => true,
     })
+}
+
+/// Whether it may be computed sooner, or not at all: it is steady, and fails only for a property of a variable that has none.
+pub fn is_movable(expression: &Expression) -> bool {
+    is_steady(expression) && !may_raise(expression, &expression_reads(expression))
 }
 
 /// Whether it draws random numbers, itself or in a subquery.

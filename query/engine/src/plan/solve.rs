@@ -3,7 +3,8 @@
 //! A first order is greedy, with a look ahead: wherever a part of the pattern is not connected to what is bound, every
 //! way to begin is played through to the end of that part, and the one that touches the fewest rows
 //! wins; from a bound element, the walk that makes the fewest rows comes next. Then [`orders`] looks for a cheaper one.
-//! [`alternatives`] lists other orders, which are tried when a query runs long.
+//! [`alternatives`] lists other orders, which are tried when a query runs long. Where [`arms`] of an OR have starts of their own,
+//! each gets an order.
 //!
 //! Every predicate is placed as soon as its variables are bound, except that one that may raise an error waits for those
 //! that stand before it in WHERE and for those of the pattern that read the same variables.
@@ -14,13 +15,15 @@ use super::access::{Access, Candidates};
 use super::cost;
 use super::expression::{Expression, LabelToken, LoopId, Slot};
 use super::graph::{Length, PatternRelationship, QueryGraph};
-use super::operator::{Operator, Step, Walk};
+use super::operator::{Operator, Pipeline, Step, Walk};
 use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
 use super::whole_path;
 use crate::base::answers::{Edition, Opening};
 
 mod alternatives;
+mod arms;
+mod exists;
 mod finding;
 mod large;
 mod orders;
@@ -28,10 +31,14 @@ mod scans;
 mod walks;
 
 pub use alternatives::{OtherOrder, has_other_orders};
+pub use exists::is_plain;
 use scans::RelationshipSeek;
 
 /// Rows carry an end of no more than so many relationships, so that a walk can tell that it will not come to them.
 const REPEATS_MAX: usize = 4;
+
+/// What it costs to run a pipeline within a step for one row.
+const RUN_COST: f64 = 10.0;
 
 /// The steps that find a query graph, and the rows they are estimated to leave.
 #[derive(Debug)]
@@ -40,6 +47,24 @@ pub struct Solution {
     pub steps: Vec<Step>,
     /// The rows.
     pub rows: f64,
+    /// What the steps cost, in rows walked.
+    pub cost: f64,
+}
+
+impl Solution {
+    /// How many of its steps are scans.
+    pub fn scans(&self) -> usize {
+        self.steps.iter().filter(|step| is_scan(step)).count()
+    }
+}
+
+const fn is_scan(step: &Step) -> bool {
+    matches!(
+        step.operator,
+        Operator::ScanNodes { .. }
+            | Operator::ScanLabels { .. }
+            | Operator::ScanRelationships { .. }
+    )
 }
 
 /// Where and from what a query graph is solved.
@@ -67,11 +92,18 @@ pub fn solve(
     let mut solver = Solver::new(graph, bound, setting);
     match opening {
         Some(opening) => solver.run_from(&opening),
-        None => solver = orders::cheapest(solver),
+        None => {
+            let planned = orders::cheapest(solver.clone());
+            if let Some(union) = solver.by_arms(planned.total()) {
+                return union;
+            }
+            solver = planned;
+        }
     }
     Solution {
         steps: solver.steps,
         rows: solver.rows,
+        cost: solver.cost,
     }
 }
 
@@ -158,6 +190,14 @@ impl<'a> Solver<'a> {
             id: 0,
             rows_estimated: self.rows,
         });
+    }
+
+    /// Its steps, to be run within another.
+    fn into_pipeline(mut self) -> Pipeline {
+        self.rows = self.setting.rows;
+        self.push(Operator::Argument);
+        self.steps.rotate_right(1);
+        Pipeline { steps: self.steps }
     }
 
     fn is_bound(&self, slot: Slot) -> bool {

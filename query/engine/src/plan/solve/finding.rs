@@ -53,8 +53,25 @@ impl Solver<'_> {
         best
     }
 
-    /// The same where a pattern begins. There `node IN list` serves too: however long the list is, it beats a scan.
+    /// The same where a pattern begins. There a [pattern in a condition](super::exists) serves too.
     pub(super) fn start(&self, node: &PatternNode) -> Access {
+        let best = self.access_or_list(node);
+        if !self.setting.choose_order
+            || self.setting.schema.edition() < Edition::Conditions
+            || !best.is_seek && self.is_joined(node.slot)
+        {
+            return best;
+        }
+        let most = best.rows;
+        let ways = (self.testing(node.slot)).filter_map(|at| self.by_pattern(node, most, at));
+        ways.fold(best, |best, way| match way.cost < best.cost {
+            true => way,
+            false => best,
+        })
+    }
+
+    /// Its access, or `node IN list`: however long the list is, it beats a scan.
+    fn access_or_list(&self, node: &PatternNode) -> Access {
         let best = self.access(node);
         if best.is_seek
             || !self.setting.choose_order
@@ -200,13 +217,7 @@ impl Solver<'_> {
         labels.retain(|label| Some(label) != way.label.as_ref());
         let labels = (!labels.is_empty())
             .then(|| Expression::HasLabels(Box::new(Expression::Slot(node.slot)), labels));
-        let is_first = (!earlier.is_empty()).then(|| {
-            let known = vec![
-                Expression::Or(earlier.to_vec()),
-                Expression::Literal(Value::Bool(false)),
-            ];
-            Expression::Not(Box::new(Expression::Coalesce(known)))
-        });
+        let is_first = none_holds(earlier);
         let step = |operator, rows: f64| Step {
             operator,
             clause: self.setting.clause,
@@ -221,6 +232,17 @@ impl Solver<'_> {
         steps.extend(tests.map(|test| step(Operator::Filter(test), way.rows)));
         Pipeline { steps }
     }
+}
+
+/// That none of some arms is true, if there are any.
+pub(super) fn none_holds(arms: &[Expression]) -> Option<Expression> {
+    (!arms.is_empty()).then(|| {
+        let known = vec![
+            Expression::Or(arms.to_vec()),
+            Expression::Literal(Value::Bool(false)),
+        ];
+        Expression::Not(Box::new(Expression::Coalesce(known)))
+    })
 }
 
 /// Whether it seeks all values beyond one of the row, as for `a.id < b.id`.
