@@ -511,13 +511,22 @@ pub fn may_raise(expression: &Expression, elements: &SlotSet) -> bool {
     }
 }
 
-/// How many relationships away from its nodes a pipeline looks, if it only walks and cannot fail.
+/// How many relationships away from its nodes a pipeline looks, if it only walks and cannot fail. A seek for a single node counts as one.
 pub fn hops(pipeline: &Pipeline) -> Option<usize> {
     let (mut hops, mut elements) = (0, SlotSet::new());
+    let rows = pipeline.steps.first()?.rows_estimated;
     for step in &pipeline.steps {
         match &step.operator {
             Operator::Argument => {}
             Operator::Filter(test) if !may_raise(test, &elements) => {}
+            Operator::SeekNodes {
+                node,
+                seek: Seek::Equal(value),
+                ..
+            } if step.rows_estimated <= rows && !may_raise(value, &elements) => {
+                hops += 1;
+                elements.insert(*node);
+            }
             Operator::Expand { walk, relationship } => {
                 hops += usize::from(!walk.into);
                 elements.extend([walk.from, walk.to].iter().chain(relationship));
