@@ -13,6 +13,7 @@
 mod administration;
 mod call;
 mod case;
+mod consecutive;
 mod creation;
 mod draws;
 mod expression;
@@ -224,6 +225,7 @@ impl Typed {
 struct Steps {
     steps: Vec<Step>,
     rows: f64,
+    matches: Option<Box<consecutive::Consecutive>>,
 }
 
 impl Steps {
@@ -237,6 +239,7 @@ impl Steps {
         Self {
             steps: vec![step],
             rows,
+            matches: None,
         }
     }
 

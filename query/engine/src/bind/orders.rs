@@ -25,9 +25,9 @@ impl Binder<'_> {
         solve::solve(graph, &bound, setting, opening)
     }
 
-    /// How many rows a query graph makes of those that come in.
-    pub(super) fn estimate(&self, graph: &QueryGraph, earlier: Earlier, rows: f64) -> f64 {
-        solve::solve(graph, &graph.arguments(earlier), self.setting(rows), None).rows
+    /// The same in the cheapest order, whichever is being tried.
+    pub(super) fn cheapest(&self, graph: &QueryGraph, earlier: Earlier, rows: f64) -> Solution {
+        solve::solve(graph, &graph.arguments(earlier), self.setting(rows), None)
     }
 
     fn setting(&self, rows: f64) -> Setting<'_> {

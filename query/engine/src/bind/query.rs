@@ -218,6 +218,7 @@ impl Binder<'_> {
                     let predicate = clause.predicate.as_ref();
                     let predicate = predicate.filter(|_| !std::mem::take(&mut taken).is_all);
                     self.projection(&clause.projection, predicate, true, &mut steps)?;
+                    self.join_filter(&mut steps);
                 }
                 Clause::Return(clause) => {
                     columns = self.projection(&clause.projection, None, false, &mut steps)?;
@@ -234,6 +235,7 @@ impl Binder<'_> {
                 Clause::Filter(clause) => {
                     if !std::mem::take(&mut taken).is_all {
                         self.filter(clause, &mut steps)?;
+                        self.join_filter(&mut steps);
                     }
                 }
                 Clause::Let(clause) => self.let_clause(clause, &mut steps)?,
@@ -353,9 +355,7 @@ impl Binder<'_> {
             return self.match_versions(clause, graph, earlier, range, steps);
         }
         if !clause.optional {
-            let solution = self.solve(&graph, earlier, steps.rows);
-            steps.steps.extend(solution.steps);
-            steps.rows = solution.rows;
+            self.push_match(graph, earlier, steps);
             return Ok(());
         }
         let mut inner = Steps::new(Operator::Argument, steps.rows);

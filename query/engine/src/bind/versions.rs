@@ -146,7 +146,7 @@ impl Binder<'_> {
         let introduced = graph.introduces(earlier);
         let period = [self.slot(" since"), self.slot(" until")];
         let (legs, tests) = Order::new(self, &graph, &graph.arguments(earlier)).legs();
-        let rows = self.estimate(&graph, earlier, steps.rows);
+        let rows = self.cheapest(&graph, earlier, steps.rows).rows;
         let paths = graph.paths.iter();
         let pattern = MatchVersions {
             axis: range.axis,

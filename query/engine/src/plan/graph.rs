@@ -97,6 +97,8 @@ pub struct QueryGraph {
     pub nodes: Vec<PatternNode>,
     /// The relationships.
     pub relationships: Vec<PatternRelationship>,
+    /// Where it is made of several clauses, the place of the first relationship of each. Only those of one clause have to differ.
+    pub clauses: Vec<usize>,
     /// The named paths.
     pub paths: Vec<PathBinding>,
     /// The predicates, in the order written.
@@ -123,6 +125,28 @@ impl QueryGraph {
             }
         };
         &mut self.nodes[place]
+    }
+
+    /// Adds what the next clause asks for.
+    pub fn append(&mut self, next: Self) {
+        self.clauses.push(self.relationships.len());
+        self.relationships.extend(next.relationships);
+        self.paths.extend(next.paths);
+        for PatternNode { slot, labels } in next.nodes {
+            self.node(slot);
+            self.demand(
+                Expression::HasLabels(Expression::Slot(slot).into(), labels),
+                false,
+            );
+        }
+        for predicate in next.predicates {
+            self.demand(predicate.expression, predicate.in_where);
+        }
+    }
+
+    /// The number of the clause of the relationship at a place.
+    pub fn clause_of(&self, place: usize) -> usize {
+        self.clauses.partition_point(|first| *first <= place)
     }
 
     /// Demands a predicate: its conjuncts one by one, labels of pattern nodes as labels.

@@ -615,6 +615,7 @@ impl<'a> Solver<'a> {
             .filter(|(other, earlier)| {
                 *other != place
                     && self.found[*other]
+                    && self.graph.clause_of(*other) == self.graph.clause_of(place)
                     && !matches!(earlier.length, Length::Shortest { .. })
                     && may_share(part, earlier)
             })

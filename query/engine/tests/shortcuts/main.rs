@@ -6,7 +6,9 @@
 
 mod best_rows;
 mod blocks;
+mod calls;
 mod chains;
+mod conditions;
 mod draws;
 mod end_labels;
 mod first_items;
