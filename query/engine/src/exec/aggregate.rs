@@ -13,6 +13,7 @@ mod lists;
 mod node_groups;
 mod node_lists;
 mod ordered;
+pub(crate) mod per_row;
 mod rows;
 mod sums;
 

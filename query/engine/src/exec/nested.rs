@@ -1,13 +1,14 @@
 //! Steps with pipelines inside: OPTIONAL MATCH, CALL { … }, UNION; and procedures.
 //!
 //! A rowwise pipeline takes the whole batch: each row is tagged with its number, and what leaves the
-//! pipeline says by its tag which row it came from. Any other pipeline runs once for each row, and
+//! pipeline says by its tag which row it came from. Any other but [a small aggregation](per_row) runs once for each row, and
 //! the outer row's values are put back beside what leaves it.
 
 use std::sync::Arc;
 
 use retrograph_graph::value::Value;
 
+use super::aggregate::per_row;
 use super::batch::{All, BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch, all_rows};
 use super::column::with_nulls;
 use super::context::Context;
@@ -160,6 +161,8 @@ pub(crate) fn entry(batch: &Batch, row: u32) -> Batch {
 pub(crate) enum Mode {
     /// For all together.
     Batches,
+    /// For all together, with [a group for each](per_row).
+    Groups,
     /// For one after the other.
     Rows,
     /// For one after the other, each seeing what was written for those before it.
@@ -178,6 +181,9 @@ pub(crate) fn apply(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
+    if mode == Mode::Groups && view.is_none() && batch.rows > 1 {
+        return per_row::apply(inner, states, &batch, context, rest);
+    }
     let outer_view = context.view;
     let inner_view = match view {
         None => outer_view,

@@ -16,7 +16,7 @@
 
 use retrograph_graph::value::Value;
 
-use super::aggregate::AggregateState;
+use super::aggregate::{AggregateState, per_row};
 use super::batch::Batch;
 use super::context::Context;
 use super::dispatch::operate;
@@ -209,18 +209,21 @@ pub(crate) fn is_updating(operator: &Operator) -> bool {
 /// Whether the rows that leave a pipeline for one row do not depend on other rows, and leave in
 /// order of the rows that entered.
 pub(crate) fn is_rowwise(pipeline: &Pipeline) -> bool {
-    pipeline.steps.iter().all(|step| {
-        !matches!(
-            step.operator,
-            Operator::Aggregate { .. }
-                | Operator::Distinct { .. }
-                | Operator::Sort { .. }
-                | Operator::Skip(_)
-                | Operator::Limit(_)
-                | Operator::Barrier { .. }
-                | Operator::Fork(_)
-        )
-    })
+    !pipeline.steps.iter().any(spans_rows)
+}
+
+/// Whether what a step makes of a row depends on other rows.
+pub(crate) const fn spans_rows(step: &Step) -> bool {
+    matches!(
+        step.operator,
+        Operator::Aggregate { .. }
+            | Operator::Distinct { .. }
+            | Operator::Sort { .. }
+            | Operator::Skip(_)
+            | Operator::Limit(_)
+            | Operator::Barrier { .. }
+            | Operator::Fork(_)
+    )
 }
 
 /// How a subquery is run.
@@ -229,6 +232,8 @@ fn mode_of(inner: &Pipeline) -> Mode {
         Mode::Turns
     } else if is_rowwise(inner) {
         Mode::Batches
+    } else if per_row::suits(inner) {
+        Mode::Groups
     } else {
         Mode::Rows
     }
