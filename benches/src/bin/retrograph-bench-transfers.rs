@@ -12,7 +12,7 @@ struct Settings {
     accounts: u32,
 }
 
-const QUESTIONS: [Question; 25] = [
+const QUESTIONS: [Question; 33] = [
     (
         "all versions of a 1-hop / now",
         "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
@@ -128,6 +128,52 @@ const QUESTIONS: [Question; 25] = [
         "1,000 ranges / values",
         "UNWIND range(1, 1000) AS i MATCH (a:A) WHERE @ RETURN count(*)",
         ["i <= a.k < i + 1", "a.k = i"],
+    ),
+    (
+        "paths to one / its distances",
+        "MATCH (b:A {k: 900}) MATCH p = @ RETURN a, min(length(p)) AS length ORDER BY length DESC LIMIT 1",
+        ["shortestPath((a:A)-[*0..]->(b))", "(b)<-[*0..]-(a:A)"],
+    ),
+    (
+        "either end / no direction",
+        "MATCH (a:A)@ RETURN sum(r.amount)",
+        [
+            "-[r]->(b:A) WHERE a.k = 900 OR b.k = 900",
+            "-[r]-(b:A) WHERE a.k = 900",
+        ],
+    ),
+    (
+        "pattern in WHERE / in MATCH",
+        "MATCH (a:A)@-->(:A {k: 900}) RETURN sum(a.risk)",
+        [" WHERE (a)", ""],
+    ),
+    (
+        "two clauses / one",
+        "MATCH (a:A)@-->(:A {k: 900}) RETURN sum(a.risk)",
+        [" MATCH (a)", ""],
+    ),
+    (
+        "NOT a pattern / any transfer",
+        "MATCH (a:A) WHERE NOT (a)-->(@) RETURN count(*)",
+        [":A {k: 900}", ""],
+    ),
+    (
+        "averages in CALL / by groups",
+        "MATCH (a:A) @ RETURN max(mean)",
+        [
+            "CALL (a) { MATCH (a)-[r]->() RETURN avg(r.amount) AS mean }",
+            "OPTIONAL MATCH (a)-[r]->() WITH a, avg(r.amount) AS mean",
+        ],
+    ),
+    (
+        "group by labels / by kind",
+        "MATCH (a) RETURN @, count(*)",
+        ["labels(a)", "a.kind"],
+    ),
+    (
+        "order of maps / of nodes",
+        "MATCH (a:A) RETURN a {.name, to: [(a)-->(b) | b.k]} AS @ ORDER BY a.name LIMIT 20",
+        ["a", "map"],
     ),
     (
         "lightest path / shortest",
