@@ -15,6 +15,9 @@ use crate::plan::solve::{self, Solution};
 const NODES_MAX: usize = 10;
 const CLAUSES_MAX: usize = 8;
 
+/// Estimates say too little of longer walks to overrule the order that is written.
+const LENGTH_MAX: u32 = 6;
+
 /// By how much the one pattern has to beat the clauses.
 const GAIN_MIN: f64 = 2.0;
 
@@ -92,7 +95,7 @@ impl Binder<'_> {
         steps.matches = Some(clauses);
     }
 
-    /// Whether a clause finds the same, and raises no other errors, whenever its parts are looked at.
+    /// Whether a clause can be estimated, and finds the same and raises no other errors whenever its parts are looked at.
     fn may_join(&self, graph: &QueryGraph) -> bool {
         let (mut parts, mut predicates) = (graph.relationships.iter(), graph.predicates.iter());
         self.rewrites.choose_order
@@ -100,8 +103,14 @@ impl Binder<'_> {
             && !graph.is_repeatable
             && graph.drawn.is_empty()
             && parts.all(|part| {
-                matches!(part.length, Length::One | Length::Variable { .. })
-                    && !part.is_bound
+                matches!(
+                    part.length,
+                    Length::One
+                        | Length::Variable {
+                            max: Some(..=LENGTH_MAX),
+                            ..
+                        }
+                ) && !part.is_bound
                     && part.each.iter().all(|each| is_movable(&each.test))
             })
             && predicates.all(|predicate| solve::is_plain(&predicate.expression))

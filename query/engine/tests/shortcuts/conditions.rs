@@ -219,3 +219,20 @@ fn a_condition_that_seeks_a_common_value_stops_at_its_first_match() {
     assert_eq!(rows, runner.rows("RETURN 500"));
     assert!(most < 500 * 100, "{most}");
 }
+
+#[test]
+fn long_walks_do_not_begin_where_they_would_pass_a_chain_again_and_again() {
+    let runner = Runner::new(&[
+        "CREATE CONSTRAINT FOR (n:N) REQUIRE n.i IS UNIQUE",
+        "UNWIND range(0, 2999) AS i CREATE (n:N {i: i}) WITH n WHERE n.i % 20 = 19 SET n:M",
+        "MATCH (a:N), (b:N) WHERE b.i = a.i + 1 CREATE (a)-[:K]->(b)",
+    ]);
+    let plan = runner.plan("MATCH (a:N) WHERE (a)-[:K*]->(:M) RETURN count(*)");
+    assert!(plan.contains("EXISTS"), "{plan}");
+    let plan = runner.plan("MATCH (a:N) WHERE a.rare MATCH (a)-[:K*]->(:N {i: 2999}) RETURN a");
+    assert!(plan.contains("ScanNodes"), "{plan}");
+    let (rows, passed) =
+        runner.search("MATCH (a:N) WHERE (a)-[:K*]->(:N {i: 2999}) RETURN count(*)");
+    assert_eq!(rows, runner.rows("RETURN 2999"));
+    assert!(passed < 3_100, "{passed}");
+}

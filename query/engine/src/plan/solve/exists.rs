@@ -55,8 +55,9 @@ impl Solver<'_> {
         })
     }
 
-    /// Solves a walk of variable length from its other end. Breadth first it passes each relationship once at most. Its cost is
-    /// told in runs, as the condition would take one for each node of a scan.
+    /// Solves a walk of variable length from its other end. Breadth first it passes each relationship once at most for each
+    /// start. Several starts are taken to do so, as along a chain, where the condition would stop at the nearest. The cost is told
+    /// in runs, as the condition would take one for each node of a scan.
     fn searching_for(mut self, node: Slot, walk: &PatternRelationship) -> Option<(Self, f64)> {
         let mut nodes = self.graph.nodes.iter().enumerate();
         let (place, other) = nodes.find(|(_, other)| other.slot != node)?;
@@ -65,14 +66,17 @@ impl Solver<'_> {
         }
         self.place_predicates();
         let most = self.cost + self.rows * cost::relationships(self.setting.schema, &walk.types);
-        let backwards = walk.left == node;
+        let (backwards, has_one_start) = (walk.left == node, self.rows <= 1.0);
         self.make(Move::Walk {
             place: 0,
             backwards,
         });
         self.run();
-        let cost = self.total().min(most) / RUN_COST;
-        Some((self, cost))
+        let cost = match has_one_start {
+            true => self.total().min(most),
+            false => most,
+        };
+        Some((self, cost / RUN_COST))
     }
 }
 
