@@ -77,6 +77,8 @@ payments() {
 promised='^neo4j\.exceptions\.(IncompleteCommit|ServiceUnavailable|SessionExpired)'
 promised+='|ConnectivityError: |^Error: (IOError|ConnectionError|Neo4j\(Neo4jError \{ kind: Transient)'
 promised+='|TransactionCommitFailed'
+# The JavaScript driver takes a connection that breaks during the login for an error of the protocol, and does not try again.
+promised+='|^Neo4jError: (Failed to connect to server.*ECONNRESET|Connection was closed by server)'
 
 # example NAME COMMAND…: is run by `survive`, when everybody makes payments.
 example() { examples+=("$(printf '%q ' "$@")"); }
