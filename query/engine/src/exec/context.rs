@@ -506,6 +506,11 @@ impl<'a> Context<'a> {
         }
     }
 
+    /// Lets the memory that has been taken since a step stood somewhere stay taken if it returns there.
+    pub(crate) fn keep_memory(&self, standing: &mut Standing) {
+        standing.memory_bytes = self.standing().memory_bytes;
+    }
+
     /// Returns to where a step stood.
     pub(crate) fn return_to(&mut self, standing: &Standing) {
         self.failed_behind = false;

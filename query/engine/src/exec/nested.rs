@@ -4,6 +4,7 @@
 //! pipeline says by its tag which row it came from. Any other but [a small aggregation](per_row) runs once for each row, and
 //! the outer row's values are put back beside what leaves it.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use retrograph_graph::value::Value;
@@ -181,8 +182,12 @@ pub(crate) fn apply(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
+    let mut first = 0;
     if mode == Mode::Groups && view.is_none() && batch.rows > 1 {
-        return per_row::apply(inner, states, &batch, context, rest);
+        match per_row::apply(inner, states, &batch, context, rest)? {
+            ControlFlow::Break(flow) => return Ok(flow),
+            ControlFlow::Continue(row) => first = row,
+        }
     }
     let outer_view = context.view;
     let inner_view = match view {
@@ -210,7 +215,7 @@ pub(crate) fn apply(
     } else {
         let rows = u32::try_from(batch.rows).unwrap_or(u32::MAX);
         let mut turns = context.begin_turns();
-        for row in 0..rows {
+        for row in first..rows {
             let entry = entry(&batch, row);
             if mode == Mode::Turns {
                 context.next_turn(&mut turns);

@@ -1,6 +1,6 @@
 //! A CALL that aggregates runs for many rows together.
 
-use retrograph_engine::RunOptions;
+use retrograph_engine::{Collected, Parameters, RunOptions};
 
 use super::Runner;
 
@@ -65,4 +65,31 @@ fn a_limit_ends_it() {
     );
     assert_eq!(rows, runner.rows("RETURN 12502500"));
     assert!(most < 15_000, "{most}");
+}
+
+#[test]
+fn an_error_comes_behind_the_rows_before_it_and_not_at_all_behind_a_limit() {
+    let runner = Runner::new(&[]);
+    for inner in [
+        "UNWIND range(1, 900) AS k RETURN sum(k / (i - 20)) AS x",
+        "UNWIND range(1, 900) AS k WITH k WHERE k / (i - 20) < 9 RETURN count(*) AS x",
+        "UNWIND [1, CASE i WHEN 20 THEN 'a' END] AS k RETURN avg(k) AS x",
+        "UNWIND [1, CASE i WHEN 20 THEN 9223372036854775807 END] AS k RETURN sum(k) AS x",
+        "UNWIND [1, 2] AS k RETURN count(*) / (i - 20) AS x",
+    ] {
+        let text =
+            |apart| format!("UNWIND range(1, 30) AS i CALL (i) {{ {apart} {inner} }} RETURN i, x");
+        let [together, single] =
+            ["", "WITH * SKIP 0"].map(|apart| runner.rows(&(text(apart) + " LIMIT 19")));
+        assert_eq!((together.len(), &together), (19, &single), "{inner}");
+        let (mut found, options) = (Collected::default(), RunOptions::default());
+        let ended = (runner.engine).run(
+            &runner.graph,
+            &text(""),
+            &Parameters::new(),
+            &options,
+            &mut found,
+        );
+        assert!(ended.is_err() && found.rows == single, "{inner}");
+    }
 }

@@ -3,6 +3,8 @@
 //! It runs for all rows of a batch together, with a group for each. The tags of what it finds ascend, so a group is complete as soon
 //! as another one begins, and few have to be held.
 
+use std::ops::ControlFlow;
+
 use super::call::Aggregate;
 use super::vector_of;
 use crate::base::error::QueryError;
@@ -100,14 +102,15 @@ impl RowGroups<'_> {
     }
 }
 
-/// Runs a subquery that [suits].
+/// Runs a subquery that [suits]. If that fails, it gives the row from which on each needs a run of its own: the error may be
+/// of one that a LIMIT spares.
 pub(crate) fn apply(
     inner: &Pipeline,
     states: &mut [State],
     batch: &Batch,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
-) -> Result<Flow, QueryError> {
+) -> Result<ControlFlow<Flow, u32>, QueryError> {
     let Some(Parts {
         before,
         step,
@@ -115,10 +118,10 @@ pub(crate) fn apply(
         behind,
     }) = Parts::of(inner)
     else {
-        return Ok(Flow::More);
+        return Ok(ControlFlow::Continue(0));
     };
     let (states_before, [state, states_behind @ ..]) = states.split_at_mut(before.len()) else {
-        return Ok(Flow::More);
+        return Ok(ControlFlow::Continue(0));
     };
     let mut groups = RowGroups {
         step,
@@ -129,6 +132,7 @@ pub(crate) fn apply(
         rows: 0,
         charged: 0,
     };
+    let (mut standing, mut has_failed_behind) = (context.standing(), false);
     let mut pass_on = |groups: &mut RowGroups<'_>, end: usize, context: &mut Context<'_>| {
         let mut rows = batch.part(groups.first as usize..end, &state.live);
         groups.finish(&mut rows)?;
@@ -136,6 +140,8 @@ pub(crate) fn apply(
         let out = &mut |context: &mut Context<'_>, rows| rest.push(context, rows);
         let flow = push(behind, states_behind, context, rows, out);
         context.release(std::mem::take(&mut groups.charged));
+        context.keep_memory(&mut standing);
+        has_failed_behind = flow.is_err();
         flow
     };
     let mut tagged = batch.clone();
@@ -153,8 +159,16 @@ pub(crate) fn apply(
         }
         Ok(flow)
     };
-    match push(before, states_before, context, tagged, &mut take)? {
+    let pushed = push(before, states_before, context, tagged, &mut take);
+    let done = pushed.and_then(|flow| match flow {
         Flow::More => pass_on(&mut groups, batch.rows, context),
         Flow::Stop => Ok(Flow::Stop),
+    });
+    match done {
+        Err(QueryError::Runtime(_)) if !has_failed_behind => {
+            context.return_to(&standing);
+            Ok(ControlFlow::Continue(groups.first))
+        }
+        done => done.map(ControlFlow::Break),
     }
 }
