@@ -6,17 +6,15 @@
 use super::{Binder, Steps};
 use crate::base::answers::Edition;
 use crate::plan::Operator;
+use crate::plan::cost::DEPTH_ESTIMATED_MAX;
 use crate::plan::graph::{Length, QueryGraph};
-use crate::plan::purity::is_movable;
+use crate::plan::purity::is_movable_test;
 use crate::plan::slots::Earlier;
 use crate::plan::solve::{self, Solution};
 
 /// Planning takes time by the fourth power of the nodes, and comes again for each clause.
 const NODES_MAX: usize = 10;
 const CLAUSES_MAX: usize = 8;
-
-/// Estimates say too little of longer walks to overrule the order that is written.
-const LENGTH_MAX: u32 = 6;
 
 /// By how much the one pattern has to beat the clauses.
 const GAIN_MIN: f64 = 2.0;
@@ -107,11 +105,11 @@ impl Binder<'_> {
                     part.length,
                     Length::One
                         | Length::Variable {
-                            max: Some(..=LENGTH_MAX),
+                            max: Some(..=DEPTH_ESTIMATED_MAX),
                             ..
                         }
                 ) && !part.is_bound
-                    && part.each.iter().all(|each| is_movable(&each.test))
+                    && part.each.iter().all(|each| is_movable_test(&each.test))
             })
             && predicates.all(|predicate| solve::is_plain(&predicate.expression))
     }

@@ -26,7 +26,7 @@ use crate::plan::{Expression, Slot};
 const STEP_PRICE: u64 = 4;
 
 /// Looking for the relationships of a node takes about as long as so many steps.
-const LOOKUP_STEPS: u64 = 8;
+pub(super) const LOOKUP_STEPS: u64 = 8;
 
 /// A search of fewer steps is left alone.
 const STEPS_MIN: u64 = 32;

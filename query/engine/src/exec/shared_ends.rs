@@ -15,6 +15,7 @@ use smallvec::SmallVec;
 
 use super::bidirectional::{Adjacent, Demand, ways};
 use super::context::Context;
+use super::distances::LOOKUP_STEPS;
 use super::memo::{View, view_of};
 use super::trail::Step;
 use crate::base::error::QueryError;
@@ -24,9 +25,6 @@ const ENDS_MAX: usize = 16;
 
 /// The tree of an end is kept from the row on in which it comes for that time.
 const KEPT_FROM: u64 = 3;
-
-/// Looking for the relationships of a node takes about as long as so many steps.
-const LOOKUP_STEPS: u64 = 8;
 
 /// What a step takes in a tree at most: that to a new node, with the room in table and frontier.
 const STEP_BYTES: usize = 96;

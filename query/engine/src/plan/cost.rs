@@ -27,7 +27,7 @@ const EQUALITY_KEEPS: f64 = 0.1;
 /// The same for an inequality or a prefix.
 const RANGE_KEEPS: f64 = 0.3;
 /// Lengths beyond which a pattern without an upper bound is not estimated.
-const DEPTH_ESTIMATED_MAX: u32 = 6;
+pub const DEPTH_ESTIMATED_MAX: u32 = 6;
 
 /// The number of nodes, at least one.
 pub fn nodes(schema: &dyn Schema) -> f64 {

@@ -14,7 +14,38 @@ pub fn is_steady(expression: &Expression) -> bool {
 
 /// Whether it may be computed sooner, or not at all: it is steady, and fails only for a property of a variable that has none.
 pub fn is_movable(expression: &Expression) -> bool {
-    is_steady(expression) && !may_raise(expression, &expression_reads(expression))
+    let joins_tests = |part: &Expression| match part {
+        Expression::And(parts) | Expression::Or(parts) => parts.iter().all(is_test),
+        Expression::Xor(left, right) => is_test(left) && is_test(right),
+        Expression::Not(part) => is_test(part),
+        _ => true,
+    };
+    is_steady(expression)
+        && !may_raise(expression, &expression_reads(expression))
+        && all_parts(expression, &joins_tests)
+}
+
+/// The same of a condition. A bare property is none: it fails where it is no boolean.
+pub fn is_movable_test(condition: &Expression) -> bool {
+    is_test(condition) && is_movable(condition)
+}
+
+/// Whether it is a boolean or null whatever the data.
+const fn is_test(expression: &Expression) -> bool {
+    matches!(
+        expression,
+        Expression::And(_)
+            | Expression::Or(_)
+            | Expression::Xor(..)
+            | Expression::Not(_)
+            | Expression::Compare(..)
+            | Expression::In(..)
+            | Expression::StringTest(..)
+            | Expression::HasLabels(..)
+            | Expression::IsNull(_)
+            | Expression::IsNotNull(_)
+            | Expression::IsTyped(..)
+    )
 }
 
 /// Whether it draws random numbers, itself or in a subquery.

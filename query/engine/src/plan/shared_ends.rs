@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use super::expression::{Expression, Slot};
 use super::operator::{Each, Operator, Pipeline, Seek};
-use super::purity::is_steady;
+use super::purity::is_movable_test;
 use super::rewrite::each_pipeline;
-use super::slots::{SlotSet, Uses, expression_reads, may_raise};
+use super::slots::{SlotSet, Uses, expression_reads};
 use super::visit;
 
 /// Fewer rows have little to share.
@@ -99,7 +99,5 @@ pub fn mark(pipeline: &mut Pipeline) {
 
 /// Nor may it fail: a shared search comes to elements that none of the single ones would.
 fn is_same_for_all_rows(each: &Each) -> bool {
-    each.needs().is_empty()
-        && is_steady(&each.test)
-        && !may_raise(&each.test, &SlotSet::from([each.item]))
+    each.needs().is_empty() && is_movable_test(&each.test)
 }

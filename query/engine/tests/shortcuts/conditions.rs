@@ -50,7 +50,7 @@ fn each_arm_of_an_or_has_its_own_start_and_each_match_comes_once() {
             ("a.i = 7 OR b.i = 7", true),
             ("a.i = row.x OR b.i = row.y", true),
             (
-                "a.i = 7 AND b.i > 8 OR b.i = 7 AND a.odd OR a.i IN [7, 8] AND NOT b.odd",
+                "a.i = 7 AND b.i > 8 OR b.i = 7 AND a.odd = true OR a.i IN [7, 8] AND NOT b.odd = true",
                 true,
             ),
             (
@@ -62,7 +62,7 @@ fn each_arm_of_an_or_has_its_own_start_and_each_match_comes_once() {
                 true,
             ),
             ("id(a) = 7 OR b.i = 8 AND NOT (b)-[:L]->(:Other)", true),
-            ("a.i = 7 OR b.odd", false),
+            ("a.i = 7 OR b.odd = true", false),
             ("a.i = 7 OR b.i = 7 AND 1 / b.i = 0", false),
         ] {
             compare(
@@ -170,7 +170,7 @@ fn clauses_in_a_row_begin_at_the_seek_of_any() {
             false,
         ),
         (
-            "MATCH (a:N) WHERE a.odd ; MATCH r = shortestPath((a)-[*0..2]->(b:N {i: 7}))",
+            "MATCH (a:N) WHERE a.odd = true ; MATCH r = shortestPath((a)-[*0..2]->(b:N {i: 7}))",
             false,
         ),
     ] {
@@ -229,10 +229,28 @@ fn long_walks_do_not_begin_where_they_would_pass_a_chain_again_and_again() {
     ]);
     let plan = runner.plan("MATCH (a:N) WHERE (a)-[:K*]->(:M) RETURN count(*)");
     assert!(plan.contains("EXISTS"), "{plan}");
-    let plan = runner.plan("MATCH (a:N) WHERE a.rare MATCH (a)-[:K*]->(:N {i: 2999}) RETURN a");
+    let plan = runner.plan("MATCH (a:N) WHERE a.rare = 1 MATCH (a)-[:K*]->(:N {i: 2999}) RETURN a");
     assert!(plan.contains("ScanNodes"), "{plan}");
     let (rows, passed) =
         runner.search("MATCH (a:N) WHERE (a)-[:K*]->(:N {i: 2999}) RETURN count(*)");
     assert_eq!(rows, runner.rows("RETURN 2999"));
     assert!(passed < 3_100, "{passed}");
+}
+
+#[test]
+fn a_property_that_is_no_boolean_fails_only_where_the_written_order_comes_to_it() {
+    let runner = Runner::new(&[
+        "CREATE CONSTRAINT FOR (n:N) REQUIRE n.i IS UNIQUE",
+        "UNWIND range(0, 999) AS i CREATE (:N {i: i, near: i < 3, flag: CASE i WHEN 7 THEN 'yes' ELSE true END})",
+        "MATCH (a:N), (b:N) WHERE b.i = a.i + 1 CREATE (a)-[:K]->(b)",
+    ]);
+    for flag in ["b.flag", "NOT b.flag", "(b.flag OR b.i < 0) = true"] {
+        for rest in [
+            format!("MATCH (a)-->(b:N {{i: 7}}) WHERE {flag}"),
+            format!("MATCH (a)-->(b:N {{i: 7}}) WITH * WHERE {flag}"),
+        ] {
+            let text = format!("MATCH (a:N) WHERE a.near = true {rest} RETURN a");
+            assert!(runner.rows(&text).is_empty(), "{text}");
+        }
+    }
 }

@@ -10,7 +10,7 @@ use crate::plan::cost;
 use crate::plan::expression::{Comparison, Expression, Slot, SubqueryResult};
 use crate::plan::graph::{Length, PatternNode, PatternRelationship, QueryGraph};
 use crate::plan::operator::{Each, Operator, Pipeline, Seek, Step, Walk};
-use crate::plan::purity::is_movable;
+use crate::plan::purity::{is_movable, is_movable_test};
 
 /// Through more relationships there may be far more matches than nodes, where the condition stops at the first of each.
 const RELATIONSHIPS_MAX: usize = 2;
@@ -82,7 +82,7 @@ impl Solver<'_> {
 
 /// Whether a condition is made of patterns and of what is movable, so that it may be asked at any time.
 pub fn is_plain(condition: &Expression) -> bool {
-    all_conditions(condition, &is_movable)
+    all_conditions(condition, &is_movable_test)
 }
 
 /// Whether all conditions that AND, OR and NOT join are patterns, or pass a test.
@@ -110,7 +110,7 @@ fn pattern_of(condition: &Expression) -> Option<QueryGraph> {
     for Step { operator, .. } in steps {
         match operator {
             Operator::Argument => {}
-            Operator::Filter(test) if is_movable(test) => graph.demand(test.clone(), true),
+            Operator::Filter(test) if is_movable_test(test) => graph.demand(test.clone(), true),
             Operator::ScanNodes { node, label } => graph.node(*node).labels.extend(label.clone()),
             // A filter behind it has the ids.
             Operator::SeekNodeIds { node, .. } => drop(graph.node(*node)),
@@ -192,7 +192,7 @@ fn add(
     let others = graph.relationships.iter();
     let differs =
         others.filter(|other| may_share(other, &part)).count() == walk.distinct_from.len();
-    let is_alone = |each: &Each| is_movable(&each.test) && each.needs().is_empty();
+    let is_alone = |each: &Each| is_movable_test(&each.test) && each.needs().is_empty();
     (differs && each.iter().all(is_alone)).then(|| graph.relationships.push(part))
 }
 
