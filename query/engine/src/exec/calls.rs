@@ -58,7 +58,8 @@ fn apply(
     } else {
         rows
     };
-    if rows > 1
+    // A single trail is not made into a list either.
+    if (rows > 1 || matches!(arguments, [only] if matches!(**only, Vector::Trails { .. })))
         && let Some(values) = flat_calls::of(function, arguments, rows)
     {
         return Ok(values);

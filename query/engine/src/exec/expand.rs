@@ -59,7 +59,7 @@ impl<'b> Exclusions<'b> {
         for column in &self.columns {
             match column {
                 Vector::Relationships { ids, .. } => excluded.push(ids[row]),
-                Vector::Trails { trails, .. } => excluded.extend_from_slice(trails.get(row)),
+                Vector::Trails { trails, .. } => excluded.extend(trails.backwards(row)),
                 Vector::Constant(value) => add_used(value, &mut excluded),
                 Vector::Any(values) => add_used(&values[row], &mut excluded),
                 _ => {}

@@ -149,6 +149,11 @@ pub(super) fn eval_part<'b>(
                 };
                 return elements::property(&of, &key, batch.rows, context).map(Cow::Owned);
             }
+            if let Vector::Constant(Value::Int(place)) = *index
+                && let Some(found) = lists::relationships_at(&of, place, batch.rows)
+            {
+                return Ok(Cow::Owned(found));
+            }
             elements::check_vector(&of, batch.rows, context)?;
             if let Some(floats) = lists::floats_at(&of, &index) {
                 return Ok(Cow::Owned(floats));

@@ -6,6 +6,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::{Scale, TemporalType};
 
 use super::kernels::floats;
+use super::lists::relationships_at;
 use super::vector::Vector;
 use crate::functions::Function;
 use crate::functions::math::round_half_up;
@@ -60,8 +61,10 @@ fn of_one(function: &Function, argument: &Vector, rows: usize) -> Option<Vector>
             scale: Scale::Days,
         }),
         ("size", Vector::Trails { trails, .. }) => Some(Vector::ints(
-            (0..rows).map(|row| trails.get(row).len() as i64).collect(),
+            (0..rows).map(|row| trails.length(row) as i64).collect(),
         )),
+        ("head", _) => relationships_at(argument, 0, rows),
+        ("last", _) => relationships_at(argument, -1, rows),
         _ => map_floats(argument, rows, function.of_float?),
     }
 }

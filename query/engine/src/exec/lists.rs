@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use retrograph_graph::ids::RelationshipId;
 use retrograph_graph::value::Value;
 
 use super::batch::Batch;
@@ -12,7 +13,7 @@ use super::context::Context;
 use super::expression::{eval, per_row, used};
 use super::kernels::{self, Selected};
 use super::made::Made;
-use super::vector::Vector;
+use super::vector::{NULL_ID, Vector};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::expression::Quantifier;
 use crate::plan::{Expression, Slot};
@@ -41,7 +42,7 @@ type Work<'w> = dyn FnMut(&Vector, &Batch, &mut Context<'_>) -> Result<Vector, Q
 /// How many items the list of a row has.
 pub(super) fn length(lists: &Vector, row: usize) -> usize {
     match lists {
-        Vector::Trails { trails, .. } => trails.get(row).len(),
+        Vector::Trails { trails, .. } => trails.length(row),
         _ => match &*lists.value(row) {
             Value::List(items) => items.len(),
             _ => 0,
@@ -140,6 +141,18 @@ pub(super) fn floats_at(list: &Vector, places: &Vector) -> Option<Vector> {
     Some(Vector::Float {
         values,
         nulls: None,
+    })
+}
+
+/// `list[place]` for lists that are trails.
+pub(super) fn relationships_at(lists: &Vector, place: i64, rows: usize) -> Option<Vector> {
+    let Vector::Trails { trails, view } = lists else {
+        return None;
+    };
+    let ids = (0..rows).map(|row| trails.at(row, place).unwrap_or(RelationshipId(NULL_ID)));
+    Some(Vector::Relationships {
+        ids: ids.collect(),
+        view: *view,
     })
 }
 

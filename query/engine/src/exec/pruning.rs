@@ -11,7 +11,7 @@ use super::kernels;
 use super::row_expander::relationship_vector;
 use super::scan::known;
 use super::trail::{Step, Trails};
-use super::trail_list::TrailList;
+use super::trail_list::TrailBuilder;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::expression::{Arithmetic, PathPart, Quantifier};
@@ -112,8 +112,9 @@ impl Pruning {
                 inner.set(taken, relationship_vector(next.collect(), view));
             }
             (Given::Whole(list), _) if path.len() < WHOLE_LENGTH_MAX => {
-                let mut trails = TrailList::default();
-                trails.extend(path, next, false);
+                let mut trails = TrailBuilder::new(false);
+                trails.extend(path, next);
+                let trails = trails.part(0..inner.rows);
                 inner.set(list, Vector::Trails { trails, view });
             }
             _ => return Ok(()),
@@ -151,12 +152,12 @@ impl Names {
 
     fn is_list(&self, value: &Expression) -> bool {
         matches!(value, Expression::Slot(slot) if self.lists.contains(slot))
-            || matches!(arguments("relationships", value), [path] if self.is_path(path))
+            || matches!(value.arguments_of("relationships"), [path] if self.is_path(path))
     }
 
     fn is_length(&self, value: &Expression) -> bool {
-        matches!(arguments("size", value), [list] if self.is_list(list))
-            || matches!(arguments("length", value), [path] if self.is_path(path))
+        matches!(value.arguments_of("size"), [list] if self.is_list(list))
+            || matches!(value.arguments_of("length"), [path] if self.is_path(path))
     }
 
     /// The condition of `all(i IN range(0, size(rs) - 2) WHERE … rs[i] … rs[i + 1] …)`, from wherever `i` is counted, or that of `none`.
@@ -176,7 +177,7 @@ impl Names {
         else {
             return None;
         };
-        let [Expression::Literal(Value::Int(first)), last] = arguments("range", list) else {
+        let [Expression::Literal(Value::Int(first)), last] = list.arguments_of("range") else {
             return None;
         };
         let (length, beyond) = offset(last);
@@ -228,14 +229,6 @@ impl Names {
             unknown,
         )
         .then_some((test, Given::Whole(own)))
-    }
-}
-
-/// The arguments of a call of a function; none of anything else.
-fn arguments<'e>(name: &str, call: &'e Expression) -> &'e [Expression] {
-    match call {
-        Expression::Call(function, arguments) if function.name == name => arguments,
-        _ => &[],
     }
 }
 

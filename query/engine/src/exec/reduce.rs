@@ -107,16 +107,17 @@ impl Reduction<'_> {
         if batch.rows < SIDE_BY_SIDE_MIN || self.predicate.is_some() || !is_steady(self.body) {
             return Ok(None);
         }
+        let trails = Vec::from_iter((0..batch.rows).map(|row| trails.get(row)));
         // The longest first, so that those which have ended can be cut off.
         let mut open = all_rows(batch.rows);
-        open.sort_by_key(|row| std::cmp::Reverse(trails.get(*row as usize).len()));
+        open.sort_by_key(|row| std::cmp::Reverse(trails[*row as usize].len()));
         let (mut values, mut results) = (initial.gather(&open), vec![Value::Null; batch.rows]);
         let slots = used(self.body);
         for place in 0.. {
             if !are_numbers(&values) {
                 return Ok(None);
             }
-            while let Some(row) = open.pop_if(|row| trails.get(*row as usize).len() == place) {
+            while let Some(row) = open.pop_if(|row| trails[*row as usize].len() == place) {
                 results[row as usize] = values.get(open.len());
             }
             if open.is_empty() {
@@ -130,7 +131,7 @@ impl Reduction<'_> {
                 self.item,
                 relationship_vector(
                     open.iter()
-                        .map(|row| trails.get(*row as usize)[place])
+                        .map(|row| trails[*row as usize][place])
                         .collect(),
                     *view,
                 ),

@@ -9,7 +9,7 @@ use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
-use super::trail_list::TrailList;
+use super::trail_list::TrailBuilder;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Slot, Step};
@@ -37,7 +37,7 @@ pub(crate) fn relationship_vector(ids: Vec<RelationshipId>, view: ViewNumber) ->
 pub(crate) enum Added {
     Nodes(Slot, Vec<NodeId>),
     Relationships(Slot, Vec<RelationshipId>),
-    Trails(Slot, TrailList),
+    Trails(Slot, TrailBuilder),
     Values(Slot, Vec<Value>),
 }
 
@@ -65,7 +65,7 @@ impl Added {
         match self {
             Self::Nodes(_, ids) => ids.clear(),
             Self::Relationships(_, ids) => ids.clear(),
-            Self::Trails(_, trails) => trails.truncate(0),
+            Self::Trails(_, trails) => trails.clear(),
             Self::Values(_, values) => values.clear(),
         }
     }

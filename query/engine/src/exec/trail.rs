@@ -27,7 +27,7 @@ use super::pipeline::{Flow, Rest};
 use super::pruning::Pruning;
 use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
 use super::stack_set::StackSet;
-use super::trail_list::TrailList;
+use super::trail_list::TrailBuilder;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::Slot;
@@ -184,7 +184,7 @@ pub(crate) fn expand(
     if let Some(slot) = relationships {
         expander
             .added
-            .push(Added::Trails(slot, TrailList::default()));
+            .push(Added::Trails(slot, TrailBuilder::new(trails.is_reversed)));
     }
     let filters = match trails.only_ends && trails.range.min <= 1 {
         true => Vec::new(),
@@ -284,7 +284,6 @@ fn walk_rows(
             number,
             target,
             guide,
-            is_reversed: trails.is_reversed,
         };
         let flow = match by_reach {
             true => reach.run(
@@ -334,7 +333,6 @@ struct Found<'f, 'b, 'r> {
     target: Option<NodeId>,
     /// The distances to the ends, and by which steps.
     guide: Option<(&'f mut Distances, Steps<'f>)>,
-    is_reversed: bool,
 }
 
 impl Found<'_, '_, '_> {
@@ -358,7 +356,7 @@ impl Found<'_, '_, '_> {
         for added in &mut self.expander.added {
             match added {
                 Added::Nodes(_, ids) => ids.push(node),
-                Added::Trails(_, trails) => trails.push(&[]),
+                Added::Trails(_, trails) => trails.push_empty(),
                 Added::Relationships(..) | Added::Values(..) => {}
             }
         }
@@ -376,7 +374,15 @@ impl Found<'_, '_, '_> {
             return self.end(end, context);
         };
         let path: SmallVec<[_; 8]> = before.iter().map(|(_, id)| *id).collect();
+        self.back_to(0);
         self.trails(&path, &[*last], context)
+    }
+
+    /// Notes that the next path has no more than so many first relationships of the last one.
+    fn back_to(&mut self, length: usize) {
+        if let Some(Added::Trails(_, trails)) = self.expander.added.last_mut() {
+            trails.back_to(length);
+        }
     }
 
     /// The trails that go on from a path by one of some steps, whose ends are wanted.
@@ -396,7 +402,7 @@ impl Found<'_, '_, '_> {
                 match added {
                     Added::Nodes(_, ids) => ids.extend(some.iter().map(|(node, _)| *node)),
                     Added::Trails(_, trails) => {
-                        trails.extend(path, some.iter().map(|(_, id)| *id), self.is_reversed);
+                        trails.extend(path, some.iter().map(|(_, id)| *id));
                         self.expander.items += some.len() * path.len();
                     }
                     Added::Relationships(..) | Added::Values(..) => {}
@@ -435,6 +441,7 @@ impl DepthFirst {
         self.steps.clear();
         self.frames.clear();
         self.path.truncate(0);
+        found.back_to(0);
         if min == 0 && found.end(start, context)? == Flow::Stop {
             return Ok(Flow::Stop);
         }
@@ -502,11 +509,12 @@ impl DepthFirst {
     }
 
     /// The next step to try; the path is taken back to where it begins.
-    fn next_step(&mut self, found: &Found<'_, '_, '_>) -> Option<Step> {
+    fn next_step(&mut self, found: &mut Found<'_, '_, '_>) -> Option<Step> {
         loop {
             if self.steps.len() == *self.frames.last()? {
                 self.frames.pop();
                 self.path.truncate(self.path.len().saturating_sub(1));
+                found.back_to(self.path.len());
                 continue;
             }
             let step = self.steps.pop()?;

@@ -271,7 +271,7 @@ impl Vector {
                 RelationshipId(NULL_ID) => Value::Null,
                 id => Value::Relationship(RelationshipRef { id, view: *view }),
             },
-            Self::Trails { trails, view } => path_list(trails.get(row), *view),
+            Self::Trails { trails, view } => path_list(&trails.get(row), *view),
             Self::Int { values, nulls } if !is_null_at(nulls, row) => Value::Int(values[row]),
             Self::Float { values, nulls } if !is_null_at(nulls, row) => Value::Float(values[row]),
             Self::Bool { values, nulls } if !is_null_at(nulls, row) => Value::Bool(values[row]),
@@ -416,6 +416,10 @@ impl Vector {
                 ids: pick(ids, rows),
                 view: *view,
             },
+            Self::Trails { trails, view } if rows.is_sorted_by(|row, next| row < next) => {
+                let (trails, view) = (trails.gather(rows.iter().map(|row| *row as usize)), *view);
+                Self::Trails { trails, view }
+            }
             Self::Trails { trails, view } => Self::Any(trails.lists(rows, *view)),
             Self::Int { values, nulls } => Self::Int {
                 values: pick(values, rows),
@@ -660,6 +664,7 @@ mod tests {
     use retrograph_graph::value::temporal::DateTime;
 
     use super::*;
+    use crate::exec::trail_list::TrailBuilder;
 
     fn text(vector: &Vector, rows: usize) -> String {
         (0..rows)
@@ -731,13 +736,12 @@ mod tests {
         };
         let of_time = |epoch_second| Value::DateTime(Arc::new(time(epoch_second)));
         let ids = [4, 5, 6].map(RelationshipId);
-        let mut trails = TrailList::default();
-        trails.push(&ids[..1]);
-        trails.extend(&ids[..1], [ids[1]].into_iter(), true);
-        trails.push(&[]);
-        trails.extend(&ids[..2], [ids[2], ids[0]].into_iter(), false);
+        let mut trails = TrailBuilder::new(false);
+        trails.extend(&ids[..1], ids[1..].iter().copied());
+        trails.push_empty();
+        trails.extend(&ids[..2], [ids[2], ids[0]].into_iter());
         let trails = trails.part(1..4);
-        let lists = [&[ids[1], ids[0]][..], &[], &ids].map(|trail| path_list(trail, 1));
+        let lists = [&[ids[0], ids[2]][..], &[], &ids].map(|trail| path_list(trail, 1));
         let trails = Vector::Trails { trails, view: 1 };
         assert_eq!(trails.bytes(3), Vector::Any(lists.to_vec()).bytes(3));
         let cases = [

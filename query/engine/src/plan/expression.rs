@@ -215,4 +215,13 @@ impl Expression {
             _ => None,
         }
     }
+
+    /// Its arguments if it is a call of a function; none of anything else.
+    #[must_use]
+    pub fn arguments_of(&self, name: &str) -> &[Self] {
+        match self {
+            Self::Call(function, arguments) if function.name == name => arguments,
+            _ => &[],
+        }
+    }
 }
