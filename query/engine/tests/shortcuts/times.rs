@@ -51,6 +51,13 @@ fn times_in_arrays_answer_as_single_values_do() {
         .into_iter()
         .chain(["datetime('9999-12-31')".to_owned()])
     {
+        for (from, to) in [
+            ("@", other.as_str()),
+            (&other, "@"),
+            ("@ + duration('PT47H0.5S')", "@"),
+        ] {
+            questions.push(format!("RETURN duration.inDays({from}, {to}).days, duration.inSeconds({from}, {to}).seconds"));
+        }
         for operator in ["<", "<=", "=", "<>", ">=", ">"] {
             questions.extend([
                 format!("WHERE @ {operator} {other} RETURN count(*)"),
