@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 
 use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
-use super::expression::eval;
+use super::expression::{eval, used};
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::RowExpander;
@@ -24,9 +24,10 @@ use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::expression::{Comparison, KeyToken, LabelToken};
 use crate::plan::operator::{Found, Operator, Seek, Step};
+use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Slot};
 
-/// So many nodes are sought once for rows that all look for the same.
+/// So many nodes, and one for each value, are sought once for rows that all look for the same.
 const SHARED_NODES_MAX: usize = 64;
 
 /// What a seek looks for: the node, the index, and the label and property it is on.
@@ -53,18 +54,29 @@ impl Sought<'_> {
         value.is_some() && (sides == [own, value] || sides == [value, own])
     }
 
-    /// The nodes with a value, if the index answers and they are so few that rows may share them.
-    fn few(&self, value: &Value, context: &Context<'_>) -> Result<Option<Vec<NodeId>>, QueryError> {
-        let (mut cursor, mut found) = (ScanCursor::default(), Vec::new());
-        if !is_findable(value) {
-            return Ok(Some(found));
+    /// The nodes with some values, if the index answers and they are so few that rows may share them.
+    fn few(
+        &self,
+        values: &[Value],
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<NodeId>>, QueryError> {
+        let (mut found, most) = (Vec::new(), SHARED_NODES_MAX + values.len());
+        for value in values.iter().filter(|value| is_findable(value)) {
+            context.tick(1)?;
+            let (mut cursor, limit) = (ScanCursor::default(), most.saturating_sub(found.len()));
+            match context.read().seek_equal(
+                self.index,
+                value,
+                &mut cursor,
+                limit.max(1),
+                &mut found,
+            ) {
+                Ok(()) if cursor.is_done() && found.len() <= most => {}
+                Ok(()) | Err(GraphError::IndexNotCovering { .. }) => return Ok(None),
+                Err(error) => return Err(error.into()),
+            }
         }
-        let read = context.read();
-        match read.seek_equal(self.index, value, &mut cursor, SHARED_NODES_MAX, &mut found) {
-            Ok(()) => Ok(cursor.is_done().then_some(found)),
-            Err(GraphError::IndexNotCovering { .. }) => Ok(None),
-            Err(error) => Err(error.into()),
-        }
+        Ok(Some(found))
     }
 
     /// Draws the nodes of the values of some rows at once, as far as the index allows. Returns how many rows were done.
@@ -201,11 +213,24 @@ fn seek_batch(
 ) -> Result<Flow, QueryError> {
     let node = sought.node;
     let mut expander = node_expander(node, batch, live, context);
-    if let Some(Computed::All(Vector::Constant(value))) = &values
-        && let Some(found) = sought.few(value, context)?
-    {
-        context.tick(batch.rows * found.len())?;
+    let is_same = |(_, column): &(Slot, Vector)| matches!(column, Vector::Constant(_));
+    let shared = match (seek, &values) {
+        (_, Some(Computed::All(Vector::Constant(value)))) => {
+            sought.few(std::slice::from_ref(value), context)?
+        }
+        (Seek::In(list), _)
+            if batch.rows > 1 && is_steady(list) && batch.columns(&used(list)).all(is_same) =>
+        {
+            match entry_of_row(seek, batch, 0, context)? {
+                Some(Some(Entry::Values(values))) => sought.few(&values, context)?,
+                _ => None,
+            }
+        }
+        _ => None,
+    };
+    if let Some(found) = shared {
         for row in (0u32..).take(batch.rows) {
+            context.tick(found.len())?;
             found.iter().for_each(|id| expander.add_node(row, *id));
             if expander.flush_full(context, rest)? == Flow::Stop {
                 return Ok(Flow::Stop);

@@ -200,3 +200,19 @@ fn a_range_of_time_begins_as_its_edition_has_it() {
         }
     }
 }
+
+#[test]
+fn rows_with_the_same_list_each_get_what_it_finds() {
+    let runner = Runner::new(&HISTORY);
+    for list in ["[7, null, 3, 7.0, 'text']", "range(0, 200)", "[]", "null"] {
+        // The second reads the row.
+        let [shared, each] = ["list", "coalesce(list, [[i]][1])"].map(|sought| {
+            let text = format!(
+                "WITH {list} AS list UNWIND range(1, 40) AS i WITH * SKIP 0 MATCH (n:N) WHERE n.x IN {sought} RETURN i, id(n)"
+            );
+            assert!(runner.plan(&text).contains("SeekNodes"), "{text}");
+            runner.rows(&text)
+        });
+        assert!(shared == each, "{list}");
+    }
+}
