@@ -10,6 +10,7 @@ use retrograph_graph::value::Value;
 use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::expression::{eval_part, used};
+use super::scan::known;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::Expression;
@@ -38,6 +39,14 @@ pub(super) fn are_too_large(error: &QueryError) -> bool {
             ..
         }
     )
+}
+
+/// What is computed only to spare work; none if a value is wrong, or they are too large.
+pub(super) fn if_possible<T>(computed: Result<T, QueryError>) -> Result<Option<T>, QueryError> {
+    match computed {
+        Err(QueryError::OutOfMemory { .. }) => Ok(None),
+        computed => known(computed),
+    }
 }
 
 /// Has a part give up if it is yet to make too many bytes, unless it has a single row.

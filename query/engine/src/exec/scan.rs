@@ -10,7 +10,6 @@ use retrograph_graph::{GraphRead, ScanCursor};
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
-use super::join;
 use super::kept::{KeptScan, filters_on};
 use super::live::Live;
 use super::morsels::{self, Part};
@@ -18,6 +17,7 @@ use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
 use super::vector::Vector;
+use super::{lookup, scan_extremes};
 use crate::base::error::QueryError;
 use crate::functions::internal::names_of;
 use crate::plan::expression::LabelToken;
@@ -242,7 +242,14 @@ pub(crate) fn nodes(
             None => return Ok(Flow::More),
         },
     };
-    join::nodes::scan(&NodeScan { node, label, live }, batch, context, rest)
+    if let (Some(label), 1) = (label, batch.rows)
+        && let Some(found) = scan_extremes::nodes(node, label, rest.steps(), context)?
+    {
+        let mut expander = node_expander(node, batch, live, context);
+        found.into_iter().for_each(|id| expander.add_node(0, id));
+        return expander.flush(context, rest);
+    }
+    lookup::scan(&NodeScan { node, label, live }, batch, context, rest)
 }
 
 /// A scan of the nodes of a label, or of all.
@@ -316,7 +323,7 @@ pub(crate) fn labelled(
                 ) {
                     (Flow::More, label @ Some(_)) => {
                         let scan = NodeScan { node, label, live };
-                        join::nodes::scan(&scan, &batch.gather_all(&[number]), context, rest)?
+                        lookup::scan_or_look_up(&scan, &batch.gather_all(&[number]), context, rest)?
                     }
                     (flow, _) => flow,
                 },

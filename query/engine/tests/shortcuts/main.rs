@@ -19,6 +19,7 @@ mod label_sets;
 mod late_columns;
 mod lists;
 mod long;
+mod lookups;
 mod ranges;
 mod reports;
 mod searches;

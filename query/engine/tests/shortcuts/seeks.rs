@@ -90,7 +90,8 @@ fn receipts_of_the_edition_before_keep_their_scans() {
         "MATCH (n:N) WHERE n.x = 8 OR n.x = 7 RETURN collect(n.i)",
         "MATCH (n:N) WHERE n.x IS NOT NULL RETURN n.i ORDER BY n.x LIMIT 1",
     ] {
-        assert!(runner.most_rows_by(Edition::Orders, text) > 2_000, "{text}");
+        let before = runner.profile_by(Edition::Orders, text).plan.unwrap();
+        assert!(before.contains("ScanNodes"), "{before}");
         assert!(runner.most_rows_by(Edition::Seeks, text) <= 2_000, "{text}");
     }
 }

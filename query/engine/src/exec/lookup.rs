@@ -1,0 +1,141 @@
+//! Scans that an index or a label can stand in for, once the row and the parameters are known: `WHERE $id IS NULL OR n.id = $id`,
+//! `(n:$(label) {id: $id})`, `$label IN labels(n)`.
+//!
+//! What is found goes on in the order of the ids, and the filters still judge it. So plan, rows and errors are those of the scan.
+
+mod wanted;
+
+use std::ops::Range;
+
+use retrograph_graph::ids::{LabelId, NodeId};
+use retrograph_graph::{GraphError, ScanCursor};
+
+use self::wanted::{Analysis, Lookup, depends_on_values};
+use super::batch::{All, Batch};
+use super::context::Context;
+use super::join;
+use super::pipeline::{Flow, Rest};
+use super::scan::{NodeScan, node_expander};
+use crate::base::error::QueryError;
+use crate::plan::{Expression, Operator, Step};
+
+/// Fewer nodes are scanned sooner than their filters are looked at.
+const NODES_MIN: usize = 256;
+
+/// One in so many of the nodes may be looked up, and as many found beyond one for each value.
+const FOUND_PART: usize = 16;
+
+/// But no more than these are found beyond that: a LIMIT may end a scan for a common value at once.
+const FOUND_MAX: usize = 1024;
+
+/// The conditions of the filters with which some steps begin.
+fn filters(steps: &[Step]) -> impl Iterator<Item = &Expression> {
+    steps.iter().map_while(|step| match &step.operator {
+        Operator::Filter(test) => Some(test),
+        _ => None,
+    })
+}
+
+/// Runs a scan of what the planner has named.
+pub(super) fn scan(
+    scan: &NodeScan<'_>,
+    batch: &Batch,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    match filters(rest.steps()).any(depends_on_values) {
+        true => scan_or_look_up(scan, batch, context, rest),
+        false => join::nodes::scan(scan, batch, context, rest),
+    }
+}
+
+/// Runs one for which the planner could not know if an index serves. From the first row on for which none does, the batch is scanned.
+pub(super) fn scan_or_look_up(
+    scan: &NodeScan<'_>,
+    batch: &Batch,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let nodes = usize::try_from(context.read().estimate_nodes(scan.label)).unwrap_or(usize::MAX);
+    if nodes < NODES_MIN {
+        return join::nodes::scan(scan, batch, context, rest);
+    }
+    let (steps, most) = (rest.steps(), nodes / FOUND_PART);
+    let lookups_of = |row, context: &mut Context<'_>| {
+        Analysis::new(scan, batch.row(row, &All), most).of_filters(filters(steps), context)
+    };
+    let rows_of = |rows: Range<usize>| batch.part(rows, &All);
+    let mut expander = node_expander(scan.node, batch, scan.live, context);
+    let mut next = 0;
+    while next < batch.rows {
+        let (row, lookups) = (next, lookups_of(next, context)?);
+        next += 1;
+        if let label @ Some(_) = only_label(lookups.as_deref()) {
+            while next < batch.rows && only_label(lookups_of(next, context)?.as_deref()) == label {
+                next += 1;
+            }
+            let scan = NodeScan { label, ..*scan };
+            if expander.flush(context, rest)? == Flow::Stop
+                || scan_or_look_up(&scan, &rows_of(row..next), context, rest)? == Flow::Stop
+            {
+                return Ok(Flow::Stop);
+            }
+            continue;
+        }
+        let found = lookups.map(|lookups| look_up(&lookups, most.min(FOUND_MAX), context));
+        let Some(found) = found.transpose()?.flatten() else {
+            return match (expander.flush(context, rest)?, row) {
+                (Flow::Stop, _) => Ok(Flow::Stop),
+                (Flow::More, 0) => join::nodes::scan(scan, batch, context, rest),
+                (Flow::More, _) => {
+                    join::nodes::scan(scan, &rows_of(row..batch.rows), context, rest)
+                }
+            };
+        };
+        for id in found {
+            expander.add_node(row as u32, id);
+            if expander.flush_full(context, rest)? == Flow::Stop {
+                return Ok(Flow::Stop);
+            }
+        }
+    }
+    expander.flush(context, rest)
+}
+
+fn only_label(lookups: Option<&[Lookup]>) -> Option<LabelId> {
+    match lookups? {
+        [Lookup::Label(label)] => Some(*label),
+        _ => None,
+    }
+}
+
+/// The nodes, ascending. None if there are more than `most` beyond one for each lookup, or an index does not answer for the view.
+fn look_up(
+    lookups: &[Lookup],
+    most: usize,
+    context: &mut Context<'_>,
+) -> Result<Option<Vec<NodeId>>, QueryError> {
+    let (mut nodes, too_many) = (Vec::new(), most + lookups.len() + 1);
+    for lookup in lookups {
+        let mut cursor = ScanCursor::default();
+        while !cursor.is_done() {
+            let (read, limit) = (context.read(), too_many - nodes.len());
+            let found = match lookup {
+                Lookup::Label(label) => read.scan_label(*label, &mut cursor, limit, &mut nodes),
+                Lookup::Value { index, value, .. } => {
+                    read.seek_equal(*index, value, &mut cursor, limit, &mut nodes)
+                }
+            };
+            match found {
+                Err(GraphError::IndexNotCovering { .. }) => return Ok(None),
+                Ok(()) if nodes.len() >= too_many => return Ok(None),
+                found => found?,
+            }
+            context.tick(1)?;
+        }
+    }
+    context.tick(nodes.len())?;
+    nodes.sort_unstable();
+    nodes.dedup();
+    Ok(Some(nodes))
+}
