@@ -57,8 +57,11 @@ pub enum Edition {
     Pairs = 9,
     /// A pattern may begin at one in a condition, and be solved for each arm of an OR. Shortest paths of many rows share their
     /// ends. An order by an entry of a map does not wait for the map.
-    #[default]
     Conditions = 10,
+    /// A hash join by the items of a list, or by the arms of an OR, is taken before a range with one end. The first rows of an
+    /// order are chosen before the OPTIONAL MATCH that adds to them.
+    #[default]
+    Overlaps = 11,
 }
 
 /// The first two moves of the order of a pattern, each by its place among those that are possible then.
@@ -249,6 +252,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         8 => Ok(Edition::Reports),
         9 => Ok(Edition::Pairs),
         10 => Ok(Edition::Conditions),
+        11 => Ok(Edition::Overlaps),
         found => Err(DecodeError::Unknown {
             what,
             found,

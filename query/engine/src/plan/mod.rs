@@ -23,6 +23,7 @@ mod liveness;
 pub(crate) mod nesting;
 pub mod operator;
 pub mod ordered;
+pub(crate) mod overlap;
 pub(crate) mod path;
 mod privileges;
 pub(crate) mod purity;

@@ -1,6 +1,6 @@
 //! Hash joins.
 
-use retrograph_engine::RunOptions;
+use retrograph_engine::{Edition, RunOptions};
 use retrograph_graph::ImageOptions;
 
 use super::{Runner, most_reads, most_rows};
@@ -345,4 +345,100 @@ fn a_few_nodes_are_connected_with_a_hub_without_reading_its_rows() {
             most_reads(&summary)
         );
     }
+}
+
+/// With lists that repeat an item, and with one that is no list.
+fn listed() -> Runner {
+    let runner = linked();
+    runner.rows(
+        "MATCH (n:N) WHERE n.i % 7 > 0 SET n.l = [n.i, n.i * 3 % 300, n.i, 1000.0][..n.i % 4], n.names = [n.s, 'N' + n.i]",
+    );
+    runner.rows("MATCH (n:N) SET n.wrong = CASE n.i WHEN 250 THEN 1 ELSE [n.i] END");
+    runner.rows("MATCH (n:N)-[r]->() SET r.l = n.l");
+    runner
+}
+
+#[test]
+fn lists_and_arms_are_joined_with_the_same_rows_in_the_same_order() {
+    let runner = listed();
+    for test in [
+        "a.i IN b.l",
+        "b.k IN a.l",
+        "toFloat(a.i) IN b.l AND b.k <> a.k",
+        "a.i IN b.l AND b.i % 2 = a.i % 2",
+        "any(x IN a.l WHERE x IN b.l)",
+        "any(x IN b.names WHERE toLower(x) = 'n' + a.i)",
+        "any(x IN a.l WHERE any(y IN b.l WHERE x + 1 = y))",
+        "a.i < b.i AND (a.k = b.k OR a.s = b.s)",
+        "(b.k = a.i OR b.k = a.k OR a.s IN b.names OR b.k = 7)",
+        "(b.k = a.k AND b.i > a.i AND a.i % 2 = 0 OR NOT b.s STARTS WITH a.s AND b.k = a.i)",
+    ] {
+        for pattern in ["(b)", "()-[b]->()"] {
+            let text = format!(
+                "MATCH (a:N) WITH a SKIP 0 OPTIONAL MATCH {pattern} WHERE <<{test}>> RETURN id(a), id(b)"
+            );
+            let [joined, scanned] = spellings(&text).map(|text| runner.profile(&text));
+            assert!(joined.0 == scanned.0, "{text}");
+            assert!(joined.1 * 3 < scanned.1, "{text}: {}", joined.1);
+        }
+    }
+}
+
+#[test]
+fn lists_and_arms_fail_where_the_scan_does() {
+    let runner = listed();
+    for (rest, is_answered) in [
+        ("<<a.i IN b.wrong>> RETURN b.i", false),
+        ("<<b.k IN a.wrong>> RETURN b.i", false),
+        ("<<b.k IN a.wrong>> RETURN b.i LIMIT 200", true),
+        ("<<(b.k = a.k OR b.k = 1 / (250 - a.i))>> RETURN b.i", false),
+        (
+            "<<(b.k = a.k OR b.none = a.k AND a.wrong)>> RETURN b.i",
+            false,
+        ),
+        (
+            "<<(b.k = a.k OR b.k = a.i AND b.i / (a.i + 9) > 1)>> RETURN b.i",
+            true,
+        ),
+        (
+            "<<any(x IN a.l WHERE b.k = 1 / (x - 250))>> RETURN b.i",
+            false,
+        ),
+        ("<<b.k IN range(a.i, 2 * a.i)>> RETURN b.i", true),
+    ] {
+        let texts = spellings(&format!(
+            "MATCH (a:N) WITH a SKIP 0 MATCH (b:N) WHERE {rest}"
+        ));
+        let [joined, scanned] = texts.map(|text| {
+            let answer = runner.run(&text, &RunOptions::default());
+            answer.ok().map(|(rows, _)| rows)
+        });
+        assert!(joined == scanned, "{rest}");
+        assert_eq!(joined.is_some(), is_answered, "{rest}");
+    }
+}
+
+#[test]
+fn a_join_by_lists_follows_own_writes() {
+    let text = "UNWIND range(0, 399) AS i CALL (i) { MATCH (n:N) WHERE <<i % 90 IN n.l>> SET n.l = tail(n.l) + (n.i + i) % 90 }";
+    let [joined, scanned] = spellings(text).map(|text| {
+        let runner = listed();
+        let (_, most) = runner.profile(&text);
+        (runner.rows("MATCH (n) RETURN n.l"), most)
+    });
+    assert!(
+        joined.0 == scanned.0 && joined.1 * 5 < scanned.1,
+        "{}",
+        joined.1
+    );
+}
+
+#[test]
+fn duplicates_by_either_key_are_joined_but_not_for_earlier_receipts() {
+    let runner = Runner::new(&["CREATE INDEX FOR (n:N) ON (n.i)", NODES[0]]);
+    let text =
+        "MATCH (a:N), (b:N) WHERE a.i < b.i AND (a.s = b.s OR a.k = b.k) RETURN collect(a.i)";
+    let [before, now] =
+        [Edition::Conditions, Edition::Overlaps].map(|edition| runner.most_rows_by(edition, text));
+    assert!(before == 299 * 150 && now < 8_000, "{before} {now}");
 }

@@ -1,19 +1,32 @@
 //! The filters of a join, as they read its *own* slots, which its table has, and the row that asks.
 
+use std::borrow::Cow;
 use std::hash::{BuildHasher, Hasher};
+
+use retrograph_graph::value::Value;
 
 use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::expression::{eval, used};
+use crate::exec::lists::length;
+use crate::exec::made::if_possible;
 use crate::exec::scan::known;
+use crate::exec::vector::Vector;
 use crate::plan::Expression;
 use crate::plan::expression::Comparison;
+use crate::plan::overlap::{Operand, Overlap, Side};
 use crate::plan::purity::{all_parts, is_local, is_steady};
 use crate::plan::slots::SlotSet;
 
-/// The hash of the keys of each row. A row with null equals nothing, and has none.
-type Hashes = Vec<Option<u64>>;
+/// Rows, ascending, each with a hash of its keys. A row with null equals nothing, and has none; one with lists or arms has several.
+pub(super) type Hashes = Vec<(u32, u64)>;
+
+/// Looking an item of a row up takes about as long as testing so many rows of the table.
+const ITEM_ROWS: usize = 8;
+
+/// So many items of a row are looked up however small the table is.
+const ITEMS_FREE: usize = 16;
 
 /// See the module.
 #[derive(Default)]
@@ -23,12 +36,13 @@ pub(super) struct Conditions {
     /// The others. They raise no error for rows that have hashes.
     pub(super) comparisons: Vec<Expression>,
     /// Of each of these, the side that reads own slots alone and the side that reads none.
-    of_own: Vec<Side>,
-    of_row: Vec<Side>,
+    sides: [Vec<Compared>; 2],
+    /// But for one, which is of this kind.
+    overlap: Option<Overlap>,
     hasher: foldhash::fast::RandomState,
 }
 
-struct Side {
+struct Compared {
     value: Expression,
     /// Whether the sides have to be equal. Others are computed only to know that they raise no error.
     is_key: bool,
@@ -60,19 +74,30 @@ impl Conditions {
         let Some((own, other)) = ways.find(|(own, other)| is_own(own) && is_of_row(other)) else {
             return false;
         };
-        let side = |value: &Expression| Side {
+        let side = |value: &Expression| Compared {
             value: value.clone(),
             is_key: *comparison == Comparison::Equal && !is_negated,
         };
-        self.of_own.push(side(own));
-        self.of_row.push(side(other));
+        self.sides[Side::Own as usize].push(side(own));
+        self.sides[Side::Row as usize].push(side(other));
         self.comparisons.push(test.clone());
         true
     }
 
-    /// Whether one is an equality.
+    /// Takes in a filter that is an [`Overlap`], if there is no key yet.
+    pub(super) fn add_overlap(&mut self, own: &SlotSet, test: &Expression) -> bool {
+        if self.has_key() {
+            return false;
+        }
+        self.overlap = Overlap::of(own, test);
+        self.comparisons
+            .extend(self.has_key().then(|| test.clone()));
+        self.has_key()
+    }
+
+    /// Whether one holds only for values that are equal.
     pub(super) fn has_key(&self) -> bool {
-        self.of_own.iter().any(|side| side.is_key)
+        self.overlap.is_some() || self.sides[0].iter().any(|side| side.is_key)
     }
 
     /// Those of rows for a table, unless a value cannot be computed.
@@ -81,39 +106,90 @@ impl Conditions {
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<Option<Hashes>, QueryError> {
-        self.hashes(&self.of_own, batch, context)
+        self.hashes(Side::Own, usize::MAX, batch, context)
     }
 
-    /// The same of rows that ask.
+    /// The same of rows that ask a table with so many hashes. None too if they have so many items that they do better without it.
     pub(super) fn row_hashes(
         &self,
+        table_hashes: usize,
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<Option<Hashes>, QueryError> {
-        self.hashes(&self.of_row, batch, context)
+        let items_max = (table_hashes / ITEM_ROWS).max(ITEMS_FREE * batch.rows);
+        self.hashes(Side::Row, items_max, batch, context)
     }
 
     fn hashes(
         &self,
-        sides: &[Side],
+        side: Side,
+        items_max: usize,
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<Option<Hashes>, QueryError> {
         let mut keys = Vec::new();
-        for side in sides {
-            let Some(values) = known(eval(&side.value, batch, context))? else {
+        for compared in &self.sides[side as usize] {
+            let Some(values) = known(eval(&compared.value, batch, context))? else {
                 return Ok(None);
             };
-            keys.extend(side.is_key.then_some(values));
+            keys.extend(compared.is_key.then_some(values));
         }
-        let hash = |row| {
+        let states = (0..batch.rows).filter_map(|row| {
             let mut state = self.hasher.build_hasher();
             for key in &keys {
                 let value = Some(key.value(row)).filter(|value| !value.is_null())?;
                 value.hash_equivalent(&mut state);
             }
-            Some(state.finish())
+            Some((row as u32, state))
+        });
+        let Some(overlap) = &self.overlap else {
+            return Ok(Some(
+                states.map(|(row, state)| (row, state.finish())).collect(),
+            ));
         };
-        Ok(Some((0..batch.rows).map(hash).collect()))
+        let arms = &overlap.keys[side as usize];
+        let operands = arms.iter().chain(&overlap.others[side as usize]);
+        let values = operands.map(|operand| values_of(operand, batch, context));
+        let Some(values) = values.collect::<Result<Option<Vec<_>>, _>>()? else {
+            return Ok(None);
+        };
+        let lists = values.iter().zip(arms).filter(|(_, arm)| arm.is_list);
+        let items = lists.flat_map(|(lists, _)| (0..batch.rows).map(|row| length(lists, row)));
+        if items.sum::<usize>() > items_max {
+            return Ok(None);
+        }
+        let mut hashes = Vec::new();
+        for (row, state) in states {
+            for (number, (arm, values)) in arms.iter().zip(&values).enumerate() {
+                let value = values.value(row as usize);
+                let items = match &*value {
+                    Value::List(items) if arm.is_list => items,
+                    value => std::slice::from_ref(value),
+                };
+                for item in items.iter().filter(|item| !item.is_null()) {
+                    let mut state = state.clone();
+                    state.write_usize(number);
+                    item.hash_equivalent(&mut state);
+                    hashes.push((row, state.finish()));
+                }
+            }
+        }
+        context.tick(hashes.len())?;
+        Ok(Some(hashes))
     }
+}
+
+/// None if they cannot be computed, or are not the lists that they have to be.
+fn values_of(
+    operand: &Operand,
+    batch: &Batch,
+    context: &mut Context<'_>,
+) -> Result<Option<Vector>, QueryError> {
+    let values = if_possible(eval(&operand.value, batch, context))?;
+    let are_lists = |values: &Vector| {
+        (0..batch.rows).all(|row| matches!(*values.value(row), Value::List(_) | Value::Null))
+    };
+    Ok(values
+        .map(Cow::into_owned)
+        .filter(|values| !operand.is_list || are_lists(values)))
 }

@@ -8,6 +8,11 @@ pub(super) mod nodes;
 mod part;
 pub(super) mod patterns;
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use smallvec::SmallVec;
+
 use super::batch::Batch;
 use super::pipeline::Flow;
 use crate::base::error::QueryError;
@@ -25,4 +30,39 @@ fn in_halves(
         Flow::More => draw(batch.gather_all(&Vec::from_iter(middle..end))),
         Flow::Stop => Ok(Flow::Stop),
     }
+}
+
+/// Each row with what a table has for its hashes, ascending and each once. `find` gives that for one hash.
+fn matches<'h, T: Copy + Ord + 'h, Found: Iterator<Item = T> + 'h>(
+    hashes: &'h [(u32, u64)],
+    find: impl Fn(u64) -> Found + 'h,
+) -> impl Iterator<Item = (u32, T)> + 'h {
+    let rows = hashes.chunk_by(|one, next| one.0 == next.0);
+    rows.flat_map(move |hashes| {
+        let found = merged(hashes.iter().map(|(_, hash)| find(*hash)).collect());
+        found.map(|found| (hashes[0].0, found))
+    })
+}
+
+/// The items of ascending lists. They are merged as they are drawn, as the first may be enough.
+fn merged<T: Copy + Ord>(
+    mut lists: SmallVec<[impl Iterator<Item = T>; 1]>,
+) -> impl Iterator<Item = T> {
+    let (mut heads, mut last) = (BinaryHeap::new(), None);
+    if lists.len() > 1 {
+        let firsts = lists.iter_mut().enumerate();
+        heads.extend(firsts.filter_map(|(at, list)| Some(Reverse((list.next()?, at)))));
+    }
+    std::iter::from_fn(move || {
+        if let [only] = &mut lists[..] {
+            return only.next();
+        }
+        loop {
+            let Reverse((item, at)) = heads.pop()?;
+            heads.extend(lists[at].next().map(|next| Reverse((next, at))));
+            if last.replace(item) != Some(item) {
+                return Some(item);
+            }
+        }
+    })
 }

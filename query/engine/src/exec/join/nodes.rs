@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 use retrograph_graph::ids::{LabelId, NodeId};
 use retrograph_graph::{NodeWatch, ScanCursor};
 
-use super::conditions::Conditions;
-use super::{ROW_TICKS, in_halves};
+use super::conditions::{Conditions, Hashes};
+use super::{ROW_TICKS, in_halves, matches};
 use crate::base::error::QueryError;
 use crate::exec::batch::{BATCH_ROWS_MAX, Batch};
 use crate::exec::context::Context;
@@ -24,8 +24,11 @@ use crate::functions::internal::HAS_LABELS;
 use crate::plan::slots::SlotSet;
 use crate::plan::{Expression, Operator, Slot, Step};
 
-/// What a node takes in a table, and while that is built.
+/// What a hash of a node takes in a table, and while that is built.
 const NODE_BYTES: usize = 40;
+
+/// With fewer hashes, a whole batch is scanned sooner than the rows are found that go without the table.
+const SMALL_HASHES: usize = 256;
 
 /// The join of one scan.
 pub(in crate::exec) struct NodeJoin {
@@ -37,7 +40,7 @@ pub(in crate::exec) struct NodeJoin {
 }
 
 struct Table {
-    /// Each with the hash of its keys.
+    /// Each with the hashes of its keys.
     nodes: BTreeSet<(u64, NodeId)>,
     watch: NodeWatch,
     /// Whether some may be gone, or without the label.
@@ -78,12 +81,15 @@ fn draw_rows(
     let Some(own) = join else {
         return scan.draw(batch, context, rest);
     };
+    let is_small = (own.table.as_ref()).is_some_and(|table| table.nodes.len() < SMALL_HASHES);
     if let Some(table) = &own.table
-        && let Some(hashes) = own.conditions.row_hashes(batch, context)?
+        && let Some(hashes) = own
+            .conditions
+            .row_hashes(table.nodes.len(), batch, context)?
     {
         return table.draw(&hashes, scan, batch, context, rest);
     }
-    if batch.rows == 1 {
+    if batch.rows == 1 || is_small {
         let before = context.ticks();
         let flow = scan.draw(batch, context, rest);
         own.spent += context.ticks().saturating_sub(before);
@@ -108,8 +114,8 @@ impl Conditions {
             return Ok(Some(Vec::new()));
         }
         let hashes = self.own_hashes(&batch_of(slot, &nodes, context), context)?;
-        let entries = hashes.map(|hashes| hashes.into_iter().zip(nodes));
-        Ok(entries.map(|all| all.filter_map(|(hash, id)| Some((hash?, id))).collect()))
+        let entry = |(row, hash): (u32, u64)| (hash, nodes[row as usize]);
+        Ok(hashes.map(|hashes| hashes.into_iter().map(entry).collect()))
     }
 }
 
@@ -118,7 +124,7 @@ impl NodeJoin {
     fn of(node: Slot, steps: &[Step]) -> Option<Box<Self>> {
         let (own, mut conditions) = (SlotSet::from([node]), Conditions::default());
         for step in steps {
-            if !matches!(&step.operator, Operator::Filter(test) if is_label_test(test, node) || conditions.add(&own, test))
+            if !matches!(&step.operator, Operator::Filter(test) if is_label_test(test, node) || conditions.add(&own, test) || conditions.add_overlap(&own, test))
             {
                 break;
             }
@@ -200,29 +206,27 @@ impl NodeJoin {
 }
 
 impl Table {
-    /// Pushes on each row with the nodes of its hash.
+    /// Pushes on each row with the nodes of its hashes.
     fn draw(
         &self,
-        hashes: &[Option<u64>],
+        hashes: &Hashes,
         scan: &NodeScan<'_>,
         batch: &Batch,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
         let mut expander = node_expander(scan.node, batch, scan.live, context);
-        for (row, hash) in (0..)
-            .zip(hashes)
-            .filter_map(|(row, hash)| Some((row, (*hash)?)))
-        {
+        let find = |hash| {
             let from_first = self.nodes.range((hash, NodeId(0))..);
-            for (_, id) in from_first.take_while(|(found, _)| *found == hash) {
-                context.tick(1)?;
-                if !self.has_changed || is_scanned(*id, scan.label, context)? {
-                    expander.add_node(row, *id);
-                }
-                if expander.flush_full(context, rest)? == Flow::Stop {
-                    return Ok(Flow::Stop);
-                }
+            from_first.map_while(move |(found, id)| (*found == hash).then_some(*id))
+        };
+        for (row, id) in matches(hashes, find) {
+            context.tick(1)?;
+            if !self.has_changed || is_scanned(id, scan.label, context)? {
+                expander.add_node(row, id);
+            }
+            if expander.flush_full(context, rest)? == Flow::Stop {
+                return Ok(Flow::Stop);
             }
         }
         expander.flush(context, rest)

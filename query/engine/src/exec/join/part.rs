@@ -62,7 +62,9 @@ impl Part {
             .iter()
             .take_while(|step| match &step.operator {
                 Operator::Filter(test) => {
-                    let is_taken = part.conditions.add(&part.own, test);
+                    let is_taken = part.conditions.add(&part.own, test)
+                        // A row that goes without the table would run a subquery again.
+                        || !is_subquery && part.conditions.add_overlap(&part.own, test);
                     part.pipeline
                         .steps
                         .extend(part.conditions.filters.pop().map(|_| (*step).clone()));

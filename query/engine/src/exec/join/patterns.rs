@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use retrograph_graph::value::Value;
 
+use super::conditions::Hashes;
 use super::part::{Part, anchor};
-use super::{ROW_TICKS, in_halves};
+use super::{ROW_TICKS, in_halves, matches};
 use crate::base::error::QueryError;
 use crate::exec::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use crate::exec::context::Context;
@@ -135,7 +136,10 @@ impl PatternJoin {
     ) -> Result<Flow, QueryError> {
         self.prepare(&batch, context)?;
         if let Some(table) = &self.table
-            && let Some(hashes) = self.part.conditions.row_hashes(&batch, context)?
+            && let Some(hashes) =
+                self.part
+                    .conditions
+                    .row_hashes(table.hashes.len(), &batch, context)?
         {
             return self.draw(table, &hashes, &batch, context, rest);
         }
@@ -212,21 +216,15 @@ impl PatternJoin {
             // A constant comes to stand in each row.
             let mut spread = Batch::default();
             spread.append(&rows, &self.own);
-            bytes += spread.bytes() + rows.rows * size_of::<(u64, u32)>();
-            let Some(hashes) = conditions
-                .own_hashes(&rows, context)?
-                .filter(|_| bytes <= room)
-            else {
+            let hashes = conditions.own_hashes(&rows, context)?;
+            bytes += spread.bytes() + hashes.as_deref().map_or(0, size_of_val);
+            let Some(hashes) = hashes.filter(|_| bytes <= room) else {
                 is_whole = false;
                 return Ok(Flow::Stop);
             };
             context.charge_at_least("Memo", bytes)?;
-            table.hashes.extend(
-                hashes
-                    .into_iter()
-                    .zip(first as u32..)
-                    .filter_map(|(hash, row)| Some((hash?, row))),
-            );
+            let entry = |(row, hash)| (hash, first as u32 + row);
+            table.hashes.extend(hashes.into_iter().map(entry));
             table.rows.append(&spread, &self.own);
             Ok(Flow::More)
         };
@@ -244,6 +242,7 @@ impl PatternJoin {
         )?;
         Ok(is_whole.then(|| {
             table.hashes.sort_unstable();
+            table.hashes.dedup();
             (table, bytes)
         }))
     }
@@ -252,23 +251,17 @@ impl PatternJoin {
     fn draw(
         &self,
         table: &Table,
-        hashes: &[Option<u64>],
+        hashes: &Hashes,
         batch: &Batch,
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
-        let mut pairs = (0u32..)
-            .zip(hashes)
-            .filter_map(|(row, hash)| Some((row, (*hash)?)))
-            .flat_map(|(row, hash)| {
-                let from_first =
-                    &table.hashes[table.hashes.partition_point(|(found, _)| *found < hash)..];
-                from_first
-                    .iter()
-                    .take_while(move |(found, _)| *found == hash)
-                    .map(move |(_, own)| (row, *own))
-            })
-            .peekable();
+        let find = |hash| {
+            let first = table.hashes.partition_point(|(found, _)| *found < hash);
+            let from_first = table.hashes[first..].iter();
+            from_first.map_while(move |(found, own)| (*found == hash).then_some(*own))
+        };
+        let mut pairs = matches(hashes, find).peekable();
         let distinct = Vec::from_iter(
             self.part
                 .distinct

@@ -10,6 +10,7 @@ use crate::plan::access::{self, Access, Candidates};
 use crate::plan::expression::{Comparison, Expression, Slot};
 use crate::plan::graph::{PatternNode, QueryGraph};
 use crate::plan::operator::{Ids, Operator, Pipeline, Seek, Step};
+use crate::plan::overlap::Overlap;
 use crate::plan::purity::is_steady;
 use crate::plan::slots::expression_reads;
 
@@ -34,7 +35,10 @@ impl Solver<'_> {
             return best;
         }
         let is_joined = self.is_joined(node.slot);
-        if is_joined && self.rows >= JOINED_ROWS_MIN && is_open_range_of_row(&best.operator) {
+        if self.rows >= JOINED_ROWS_MIN
+            && is_open_range_of_row(&best.operator)
+            && (is_joined || self.overlaps(node.slot))
+        {
             let mut placed = self.placed.clone();
             best.narrowed.iter().for_each(|place| placed[*place] = true);
             let others = Candidates {
@@ -156,6 +160,15 @@ impl Solver<'_> {
                 own.iter().eq([&node]) && !other.is_empty() && !other.contains(&node)
             })
         })
+    }
+
+    /// Whether something of a node has to have [a value in common](Overlap) with something of the row.
+    fn overlaps(&self, node: Slot) -> bool {
+        let tests = self
+            .testing(node)
+            .map(|at| &self.graph.predicates[at].expression);
+        let mut overlaps = tests.filter_map(|test| Overlap::of(&[node].into(), test));
+        self.setting.schema.edition() >= Edition::Overlaps && overlaps.next().is_some()
     }
 
     /// A branch for each arm of a predicate, if that is an OR which no other one has to guard.
