@@ -366,6 +366,7 @@ impl Binder<'_> {
         let optional = Operator::Optional {
             inner: inner.finish(),
             introduced,
+            alike_in: None,
         };
         steps.push(optional, self.clause);
         Ok(())

@@ -12,7 +12,7 @@ use super::pipeline::{Flow, Kind, Rest, State, row_count};
 use super::scan_relationships::{self, RelationshipScan};
 use super::vector::Vector;
 use super::{
-    bound, create, csv, elements, expand, kernels, merge, nested, path, scan, schema,
+    bound, create, crossed, csv, elements, expand, kernels, merge, nested, path, scan, schema,
     schema_errors, seek, seek_rows, shortest, stored_counts, trail, unwind, versions, write,
 };
 use crate::base::error::QueryError;
@@ -370,7 +370,11 @@ pub(super) fn operate(
             }
             Ok(Flow::More)
         }
-        Operator::Optional { inner, introduced } => {
+        Operator::Optional {
+            inner,
+            introduced,
+            alike_in,
+        } => {
             let Kind::Nested {
                 inner: states,
                 mode,
@@ -378,16 +382,16 @@ pub(super) fn operate(
             else {
                 return Ok(Flow::More);
             };
-            nested::optional(
-                inner,
-                &mut states[0],
-                *mode,
-                introduced,
-                &batch,
-                live,
-                context,
-                rest,
-            )
+            let states = &mut states[0];
+            let mut run = |batch: &Batch, context: &mut Context<'_>, rest: &mut Rest<'_>| {
+                nested::optional(inner, states, *mode, introduced, batch, live, context, rest)
+            };
+            match alike_in {
+                Some(slots) => {
+                    crossed::optional(slots, introduced, &batch, live, context, rest, run)
+                }
+                None => run(&batch, context, rest),
+            }
         }
         Operator::Apply { inner, view } => {
             let Kind::Nested {

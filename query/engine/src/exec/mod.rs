@@ -35,6 +35,7 @@ mod column;
 mod conditional;
 pub(crate) mod context;
 mod create;
+mod crossed;
 mod csv;
 mod degree;
 mod depth;

@@ -167,6 +167,21 @@ pub(super) fn of_loop(
 /// Gives the values of some rows.
 type Compute<'c, Rows> = dyn FnMut(&Rows, &mut Context<'_>) -> Result<Vector, QueryError> + 'c;
 
+/// Whether a row may differ from the one before it.
+#[inline]
+pub(super) fn changes_at(columns: &[&Vector], row: usize) -> bool {
+    columns.iter().any(|column| match column {
+        Vector::Absent | Vector::Constant(_) => false,
+        Vector::Trails { .. } | Vector::NodeRange { .. } => true,
+        Vector::Nodes { ids, .. } => ids[row - 1] != ids[row],
+        Vector::Int {
+            values,
+            nulls: None,
+        } => values[row - 1] != values[row],
+        _ => !are_identical(&column.value(row - 1), &column.value(row)),
+    })
+}
+
 /// The values of all rows, from those of the first of each run with identical arguments.
 fn by_runs(
     subject: Subject,
@@ -175,21 +190,9 @@ fn by_runs(
     context: &mut Context<'_>,
     compute: &mut Compute<'_, [u32]>,
 ) -> Result<Vector, QueryError> {
-    let changes_at = |row: usize| {
-        columns.iter().any(|column| match column {
-            Vector::Absent | Vector::Constant(_) => false,
-            Vector::Trails { .. } | Vector::NodeRange { .. } => true,
-            Vector::Nodes { ids, .. } => ids[row - 1] != ids[row],
-            Vector::Int {
-                values,
-                nulls: None,
-            } => values[row - 1] != values[row],
-            _ => !are_identical(&column.value(row - 1), &column.value(row)),
-        })
-    };
     let (mut firsts, mut runs) = (Vec::new(), Vec::with_capacity(rows));
     for row in 0..rows {
-        if row == 0 || changes_at(row) {
+        if row == 0 || changes_at(columns, row) {
             firsts.push(row as u32);
         }
         runs.push(firsts.len() as u32 - 1);

@@ -201,7 +201,7 @@ fn any_draws(items: &[(Slot, Expression)]) -> bool {
 
 /// Whether a step makes the same rows of equal rows, however many, so that dropping duplicates before
 /// it or after it comes to the same.
-fn treats_rows_alike(operator: &Operator) -> bool {
+pub(super) fn treats_rows_alike(operator: &Operator) -> bool {
     match operator {
         Operator::Filter(value) | Operator::Unwind { list: value, .. } => !draws(value),
         Operator::Project(items) => !any_draws(items),

@@ -113,7 +113,7 @@ fn entry_of(read: &Expression, items: &[(Slot, Expression)]) -> Option<Expressio
 }
 
 /// The slots that hold a node or relationship, or null, in all rows that leave a step.
-fn note_elements(operator: &Operator, elements: &mut SlotSet) {
+pub(super) fn note_elements(operator: &Operator, elements: &mut SlotSet) {
     match operator {
         Operator::ScanNodes { node, .. }
         | Operator::SeekNodes { node, .. }

@@ -9,8 +9,10 @@
 pub(crate) mod access;
 pub(crate) mod answers;
 pub(crate) mod cost;
+pub(crate) mod crossed;
 pub mod degrees;
 mod distinct_ends;
+mod early_sort;
 pub mod explain;
 pub mod expression;
 mod first_entries;
@@ -18,6 +20,7 @@ mod first_items;
 mod fold;
 pub(crate) mod graph;
 mod late;
+mod late_paths;
 mod lengths;
 mod liveness;
 pub(crate) mod nesting;

@@ -688,6 +688,8 @@ pub enum Operator {
         inner: Pipeline,
         /// The slots it binds.
         introduced: Vec<Slot>,
+        /// Of rows in succession that are alike in these slots, one needs all matches, and the others one each.
+        alike_in: Option<Vec<Slot>>,
     },
     /// The rows of the inner pipeline for each row. With a view, the inner pipeline reads there.
     Apply {

@@ -5,7 +5,7 @@
 
 use super::expression::{Expression, Slot};
 use super::operator::{Operator, Pipeline};
-use super::single_rows::distinct_node;
+use super::single_rows::{distinct_node, keeps_rows_distinct};
 use super::slots::SlotSet;
 
 /// What is known of the rows of an aggregation.
@@ -25,8 +25,13 @@ pub fn mark(pipeline: &mut Pipeline) {
     };
     // The variables that have this node.
     let mut names = SlotSet::from_iter([node]);
+    // While each has a single row, they may come in any order.
+    let mut are_single = true;
     for step in &mut pipeline.steps[2..] {
+        let may_be_sorted = are_single;
+        are_single &= keeps_rows_distinct(&step.operator);
         match &mut step.operator {
+            Operator::Sort { limit: Some(_), .. } if may_be_sorted => {}
             Operator::Project(items) => {
                 let more = Vec::from_iter(copies(items, &names).map(|(slot, _)| slot));
                 names.extend(more);

@@ -65,7 +65,8 @@ pub fn steps_that_repeat(pipeline: &mut Pipeline) -> usize {
         .unwrap_or(pipeline.steps.len())
 }
 
-fn of_step(step: &mut Step) -> Repeats {
+/// How far a step repeats.
+pub fn of_step(step: &mut Step) -> Repeats {
     let mut found = of_operator(&step.operator);
     nested(&mut step.operator, &mut |inner| {
         found = found.max(of(inner))

@@ -10,8 +10,9 @@ use super::operator::{AggregateCall, Operator, Pipeline};
 use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
-    Access, Plan, degrees, distinct_ends, first_entries, first_items, fold, late, lengths, nesting,
-    ordered, shared_ends, stored_counts, unique_keys, unmatched, visit, whole_type,
+    Access, Plan, crossed, degrees, distinct_ends, early_sort, first_entries, first_items, fold,
+    late, late_paths, lengths, nesting, ordered, shared_ends, stored_counts, unique_keys,
+    unmatched, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -107,7 +108,7 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
             pipeline.steps.iter_mut().for_each(degrees::unnest);
         });
     }
-    let mut columns = plan.columns.iter().map(|(_, slot)| *slot).collect();
+    let columns: SlotSet = plan.columns.iter().map(|(_, slot)| *slot).collect();
     if rewrites.drop_unused {
         first_entries::pipeline(&mut plan.pipeline, &columns, &mut plan.slot_names);
         plan.width = plan.slot_names.len();
@@ -132,16 +133,30 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     if rewrites.drop_unused {
         first_items::mark(&mut plan.pipeline, &columns);
     }
-    liveness::mark(&mut plan.pipeline, &mut columns, rewrites.drop_unused);
+    liveness::mark(
+        &mut plan.pipeline,
+        &mut columns.clone(),
+        rewrites.drop_unused,
+    );
     if rewrites.ends_only {
         distinct_ends::mark(plan, edition);
     }
     if rewrites.choose_order && edition >= Edition::Conditions {
         shared_ends::mark(&mut plan.pipeline);
     }
-    // These leave the order of rows as it is, and come behind all that may change it, so they need no edition.
+    if rewrites.late_columns && edition >= Edition::Overlaps {
+        each_pipeline(&mut plan.pipeline, &mut early_sort::pipeline);
+    }
+    // These leave the order of rows as it is, and come behind all that may change it, so they need no edition of their own.
     if rewrites.degrees {
         each_pipeline(&mut plan.pipeline, &mut unmatched::pipeline);
+    }
+    if rewrites.drop_unused && edition >= Edition::Seeks {
+        each_pipeline(&mut plan.pipeline, &mut late_paths::pipeline);
+        unused_paths(&mut plan.pipeline, &columns);
+    }
+    if rewrites.ends_only {
+        each_pipeline(&mut plan.pipeline, &mut crossed::mark);
     }
     if rewrites.late_columns && plan.access == Access::Read {
         unique_keys::pipeline(&mut plan.pipeline, &mut plan.slot_names, schema);

@@ -60,7 +60,7 @@ pub(super) fn distinct_node(pipeline: &Pipeline) -> Option<Slot> {
 }
 
 /// Whether a step makes at most one row of each, and leaves the node as it is.
-fn keeps_rows_distinct(operator: &Operator) -> bool {
+pub(super) fn keeps_rows_distinct(operator: &Operator) -> bool {
     matches!(
         operator,
         Operator::Filter(_) | Operator::Project(_) | Operator::Degree { .. }

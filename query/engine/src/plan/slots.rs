@@ -292,7 +292,9 @@ impl Uses {
                 limit.iter().for_each(|limit| self.expression(limit));
             }
             Operator::Skip(count) | Operator::Limit(count) => self.expression(count),
-            Operator::Optional { inner, introduced } => {
+            Operator::Optional {
+                inner, introduced, ..
+            } => {
                 self.pipeline(inner);
                 self.fills.extend(introduced);
             }

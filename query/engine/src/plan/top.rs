@@ -25,6 +25,7 @@ pub fn behind(element: Slot, steps: &[Step]) -> Option<Top<'_>> {
     for (place, step) in steps.iter().enumerate() {
         match &step.operator {
             Operator::Filter(_) | Operator::Expand { .. } => {}
+            Operator::Optional { inner, .. } if inner.steps.iter().all(only_walks) => {}
             Operator::Project(items) => projected.extend(items),
             Operator::Sort {
                 keys,
@@ -48,6 +49,13 @@ pub fn behind(element: Slot, steps: &[Step]) -> Option<Top<'_>> {
         }
     }
     None
+}
+
+const fn only_walks(step: &Step) -> bool {
+    matches!(
+        step.operator,
+        Operator::Argument | Operator::Filter(_) | Operator::Expand { .. }
+    )
 }
 
 /// Has an index read in place of the scan, where steps end as those of `MATCH (n:L) WHERE n.key IS NOT NULL … ORDER BY n.key

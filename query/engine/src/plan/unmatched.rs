@@ -12,7 +12,9 @@ use super::slots::hops;
 pub fn pipeline(pipeline: &mut Pipeline) {
     for at in 1..pipeline.steps.len() {
         if let [optional, filter, ..] = &mut pipeline.steps[at - 1..]
-            && let Operator::Optional { inner, introduced } = &optional.operator
+            && let Operator::Optional {
+                inner, introduced, ..
+            } = &optional.operator
             && let Operator::Filter(Expression::IsNull(of)) = &filter.operator
             && matches!(**of, Expression::Slot(slot) if finds(inner, slot))
             && matches!(hops(inner), Some(0 | 1))

@@ -20,6 +20,7 @@ mod late_columns;
 mod lists;
 mod long;
 mod lookups;
+mod optional;
 mod ranges;
 mod reports;
 mod searches;

@@ -345,3 +345,84 @@ fn trails_are_reduced_side_by_side_as_each_by_itself() {
         assert_eq!(found.is_err(), body.contains("- 5"));
     }
 }
+
+#[test]
+fn parts_of_a_path_are_read_without_building_it() {
+    let runner = long_way();
+    for pattern in [
+        "({id: 48})-[*0..5]-(b)",
+        "(b)-[*]->({id: 70})",
+        "({id: 0})-[*]->(b)",
+        "(b {id: 0})-[*]->({id: 60})",
+    ] {
+        for (rest, is_built) in [
+            (
+                "RETURN length($p), relationships($p), last(nodes($p))",
+                false,
+            ),
+            (
+                "WHERE length($p) % 3 = 0 RETURN nodes($p)[-1].id, relationships($p)[1]",
+                false,
+            ),
+            (
+                "WITH relationships($p) AS rs RETURN head(rs), last(rs), rs[2], rs[-2], rs[-4].none, rs[900], rs[-900]",
+                false,
+            ),
+            (
+                "RETURN sum(reduce(n = 0, r IN relationships($p) | 2 * n % 97 + id(r)))",
+                false,
+            ),
+            (
+                "WITH p, b WHERE b.id % 2 = 0 RETURN length($p) AS n, collect(relationships($p))",
+                false,
+            ),
+            (
+                "RETURN p ORDER BY length($p) DESC, last(nodes($p)).id SKIP 1 LIMIT 3",
+                true,
+            ),
+            (
+                "WHERE length($p) > 1 MATCH (b)--(c) RETURN c, p, relationships($p)",
+                true,
+            ),
+            (
+                "WITH p, count(*) AS n RETURN length($p), last(nodes($p))",
+                true,
+            ),
+            (
+                "RETURN COUNT { UNWIND relationships($p) AS r RETURN r }, length($p)",
+                true,
+            ),
+        ] {
+            let [written, plain] =
+                ["p", "[p][0]"].map(|p| format!("MATCH p = {pattern} {}", rest.replace("$p", p)));
+            assert!(runner.rows(&written) == runner.rows(&plain), "{written}");
+            let plan = runner.plan(&written);
+            assert_eq!(plan.contains(" AS p"), is_built, "{plan}");
+        }
+    }
+}
+
+#[test]
+fn trails_that_share_their_beginning_each_have_all_of_it() {
+    // A chain with a leaf at each third node. Its trails fill many batches.
+    let runner = Runner::new(&[
+        "UNWIND range(0, 899) AS id CREATE (:P {id: id})",
+        "MATCH (a:P), (b:P {id: a.id + 1}) CREATE (a)-[:R {at: a.id}]->(b)",
+        "MATCH (a:P) WHERE a.id % 3 = 0 CREATE (a)-[:R {at: a.id}]->({id: a.id + 1})",
+    ]);
+    for (pattern, first, end) in [
+        ("(a:P {id: 0})-[rs*]->(b)", "0", "b.id"),
+        ("(a:P)-[rs*]->(b:P {id: 899})", "a.id", "899"),
+    ] {
+        for kept in ["true", "size(rs) % 2 = 0"] {
+            let text = format!(
+                "MATCH {pattern} WHERE {kept} RETURN [r IN rs | r.at] = range({first}, {end} - 1) AS is, count(*) > 400"
+            );
+            assert_eq!(
+                runner.rows(&text),
+                runner.rows("RETURN true, 1 = 1"),
+                "{text}"
+            );
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! OPTIONAL MATCH clauses that multiply each other's rows, before aggregates that ignore duplicates:
+//! `MATCH (a) OPTIONAL MATCH (a)-->(x) OPTIONAL MATCH (a)<--(y) RETURN a, collect(DISTINCT x), collect(DISTINCT y)`.
+//!
+//! Nothing there reads an `x` together with a `y`. So it is enough that each `y` comes with the first `x`, and each other `x` with one `y`.
+
+use std::collections::BTreeMap;
+
+use super::distinct_ends::{ignores_duplicates, treats_rows_alike};
+use super::expression::Slot;
+use super::operator::{Operator, Pipeline, Step};
+use super::repeats;
+use super::slots::{SlotSet, Uses, expression_reads};
+use crate::base::repeats::Repeats;
+
+/// So many steps before an aggregation are looked at, each with all behind it.
+const STEPS_MAX: usize = 32;
+
+/// Marks those of a pipeline.
+pub fn mark(Pipeline { steps }: &mut Pipeline) {
+    for end in 0..steps.len() {
+        if !matches!(&steps[end].operator, Operator::Aggregate { aggregates, .. } if aggregates.iter().all(ignores_duplicates))
+            || repeats::of_step(&mut steps[end]) == Repeats::Never
+        {
+            continue;
+        }
+        for at in (end.saturating_sub(STEPS_MAX)..end).rev() {
+            if !treats_rows_alike(&steps[at].operator)
+                || matches!(steps[at].operator, Operator::Sort { .. })
+                || repeats::of_step(&mut steps[at]) == Repeats::Never
+            {
+                break;
+            }
+            if matches!(steps[at].operator, Operator::Optional { .. })
+                && let Some(slots) = read_with_matches(&steps[at..=end])
+                && let Operator::Optional { alike_in, .. } = &mut steps[at].operator
+            {
+                *alike_in = Some(Vec::from_iter(slots));
+            }
+        }
+    }
+}
+
+/// The variables from before the first of some steps that decide what becomes of its matches. None if a later one may drop a row for its
+/// match, or the last one groups by it.
+fn read_with_matches(steps: &[Step]) -> Option<SlotSet> {
+    let (first, behind) = steps.split_first()?;
+    let own = uses_of(&first.operator);
+    let mut flow = Dependencies {
+        deciding: own.outside(),
+        sources: BTreeMap::from_iter(own.fills.iter().map(|slot| (*slot, SlotSet::new()))),
+        of_match: own.fills,
+    };
+    for step in behind {
+        match &step.operator {
+            Operator::Project(items) => {
+                for (slot, value) in items {
+                    flow.compute(&expression_reads(value), [*slot]);
+                }
+            }
+            Operator::Aggregate {
+                keys, aggregates, ..
+            } => {
+                for (_, key) in keys {
+                    flow.select_by(&expression_reads(key))?;
+                }
+                for call in aggregates {
+                    let reads = call.arguments.iter().flat_map(expression_reads);
+                    flow.compute(&reads.collect(), []);
+                }
+            }
+            operator => {
+                let uses = uses_of(operator);
+                if !matches!(operator, Operator::Optional { .. }) {
+                    flow.select_by(&uses.outside())?;
+                }
+                flow.compute(&uses.outside(), uses.fills);
+            }
+        }
+    }
+    Some(flow.deciding)
+}
+
+fn uses_of(operator: &Operator) -> Uses {
+    let mut uses = Uses::default();
+    uses.operator(operator);
+    uses
+}
+
+/// What the steps behind an OPTIONAL MATCH make of which variables.
+struct Dependencies {
+    /// See [`read_with_matches`].
+    deciding: SlotSet,
+    /// For each variable from there on, those from before that it is made of.
+    sources: BTreeMap<Slot, SlotSet>,
+    /// Those that are made of a match.
+    of_match: SlotSet,
+}
+
+impl Dependencies {
+    fn sources_of(&self, reads: &SlotSet) -> SlotSet {
+        let of_one = |slot: &Slot| (self.sources.get(slot).cloned()).unwrap_or([*slot].into());
+        reads.iter().flat_map(of_one).collect()
+    }
+
+    /// Notes that some variables are made of others.
+    fn compute(&mut self, reads: &SlotSet, fills: impl IntoIterator<Item = Slot>) {
+        let sources = self.sources_of(reads);
+        let is_of_match = !reads.is_disjoint(&self.of_match);
+        for slot in fills {
+            self.sources.insert(slot, sources.clone());
+            self.of_match.extend(is_of_match.then_some(slot));
+        }
+        if is_of_match {
+            self.deciding.extend(sources);
+        }
+    }
+
+    /// Notes that rows are dropped or grouped by some; none if these are made of a match.
+    fn select_by(&mut self, reads: &SlotSet) -> Option<()> {
+        self.deciding.extend(self.sources_of(reads));
+        reads.is_disjoint(&self.of_match).then_some(())
+    }
+}
