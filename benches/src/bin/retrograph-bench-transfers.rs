@@ -12,7 +12,7 @@ struct Settings {
     accounts: u32,
 }
 
-const QUESTIONS: [Question; 33] = [
+const QUESTIONS: [Question; 39] = [
     (
         "all versions of a 1-hop / now",
         "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
@@ -174,6 +174,39 @@ const QUESTIONS: [Question; 33] = [
         "order of maps / of nodes",
         "MATCH (a:A) RETURN a {.name, to: [(a)-->(b) | b.k]} AS @ ORDER BY a.name LIMIT 20",
         ["a", "map"],
+    ),
+    (
+        "optional key / given key",
+        "WITH 900 AS k MATCH (a:A) WHERE @ a.k = k RETURN a.risk",
+        ["k IS NULL OR", ""],
+    ),
+    (
+        "computed label / written",
+        "WITH 'A' AS label MATCH (a:@ {k: 900}) RETURN a.risk",
+        ["$(label)", "A"],
+    ),
+    (
+        "greatest key / one key",
+        "MATCH (a:A @) RETURN max(a.k)",
+        ["", "{k: 900}"],
+    ),
+    (
+        "namesakes by OR / by one key",
+        "MATCH (a:A), (b:A) WHERE a.k < b.k AND (toUpper(a.name) = toUpper(b.name) @) RETURN count(*)",
+        ["OR a.name = reverse(b.name)", ""],
+    ),
+    (
+        "two optional matches / one",
+        "MATCH (a:A) OPTIONAL MATCH (a)-->(b) @ RETURN count(DISTINCT b), count(DISTINCT c)",
+        ["OPTIONAL MATCH (a)<--(c)", "WITH b, b AS c"],
+    ),
+    (
+        "a page with details / without",
+        "MATCH (a:A) @ RETURN a.name, to ORDER BY a.name LIMIT 20",
+        [
+            "OPTIONAL MATCH (a)-->(b) WITH a, collect(b.k) AS to",
+            "WITH a, [] AS to",
+        ],
     ),
     (
         "lightest path / shortest",
