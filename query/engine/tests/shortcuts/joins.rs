@@ -442,3 +442,31 @@ fn duplicates_by_either_key_are_joined_but_not_for_earlier_receipts() {
         [Edition::Conditions, Edition::Overlaps].map(|edition| runner.most_rows_by(edition, text));
     assert!(before == 299 * 150 && now < 8_000, "{before} {now}");
 }
+
+#[test]
+fn no_condition_fails_for_a_node_that_a_range_left_out() {
+    let runner = Runner::new(&[
+        "CREATE INDEX FOR (n:N) ON (n.i)",
+        "UNWIND range(1, 200) AS i CREATE (:N {i: i, l: [i - 1], s: 's', is: true})",
+        "CREATE (:N {l: 1, s: 1, is: 1})",
+    ]);
+    for range in ["a.i < b.i", "a.i + 1 <= b.i"] {
+        for other in ["a.i > 0", "b.is", "toLower(b.s) = 's'"] {
+            for order in [
+                [0, 1, 2],
+                [0, 2, 1],
+                [1, 0, 2],
+                [1, 2, 0],
+                [2, 0, 1],
+                [2, 1, 0],
+            ] {
+                let tests = order.map(|at| [range, other, "a.i IN b.l"][at]);
+                let text = format!(
+                    "MATCH (a:N) WITH a SKIP 0 MATCH (b:N) WHERE {} RETURN count(*)",
+                    tests.join(" AND ")
+                );
+                assert_eq!(runner.rows(&text), runner.rows("RETURN 199"), "{text}");
+            }
+        }
+    }
+}

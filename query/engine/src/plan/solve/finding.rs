@@ -11,7 +11,7 @@ use crate::plan::expression::{Comparison, Expression, Slot};
 use crate::plan::graph::{PatternNode, QueryGraph};
 use crate::plan::operator::{Ids, Operator, Pipeline, Seek, Step};
 use crate::plan::overlap::Overlap;
-use crate::plan::purity::is_steady;
+use crate::plan::purity::{is_movable_test, is_steady};
 use crate::plan::slots::expression_reads;
 
 /// An OR of more arms is left to a filter: each branch of a union tests all arms before its own.
@@ -37,7 +37,7 @@ impl Solver<'_> {
         let is_joined = self.is_joined(node.slot);
         if self.rows >= JOINED_ROWS_MIN
             && is_open_range_of_row(&best.operator)
-            && (is_joined || self.overlaps(node.slot))
+            && (is_joined || self.overlaps_within(node.slot, &best))
         {
             let mut placed = self.placed.clone();
             best.narrowed.iter().for_each(|place| placed[*place] = true);
@@ -162,13 +162,24 @@ impl Solver<'_> {
         })
     }
 
-    /// Whether something of a node has to have [a value in common](Overlap) with something of the row.
-    fn overlaps(&self, node: Slot) -> bool {
-        let tests = self
-            .testing(node)
-            .map(|at| &self.graph.predicates[at].expression);
-        let mut overlaps = tests.filter_map(|test| Overlap::of(&[node].into(), test));
-        self.setting.schema.edition() >= Edition::Overlaps && overlaps.next().is_some()
+    /// Whether something of a node has to have [a value in common](Overlap) with something of the row, and no predicate can fail for
+    /// the nodes that a range would have left out.
+    fn overlaps_within(&self, node: Slot, range: &Access) -> bool {
+        let predicates = &self.graph.predicates;
+        let Some(&guard) = range.narrowed.first() else {
+            return false;
+        };
+        let is_safe = |at: usize| {
+            let own = &predicates[at];
+            match own.may_raise {
+                true => at >= guard,
+                false => is_movable_test(&own.expression),
+            }
+        };
+        let overlaps = |at: usize| Overlap::of(&[node].into(), &predicates[at].expression);
+        self.setting.schema.edition() >= Edition::Overlaps
+            && self.testing(node).all(is_safe)
+            && self.testing(node).find_map(overlaps).is_some()
     }
 
     /// A branch for each arm of a predicate, if that is an OR which no other one has to guard.
