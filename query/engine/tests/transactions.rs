@@ -93,6 +93,36 @@ fn an_open_transaction_sees_its_own_writes_and_others_do_not() {
 }
 
 #[test]
+fn behind_its_last_statement_a_transaction_refuses_all_and_can_be_committed() {
+    let Fixture { engine, graph } = &Fixture::new(&[]);
+    let (options, none) = (RunOptions::default(), Parameters::new());
+    let transaction = engine.begin(graph, options.clone()).unwrap();
+    let run = |text| {
+        engine.run_in(
+            &transaction,
+            text,
+            &none,
+            &options,
+            &mut Collected::default(),
+        )
+    };
+    for _ in 1..u16::MAX {
+        run("RETURN 1").unwrap();
+    }
+    run("MERGE (:Once)").unwrap();
+    for _ in 0..3 {
+        let refused = run("MERGE (:Once)").unwrap_err().to_string();
+        assert!(refused.contains("at most 65,535 statements"), "{refused}");
+    }
+    transaction.commit().unwrap();
+    let mut found = Collected::default();
+    engine
+        .run(graph, COUNT, &none, &options, &mut found)
+        .unwrap();
+    assert_eq!(int(&found), 1);
+}
+
+#[test]
 fn elements_written_in_an_open_transaction_are_shown_as_they_were_written() {
     let fixture = Fixture::new(&[]);
     let options = RunOptions::default();

@@ -197,13 +197,14 @@ impl Run<'_> {
                 Ok(self.summary(Some(outcome), at))
             }
             Inner::Write(inner) => {
-                let statement = transaction.statements.fetch_add(1, Ordering::Relaxed);
-                if statement == u16::MAX {
+                let (count, next) = (&transaction.statements, |count: u16| count.checked_add(1));
+                let Ok(statement) = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next)
+                else {
                     return Err(RuntimeError::argument(
                         "a transaction takes at most 65,535 statements; commit and begin another",
                     )
                     .into());
-                }
+                };
                 prepared.announce(sink)?;
                 let inner = inner.read();
                 let writes = (&*inner, &transaction.reservation);
