@@ -92,8 +92,8 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Among, Churn, Demand, EndCheck, EndLabel, Found, GraphRead, Holding, LabelSets, Life,
-    NextProperty, NodeData, NodeWatch, Noted, OrderedSeek, RelationshipData, RelationshipRow,
+    Among, Churn, Demand, ElementWatch, EndCheck, EndLabel, Found, GraphRead, Holding, LabelSets,
+    Life, NextProperty, NodeData, NodeWatch, Noted, OrderedSeek, RelationshipData, RelationshipRow,
     RowsSought, ScanCursor, Selection, Sought, TextIndex, TextSearch, ViewStamp,
 };
 pub use reads::Reads;

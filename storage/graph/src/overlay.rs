@@ -131,8 +131,8 @@ pub(crate) enum Seen {
     Own(Option<Arc<ElementState>>),
 }
 
-/// Writes to nodes, by their sequences.
-pub(crate) type NodeWrites = Mutex<BTreeSet<(u64, NodeId)>>;
+/// Writes to elements, by their sequences.
+pub(crate) type ElementWrites = Mutex<BTreeSet<(u64, ElementId)>>;
 
 /// The writes of a transaction.
 #[derive(Default)]
@@ -165,8 +165,8 @@ pub(crate) struct Overlay {
     values: OnceLock<BTreeSet<Key>>,
     /// How often an element was given a state, or had one taken back.
     pub changes: u64,
-    /// Those who are told of each write to a node.
-    watches: Vec<Weak<NodeWrites>>,
+    /// Those who are told of each write.
+    watches: Vec<Weak<ElementWrites>>,
     /// Roughly the bytes of the effects.
     pub bytes: usize,
     /// Roughly the bytes of all this in memory.
@@ -470,13 +470,20 @@ impl Overlay {
         }
     }
 
-    /// The writes to nodes from a sequence on, to which all that follow are added for as long as it is held.
-    pub fn watch(&mut self, first: u64) -> Arc<NodeWrites> {
-        let mut writes = BTreeSet::new();
-        for (element, written) in self.elements() {
-            if let ElementId::Node(node) = element {
-                let all = written.states.iter().map(|own| (own.sequence.0, node));
-                writes.extend(all.filter(|(sequence, _)| *sequence >= first));
+    /// The writes from a sequence on, to which all that follow are added for as long as it is held.
+    pub fn watch(&mut self, first: u64) -> Arc<ElementWrites> {
+        let (mut writes, statement) = (BTreeSet::new(), Sequence(first).first_of_statement());
+        // Statements write one after the other, so the earlier ones need not be gone through.
+        for (at, element) in self.journal.iter().enumerate().rev() {
+            let states = self.elements.get(element).map_or(&[][..], |it| &it.states);
+            let Ok(own) = states.binary_search_by_key(&at, |own| own.noted) else {
+                continue;
+            };
+            match states[own].sequence {
+                sequence if sequence < statement => break,
+                Sequence(sequence) => {
+                    writes.extend((sequence >= first).then_some((sequence, *element)))
+                }
             }
         }
         let writes = Arc::new(Mutex::new(writes));
@@ -487,10 +494,8 @@ impl Overlay {
 
     fn note_change(&mut self, element: ElementId, sequence: Sequence) {
         self.changes += 1;
-        if let ElementId::Node(node) = element {
-            for writes in self.watches.iter().filter_map(Weak::upgrade) {
-                writes.lock().insert((sequence.0, node));
-            }
+        for writes in self.watches.iter().filter_map(Weak::upgrade) {
+            writes.lock().insert((sequence.0, element));
         }
     }
 

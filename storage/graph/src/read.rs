@@ -89,7 +89,7 @@ pub use selection::Selection;
 pub use since::Life;
 pub(crate) use summaries::Summaries;
 pub(crate) use valid::Moment;
-pub use watch::{NodeWatch, ViewStamp};
+pub use watch::{ElementWatch, NodeWatch, ViewStamp};
 
 type Result<T> = std::result::Result<T, GraphError>;
 

@@ -1,17 +1,20 @@
-//! Whether a view has changed, and in which nodes: for those who keep something that they have made of it.
+//! Whether a view has changed, and in which elements: for those who keep something that they have made of it.
 
 use std::sync::Arc;
 
 use super::GraphRead;
-use crate::ids::{NodeId, SystemTime, Version};
-use crate::overlay::NodeWrites;
+use crate::ids::{ElementId, NodeId, SystemTime, Version};
+use crate::overlay::ElementWrites;
 
 /// Follows a view as it comes to see more of the writes of its transaction.
-pub struct NodeWatch {
+pub struct ElementWatch {
     read: GraphRead,
     /// Those that the view has not seen.
-    writes: Arc<NodeWrites>,
+    writes: Arc<ElementWrites>,
 }
+
+/// The same for nodes alone.
+pub struct NodeWatch(ElementWatch);
 
 /// Views of one transaction, or of none, show the same if their stamps are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,18 +39,35 @@ impl GraphRead {
 
     /// Begins to follow the view.
     #[must_use]
-    pub fn watch_nodes(&self) -> NodeWatch {
-        NodeWatch {
+    pub fn watch_elements(&self) -> ElementWatch {
+        ElementWatch {
             read: self.clone(),
             writes: self.own.as_ref().map(|own| own.watch()).unwrap_or_default(),
         }
     }
+
+    /// The same for its nodes.
+    #[must_use]
+    pub fn watch_nodes(&self) -> NodeWatch {
+        NodeWatch(self.watch_elements())
+    }
 }
 
 impl NodeWatch {
-    /// Goes on to a view, and gives the nodes that may look otherwise there than in the last one, ascending. `None` if
-    /// that may be any: the view is of another version, instant or transaction, or it sees less.
+    /// The nodes among what [`ElementWatch::advance`] gives.
     pub fn advance(&mut self, read: &GraphRead) -> Option<Vec<NodeId>> {
+        let node = |element| match element {
+            ElementId::Node(node) => Some(node),
+            ElementId::Relationship(_) => None,
+        };
+        Some(self.0.advance(read)?.into_iter().filter_map(node).collect())
+    }
+}
+
+impl ElementWatch {
+    /// Goes on to a view, and gives the elements that may look otherwise there than in the last one, ascending. `None` if
+    /// that may be any: the view is of another version, instant or transaction, or it sees less.
+    pub fn advance(&mut self, read: &GraphRead) -> Option<Vec<ElementId>> {
         let state = |read: &GraphRead| {
             (
                 Arc::as_ptr(&read.replica),
@@ -68,10 +88,10 @@ impl NodeWatch {
             .as_ref()
             .map_or(0, |own| own.with(|_, below| below));
         let mut writes = self.writes.lock();
-        let seen = writes.extract_if(..(below, NodeId(0)), |_| true);
-        let mut nodes: Vec<NodeId> = seen.map(|(_, node)| node).collect();
-        nodes.sort_unstable();
-        nodes.dedup();
-        Some(nodes)
+        let seen = writes.extract_if(..(below, ElementId::Node(NodeId(0))), |_| true);
+        let mut elements = Vec::from_iter(seen.map(|(_, element)| element));
+        elements.sort_unstable();
+        elements.dedup();
+        Some(elements)
     }
 }

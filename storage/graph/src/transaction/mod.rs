@@ -19,7 +19,7 @@ use crate::footprint::{Footprint, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::leader::Leader;
-use crate::overlay::{NodeWrites, Overlay, Seen, size_of_state};
+use crate::overlay::{ElementWrites, Overlay, Seen, size_of_state};
 use crate::own_tokens::OwnTokens;
 use crate::provenance::set_provenance;
 use crate::read::{GraphRead, place};
@@ -69,6 +69,11 @@ impl Sequence {
     #[must_use]
     pub const fn in_turn(statement: u16, turn: u32, clause: u16) -> Self {
         Self((statement as u64) << 48 | (turn as u64) << 16 | clause as u64)
+    }
+
+    /// The least sequence of its statement.
+    pub(crate) const fn first_of_statement(self) -> Self {
+        Self::new((self.0 >> 48) as u16, 0)
     }
 }
 
@@ -217,8 +222,8 @@ impl OwnWrites {
         Arc::ptr_eq(&self.state, &other.state) && self.below >= other.below
     }
 
-    /// The writes to nodes that it does not see, and all from now on.
-    pub fn watch(&self) -> Arc<NodeWrites> {
+    /// The writes that it does not see, and all from now on.
+    pub fn watch(&self) -> Arc<ElementWrites> {
         self.state.overlay.write().watch(self.below)
     }
 
