@@ -6,6 +6,7 @@ pub(crate) mod administration;
 pub mod answers;
 pub mod authorizer;
 pub mod csv;
+pub(crate) mod equivalent;
 pub mod error;
 pub mod error_codes;
 pub(crate) mod host;

@@ -1,42 +1,26 @@
 //! What the functions of lists share.
 
 use std::collections::HashMap;
-use std::hash::{Hash, Hasher};
 
 use retrograph_graph::value::{Map, Value};
 
 use super::super::{
     Outcome, float_of, int_at, items, list_of, map_from, size_of_int, str_at, whole, wrong,
 };
+use crate::base::equivalent::Equivalent;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::CallContext;
 use crate::functions::exact_sum::ExactSum;
 use crate::functions::operators::Arithmetic;
 use crate::functions::{operators, property};
 
-/// An item as the key of a table.
-struct Item<'v>(&'v Value);
-
-impl PartialEq for Item<'_> {
-    fn eq(&self, other: &Self) -> bool {
-        self.0.equivalent(other.0)
-    }
-}
-
-impl Eq for Item<'_> {}
-
-impl Hash for Item<'_> {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.0.hash_equivalent(state);
-    }
-}
-
 /// How often each item occurs, in the order of the first occurrences.
 pub(super) fn counted(items: &[Value]) -> Vec<(&Value, usize)> {
-    let mut places: HashMap<Item<'_>, usize, foldhash::fast::FixedState> = HashMap::default();
+    let mut places: HashMap<Equivalent<&Value>, usize, foldhash::fast::FixedState> =
+        HashMap::default();
     let mut counts: Vec<(&Value, usize)> = Vec::new();
     for item in items {
-        let place = *places.entry(Item(item)).or_insert_with(|| {
+        let place = *places.entry(Equivalent(item)).or_insert_with(|| {
             counts.push((item, 0));
             counts.len() - 1
         });
@@ -47,13 +31,13 @@ pub(super) fn counted(items: &[Value]) -> Vec<(&Value, usize)> {
 
 pub(crate) fn distinct<'v>(items: impl Iterator<Item = &'v Value>) -> Value {
     let mut seen = hashbrown::HashSet::new();
-    list_of(items.filter(|&item| seen.insert(Item(item))).cloned())
+    list_of(items.filter(|&item| seen.insert(Equivalent(item))).cloned())
 }
 
 /// Tells of many values whether a list has them.
 pub(super) fn among(items: &[Value]) -> impl Fn(&Value) -> bool {
-    let set: hashbrown::HashSet<_> = items.iter().map(Item).collect();
-    move |item| set.contains(&Item(item))
+    let set: hashbrown::HashSet<_> = items.iter().map(Equivalent).collect();
+    move |item| set.contains(&Equivalent(item))
 }
 
 pub(super) fn has(items: &[Value], item: &Value) -> bool {
