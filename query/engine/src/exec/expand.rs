@@ -1,7 +1,8 @@
 //! Expand: from nodes along relationships.
 //!
 //! The lists of many nodes are copied at once, and what a row must not use again is taken out afterwards. Where a run of
-//! rows is to be connected with one node, its list is read once and theirs not at all.
+//! rows is to be connected with one node, its list is read once and theirs not at all. Rows that come back to a hub for what has
+//! a value of theirs are [joined](super::join::hubs).
 
 use std::borrow::Cow;
 
@@ -14,6 +15,8 @@ use super::batch::Batch;
 use super::context::Context;
 use super::degree::count_only;
 use super::end_labels::are_implied;
+use super::join::hubs::source::{Origin, Source};
+use super::join::hubs::{HUB_HITS, Hubs, RUN_ROWS_MAX};
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
@@ -191,12 +194,19 @@ fn walk_batch(
         relationship: relationship.filter(|slot| live.contains(slot)),
         expander: RowExpander::new(batch, live, context.view, Vec::new()).before(steps),
         found: Expansion::default(),
+        hubs: Hubs::begin(
+            Source::Walk(walk, types, relationship),
+            steps,
+            batch,
+            context,
+        )?,
     };
     let starts = Starts::of(batch.column(walk.from), batch.rows);
     let walked = match walk.into {
         true => step.walk_into(&starts, context, rest),
         false => step.walk_on(&starts, context, rest),
     };
+    step.hubs.end(context);
     step.hand_over();
     let walked = match (walked, starts.failure) {
         (Ok(Flow::More), Some(failure)) => Err(failure),
@@ -293,6 +303,7 @@ struct Step<'b> {
     expander: RowExpander<'b>,
     /// What the expander has not been given yet, by the rows of the batch.
     found: Expansion,
+    hubs: Hubs<'b>,
 }
 
 impl Step<'_> {
@@ -309,9 +320,17 @@ impl Step<'_> {
         while done < starts.nodes.len() {
             let (nodes, wanted) = (&starts.nodes[done..], self.expander.wanted());
             let mut found = Expansion::default();
-            let read = context.read();
-            let count =
-                read.expand_batch(nodes, direction, self.types, with_ids, wanted, &mut found)?;
+            let count = match self.hubs.has_tables() {
+                true => self.expand_joined(starts, done, &mut found, context)?,
+                false => {
+                    let read = context.read();
+                    read.expand_batch(nodes, direction, self.types, with_ids, wanted, &mut found)?
+                }
+            };
+            for at in self.hubs.visited(found.rows.iter().copied(), context) {
+                self.hubs
+                    .visit(Origin::Node(nodes[at as usize]), usize::MAX, context)?;
+            }
             if done > 0 || starts.rows.is_some() {
                 for row in &mut found.rows {
                     *row = starts.row(done + *row as usize);
@@ -326,6 +345,46 @@ impl Step<'_> {
             }
         }
         Ok(Flow::More)
+    }
+
+    /// Expands the nodes from a place on as [`GraphRead::expand_batch`](retrograph_graph::GraphRead::expand_batch) does, but
+    /// takes from the table of a hub what that has for its row.
+    fn expand_joined(
+        &mut self,
+        starts: &Starts<'_>,
+        first: usize,
+        found: &mut Expansion,
+        context: &mut Context<'_>,
+    ) -> Result<usize, QueryError> {
+        let (nodes, wanted, mut done) = (&starts.nodes[first..], self.expander.wanted(), 0);
+        let mut plain = Expansion::default();
+        while done < nodes.len() && found.len() < wanted {
+            let (origin, row) = (Origin::Node(nodes[done]), starts.row(first + done));
+            if let Some(hits) = self.hubs.hits(&origin, row, context)? {
+                found.rows.extend(hits.iter().map(|_| done as u32));
+                found.neighbours.extend(hits.iter().map(|hit| hit.node));
+                found
+                    .relationships
+                    .extend(hits.iter().map(|hit| hit.relationship));
+                done += 1;
+                continue;
+            }
+            let next = nodes[done + 1..].iter().take(RUN_ROWS_MAX);
+            let run = 1 + self
+                .hubs
+                .without_table(next.map(|node| Origin::Node(*node)));
+            let (run, left) = (&nodes[done..done + run], wanted - found.len());
+            plain.clear();
+            let (read, direction) = (context.read(), self.walk.direction);
+            let count = read.expand_batch(run, direction, self.types, true, left, &mut plain)?;
+            found
+                .rows
+                .extend(plain.rows.iter().map(|row| row + done as u32));
+            found.neighbours.extend(&plain.neighbours);
+            found.relationships.extend(&plain.relationships);
+            done += count;
+        }
+        Ok(done)
     }
 
     /// Walks to the nodes that the rows have already.
@@ -355,6 +414,10 @@ impl Step<'_> {
             if matches!(&shared, Shared::Start(start) if !start.may_have(to)) {
                 continue;
             }
+            let hits = match self.hubs.has_tables() {
+                true => self.hubs.hits(&Origin::Pair(node, to), row, context)?,
+                false => None,
+            };
             let (found, exclusions) = (&mut self.found, &self.exclusions);
             let before = found.len();
             let mut add = |id| {
@@ -363,15 +426,20 @@ impl Step<'_> {
                     found.relationships.push(id);
                 }
             };
-            match &shared {
-                Shared::End(end) => end.ids_to(node).for_each(add),
-                Shared::Start(start) => start.ids_to(to).for_each(add),
-                Shared::Nothing => {
+            match (hits, &shared) {
+                (Some(hits), _) => hits.iter().for_each(|hit| add(hit.relationship)),
+                (None, Shared::End(end)) => end.ids_to(node).for_each(add),
+                (None, Shared::Start(start)) => start.ids_to(to).for_each(add),
+                (None, Shared::Nothing) => {
                     let read = context.read();
                     read.expand_into(node, direction, self.types, to, |_, id, _| add(id))?;
                 }
             }
             context.tick(self.found.len() - before)?;
+            if self.found.len() - before >= HUB_HITS {
+                self.hubs
+                    .visit(Origin::Pair(node, to), usize::MAX, context)?;
+            }
             if self.found.len() >= self.expander.wanted()
                 && self.flush(context, rest)? == Flow::Stop
             {

@@ -7,6 +7,7 @@ use retrograph_graph::{EndCheck, ViewStamp};
 
 use super::context::Context;
 use super::distances::Distances;
+use super::join::hubs::HubJoin;
 use super::join::nodes::NodeJoin;
 use super::join::patterns::PatternJoin;
 use super::membership::Membership;
@@ -24,6 +25,8 @@ type ByAddress<T, Key = usize> = HashMap<Key, T, foldhash::fast::RandomState>;
 pub(super) struct Memo {
     /// For the steps behind a scan, and its label; none if it is no join.
     pub(super) node_joins: ByAddress<Option<Box<NodeJoin>>, (usize, Option<LabelId>)>,
+    /// For an expand or a seek.
+    pub(super) hub_joins: ByAddress<Box<HubJoin>>,
     /// For the first step of a pattern or subquery.
     pub(super) pattern_joins: ByAddress<Option<Box<PatternJoin>>>,
     pub(super) distances: ByAddress<Distances>,

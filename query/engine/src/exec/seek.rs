@@ -3,7 +3,10 @@
 //! A runtime error belongs to the row whose predicate raises it. What a seek looks for is computed ahead of
 //! the predicates that guard it; if that fails, the seek finds all that it might be about, and the
 //! predicate, which judges what is found in its turn, raises the error or is never asked.
+//!
+//! Rows that come back to a value of many nodes for those that have another value of theirs are [joined](super::join::hubs).
 
+use std::cell::Cell;
 use std::ops::{Bound, Range};
 use std::sync::Arc;
 
@@ -15,6 +18,8 @@ use smallvec::SmallVec;
 use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::expression::{eval, used};
+use super::join::hubs::source::{Origin, Source};
+use super::join::hubs::{HUB_HITS, Hubs, RUN_ROWS_MAX};
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::RowExpander;
@@ -85,20 +90,25 @@ impl Sought<'_> {
         expander: &mut RowExpander<'_>,
         values: &Vector,
         rows: Range<usize>,
+        hubs: &mut Hubs<'_>,
         context: &mut Context<'_>,
     ) -> Result<usize, QueryError> {
         let (first, wanted, mut found) = (rows.start as u32, expander.wanted(), Vec::new());
-        let values = rows.take(wanted).map(|row| values.get(row));
+        let sought = rows.take(wanted).map(|row| values.get(row));
         // No index has null.
-        let values = values.map(|value| Some(value).filter(is_findable).unwrap_or_default());
+        let sought = sought.map(|value| Some(value).filter(is_findable).unwrap_or_default());
         let done = match context
             .read()
-            .seek_each(self.index, values, wanted, &mut found)
+            .seek_each(self.index, sought, wanted, &mut found)
         {
             Err(GraphError::IndexNotCovering { .. }) => 0,
             done => done?,
         };
         context.tick(found.len())?;
+        for row in hubs.visited(found.iter().map(|(row, _)| *row), context) {
+            let hub = Origin::of_value(values.get((first + row) as usize));
+            hubs.visit(hub, usize::MAX, context)?;
+        }
         for (row, id) in found {
             expander.add_node(first + row, id);
         }
@@ -194,16 +204,29 @@ pub(crate) fn seek(
     };
     let is_judged = matches!(values, Some(Computed::All(_)))
         && (rest.steps().first()).is_some_and(|next| sought.is_repeated_by(seek, next));
-    let draw = |rest: &mut Rest<'_>| seek_batch(sought, seek, values, batch, live, context, rest);
-    match is_judged {
+    let mut hubs = Hubs::begin(Source::Seek(sought), rest.steps(), batch, context)?;
+    let draw = |rest: &mut Rest<'_>| {
+        seek_batch(
+            (sought, &mut hubs),
+            seek,
+            values,
+            batch,
+            live,
+            context,
+            rest,
+        )
+    };
+    let flow = match is_judged {
         true => rest.past_filter(draw),
         false => draw(rest),
-    }
+    };
+    hubs.end(context);
+    flow
 }
 
 /// The same, given the values of an equality for several rows.
 fn seek_batch(
-    sought: &Sought<'_>,
+    (sought, hubs): (&Sought<'_>, &mut Hubs<'_>),
     seek: &Seek,
     values: Option<Computed>,
     batch: &Batch,
@@ -238,16 +261,23 @@ fn seek_batch(
         }
         return expander.flush(context, rest);
     }
-    let mut next = 0;
+    // The rows up to `end` had no table when they were looked at.
+    let (mut next, mut end) = (0, 0);
     while next < batch.rows {
-        if let Some(Computed::All(values)) = &values
-            && let done @ 1.. =
-                sought.draw_each(&mut expander, values, next..batch.rows, context)?
-        {
-            next += done;
-            match expander.flush_full(context, rest)? {
-                Flow::Stop => return Ok(Flow::Stop),
-                Flow::More => continue,
+        if let Some(Computed::All(values)) = &values {
+            if end <= next {
+                let run = next..batch.rows.min(next + RUN_ROWS_MAX);
+                end = next + hubs.without_table(run.map(|row| Origin::of_value(values.get(row))));
+            }
+            if next < end
+                && let done @ 1.. =
+                    sought.draw_each(&mut expander, values, next..end, hubs, context)?
+            {
+                next += done;
+                match expander.flush_full(context, rest)? {
+                    Flow::Stop => return Ok(Flow::Stop),
+                    Flow::More => continue,
+                }
             }
         }
         let number = next as u32;
@@ -257,7 +287,9 @@ fn seek_batch(
         };
         next += 1;
         let flow = match entry {
-            Some(Some(entry)) => seek_row(&mut expander, number, sought, &entry, context, rest)?,
+            Some(Some(entry)) => {
+                seek_row(&mut expander, number, (sought, hubs), &entry, context, rest)?
+            }
             Some(None) => Flow::More,
             None => match context.label(sought.label) {
                 Some(label) => draw_label(&mut expander, number, node, label, context, rest)?,
@@ -358,7 +390,7 @@ fn entry(seek: &Seek, one: &Batch, context: &mut Context<'_>) -> Result<Option<E
 fn seek_row(
     expander: &mut RowExpander<'_>,
     row: u32,
-    sought: &Sought<'_>,
+    (sought, hubs): (&Sought<'_>, &mut Hubs<'_>),
     entry: &Entry,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
@@ -377,7 +409,7 @@ fn seek_row(
     match entry {
         Entry::Values(values) => {
             for value in values {
-                if seek_value(expander, row, sought, value, context, rest)? == Flow::Stop {
+                if seek_value(expander, row, (sought, hubs), value, context, rest)? == Flow::Stop {
                     return Ok(Flow::Stop);
                 }
             }
@@ -440,15 +472,30 @@ pub(super) fn bound(
 fn seek_value(
     expander: &mut RowExpander<'_>,
     row: u32,
-    sought: &Sought<'_>,
+    (sought, hubs): (&Sought<'_>, &mut Hubs<'_>),
     value: &Value,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
+    let origin = || Origin::of_value(value.clone());
+    if hubs.has_tables()
+        && let Some(hits) = hubs.hits(&origin(), row, context)?
+    {
+        hits.iter().for_each(|hit| expander.add_node(row, hit.node));
+        return expander.flush_full(context, rest);
+    }
+    let count = Cell::new(0);
     let seek = |read: &GraphRead, cursor: &mut ScanCursor, limit, ids: &mut Vec<NodeId>| {
-        read.seek_equal(sought.index, value, cursor, limit, ids)
+        let before = ids.len();
+        read.seek_equal(sought.index, value, cursor, limit, ids)?;
+        count.set(count.get() + ids.len() - before);
+        Ok(())
     };
-    sought.draw(expander, row, context, rest, seek, |found| {
-        found.equals(value) == Some(true)
-    })
+    let test = |found: &Value| found.equals(value) == Some(true);
+    let flow = sought.draw(expander, row, context, rest, seek, test)?;
+    if count.get() >= HUB_HITS {
+        // The row may have had enough after a small part of them.
+        hubs.visit(origin(), 4 * count.get(), context)?;
+    }
+    Ok(flow)
 }

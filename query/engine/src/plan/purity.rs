@@ -70,6 +70,11 @@ pub fn is_local(part: &Expression) -> bool {
     }
 }
 
+/// Whether it goes from a relationship to one of its ends.
+pub fn reads_ends(part: &Expression) -> bool {
+    matches!(part, Expression::Call(function, _) if matches!(function.name, "startNode" | "endNode"))
+}
+
 /// Whether an expression and all within it pass a test.
 pub fn all_parts(expression: &Expression, test: &dyn Fn(&Expression) -> bool) -> bool {
     let mut all = test(expression);

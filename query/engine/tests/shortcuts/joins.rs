@@ -12,7 +12,7 @@ const NODES: [&str; 3] = [
 ];
 
 /// A query with the conditions between `<<` and `>>` as they are, and hidden in an expression.
-fn spellings(text: &str) -> [String; 2] {
+pub(super) fn spellings(text: &str) -> [String; 2] {
     [("", ""), ("coalesce(", ", false)")]
         .map(|(open, close)| text.replace("<<", open).replace(">>", close))
 }

@@ -13,6 +13,7 @@ mod draws;
 mod end_labels;
 mod first_items;
 mod groups;
+mod hubs;
 mod index_pages;
 mod joins;
 mod label_sets;

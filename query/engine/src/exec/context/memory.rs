@@ -16,6 +16,12 @@ impl Context<'_> {
         self.memo.get_or_insert_default()
     }
 
+    /// The same, unless nothing has been kept.
+    #[inline]
+    pub(in crate::exec) fn memo_if_any(&mut self) -> Option<&mut Memo> {
+        self.memo.as_deref_mut()
+    }
+
     /// Whether the last arguments of a loop or call are among that.
     pub(in crate::exec) fn has_last(&self, subject: Subject) -> bool {
         self.memo

@@ -6,9 +6,10 @@ use std::hash::{BuildHasher, Hasher};
 use retrograph_graph::value::Value;
 
 use crate::base::error::QueryError;
-use crate::exec::batch::Batch;
+use crate::exec::batch::{Batch, all_rows};
 use crate::exec::context::Context;
 use crate::exec::expression::{eval, used};
+use crate::exec::kernels::{Selected, selected};
 use crate::exec::lists::length;
 use crate::exec::made::if_possible;
 use crate::exec::scan::known;
@@ -109,7 +110,33 @@ impl Conditions {
         self.hashes(Side::Own, usize::MAX, batch, context)
     }
 
-    /// The same of rows that ask a table with so many hashes. None too if they have so many items that they do better without it.
+    /// The same of those that pass the filters.
+    pub(super) fn passing_hashes(
+        &self,
+        mut batch: Batch,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Hashes>, QueryError> {
+        context.tick(batch.rows)?;
+        let mut places = all_rows(batch.rows);
+        for filter in &self.filters {
+            let selected =
+                eval(filter, &batch, context).and_then(|keep| selected(&keep, batch.rows));
+            match known(selected)? {
+                Some(Selected::All) => {}
+                Some(Selected::Some(kept)) if kept.is_empty() => return Ok(Some(Vec::new())),
+                Some(Selected::Some(kept)) => {
+                    places = kept.iter().map(|row| places[*row as usize]).collect();
+                    batch = batch.gather_all(&kept);
+                }
+                None => return Ok(None),
+            }
+        }
+        let hashes = self.own_hashes(&batch, context)?;
+        let placed = |(row, hash): (u32, u64)| (places[row as usize], hash);
+        Ok(hashes.map(|hashes| hashes.into_iter().map(placed).collect()))
+    }
+
+    /// Those of rows that ask a table with so many hashes. None too if they have so many items that they do better without it.
     pub(super) fn row_hashes(
         &self,
         table_hashes: usize,

@@ -4,6 +4,7 @@
 //! of it: rows and their order stay the same.
 
 mod conditions;
+pub(super) mod hubs;
 pub(super) mod nodes;
 mod part;
 pub(super) mod patterns;

@@ -16,7 +16,7 @@ use super::{ROW_TICKS, in_halves, matches};
 use crate::base::error::QueryError;
 use crate::exec::batch::{BATCH_ROWS_MAX, Batch};
 use crate::exec::context::Context;
-use crate::exec::kept::{batch_of, passing};
+use crate::exec::kept::batch_of;
 use crate::exec::memo::address;
 use crate::exec::pipeline::{Flow, Rest};
 use crate::exec::scan::{NodeScan, node_expander};
@@ -106,14 +106,10 @@ impl Conditions {
         nodes: Vec<NodeId>,
         context: &mut Context<'_>,
     ) -> Result<Option<Vec<(u64, NodeId)>>, QueryError> {
-        context.tick(nodes.len())?;
-        let Some(nodes) = passing(slot, nodes, &self.filters, context)? else {
-            return Ok(None);
-        };
         if nodes.is_empty() {
             return Ok(Some(Vec::new()));
         }
-        let hashes = self.own_hashes(&batch_of(slot, &nodes, context), context)?;
+        let hashes = self.passing_hashes(batch_of(slot, &nodes, context), context)?;
         let entry = |(row, hash): (u32, u64)| (hash, nodes[row as usize]);
         Ok(hashes.map(|hashes| hashes.into_iter().map(entry).collect()))
     }
