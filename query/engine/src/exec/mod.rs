@@ -10,7 +10,7 @@
 //! | `memo`, `repeated` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
-//! | `nested`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
+//! | `nested`, `together`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
@@ -100,6 +100,7 @@ mod stated;
 mod stored_counts;
 mod subquery;
 mod system_times;
+mod together;
 mod trail;
 mod trail_list;
 pub(crate) mod transactions;

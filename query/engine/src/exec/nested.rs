@@ -1,8 +1,8 @@
 //! Steps with pipelines inside: OPTIONAL MATCH, CALL { … }, UNION; and procedures.
 //!
 //! A rowwise pipeline takes the whole batch: each row is tagged with its number, and what leaves the
-//! pipeline says by its tag which row it came from. Any other but [a small aggregation](per_row) runs once for each row, and
-//! the outer row's values are put back beside what leaves it.
+//! pipeline says by its tag which row it came from. So does [a small aggregation](per_row), and what else is small runs for some rows
+//! [together](super::together). Any other runs once for each row, and the outer row's values are put back beside what leaves it.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -16,7 +16,8 @@ use super::context::Context;
 use super::expression::eval;
 use super::inner::Inner;
 use super::live::Live;
-use super::pipeline::{Flow, Rest, State, push, run_nested};
+use super::pipeline::{Flow, Rest, State, push, push_in_parts, run_nested};
+use super::together::{Run, Runs, tags_of};
 use super::vector::{Vector, value_bytes};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::apoc::running;
@@ -29,6 +30,18 @@ fn outer_tags(tags: &[u32], outer: &Batch) -> Option<Vec<u32>> {
         .tags
         .as_ref()
         .map(|outer| tags.iter().map(|&tag| outer[tag as usize]).collect())
+}
+
+/// Pushes on what some rows of a batch have found together.
+fn push_found(
+    mut found: Batch,
+    batch: &Batch,
+    live: &Live,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    found.tags = outer_tags(tags_of(&found), batch);
+    push_in_parts(found, live, context, rest)
 }
 
 /// Puts the values of an outer row beside rows that came from it.
@@ -213,9 +226,20 @@ pub(crate) fn apply(
             },
         )?;
     } else {
-        let rows = u32::try_from(batch.rows).unwrap_or(u32::MAX);
+        let mut runs = Runs::new(std::slice::from_ref(inner), &batch, first as usize);
         let mut turns = context.begin_turns();
-        for row in first..rows {
+        while flow == Flow::More
+            && let Some(run) = runs.next(&mut [&mut *states], context)?
+        {
+            let row = match run {
+                Run::Single(row) => row,
+                Run::Found(found) => {
+                    context.view = outer_view;
+                    flow = push_found(found, &batch, live, context, rest)?;
+                    context.view = inner_view;
+                    continue;
+                }
+            };
             let entry = entry(&batch, row);
             if mode == Mode::Turns {
                 context.next_turn(&mut turns);
@@ -233,9 +257,6 @@ pub(crate) fn apply(
                     Ok(flow)
                 },
             )?;
-            if flow == Flow::Stop {
-                break;
-            }
         }
         context.end_turns(&turns);
     }
@@ -252,8 +273,15 @@ pub(crate) fn union(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let rows = u32::try_from(batch.rows).unwrap_or(u32::MAX);
-    for row in 0..rows {
+    let mut runs = Runs::new(branches, batch, 0);
+    while let Some(run) = runs.next(states, context)? {
+        let row = match run {
+            Run::Single(row) => row,
+            Run::Found(found) => match push_found(found, batch, live, context, rest)? {
+                Flow::More => continue,
+                Flow::Stop => return Ok(Flow::Stop),
+            },
+        };
         for (branch, states) in branches.iter().zip(states.iter_mut()) {
             let mut flow = Flow::More;
             let entry = entry(batch, row);

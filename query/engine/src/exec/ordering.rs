@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use std::ops::Range;
 
 use retrograph_graph::value::Value;
+use smallvec::SmallVec;
 
 use super::batch::all_rows;
 use super::vector::{Nulls, Vector};
@@ -26,19 +27,46 @@ pub(super) fn first_rows<'c>(
     rows: usize,
     limit: usize,
 ) -> Vec<u32> {
+    let mut order = all_rows(rows);
+    put_first(&mut order, &keys_of(columns, rows), limit);
+    order.truncate(limit);
+    order
+}
+
+/// The same of the rows of each tag. The tags ascend.
+pub(super) fn first_rows_of_each<'c>(
+    columns: impl Iterator<Item = (&'c Vector, bool)>,
+    tags: &[u32],
+    limit: usize,
+) -> Vec<u32> {
+    let (keys, mut order, mut first) = (keys_of(columns, tags.len()), Vec::new(), 0);
+    for same in tags.chunk_by(u32::eq) {
+        let (start, end) = (order.len(), first + same.len() as u32);
+        order.extend(std::mem::replace(&mut first, end)..end);
+        put_first(&mut order[start..], &keys, limit);
+        order.truncate(start.saturating_add(limit));
+    }
+    order
+}
+
+fn keys_of<'c>(columns: impl Iterator<Item = (&'c Vector, bool)>, rows: usize) -> Vec<Key<'c>> {
     let columns =
         columns.filter(|(column, _)| !matches!(column, Vector::Constant(_) | Vector::Absent));
-    let keys = Vec::from_iter(columns.map(|(column, descends)| Key {
+    Vec::from_iter(columns.map(|(column, descends)| Key {
         values: Values::new(column, rows),
         descends,
-    }));
-    let mut order = all_rows(rows);
-    if limit.saturating_add(SORTED_SPARE_MAX) < rows {
-        order.select_nth_unstable_by(limit, |left, right| compare(&keys, *left, *right));
-        order.truncate(limit);
+    }))
+}
+
+/// Puts so many of some rows in order before the others.
+fn put_first(mut order: &mut [u32], keys: &[Key<'_>], limit: usize) {
+    if limit.saturating_add(SORTED_SPARE_MAX) < order.len() {
+        order = order
+            .select_nth_unstable_by(limit, |left, right| compare(keys, *left, *right))
+            .0;
     }
     // The runs of rows that are equal so far, with the keys that are left to tell them apart.
-    let mut runs = vec![(&mut order[..], &keys[..])];
+    let mut runs = SmallVec::<[_; 4]>::from_iter([(order, keys)]);
     while let Some((mut rows, keys)) = runs.pop() {
         let Some((key, sorted)) = keys.first().and_then(|key| Some((key, key.sorted(rows)?)))
         else {
@@ -69,8 +97,6 @@ pub(super) fn first_rows<'c>(
             }
         }
     }
-    order.truncate(limit);
-    order
 }
 
 /// The runs of two rows or more that have the same value in a column, by their places in an order of that.

@@ -2,14 +2,14 @@
 //!
 //! The pipeline runs once for each row, with the row's values as constants. EXISTS stops it at its
 //! first row. A pipeline that treats each row by itself runs for all rows of the batch together, unless stopping early
-//! saves much, and where only the relationships of a node are counted, their numbers are read. Rows that give it the
-//! same arguments [share a run](memoize).
+//! saves much, and where only the relationships of a node are counted, their numbers are read. A small one that sorts or groups
+//! runs for [some together](super::together). Rows that give it the same arguments [share a run](memoize).
 
 pub(super) mod memoize;
 
 use retrograph_graph::value::Value;
 
-use super::batch::{Batch, all_rows};
+use super::batch::{All, Batch, all_rows};
 use super::context::Context;
 use super::degree::degrees;
 use super::expression::{eval as eval_expression, per_row, used};
@@ -17,6 +17,7 @@ use super::live::Live;
 use super::liveness::pipeline_slots;
 use super::memo::address;
 use super::pipeline::{Flow, State, begin, is_rowwise, push, run_nested, states_of};
+use super::together::{Run, Runs, tags_of};
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::degrees::PlainWalk;
@@ -48,6 +49,10 @@ pub(crate) fn eval(
         if batch.rows > 1 && runs_together(pipeline, result) {
             let entry = batch.gather(&all_rows(batch.rows), &slots);
             return run_together(pipeline, &mut states, entry, result, context);
+        }
+        if batch.rows > 1 && !is_rowwise(pipeline) && !matches!(result, SubqueryResult::Exists) {
+            let entry = batch.gather(&all_rows(batch.rows), &slots);
+            return run_in_parts(pipeline, &mut states, &entry, result, context);
         }
         per_row(batch.rows, |row| {
             run(
@@ -106,7 +111,62 @@ fn count_walks(
     })
 }
 
-/// Runs a pipeline for all rows together; tags say which row each of its rows belongs to.
+/// The values of the rows of a batch, as far as they are known.
+struct Answers<'p> {
+    result: &'p SubqueryResult,
+    counts: Vec<i64>,
+    lists: Vec<Vec<Value>>,
+}
+
+impl<'p> Answers<'p> {
+    fn new(result: &'p SubqueryResult, rows: usize) -> Self {
+        Self {
+            result,
+            counts: vec![0; rows],
+            lists: vec![Vec::new(); rows],
+        }
+    }
+
+    /// Takes what has left the pipeline; tags say which row each of it belongs to.
+    fn add(&mut self, found: &Batch, context: &mut Context<'_>) -> Result<Flow, QueryError> {
+        let tags = tags_of(found).iter().map(|tag| *tag as usize);
+        match self.result {
+            SubqueryResult::Collect(of) if found.rows > 0 => {
+                let values = eval_expression(of, found, context)?;
+                for (at, tag) in tags.enumerate() {
+                    self.lists[tag].push(values.get(at));
+                }
+            }
+            _ => tags.for_each(|tag| self.counts[tag] += 1),
+        }
+        Ok(Flow::More)
+    }
+
+    /// Takes the value of a row that has had a run of its own.
+    fn set(&mut self, row: usize, value: Value) {
+        match value {
+            Value::Int(count) => self.counts[row] = count,
+            Value::List(items) => self.lists[row] = items.to_vec(),
+            _ => {}
+        }
+    }
+
+    fn into_vector(self) -> Vector {
+        match self.result {
+            SubqueryResult::Collect(_) => {
+                let lists = self
+                    .lists
+                    .into_iter()
+                    .map(|items| Value::List(items.into()));
+                Vector::Any(lists.collect())
+            }
+            SubqueryResult::Exists => Vector::bools(self.counts.iter().map(|it| *it > 0).collect()),
+            SubqueryResult::Count => Vector::ints(self.counts),
+        }
+    }
+}
+
+/// Runs a pipeline that treats each row by itself for all rows together.
 fn run_together(
     pipeline: &Pipeline,
     states: &mut [State],
@@ -114,37 +174,34 @@ fn run_together(
     result: &SubqueryResult,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
-    let rows = entry.rows;
-    entry.tags = Some(all_rows(rows));
-    let mut counts = vec![0i64; rows];
-    let mut lists: Vec<Vec<Value>> = vec![Vec::new(); rows];
+    let mut answers = Answers::new(result, entry.rows);
+    entry.tags = Some(all_rows(entry.rows));
     begin(states, &entry);
-    push(
-        &pipeline.steps,
-        states,
-        context,
-        entry,
-        &mut |context, batch: Batch| {
-            let tags = batch.tags.as_deref().unwrap_or_default();
-            if let SubqueryResult::Collect(of) = result {
-                let values = eval_expression(of, &batch, context)?;
-                for (at, tag) in tags.iter().enumerate() {
-                    lists[*tag as usize].push(values.get(at));
-                }
-            } else {
-                tags.iter().for_each(|tag| counts[*tag as usize] += 1);
+    let add = &mut |context: &mut Context<'_>, found: Batch| answers.add(&found, context);
+    push(&pipeline.steps, states, context, entry, add)?;
+    Ok(answers.into_vector())
+}
+
+/// Runs any other for as many together as it can.
+fn run_in_parts(
+    pipeline: &Pipeline,
+    states: &mut [State],
+    entry: &Batch,
+    result: &SubqueryResult,
+    context: &mut Context<'_>,
+) -> Result<Vector, QueryError> {
+    let mut answers = Answers::new(result, entry.rows);
+    let mut runs = Runs::new(std::slice::from_ref(pipeline), entry, 0);
+    while let Some(next) = runs.next(&mut [&mut *states], context)? {
+        match next {
+            Run::Found(found) => _ = answers.add(&found, context)?,
+            Run::Single(row) => {
+                let one = entry.row(row as usize, &All);
+                answers.set(row as usize, run(pipeline, states, one, result, context)?);
             }
-            Ok(Flow::More)
-        },
-    )?;
-    Ok(match result {
-        SubqueryResult::Collect(_) => {
-            let lists = lists.into_iter().map(|items| Value::List(items.into()));
-            Vector::Any(lists.collect())
         }
-        SubqueryResult::Exists => Vector::bools(counts.iter().map(|count| *count > 0).collect()),
-        SubqueryResult::Count => Vector::ints(counts),
-    })
+    }
+    Ok(answers.into_vector())
 }
 
 fn run(

@@ -5,7 +5,7 @@ use retrograph_engine::{Collected, Parameters, RunOptions};
 use super::Runner;
 
 /// Most nodes have a few relationships, some none, and two many more than a batch holds.
-const GRAPH: [&str; 4] = [
+pub(super) const GRAPH: [&str; 4] = [
     "CREATE INDEX FOR (n:N) ON (n.i)",
     "UNWIND range(0, 2999) AS i CREATE (:N {i: i, s: CASE WHEN i % 4 > 0 THEN 's' + i % 7 END})",
     "MATCH (a:N) UNWIND range(1, a.i % 6) AS k MATCH (b:N {i: a.i * (k % 3) % 2999}) CREATE (a)-[:K {x: k, f: k / 7.0}]->(b)",

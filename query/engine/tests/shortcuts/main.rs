@@ -32,6 +32,7 @@ mod stated;
 mod system_times;
 mod texts;
 mod times;
+mod together;
 mod trails;
 mod unique_keys;
 mod unmatched;

@@ -10,12 +10,16 @@ use super::vector_of;
 use crate::base::error::QueryError;
 use crate::exec::batch::{All, BATCH_ROWS_MAX, Batch, all_rows};
 use crate::exec::context::Context;
+use crate::exec::expression::eval;
+use crate::exec::key_table::KeyTable;
+use crate::exec::live::Live;
 use crate::exec::pipeline::{Flow, Rest, State, push, spans_rows};
+use crate::exec::together::{tag_column, tags_of};
 use crate::plan::operator::AggregateCall;
-use crate::plan::{Operator, Pipeline, Step};
+use crate::plan::{Expression, Operator, Pipeline, Slot, Step};
 
 /// With more rows expected, a run for each is as quick, and has shortcuts of its own.
-const ROWS_ESTIMATED_MAX: f64 = 64.0;
+pub(crate) const ROWS_ESTIMATED_MAX: f64 = 64.0;
 
 /// Complete groups go on once they are of so many rows.
 const ROWS_HELD_MAX: usize = 2 * BATCH_ROWS_MAX;
@@ -69,7 +73,7 @@ struct RowGroups<'p> {
 
 impl RowGroups<'_> {
     fn add(&mut self, found: &Batch, context: &mut Context<'_>) -> Result<(), QueryError> {
-        let tags = found.tags.as_deref().unwrap_or_default();
+        let tags = tags_of(found);
         let Some(&last) = tags.last() else {
             return Ok(());
         };
@@ -147,7 +151,7 @@ pub(crate) fn apply(
     let mut tagged = batch.clone();
     tagged.tags = Some(all_rows(batch.rows));
     let mut take = |context: &mut Context<'_>, found: Batch| {
-        let tags = found.tags.as_deref().unwrap_or_default();
+        let tags = tags_of(&found);
         let next = tags.partition_point(|tag| *tag <= groups.last);
         if groups.rows < ROWS_HELD_MAX || next == tags.len() {
             return groups.add(&found, context).map(|()| Flow::More);
@@ -171,4 +175,45 @@ pub(crate) fn apply(
         }
         done => done.map(ControlFlow::Break),
     }
+}
+
+/// The groups of all that some rows have found [together](crate::exec::together). The tags of these rows follow one another.
+pub(crate) fn groups(
+    (keys, calls): (&[(Slot, Expression)], &[AggregateCall]),
+    found: &Batch,
+    entry: &Batch,
+    live: &Live,
+    context: &mut Context<'_>,
+) -> Result<Batch, QueryError> {
+    let place = |tag: &u32| tag - tags_of(entry)[0];
+    let tags = tags_of(found);
+    let (mut groups, numbers);
+    if keys.is_empty() {
+        groups = entry.part(0..entry.rows, live);
+        numbers = Vec::from_iter(tags.iter().map(place));
+    } else if found.rows == 0 {
+        return Ok(Batch::default());
+    } else {
+        let values = keys.iter().map(|(_, key)| eval(key, found, context));
+        let (values, column) = (values.collect::<Result<Vec<_>, _>>()?, tag_column(tags));
+        let columns = Vec::from_iter(values.iter().map(|it| &**it).chain([&column]));
+        let numbered = KeyTable::new(columns.len()).numbers(&columns, found.rows);
+        let places = numbered.new.iter().map(|row| place(&tags[*row as usize]));
+        groups = entry.gather(&Vec::from_iter(places), live);
+        for ((slot, _), values) in keys.iter().zip(&values) {
+            groups.set(*slot, values.gather(&numbered.new));
+        }
+        numbers = numbered.numbers;
+    }
+    context.rows_kept += found.rows as u64;
+    for call in calls {
+        let mut aggregate = Aggregate::new(call, true);
+        aggregate.accumulators.resize(groups.rows);
+        if found.rows > 0 {
+            let grown = aggregate.push(call, Some(&numbers), found, context)?;
+            context.charge_at_least("Aggregate", grown + aggregate.bytes(groups.rows))?;
+        }
+        groups.set(call.slot, vector_of(aggregate.finish()?));
+    }
+    Ok(groups)
 }

@@ -1,0 +1,128 @@
+//! Small subqueries that sort, group or unite run for many rows together.
+
+use retrograph_engine::{Collected, Parameters, RunOptions};
+
+use super::Runner;
+use super::calls::GRAPH;
+
+/// A text as it is, and with a step for each `@` that gives each row a run of its own.
+fn spellings(text: &str) -> [String; 2] {
+    ["", "WITH * SKIP 0"].map(|apart| text.replace('@', apart))
+}
+
+#[test]
+fn each_row_gets_what_a_run_of_its_own_gives_in_that_order() {
+    let runner = Runner::new(&GRAPH);
+    for inner in [
+        "@ MATCH (a)-[r]->(b) RETURN id(r) AS x ORDER BY b.s DESC LIMIT 2",
+        "@ MATCH (a)-[r]-(b) RETURN [id(r), a.i] AS x ORDER BY r.f, b.s DESC SKIP 1 LIMIT 40",
+        "@ MATCH (a)-[r]->(b) RETURN id(r) AS x ORDER BY a.i, coalesce(b.s, r.f) SKIP 2",
+        "@ MATCH (a)-->(b) RETURN DISTINCT b.s AS x",
+        "@ MATCH (a)-[r]-(b) WHERE r.x > 1 RETURN b.i AS x LIMIT 2",
+        "@ MATCH (a)-[r]->(b) WITH DISTINCT b, r.x % 2 AS odd ORDER BY odd LIMIT 3 RETURN b.i AS x",
+        "@ MATCH (a)-[r]->(b) WITH b ORDER BY r.x DESC LIMIT 2 RETURN [a.i, collect(b.s), count(*)] AS x",
+        "@ MATCH (a)-[r]->(b) WITH b.s AS s, sum(r.f) AS f, count(DISTINCT b) AS n RETURN [a.i, s, f, n] AS x",
+        "@ MATCH (a)-[r]->(b) WITH b, collect(r.x) AS all ORDER BY size(all) DESC LIMIT 1 RETURN [b.i] + all AS x",
+        "@ MATCH (a)-[r]->(b) WITH b, count(*) AS n RETURN [max(n), head(collect(b.i))] AS x",
+        "@ MATCH (a)-[r]->(b) WITH b ORDER BY r.x LIMIT 1 MATCH (b)-[r]->() RETURN r.f AS x ORDER BY x DESC LIMIT 2",
+        "@ OPTIONAL MATCH (a)-[r {x: 4}]->(b) RETURN b.i AS x ORDER BY x",
+        "@ UNWIND [a.s, 1, 1.0, null, a.i % 3] AS x RETURN DISTINCT x ORDER BY x DESC",
+        "@ MATCH (a)-->(b) RETURN b.i AS x UNION ALL @ MATCH (a)<-[{x: 1}]-(b) RETURN b.s AS x",
+        "@ MATCH (a)-->(b) RETURN b.s AS x UNION @ RETURN a.s AS x UNION @ MATCH (a)-->(b) RETURN max(b.s) AS x",
+        "WHEN a.i % 2 = 0 THEN @ MATCH (a)-->(b) RETURN b.i AS x ORDER BY x LIMIT 1 ELSE @ RETURN a.s AS x",
+        "@ MATCH (a)-[{x: 5}]->(b) CALL (b) { @ MATCH (b)-[r]->() RETURN r.x AS y ORDER BY y DESC LIMIT 2 } RETURN DISTINCT y AS x",
+        "AS OF VERSION 3 @ MATCH (a)-->(b) RETURN b.i AS x ORDER BY x LIMIT 2",
+    ] {
+        for (before, end) in [
+            ("CALL (a)", "RETURN a.i, a.s, x"),
+            ("OPTIONAL CALL (a)", "RETURN a.i, x LIMIT 705"),
+            (
+                "WITH CASE WHEN a.i % 5 > 0 THEN a END AS a, a.s AS s CALL (a)",
+                "RETURN s, x",
+            ),
+            ("RETURN a.i, COLLECT", ""),
+            ("RETURN a.i, COUNT", ""),
+        ] {
+            if end.is_empty() && inner.starts_with("AS OF") {
+                continue;
+            }
+            let text = format!("MATCH (a:N) WHERE a.i < 1200 {before} {{ {inner} }} {end}");
+            let [together, single] = spellings(&text).map(|text| runner.rows(&text));
+            assert!(together.len() > 100 && together == single, "{text}");
+        }
+    }
+}
+
+#[test]
+fn an_error_comes_behind_the_rows_before_it_and_not_at_all_behind_a_limit() {
+    let runner = Runner::new(&[]);
+    for inner in [
+        "UNWIND [1, 2] AS x RETURN x ORDER BY x / (i - 20) LIMIT 1",
+        "UNWIND [1, 2] AS k WITH k ORDER BY k LIMIT 1 RETURN k / (i - 20) AS x",
+        "UNWIND [1, 2] AS k RETURN DISTINCT 0 / (i - 20) AS x",
+        "UNWIND [1, CASE i WHEN 20 THEN 'a' END] AS k WITH i, sum(k) AS x RETURN x",
+        "WITH i WHERE i < 0 RETURN 1 AS x UNION ALL RETURN 1 / (i - 20) AS x",
+    ] {
+        let text = format!("UNWIND range(1, 30) AS i CALL (i) {{ {inner} }} RETURN i, x");
+        let before = runner.rows(&format!("{text} LIMIT 19"));
+        let (mut found, options) = (Collected::default(), RunOptions::default());
+        let none = Parameters::new();
+        let ended = (runner.engine).run(&runner.graph, &text, &none, &options, &mut found);
+        assert!(ended.is_err() && before.len() == 19, "{inner}");
+        assert_eq!(found.rows, before, "{inner}");
+    }
+}
+
+#[test]
+fn an_error_behind_the_limit_of_a_row_is_not_raised() {
+    let runner = Runner::new(&[]);
+    for inner in [
+        "UNWIND [1, 0] AS k WITH k ORDER BY k DESC LIMIT 1 RETURN 1 / k AS x",
+        "UNWIND [1, 0] AS k WITH k WHERE 1 / k > 0 RETURN k AS x ORDER BY x LIMIT 0",
+        "UNWIND [1, 0] AS k WITH k ORDER BY k DESC WITH k WHERE 1 / k > 0 RETURN k AS x LIMIT 1",
+    ] {
+        let text = format!("UNWIND range(1, 99) AS i CALL (i) {{ @ {inner} }} RETURN i, x");
+        let [together, single] = spellings(&text).map(|text| runner.rows(&text));
+        assert_eq!(together, single, "{inner}");
+    }
+}
+
+#[test]
+fn what_rows_cannot_hold_together_they_hold_one_by_one() {
+    let runner = Runner::new(&[]);
+    let little = RunOptions {
+        memory_bytes_max: Some(200_000),
+        ..RunOptions::default()
+    };
+    for inner in [
+        "UNWIND range(1, 5000) AS k RETURN k AS x ORDER BY k DESC LIMIT 1",
+        "UNWIND range(1, 5) AS k WITH [j IN range(1, 500) | i] AS all ORDER BY k RETURN size(collect(all)) * 1000 AS x",
+        "UNWIND range(1, 5) AS k WITH k ORDER BY k WITH collect([j IN range(1, 500) | k]) AS all RETURN size(all[0] + all[1]) * 5 AS x",
+    ] {
+        let text = format!("UNWIND range(1, 300) AS i CALL (i) {{ {inner} }} RETURN sum(x)");
+        let (rows, _) = runner.run(&text, &little).expect(inner);
+        assert_eq!(rows, runner.rows("RETURN 1500000"), "{inner}");
+    }
+}
+
+#[test]
+fn the_branches_of_a_union_hold_no_more_than_one_may() {
+    let branches = ["UNWIND range(1, 900) AS k RETURN k"; 50].join(" UNION ALL ");
+    let (rows, summary) = Runner::new(&[])
+        .run(
+            &format!("PROFILE UNWIND range(1, 30) AS i CALL (*) {{ {branches} }} RETURN i LIMIT 1"),
+            &RunOptions::default(),
+        )
+        .unwrap();
+    let found: u64 = summary.profile.iter().flatten().map(|step| step.rows).sum();
+    assert!(rows.len() == 1 && found < 40_000, "{found}");
+}
+
+#[test]
+fn a_limit_lets_few_rows_run() {
+    let (rows, most) = Runner::new(&[]).profile(
+        "UNWIND range(1, 5000) AS i WITH i ORDER BY -i
+         CALL (i) { UNWIND range(1, 1000) AS k RETURN k ORDER BY k LIMIT 1 } RETURN i LIMIT 1",
+    );
+    assert!(rows.len() == 1 && most <= 8_000, "{most}");
+}
