@@ -18,14 +18,15 @@ struct Settings {
 }
 
 /// A chain from 0 to `§`, and a hub that all but the first lead to.
-const GRAPH: [&str; 3] = [
+const GRAPH: [&str; 4] = [
+    "CREATE INDEX FOR (c:C) ON (c.tenant)",
     "CREATE CONSTRAINT FOR (a:P) REQUIRE a.id IS UNIQUE",
     "UNWIND range(0, §) AS id CREATE (:P {id: id})",
     "CREATE (hub) WITH hub MATCH (a:P), (b:P {id: a.id + 1}) CREATE (a)-[:R]->(b)-[:IN]->(hub)",
 ];
 
 /// Names and texts. `§` is the length, and the answer. What stands between two `~` comes so often, with its number as `#` and the next as `@`.
-const STATEMENTS: [(&str, &str); 15] = [
+const STATEMENTS: [(&str, &str); 20] = [
     (
         "MATCH and CREATE, again and again",
         "~MATCH (a:P {id: #}), (b:P {id: @}) CREATE (a)-[:T]->(b) WITH b.id AS n ~RETURN n",
@@ -75,6 +76,26 @@ const STATEMENTS: [(&str, &str); 15] = [
         "MATCH (:P)-[:IN]->(hub) RETURN max(COUNT { (hub)<--(a) WHERE a.id > 0 })",
     ),
     (
+        "neighbours at a hub, by a value",
+        "MATCH (a:P)-[:IN]->(hub) RETURN sum(COUNT { (hub)<--(b) WHERE b.id * 2 = a.id + a.id })",
+    ),
+    (
+        "MERGE under two nodes",
+        "UNWIND range(1, §) AS i MATCH (a:P {id: i % 2}) MERGE (a)-[:HAS]->(b:C {id: i}) RETURN count(DISTINCT b)",
+    ),
+    (
+        "MERGE between two nodes",
+        "UNWIND range(1, §) AS i MATCH (a:P {id: 0}), (b:P {id: 1}) MERGE (a)-[r:T {id: i}]->(b) RETURN count(DISTINCT r)",
+    ),
+    (
+        "MERGE with an index on the tenant",
+        "UNWIND range(1, §) AS i MERGE (b:C {tenant: i % 2, id: i}) RETURN count(DISTINCT b)",
+    ),
+    (
+        "states of a node, each ending one",
+        "UNWIND range(1, §) AS i CALL (i) { MATCH (a:P {id: 0}) OPTIONAL MATCH (a)-[r:WAS]->() WHERE r.to IS NULL SET r.to = i CREATE (a)-[:WAS]->() } RETURN count(*)",
+    ),
+    (
         "the nodes of a chain",
         "MATCH (:P {id: 0})-[:R*]->(a) RETURN count(a)",
     ),
@@ -117,6 +138,7 @@ fn time_of(text: &str, length: i64) -> anyhow::Result<Duration> {
             anyhow::Ok((found.rows, begun.elapsed()))
         };
         GRAPH.into_iter().try_for_each(|text| run(text).map(drop))?;
+        graph.build_indexes(|| true)?;
         graph.warm()?;
         let (rows, time) = run(text)?;
         ensure!(rows == run("RETURN §")?.0, "{text} gave {rows:?}");

@@ -12,7 +12,7 @@ struct Settings {
     accounts: u32,
 }
 
-const QUESTIONS: [Question; 39] = [
+const QUESTIONS: [Question; 42] = [
     (
         "all versions of a 1-hop / now",
         "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
@@ -206,6 +206,30 @@ const QUESTIONS: [Question; 39] = [
         [
             "OPTIONAL MATCH (a)-->(b) WITH a, collect(b.k) AS to",
             "WITH a, [] AS to",
+        ],
+    ),
+    (
+        "last three of each / the last",
+        "MATCH (a:A) CALL (a) { MATCH (a)-[r]->() @ } RETURN max(at)",
+        [
+            "RETURN r.at AS at ORDER BY at DESC LIMIT 3",
+            "RETURN max(r.at) AS at",
+        ],
+    ),
+    (
+        "groups in CALL / by groups",
+        "MATCH (a:A) @ RETURN max(n)",
+        [
+            "CALL (a) { MATCH (a)-->(b) RETURN b.kind AS kind, count(*) AS n }",
+            "MATCH (a)-->(b) WITH a, b.kind AS kind, count(*) AS n",
+        ],
+    ),
+    (
+        "UNION in CALL / no direction",
+        "MATCH (a:A) CALL (a) { @ } RETURN max(b.risk)",
+        [
+            "MATCH (a)-->(b) RETURN b UNION ALL MATCH (a)<--(b) RETURN b",
+            "MATCH (a)--(b) RETURN b",
         ],
     ),
     (
