@@ -1,4 +1,4 @@
-//! Small subqueries that sort, group or unite run for many rows together.
+//! Small subqueries that sort, group or unite run for many rows together. Each reads its row, or it would be a hash join.
 
 use retrograph_engine::{Collected, Parameters, RunOptions};
 
@@ -77,9 +77,9 @@ fn an_error_comes_behind_the_rows_before_it_and_not_at_all_behind_a_limit() {
 fn an_error_behind_the_limit_of_a_row_is_not_raised() {
     let runner = Runner::new(&[]);
     for inner in [
-        "UNWIND [1, 0] AS k WITH k ORDER BY k DESC LIMIT 1 RETURN 1 / k AS x",
-        "UNWIND [1, 0] AS k WITH k WHERE 1 / k > 0 RETURN k AS x ORDER BY x LIMIT 0",
-        "UNWIND [1, 0] AS k WITH k ORDER BY k DESC WITH k WHERE 1 / k > 0 RETURN k AS x LIMIT 1",
+        "UNWIND [1, i - i] AS k WITH k ORDER BY k DESC LIMIT 1 RETURN 1 / k AS x",
+        "UNWIND [1, i - i] AS k WITH k WHERE 1 / k > 0 RETURN k AS x ORDER BY x LIMIT 0",
+        "UNWIND [1, i - i] AS k WITH k ORDER BY k DESC WITH k WHERE 1 / k > 0 RETURN k AS x LIMIT 1",
     ] {
         let text = format!("UNWIND range(1, 99) AS i CALL (i) {{ @ {inner} }} RETURN i, x");
         let [together, single] = spellings(&text).map(|text| runner.rows(&text));
@@ -95,9 +95,9 @@ fn what_rows_cannot_hold_together_they_hold_one_by_one() {
         ..RunOptions::default()
     };
     for inner in [
-        "UNWIND range(1, 5000) AS k RETURN k AS x ORDER BY k DESC LIMIT 1",
+        "UNWIND range(i, 5000) AS k RETURN k AS x ORDER BY k DESC LIMIT 1",
         "UNWIND range(1, 5) AS k WITH [j IN range(1, 500) | i] AS all ORDER BY k RETURN size(collect(all)) * 1000 AS x",
-        "UNWIND range(1, 5) AS k WITH k ORDER BY k WITH collect([j IN range(1, 500) | k]) AS all RETURN size(all[0] + all[1]) * 5 AS x",
+        "UNWIND range(1, 5) AS k WITH k ORDER BY k WITH collect([j IN range(1, 500) | k + i]) AS all RETURN size(all[0] + all[1]) * 5 AS x",
     ] {
         let text = format!("UNWIND range(1, 300) AS i CALL (i) {{ {inner} }} RETURN sum(x)");
         let (rows, _) = runner.run(&text, &little).expect(inner);
@@ -107,7 +107,7 @@ fn what_rows_cannot_hold_together_they_hold_one_by_one() {
 
 #[test]
 fn the_branches_of_a_union_hold_no_more_than_one_may() {
-    let branches = ["UNWIND range(1, 900) AS k RETURN k"; 50].join(" UNION ALL ");
+    let branches = ["UNWIND range(i, i + 899) AS k RETURN k"; 50].join(" UNION ALL ");
     let (rows, summary) = Runner::new(&[])
         .run(
             &format!("PROFILE UNWIND range(1, 30) AS i CALL (*) {{ {branches} }} RETURN i LIMIT 1"),
@@ -115,14 +115,17 @@ fn the_branches_of_a_union_hold_no_more_than_one_may() {
         )
         .unwrap();
     let found: u64 = summary.profile.iter().flatten().map(|step| step.rows).sum();
-    assert!(rows.len() == 1 && found < 40_000, "{found}");
+    assert!(
+        rows.len() == 1 && (8 * 900..40_000).contains(&found),
+        "{found}"
+    );
 }
 
 #[test]
-fn a_limit_lets_few_rows_run() {
+fn before_a_limit_a_few_rows_run_together_and_no_more() {
     let (rows, most) = Runner::new(&[]).profile(
         "UNWIND range(1, 5000) AS i WITH i ORDER BY -i
-         CALL (i) { UNWIND range(1, 1000) AS k RETURN k ORDER BY k LIMIT 1 } RETURN i LIMIT 1",
+         CALL (i) { UNWIND range(i, i + 999) AS k RETURN k ORDER BY k LIMIT 1 } RETURN i LIMIT 1",
     );
-    assert!(rows.len() == 1 && most <= 8_000, "{most}");
+    assert_eq!((rows.len(), most), (1, 8 * 1_000));
 }
