@@ -12,7 +12,7 @@
 //!
 //! Nested pipelines (OPTIONAL MATCH, subqueries, MERGE) have states of their own inside the state of
 //! their step. A pipeline whose steps all treat each row by itself (*rowwise*) takes whole batches,
-//! tagged with the outer row; any other runs once for each row.
+//! tagged with the outer row. Any other runs once for each row, unless it is small ([`super::together`]).
 
 use retrograph_graph::value::Value;
 
