@@ -172,6 +172,13 @@ impl GraphRead {
         }
     }
 
+    /// Has this view see the own writes of all sequences below one, be these more or fewer than before.
+    pub const fn see_below(&mut self, sequence: Sequence) {
+        if let Some(own) = &mut self.own {
+            own.see_below(sequence);
+        }
+    }
+
     /// The same view for reads on which nothing depends, so that no transaction is certified against them.
     #[must_use]
     pub fn unnoted(&self) -> Self {

@@ -544,12 +544,8 @@ impl<'a> Context<'a> {
         let Some(writer) = &mut self.writer else {
             return sequence;
         };
-        let before = writer.seen;
-        if before != sequence {
-            self.views.reads[0] = writer.latest.below(sequence);
-            writer.seen = sequence;
-        }
-        before
+        self.views.reads[0].see_below(sequence);
+        std::mem::replace(&mut writer.seen, sequence)
     }
 
     /// Runs `body` with view 0 as of an instant of valid time, own writes included.

@@ -210,9 +210,20 @@ impl OwnWrites {
         }
     }
 
+    pub const fn see_below(&mut self, sequence: Sequence) {
+        self.below = sequence.0;
+    }
+
     pub fn unnoted(&self) -> Self {
         Self {
-            notes: false,
+            notes: Notes::Nowhere,
+            ..self.clone()
+        }
+    }
+
+    pub fn noting_apart(&self) -> Self {
+        Self {
+            notes: self.notes.apart(&self.state),
             ..self.clone()
         }
     }
