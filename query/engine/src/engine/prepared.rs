@@ -28,7 +28,7 @@ use crate::bind::{self, compile_given, compile_until};
 use crate::exec::context::Limits;
 use crate::exec::context::Subqueries;
 use crate::exec::live::Live;
-use crate::exec::pipeline::{State, states_of};
+use crate::exec::pipeline::{State, outermost_states};
 use crate::functions::Procedures;
 use crate::functions::apoc::running::{self, May, Task};
 use crate::plan::answers::NotedSchema;
@@ -250,7 +250,7 @@ impl Prepared {
     pub(crate) fn working(&self) -> Working {
         let idle = self.idle.lock().pop();
         idle.unwrap_or_else(|| Working {
-            states: states_of(&self.plan.pipeline, &Live::of(&self.slots)),
+            states: outermost_states(&self.plan.pipeline, &Live::of(&self.slots)),
             subqueries: Subqueries::default(),
         })
     }

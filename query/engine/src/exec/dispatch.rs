@@ -58,7 +58,7 @@ pub(super) fn operate(
     mut batch: Batch,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let State { live, kind } = state;
+    let State { live, kind, .. } = state;
     match &step.operator {
         Operator::Unit | Operator::Argument => rest.push(context, batch),
         Operator::ScanNodes { node, label } => {

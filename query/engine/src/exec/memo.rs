@@ -46,6 +46,17 @@ pub(super) struct Memo {
     pub(super) bytes: usize,
 }
 
+impl Memo {
+    /// Forgets what belongs to single steps.
+    pub(super) fn clear(&mut self) {
+        *self = Self {
+            sizes: std::mem::take(&mut self.sizes),
+            given: std::mem::take(&mut self.given),
+            ..Self::default()
+        };
+    }
+}
+
 /// What names a part of a plan, which outlives the execution and stays in its place.
 pub(super) fn address<T: ?Sized>(part: &T) -> usize {
     std::ptr::from_ref(part).addr()

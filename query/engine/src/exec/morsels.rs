@@ -312,6 +312,7 @@ fn fresh_states(steps: &[Step], live: &[Live]) -> Vec<State> {
     let states = steps.iter().zip(live).map(|(step, live)| State {
         kind: kind_of(&step.operator, live, false),
         live: live.clone(),
+        is_outermost: false,
     });
     let mut states = Vec::from_iter(states);
     if let Some(Kind::Aggregate(last)) = states.last_mut().map(|state| &mut state.kind) {
@@ -374,7 +375,7 @@ fn merge(
         let found = done.iter().position(|done| done.number == number);
         let state = found.and_then(|at| done.swap_remove(at).state);
         rest.finish(steps - 1, context)?;
-        let State { live, kind } = &mut rest.states()[steps - 1];
+        let State { live, kind, .. } = &mut rest.states()[steps - 1];
         match (kind, state) {
             (Kind::Aggregate(own), Some(Kind::Aggregate(more))) => own.merge(*more, context)?,
             (Kind::Sort(own), Some(Kind::Sort(more))) => own.merge(*more, live, context)?,

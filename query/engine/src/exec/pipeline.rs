@@ -57,6 +57,8 @@ pub(crate) struct State {
     /// The slots that later steps need.
     pub(crate) live: Live,
     pub(crate) kind: Kind,
+    /// Whether it is within no other step.
+    pub(crate) is_outermost: bool,
 }
 
 /// The kinds of state.
@@ -145,7 +147,7 @@ impl<'r> Rest<'r> {
         count: usize,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
-        finish_first(count, self.steps, self.states, context, self.out)
+        finish_first((count, false), self.steps, self.states, context, self.out)
     }
 
     /// The states of these steps.
@@ -250,9 +252,22 @@ pub(crate) fn states_of(pipeline: &Pipeline, end: &Live) -> Vec<State> {
         .map(|(step, live)| {
             let kind = kind_of(&step.operator, &live, updates);
             updates |= is_updating(&step.operator);
-            State { live, kind }
+            State {
+                live,
+                kind,
+                is_outermost: false,
+            }
         })
         .collect()
+}
+
+/// The same for the pipeline of a statement.
+pub(crate) fn outermost_states(pipeline: &Pipeline, end: &Live) -> Vec<State> {
+    let mut states = states_of(pipeline, end);
+    states
+        .iter_mut()
+        .for_each(|state| state.is_outermost = true);
+    states
 }
 
 /// A fresh state for a step.
@@ -440,12 +455,13 @@ pub(crate) fn finish(
     context: &mut Context<'_>,
     out: &mut Sink<'_>,
 ) -> Result<(), QueryError> {
-    finish_first(steps.len(), steps, states, context, out)
+    let is_outermost = states.first().is_some_and(|state| state.is_outermost);
+    finish_first((steps.len(), is_outermost), steps, states, context, out)
 }
 
-/// Tells that to so many of them.
+/// Tells that to so many of them. Where no other step is running, those before each are over, and what they have kept is dropped.
 fn finish_first(
-    count: usize,
+    (count, is_alone): (usize, bool),
     steps: &[Step],
     states: &mut [State],
     context: &mut Context<'_>,
@@ -464,6 +480,9 @@ fn finish_first(
                 | Kind::Nested { .. }
         ) {
             continue;
+        }
+        if is_alone {
+            context.clear_memo();
         }
         if matches!(state.kind, Kind::Barrier(_)) {
             // What follows sees all that any step before has written.

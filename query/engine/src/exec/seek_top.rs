@@ -47,6 +47,7 @@ pub(super) fn draw(
         if let State {
             kind: Kind::Sort(sort),
             live,
+            ..
         } = &mut rest.states()[top.place]
             && let Operator::Sort { keys, .. } = &step.operator
             && let Some(last) = sort.last_within_limit(keys, live, context)

@@ -221,3 +221,21 @@ fn without_memory_for_tables_the_walk_goes_on() {
     });
     assert!(short.0 == ample.0 && most_rows(&short.1) > 3 * most_rows(&ample.1));
 }
+
+#[test]
+fn the_tables_of_steps_that_are_over_leave_their_memory_to_later_ones() {
+    let runner = Runner::new(&GRAPH);
+    let fits = |join: &str, bytes| {
+        let options = RunOptions {
+            memory_bytes_max: Some(bytes),
+            ..RunOptions::default()
+        };
+        let text = format!(
+            "{ROWS} MATCH (a)-->(c) WHERE {join} WITH count(*) AS found UNWIND range(found, found + 99999) AS i RETURN size(collect(i))"
+        );
+        runner.run(&text, &options).is_ok()
+    };
+    let limits = Vec::from_iter((1..400).map(|part| part * 20_000));
+    let least = limits[limits.partition_point(|bytes| !fits("coalesce(c.k = k, false)", *bytes))];
+    assert!(fits("c.k = k", least), "{least}");
+}

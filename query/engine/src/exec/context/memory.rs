@@ -54,6 +54,15 @@ impl Context<'_> {
         true
     }
 
+    /// Drops all that the memo is charged for. No step may be running, as those hold their parts of it.
+    pub(in crate::exec) fn clear_memo(&mut self) {
+        let bytes = self.memo_bytes();
+        if bytes > 0 {
+            self.release(bytes);
+            self.memo().clear();
+        }
+    }
+
     /// Takes memory for an operator.
     pub(crate) fn charge(
         &mut self,

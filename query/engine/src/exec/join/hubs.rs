@@ -72,7 +72,7 @@ impl<'b> Hubs<'b> {
         let memo = context.memo_if_any();
         let mut join = memo.and_then(|memo| memo.hub_joins.remove(&source.address()));
         if let Some(join) = &mut join {
-            join.follow(source, context)?;
+            (join.follow(source, context)).inspect_err(|_| join.put_off(context))?;
         }
         Ok(Self {
             source,
