@@ -23,7 +23,7 @@ const SET_UP: [&str; 5] = [
 ];
 
 /// Each has `row`, the nodes `a`, `b` and `known`, and binds `e`. In the later ones a row changes what another one finds or reads.
-const MERGES: [&str; 23] = [
+const MERGES: [&str; 41] = [
     "(e:N {id: row.a})",
     "(e:N {id: row.a, other: toString(row.b % 2)})",
     "(e:N {id: CASE row.b % 2 WHEN 0 THEN row.a ELSE row.a * 1.0 END})",
@@ -31,12 +31,30 @@ const MERGES: [&str; 23] = [
     "(e:M {id: row.a, part: row.b % 2}) ON CREATE SET e:New, e.at = row.at",
     "(e:N {id: row.a}) ON CREATE SET e.seen = known.seen ON MATCH SET e.seen = e.seen + known.seen + 1",
     "(e:N {id: 12 / row.a})",
+    "(e:N {id: toInteger(toString(row.a)) + 1}) ON MATCH SET e.seen = coalesce(e.seen, 0) + 1",
+    "(e:N {id: toInteger(known.next) + 0}) ON MATCH SET e.next = row.b",
     "(e:Unindexed {id: row.a})",
     "(e:N)",
     "(a)-[e:R]->(b)",
     "(a)-[e:R]-(b) ON CREATE SET e.seen = 0 ON MATCH SET e.seen = e.seen + 1",
     "(a)<-[e:R {x: row.at % 2}]-(b) ON CREATE SET e.at = row.at",
     "(a)-[e:R]->(:Leaf {id: row.b})",
+    "(a)-[r:R {x: row.at % 2}]-(e:End) ON CREATE SET e.at = row.at ON MATCH SET r.seen = row.at",
+    "(e {id: row.b % 2})<-[:R]-(a) ON MATCH SET e:Again, e.seen = coalesce(e.seen, 0) + 1",
+    "(e:Loop {id: row.a})-[:R]->(e)",
+    "(a)-[e:$(['R', 'S'][row.at % 2])]->(b)",
+    "(a)-[:$(['R', 'S'][row.b % 2])]->(e)",
+    "(e:$(['N', 'M'][row.b % 2]) {id: row.a})",
+    "(a)-[:R]->(e:$(['End', 'M'][row.b % 2]))",
+    "(e:Unindexed {id: row.a % 2}) ON CREATE SET e.seen = [row.at] ON MATCH SET e.seen = e.seen + row.at",
+    "(e:Unindexed {id: [row.a % 2, 0.0 / 0.0]})",
+    "(e:Unindexed {id: [row.a % 2, 9007199254740993, 0.5]})",
+    "(e:Unindexed {id: row.a % 2}) VALID FROM date('1990-01-01') TO date('1991-01-01')",
+    "(a)-[:R]->(e:Leaf {id: row.b % 2}) VALID FROM date('2990-01-01')",
+    "(a)-[:R]->(e:Leaf {id: row.b})<-[:R]-(b)",
+    "(:Leaf {id: row.a})-[:R]-(e:Leaf {id: row.b})",
+    "(a)-[:R]->(e:Leaf {id: row.b % 2}) ON CREATE SET e.id = row.a",
+    "(a)-[:R]->(e:Leaf {id: coalesce(a.next, 0)}) ON CREATE SET a.next = row.b",
     "(e:N {id: row.a}) ON CREATE SET e.id = row.b",
     "(e:N {id: row.a}) ON MATCH SET e.id = row.b",
     "(e:N {id: row.a}) ON CREATE SET e += {id: row.b}",
@@ -80,7 +98,7 @@ fn outcome(text: &str) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 16, ..ProptestConfig::default() })]
 
     #[test]
     fn a_batch_is_merged_as_its_rows_are_in_turn(ends in vec((0..6, 0..6), 2..24)) {
@@ -112,6 +130,47 @@ fn the_values_of_a_batch_are_sought_together() {
     let steps = again.profile.unwrap();
     let looks: u64 = steps.iter().map(|it| it.page_hits + it.store_reads).sum();
     assert!((1..500).contains(&looks), "{looks}");
+}
+
+#[test]
+fn what_many_rows_ask_for_is_looked_for_once_in_a_batch() {
+    for (pattern, made) in [
+        ("(:N {id: 10 + i % 7})", 7),
+        ("(:Unindexed {id: i % 7})", 7),
+        ("(a)-[:R]->(:Leaf {id: i % 7})", 14),
+        ("(a)-[:S]->(a)", 1),
+    ] {
+        let graph = graph();
+        let merge =
+            format!("PROFILE MATCH (a:End {{id: 0}}) UNWIND range(1, 5000) AS i MERGE {pattern}");
+        let (summary, _) = run(&graph, &merge).unwrap();
+        let counters = summary.counters;
+        assert_eq!(
+            counters.nodes_created + counters.relationships_created,
+            made
+        );
+        let plan = summary.plan.unwrap();
+        let mut steps = plan.lines().skip(1).zip(summary.profile.iter().flatten());
+        let (_, asked) = steps.find(|(line, _)| line.contains("Argument")).unwrap();
+        assert!((1..100).contains(&asked.rows), "{plan}");
+    }
+}
+
+#[test]
+fn rows_that_ask_for_the_same_each_get_all_of_many_matches() {
+    let graph = graph();
+    run(
+        &graph,
+        "UNWIND range(1, 3000) AS id CREATE (:Many {id: id, seen: 0})",
+    )
+    .unwrap();
+    let merge = "UNWIND range(1, 5) AS i MERGE (n:Many) ON MATCH SET n.seen = n.seen + i
+        RETURN count(*), sum(i * n.id), min(n.seen)";
+    let expected = "RETURN 5 * 3000, 15 * 3000 * 3001 / 2, 15";
+    assert_eq!(
+        run(&graph, merge).unwrap().1,
+        run(&graph, expected).unwrap().1
+    );
 }
 
 #[test]

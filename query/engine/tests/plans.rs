@@ -159,7 +159,7 @@ fn a_profile_counts_each_row_for_the_step_that_it_leaves() {
             &[4, 3, 3],
         ),
         ("RETURN COUNT { UNWIND [i, i] AS j RETURN j }", &[3, 3, 6]),
-        ("MERGE (n:New) RETURN n", &[3, 3, 2]),
+        ("MERGE (n:New {i: i}) RETURN n", &[3, 3, 0]),
     ] {
         let text = format!("PROFILE UNWIND [1, 2, 3] AS i {text}");
         let (none, options) = (Parameters::new(), RunOptions::default());

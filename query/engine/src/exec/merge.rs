@@ -1,21 +1,27 @@
 //! MERGE: finds a pattern for each row, or makes it.
 //!
-//! A row finds what the rows before it made. So a batch is done in [`runs`] of rows that cannot find each other's elements:
-//! all of a run are looked for at once, what is missing is made at once, and the updates follow in the order of the rows.
+//! A row finds what the rows before it made. So a batch is done in [`runs`] of rows that cannot find each other's elements, or
+//! ask for the very same. The first rows of each kind are looked for, what is missing is made at once, and the updates follow in the
+//! order of the rows.
 
 mod runs;
 
 use std::mem::{replace, take};
+use std::ops::Range;
 
-use super::batch::{All, BATCH_ROWS_MAX, Batch, all_rows};
+use smallvec::SmallVec;
+
+use self::runs::Runs;
+use super::batch::{All, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::create::{Maker, make};
 use super::live::Live;
 use super::pipeline::{Flow, Rest, State, run_nested};
+use super::vector::Vector;
 use super::write::update;
 use crate::base::error::QueryError;
-use crate::plan::Pipeline;
 use crate::plan::operator::{Creation, Update};
+use crate::plan::{Operator, Pipeline, Slot};
 
 /// A MERGE.
 pub(crate) struct Merge<'p> {
@@ -25,12 +31,24 @@ pub(crate) struct Merge<'p> {
     pub(crate) on_create: &'p [Update],
 }
 
-/// What was found for a run, or what was made.
+/// Rows of a batch by their numbers.
+type Rows = SmallVec<[u32; 4]>;
+
+/// The matches of some rows of a batch: those that were found, then those that were made.
 #[derive(Default)]
-struct Merged {
-    rows: Batch,
-    /// For each of them the row of the run that it is for.
-    origins: Vec<u32>,
+struct Matches {
+    elements: Batch,
+    /// The row that each is for, ascending.
+    found: Rows,
+    made: Rows,
+}
+
+/// Rows that get the same updates, each with the place of a match.
+#[derive(Default)]
+struct Part {
+    rows: Rows,
+    matches: Rows,
+    is_made: bool,
 }
 
 /// Merges for each row of a batch.
@@ -43,106 +61,161 @@ pub(crate) fn merge(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let mut done = Batch::default();
-    for rows in runs::of(merge, batch, context) {
-        let first = rows.start as usize;
-        let run = match rows.len() {
-            1 => batch.row(first, &All),
-            count => {
-                let mut run = batch.gather_all(&Vec::from_iter(rows));
-                run.tags = Some(all_rows(count));
-                run
-            }
-        };
+    let (runs, mut done) = (Runs::of(merge, batch, context), Batch::default());
+    let has_updates = !merge.on_match.is_empty() || !merge.on_create.is_empty();
+    for run in runs.all() {
+        let firsts = Rows::from_iter(run.clone().filter(|row| runs.first_like(*row) == *row));
         // What is made has the values that were looked for, also where a subquery computes them.
         let outer = replace(&mut context.sees_own_clause, true);
-        let outcome = find(merge.find, states, &run, context).and_then(|found| {
-            let mut made = missing(run, &found);
-            if made.rows.rows > 0 {
-                make(merge.create, clause, Maker::Merge, &mut made.rows, context)?;
-            }
-            Ok((found, made))
-        });
+        let matches = merge.matches(&firsts, batch, states, clause, context);
         context.sees_own_clause = outer;
-        let (found, made) = outcome?;
-        let sides = [(found, merge.on_match), (made, merge.on_create)];
-        in_order(sides, |mut merged, updates| {
-            update(updates, clause, &merged.rows, context)?;
-            let origins = merged.origins.iter().map(|row| first + *row as usize);
-            let tags = batch.tags.as_ref();
-            merged.rows.tags = tags.map(|tags| origins.map(|row| tags[row]).collect());
-            merged.rows.retain(live);
-            done.extend(merged.rows);
-            Ok(())
-        })?;
-        if done.rows >= BATCH_ROWS_MAX && rest.push(context, take(&mut done))? == Flow::Stop {
-            return Ok(Flow::Stop);
+        let matches = matches?;
+        let mut finish = |part: Part| {
+            let mut rows = part.rows_of(batch, &matches.elements, merge);
+            let updates = if part.is_made {
+                merge.on_create
+            } else {
+                merge.on_match
+            };
+            update(updates, clause, &rows, context)?;
+            rows.retain(live);
+            done.extend(rows);
+            // All rows are merged even if no more are wanted.
+            if done.rows >= BATCH_ROWS_MAX {
+                rest.push(context, take(&mut done))?;
+            }
+            Ok::<(), QueryError>(())
+        };
+        let mut part = Part::default();
+        for row in run {
+            let first = runs.first_like(row);
+            let (places, is_made) = matches.of(first);
+            let is_made = is_made && first == row && has_updates;
+            for place in places {
+                let is_apart = part.is_made != is_made && !part.rows.is_empty();
+                if is_apart || part.rows.len() == BATCH_ROWS_MAX {
+                    finish(take(&mut part))?;
+                }
+                part.rows.push(row);
+                part.matches.push(place as u32);
+                part.is_made = is_made;
+            }
         }
+        finish(part)?;
     }
     rest.push(context, done)
 }
 
-/// Looks for the pattern of each row of a run.
-fn find(
-    pattern: &Pipeline,
-    states: &mut [State],
-    run: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Merged, QueryError> {
-    let mut found = Merged::default();
-    let mut keep = |_: &mut Context<'_>, mut rows: Batch| {
-        let origins = rows.tags.take().unwrap_or_else(|| vec![0; rows.rows]);
-        found.origins.extend(origins);
-        if found.rows.rows == 0 {
-            found.rows = rows;
-        } else if rows.rows > 0 {
-            found.rows.append(&rows, &All);
-        }
-        Ok(Flow::More)
-    };
-    // What is stated of a time is sought at its beginning.
-    let since = context.stated.valid.map(|valid| valid.from);
-    context.at_instant(since, |context| {
-        run_nested(&pattern.steps, states, context, run.clone(), &mut keep)
-    })?;
-    Ok(found)
-}
-
-/// The rows of a run for which nothing was found.
-fn missing(run: Batch, found: &Merged) -> Merged {
-    let mut origins = all_rows(run.rows);
-    origins.retain(|row| found.origins.binary_search(row).is_err());
-    let rows = match origins.len() {
-        0 => Batch::default(),
-        count if count == run.rows => run,
-        _ => run.gather_all(&origins),
-    };
-    Merged { rows, origins }
-}
-
-/// Visits what was found and what was made in the order of the run, as many rows of one kind at once as follow each other.
-fn in_order(
-    mut sides: [(Merged, &[Update]); 2],
-    mut visit: impl FnMut(Merged, &[Update]) -> Result<(), QueryError>,
-) -> Result<(), QueryError> {
-    let mut visited = [0, 0];
-    loop {
-        let next = |side: usize| sides[side].0.origins.get(visited[side]).copied();
-        let (side, until) = match (next(0), next(1)) {
-            (None, None) => return Ok(()),
-            (Some(found), Some(made)) => (usize::from(made < found), found.max(made)),
-            (found, _) => (usize::from(found.is_none()), u32::MAX),
-        };
-        let (merged, updates) = &mut sides[side];
-        let rows = visited[side]..merged.origins.partition_point(|row| *row < until);
-        visited[side] = rows.end;
-        let part = match rows.len() == merged.origins.len() {
-            true => take(merged),
-            false => Merged {
-                origins: merged.origins[rows.clone()].to_vec(),
-                rows: (merged.rows).gather_all(&Vec::from_iter(rows.start as u32..rows.end as u32)),
-            },
-        };
-        visit(part, updates)?;
+impl Merge<'_> {
+    /// The variables that it binds.
+    fn slots(&self) -> impl Iterator<Item = Slot> {
+        let nodes = self.create.nodes.iter().map(|node| node.slot);
+        nodes.chain(self.create.relationships.iter().map(|it| it.slot))
     }
+
+    /// Finds or makes the pattern for some rows that cannot find each other's.
+    fn matches(
+        &self,
+        rows: &[u32],
+        batch: &Batch,
+        states: &mut [State],
+        clause: u16,
+        context: &mut Context<'_>,
+    ) -> Result<Matches, QueryError> {
+        let mut matches = Matches::default();
+        let together = if self.is_sought() { rows.len() } else { 1 };
+        // What is stated of a time is sought at its beginning.
+        let since = context.stated.valid.map(|valid| valid.from);
+        context.at_instant(since, |context| {
+            rows.chunks(together).try_for_each(|rows| {
+                let mut entry = pick(batch, rows);
+                entry.tags = (rows.len() > 1).then(|| rows.to_vec());
+                let keep = &mut |_: &mut Context<'_>, mut found: Batch| {
+                    match found.tags.take() {
+                        Some(tags) => matches.found.extend(tags),
+                        None => matches.found.extend((0..found.rows).map(|_| rows[0])),
+                    }
+                    matches.add(found, self);
+                    Ok(Flow::More)
+                };
+                run_nested(&self.find.steps, states, context, entry, keep)
+            })
+        })?;
+        let missing = rows
+            .iter()
+            .filter(|row| matches.found.binary_search(row).is_err());
+        matches.made = missing.copied().collect();
+        if !matches.made.is_empty() {
+            let mut made = pick(batch, &matches.made);
+            made.tags = None;
+            make(self.create, clause, Maker::Merge, &mut made, context)?;
+            matches.add(made, self);
+        }
+        Ok(matches)
+    }
+
+    /// Whether the pattern is found by an index or from a node. A scan is quicker for one row at a time.
+    fn is_sought(&self) -> bool {
+        self.find.steps.iter().all(|step| {
+            matches!(
+                step.operator,
+                Operator::Argument
+                    | Operator::SeekNodes { .. }
+                    | Operator::SeekRows(_)
+                    | Operator::Expand { .. }
+                    | Operator::Filter(_)
+            )
+        })
+    }
+}
+
+impl Matches {
+    fn add(&mut self, more: Batch, merge: &Merge<'_>) {
+        if self.elements.rows == 0 {
+            self.elements = more;
+        } else if more.rows > 0 {
+            let slots = Live::default().with(merge.slots());
+            self.elements.retain(&slots);
+            self.elements.append(&more, &slots);
+        }
+    }
+
+    /// The places of those of a row, and whether it was made.
+    fn of(&self, row: u32) -> (Range<usize>, bool) {
+        if let Ok(at) = self.made.binary_search(&row) {
+            let place = self.found.len() + at;
+            return (place..place + 1, true);
+        }
+        let first = self.found.partition_point(|own| *own < row);
+        let count = self.found[first..]
+            .iter()
+            .take_while(|own| **own == row)
+            .count();
+        (first..first + count, false)
+    }
+}
+
+impl Part {
+    /// Its rows with the elements of their matches.
+    fn rows_of(&self, batch: &Batch, elements: &Batch, merge: &Merge<'_>) -> Batch {
+        let mut rows = pick(batch, &self.rows);
+        for slot in merge.slots() {
+            match (elements.column(slot), &self.matches[..]) {
+                (Vector::Absent, _) => {}
+                (column, [only]) => rows.set(slot, Vector::Constant(column.get(*only as usize))),
+                (column, places) => rows.set(slot, column.gather(places)),
+            }
+        }
+        rows
+    }
+}
+
+/// Some rows of a batch with their tags. Steps are quickest with a single one as constants.
+fn pick(batch: &Batch, rows: &[u32]) -> Batch {
+    let [row] = rows else {
+        return batch.gather_all(rows);
+    };
+    let mut one = batch.row(*row as usize, &All);
+    one.tags = batch.tags.as_ref().map(|tags| vec![tags[*row as usize]]);
+    one
 }

@@ -1,7 +1,8 @@
 //! Which rows of a MERGE can be done together.
 //!
-//! A pattern of one node is told apart by its properties, and one of one relationship by its ends. Rows that differ in these
-//! cannot find each other's elements, unless an update changes what is looked for. Any other row is a run by itself.
+//! A pattern with at most one new node and one relationship is told apart by its bound ends if it has two, else by its properties
+//! as well. Rows that differ in these cannot find each other's elements, unless an update changes what is looked for. A row that asks
+//! for the very same as an earlier one finds what that has found or made. Any other row begins a run.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -9,7 +10,7 @@ use std::sync::Arc;
 
 use retrograph_graph::value::Value;
 
-use super::Merge;
+use super::{Merge, Rows};
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::expression::eval;
@@ -17,127 +18,191 @@ use crate::exec::key_table::KeyTable;
 use crate::exec::vector::Vector;
 use crate::plan::operator::{CreatedType, Update};
 use crate::plan::purity::{all_parts, is_local};
-use crate::plan::{Expression, Operator, Slot};
-
-/// The one element of a pattern.
-struct Element<'p> {
-    slot: Slot,
-    properties: &'p [(Arc<str>, Expression)],
-    /// Of a relationship.
-    ends: Option<[Slot; 2]>,
-}
+use crate::plan::{Expression, Slot};
 
 /// The rows of a batch, in runs.
-pub(super) fn of(merge: &Merge<'_>, batch: &Batch, context: &mut Context<'_>) -> Vec<Range<u32>> {
-    let rows = 0..batch.rows as u32;
-    let element = (batch.rows > 1).then(|| Element::of(merge)).flatten();
-    let element = element.filter(|element| is_sought(merge) && element.stays_apart(merge));
-    // An error is raised in the turn of its row.
-    let found = element.and_then(|element| Some((element.identity(batch, context)?, element.ends)));
-    let Some((identity, ends)) = found else {
-        return rows.map(|row| row..row + 1).collect();
-    };
-    let (mut runs, mut seen) = (Vec::<Range<u32>>::new(), KeyTable::new(identity.len()));
-    let mut key = Vec::new();
-    for row in rows {
-        key.clear();
-        key.extend(identity.iter().map(|column| column.get(row as usize)));
-        // A relationship may be looked for in both directions.
-        if ends.is_some() {
-            key.sort_by_key(|end| match end {
-                Value::Node(node) => Some(node.id),
-                _ => None,
-            });
-        }
-        match (seen.number(&key).1, runs.last_mut()) {
-            (true, Some(run)) => run.end += 1,
-            _ => {
+pub(super) struct Runs {
+    /// Where each begins, and the last ends.
+    starts: Rows,
+    /// For each row the first of its run that asks for the same.
+    firsts: Rows,
+}
+
+/// What a row gives to a pattern.
+#[derive(Default)]
+struct Given<'p> {
+    /// The ends of its relationship that are bound.
+    ends: Vec<Slot>,
+    properties: Vec<&'p (Arc<str>, Expression)>,
+    /// The type of its relationship, if that is computed.
+    type_name: Option<&'p Expression>,
+}
+
+impl Runs {
+    pub(super) fn of(merge: &Merge<'_>, batch: &Batch, context: &mut Context<'_>) -> Self {
+        let count = batch.rows as u32;
+        let given = (count > 1).then(|| Given::of(merge)).flatten();
+        // An error is raised in the turn of its row.
+        let found = (given.filter(|given| given.stays_apart(merge)))
+            .and_then(|given| Some((given.columns(batch, context)?, given)));
+        let Some((columns, given)) = found else {
+            return Self {
+                starts: (0..=count).collect(),
+                firsts: (0..count).collect(),
+            };
+        };
+        let is_pair = given.ends.len() == 2;
+        let telling = &columns[..if is_pair {
+            2
+        } else {
+            given.ends.len() + given.properties.len()
+        }];
+        // What is made for a time need not be found at its beginning.
+        let may_repeat = context.stated.valid.is_none();
+        let (mut starts, mut firsts) = (Rows::from_slice(&[0]), Rows::new());
+        let (mut seen, mut of_keys, mut key) =
+            (KeyTable::new(telling.len()), Vec::new(), Vec::new());
+        for row in 0..count {
+            key.clear();
+            key.extend(telling.iter().map(|column| column.get(row as usize)));
+            // A relationship may be looked for in both directions.
+            if is_pair {
+                key.sort_by_key(|end| match end {
+                    Value::Node(node) => Some(node.id),
+                    _ => None,
+                });
+            }
+            if let Some(&first) = of_keys.get(seen.number(&key).0 as usize) {
+                if may_repeat && columns.iter().all(|column| repeats(column, first, row)) {
+                    firsts.push(first);
+                    continue;
+                }
                 seen.clear();
                 seen.number(&key);
-                runs.push(row..row + 1);
+                of_keys.clear();
+                starts.push(row);
+            }
+            of_keys.push(row);
+            firsts.push(row);
+        }
+        starts.push(count);
+        Self { starts, firsts }
+    }
+
+    /// The rows of each.
+    pub(super) fn all(&self) -> impl Iterator<Item = Range<u32>> {
+        self.starts.windows(2).map(|ends| ends[0]..ends[1])
+    }
+
+    /// The first row of its run that asks for the same as one.
+    pub(super) fn first_like(&self, row: u32) -> u32 {
+        self.firsts[row as usize]
+    }
+}
+
+/// Whether a row has a value that finds what was stored for another. The items of a list may be converted to be stored.
+fn repeats(column: &Vector, first: u32, row: u32) -> bool {
+    match [first, row]
+        .map(|row| column.value(row as usize))
+        .each_ref()
+        .map(|it| &**it)
+    {
+        [Value::Node(first), Value::Node(node)] => (first.id, first.view) == (node.id, node.view),
+        [Value::List(_), _] => false,
+        [first, value] => first.equals(value) == Some(true),
+    }
+}
+
+/// Whether a function makes a value of another without a look at the graph, as loaders do to the fields of a row.
+fn converts(function: &str) -> bool {
+    matches!(
+        function,
+        "toInteger" | "toFloat" | "toBoolean" | "toString" | "toLower" | "toUpper" | "trim"
+    )
+}
+
+impl<'p> Given<'p> {
+    /// `None` unless the pattern has at most one new node and one relationship, with the keys of their properties written out.
+    fn of(merge: &Merge<'p>) -> Option<Self> {
+        let (nodes, relationships) = (&merge.create.nodes, &merge.create.relationships);
+        if nodes.len() > 1 || relationships.len() > 1 {
+            return None;
+        }
+        let mut given = Self::default();
+        for node in nodes {
+            given.add(node.properties.as_ref())?;
+        }
+        for link in relationships {
+            given.add(link.properties.as_ref())?;
+            let is_bound = |end: &Slot| nodes.iter().all(|node| node.slot != *end);
+            given
+                .ends
+                .extend([link.start, link.end].into_iter().filter(is_bound));
+            if let CreatedType::Computed(name) = &link.created_type {
+                given.type_name = Some(name);
             }
         }
+        Some(given)
     }
-    runs
-}
 
-/// Whether the pattern is found by an index or from a node. A scan is quicker for one row at a time.
-fn is_sought(merge: &Merge<'_>) -> bool {
-    merge.find.steps.iter().all(|step| {
-        matches!(
-            step.operator,
-            Operator::Argument
-                | Operator::SeekNodes { .. }
-                | Operator::SeekRows(_)
-                | Operator::Expand { .. }
-                | Operator::Filter(_)
-        )
-    })
-}
-
-impl<'p> Element<'p> {
-    /// `None` unless the pattern has one element that is not bound, with its type and the keys of its properties written out.
-    fn of(merge: &Merge<'p>) -> Option<Self> {
-        let (slot, properties, ends) =
-            match (&merge.create.nodes[..], &merge.create.relationships[..]) {
-                ([node], []) => (node.slot, &node.properties, None),
-                ([], [link]) if matches!(link.created_type, CreatedType::Named(_)) => {
-                    (link.slot, &link.properties, Some([link.start, link.end]))
-                }
-                _ => return None,
-            };
-        let properties = match properties {
+    /// Takes the properties of an element, unless a key comes twice.
+    fn add(&mut self, properties: Option<&'p Expression>) -> Option<()> {
+        let entries = match properties {
             None => &[][..],
             Some(Expression::Map(entries)) => entries,
             Some(_) => return None,
         };
-        Some(Self {
-            slot,
-            properties,
-            ends,
-        })
+        let mut keys = foldhash::HashSet::default();
+        self.properties.extend(entries);
+        entries
+            .iter()
+            .all(|(key, _)| keys.insert(key))
+            .then_some(())
+    }
+
+    fn values(&self) -> impl Iterator<Item = &'p Expression> {
+        let values = self.properties.iter().map(|(_, value)| value);
+        values.chain(self.type_name)
     }
 
     /// Whether no row changes what a later one looks for, and no update can see what a later row makes.
     fn stays_apart(&self, merge: &Merge<'_>) -> bool {
+        let is_own = |slot: &Slot| merge.slots().any(|own| own == *slot);
         let mut updates = merge.on_match.iter().chain(merge.on_create);
         let is_harmless = |update: &Update| match update {
-            Update::AddLabels(target, _) => *target == self.slot,
+            Update::AddLabels(target, _) => is_own(target),
             Update::Property(Expression::Slot(target), key, value) => {
                 let is_sought = self.properties.iter().any(|(other, _)| *other == key.name);
-                *target == self.slot && !is_sought && all_parts(value, &is_local)
+                is_own(target) && !is_sought && all_parts(value, &is_local)
             }
             _ => false,
         };
         // An element that was found may be one that a row reads its values from.
         let is_unchanged = |part: &Expression| match part {
-            Expression::Literal(_) | Expression::Parameter(_) | Expression::Slot(_) => true,
+            Expression::Literal(_) | Expression::Parameter(_) => true,
+            Expression::Slot(slot) => !is_own(slot),
             Expression::Property(_, read) => !merge.on_match.iter().any(
                 |update| matches!(update, Update::Property(_, key, _) if key.name == read.name),
             ),
             Expression::Call(function, _) if !function.is_deterministic => false,
+            Expression::Call(function, _) if converts(function.name) => true,
+            Expression::Arithmetic(..) | Expression::Coalesce(_) => true,
             _ => merge.on_match.is_empty() && is_local(part),
         };
-        let mut values = self.properties.iter().map(|(_, value)| value);
-        updates.all(is_harmless) && values.all(|value| all_parts(value, &is_unchanged))
+        updates.all(is_harmless) && self.values().all(|value| all_parts(value, &is_unchanged))
     }
 
-    /// What tells the element of a row from that of another, unless it cannot be computed.
-    fn identity<'b>(
+    /// The ends, the properties and the type of each row, unless they cannot be computed.
+    fn columns<'b>(
         &self,
         batch: &'b Batch,
         context: &mut Context<'_>,
     ) -> Option<Vec<Cow<'b, Vector>>> {
-        if let Some(ends) = self.ends {
-            return Some(ends.map(|end| Cow::Borrowed(batch.column(end))).into());
-        }
-        // As in a map, the last value of a key counts.
-        let counted = self.properties.iter().enumerate().filter(|(at, (key, _))| {
-            let mut later = self.properties[at + 1..].iter();
-            later.all(|(other, _)| other != key)
-        });
-        counted
-            .map(|(_, (_, value))| eval(value, batch, context).ok())
-            .collect()
+        let ends = self
+            .ends
+            .iter()
+            .map(|end| Some(Cow::Borrowed(batch.column(*end))));
+        let values = self.values().map(|value| eval(value, batch, context).ok());
+        ends.chain(values).collect()
     }
 }
