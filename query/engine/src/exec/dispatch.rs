@@ -12,8 +12,9 @@ use super::pipeline::{Flow, Kind, Rest, State, row_count};
 use super::scan_relationships::{self, RelationshipScan};
 use super::vector::Vector;
 use super::{
-    bound, create, crossed, csv, elements, expand, kernels, merge, nested, path, scan, schema,
-    schema_errors, seek, seek_rows, shortest, stored_counts, trail, unwind, versions, write,
+    bound, create, crossed, csv, elements, expand, foreach, kernels, merge, nested, path, scan,
+    schema, schema_errors, seek, seek_rows, shortest, stored_counts, trail, unwind, versions,
+    write,
 };
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};
@@ -496,7 +497,7 @@ pub(super) fn operate(
             let Kind::Nested { inner: states, .. } = kind else {
                 return Ok(Flow::More);
             };
-            write::foreach(list, *item, body, &mut states[0], &batch, context)?;
+            foreach::foreach(list, *item, body, &mut states[0], &batch, context)?;
             batch.retain(live);
             rest.push(context, batch)
         }

@@ -51,6 +51,7 @@ mod expression;
 mod filters;
 mod first_trails;
 mod flat_calls;
+mod foreach;
 mod fork;
 mod groups;
 mod held;

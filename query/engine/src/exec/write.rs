@@ -1,7 +1,7 @@
-//! Steps that write: SET, REMOVE, DELETE and FOREACH, and the values that can be stored.
+//! Steps that write: SET, REMOVE and DELETE, and the values that can be stored.
 //!
-//! Writes go to the transaction with the sequence of their clause. SET and FOREACH work row by
-//! row, each row seeing what the rows before it did. Each item of a FOREACH is a turn of its own.
+//! Writes go to the transaction with the sequence of their clause. SET works row by
+//! row, each row seeing what the rows before it did.
 
 use std::borrow::Cow;
 use std::cell::LazyCell;
@@ -12,18 +12,17 @@ use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId};
 use retrograph_graph::value::{Map, NodeRef, RelationshipRef, Value, ViewNumber};
 use retrograph_graph::{ElementState, Transaction};
 
-use super::batch::{All, Batch};
+use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
 use super::liveness::expression_slots;
-use super::pipeline::{Flow, State, run_nested};
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::internal::names_of;
 use crate::functions::property;
 use crate::plan::expression::{KeyToken, LabelToken};
 use crate::plan::operator::Update;
-use crate::plan::{Expression, Pipeline, Slot};
+use crate::plan::{Expression, Slot};
 
 /// A property value as it may be stored.
 fn storable(key: &str, value: Value) -> Result<Value, QueryError> {
@@ -492,43 +491,6 @@ pub(crate) fn delete_node(
     context.counters.nodes_deleted += 1;
     if is_for_good || !transaction.read().node_exists(id)? {
         context.deleted_mut().nodes.insert(id);
-    }
-    Ok(())
-}
-
-/// FOREACH.
-pub(crate) fn foreach(
-    list: &Expression,
-    item: Slot,
-    body: &Pipeline,
-    states: &mut [State],
-    batch: &Batch,
-    context: &mut Context<'_>,
-) -> Result<(), QueryError> {
-    let mut turns = context.begin_turns();
-    for row in 0..batch.rows {
-        let one = batch.row(row, &All);
-        let items = match eval(list, &one, context)?.get(0) {
-            Value::Null => continue,
-            Value::List(items) => items,
-            other => {
-                return Err(RuntimeError::type_error(format!(
-                    "FOREACH takes a list, not {}",
-                    other.type_name()
-                ))
-                .into());
-            }
-        };
-        for value in items.iter() {
-            context.tick(1)?;
-            let mut entry = one.clone();
-            entry.set(item, Vector::Constant(value.clone()));
-            context.next_turn(&mut turns);
-            run_nested(&body.steps, states, context, entry, &mut |_, _| {
-                Ok(Flow::More)
-            })?;
-        }
-        context.end_turns(&turns);
     }
     Ok(())
 }

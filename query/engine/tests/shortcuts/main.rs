@@ -12,6 +12,7 @@ mod conditions;
 mod draws;
 mod end_labels;
 mod first_items;
+mod foreach;
 mod groups;
 mod hubs;
 mod index_pages;
@@ -163,6 +164,14 @@ fn most_rows(summary: &Summary) -> u64 {
         .map(|step| step.rows)
         .max()
         .unwrap()
+}
+
+/// The rows that left the first step of a name.
+fn rows_of(name: &str, summary: &Summary) -> u64 {
+    let plan = summary.plan.as_ref().unwrap();
+    let mut steps = plan.lines().skip(1).zip(summary.profile.iter().flatten());
+    let found = steps.find(|(line, _)| line.trim_start().starts_with(name));
+    found.expect(plan).1.rows
 }
 
 fn most_reads(summary: &Summary) -> u64 {
