@@ -373,7 +373,7 @@ pub(super) fn cannot_fail(expression: &Expression, batch: &Batch, context: &Cont
             let Expression::Slot(slot) = **of else {
                 return false;
             };
-            batch.column(slot).has_elements() && context.writer.is_none()
+            batch.column(slot).has_elements() && context.deleted.is_none()
         }
         _ => false,
     }

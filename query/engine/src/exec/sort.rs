@@ -68,7 +68,7 @@ fn last_of_first(column: &Vector, count: usize, descends: bool) -> Option<Value>
 /// How many keys, from the first on, are computed for all rows. The others are properties of what is kept anyway.
 fn eager_keys(keys: &[SortKey], has_limit: bool, live: &Live, context: &Context<'_>) -> usize {
     let can_wait = |key: &SortKey| matches!(&key.expression, Expression::Property(of, _) if matches!(**of, Expression::Slot(slot) if live.contains(&slot)));
-    match !has_limit && context.writer.is_none() && keys.iter().skip(1).all(can_wait) {
+    match !has_limit && context.deleted.is_none() && keys.iter().skip(1).all(can_wait) {
         true => keys.len().min(1),
         false => keys.len(),
     }

@@ -1,8 +1,8 @@
 //! A sort leaves out the rows that cannot be the first of their groups, if nothing else is taken of these.
 
-use retrograph_engine::RunOptions;
+use retrograph_engine::{Collected, Parameters, RunOptions};
 
-use crate::Runner;
+use crate::{Runner, rows_of};
 
 /// 40 people with 5,000 messages. Times tie, some are missing, and texts begin alike.
 fn messages() -> Runner {
@@ -19,10 +19,7 @@ fn messages() -> Runner {
 fn sorted_rows(runner: &Runner, text: &str) -> u64 {
     let text = format!("PROFILE {text}");
     let (_, summary) = runner.run(&text, &RunOptions::default()).unwrap();
-    let plan = summary.plan.unwrap();
-    let mut steps = plan.lines().skip(1).zip(summary.profile.iter().flatten());
-    let (_, sort) = steps.find(|(line, _)| line.starts_with("Sort")).unwrap();
-    sort.rows
+    rows_of("Sort", &summary)
 }
 
 #[test]
@@ -102,4 +99,27 @@ fn a_row_that_is_not_the_best_still_fails() {
         let text = format!("MATCH (p:P)-[:WROTE]->(m:M) WITH p, m {rest}");
         assert!(runner.run(&text, &RunOptions::default()).is_err(), "{rest}");
     }
+}
+
+#[test]
+fn rows_are_left_out_in_a_transaction_too_unless_it_has_deleted_what_they_read() {
+    let runner = messages();
+    let (engine, options) = (&runner.engine, RunOptions::default());
+    let transaction = engine.begin(&runner.graph, options.clone()).unwrap();
+    let run = |text: &str| {
+        let (none, mut found) = (Parameters::new(), Collected::default());
+        let ran = engine.run_in(&transaction, text, &none, &options, &mut found);
+        ran.map(|summary| (found.rows, summary))
+    };
+    let (before, order) = (
+        "MATCH (p:P)-[:WROTE]->(m:M)",
+        "WITH p, m ORDER BY id(m) RETURN p.i, head(collect([m.n]))",
+    );
+    run("MATCH (m:M {i: 0}) SET m.n = -1").unwrap();
+    let (rows, summary) = run(&format!("PROFILE {before} {order}")).unwrap();
+    assert_eq!(rows[0], runner.rows("RETURN 0, [-1]")[0]);
+    assert!(rows_of("Sort", &summary) < 100);
+    let deletion = "FOREACH (x IN CASE m.i WHEN 4999 THEN [m] END | DETACH DELETE x)";
+    let error = run(&format!("{before} {deletion} {order}")).unwrap_err();
+    assert!(error.to_string().contains("was deleted"), "{error}");
 }
