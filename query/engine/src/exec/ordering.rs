@@ -140,6 +140,29 @@ pub(super) fn ranks(column: &Vector, rows: usize, descends: bool) -> Option<Vec<
     Some(ranks)
 }
 
+/// The last of the first so many values of a column of more, if they are numbers or times, and it is not null.
+pub(super) fn last_of_first(
+    column: &Vector,
+    rows: usize,
+    count: usize,
+    descends: bool,
+) -> Option<Value> {
+    if !matches!(
+        column,
+        Vector::Int { .. } | Vector::Float { .. } | Vector::Temporal { .. }
+    ) {
+        return None;
+    }
+    let (ranks, last) = (ranks(column, rows, descends)?, count.checked_sub(1)?);
+    let row = if ranks.is_sorted_by(|rank, next| rank >= next) {
+        rows - count
+    } else {
+        let rank = *ranks.clone().select_nth_unstable(last).1;
+        ranks.iter().position(|own| *own == rank)?
+    };
+    Some(column.get(row)).filter(|value| !value.is_null())
+}
+
 fn compare(keys: &[Key<'_>], left: u32, right: u32) -> Ordering {
     keys.iter()
         .map(|key| key.compare(left, right))

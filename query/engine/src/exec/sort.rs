@@ -3,7 +3,7 @@
 //! Rows are kept in columns next to the columns of their keys; sorting permutes row numbers. With a
 //! limit, whatever cannot be among the first rows any more is dropped now and then; from then on, rows whose first key
 //! is a number, a string or a time behind that of the last row kept are not taken in, nor their other properties read.
-//! Integers and times tell that within the first batch. Without a limit, properties that only break ties are read for the rows that tie.
+//! Numbers and times tell that within one batch. Without a limit, properties that only break ties are read for the rows that tie.
 //! If only the [best row of each group](super::best_rows) is taken behind the sort, most others are left out.
 
 use std::iter::repeat_n;
@@ -18,7 +18,7 @@ use super::expression::{cannot_fail, eval, eval_on, used};
 use super::held::bytes_behind;
 use super::kernels::{self, Selected};
 use super::live::Live;
-use super::ordering::{first_rows, ties};
+use super::ordering::{first_rows, last_of_first, ties};
 use super::pipeline::{Flow, Rest, row_count};
 use super::vector::Vector;
 use crate::base::error::QueryError;
@@ -45,25 +45,8 @@ const SPARE_ROWS: usize = 256;
 /// Fewer rows of a batch are not worth leaving out.
 const DROPPED_ROWS_MIN: usize = 16;
 
-/// The last of the first so many values of a column, if they are integers or times. It has more than these.
-fn last_of_first(column: &Vector, count: usize, descends: bool) -> Option<Value> {
-    let (Vector::Int {
-        values,
-        nulls: None,
-    }
-    | Vector::Temporal {
-        values,
-        nulls: None,
-        ..
-    }) = column
-    else {
-        return None;
-    };
-    let last = count.checked_sub(1)?;
-    let place = if descends { values.len() - count } else { last };
-    let number = *values.clone().select_nth_unstable(place).1;
-    Some(column.get(values.iter().position(|own| *own == number)?))
-}
+/// A batch of which more than this part is not behind the last row kept is searched for a closer bound.
+const TAKEN_PART: usize = 4;
 
 /// How many keys, from the first on, are computed for all rows. The others are properties of what is kept anyway.
 fn eager_keys(keys: &[SortKey], has_limit: bool, live: &Live, context: &Context<'_>) -> usize {
@@ -110,14 +93,9 @@ impl SortState {
             return parts.try_for_each(|part| self.push((keys, limit), next, part, live, context));
         }
         let first_values = eval(&first.expression, &batch, context)?;
-        if let (None, Some(limit)) = (&self.last_kept, self.limit)
-            && batch.rows > limit.saturating_add(DROPPED_ROWS_MIN)
-        {
-            self.last_kept = last_of_first(&first_values, limit, first.descending);
-        }
         let mut values = SmallVec::<[Vector; 4]>::new();
         let selected = match self.limit {
-            Some(_) => self.within_limit(first, &first_values, batch.rows)?,
+            Some(limit) => self.leading(first, &first_values, batch.rows, limit)?,
             None => candidates(&batch, (first, &first_values), next, context)
                 .map_or(Selected::All, Selected::Some),
         };
@@ -207,7 +185,31 @@ impl SortState {
         self.last_kept.as_ref()
     }
 
-    /// The rows of a batch that may come to be within the limit, by the values of their first key.
+    /// The rows of a batch that may come to be within the limit, by the values of their first key. Where values keep getting better,
+    /// as for the latest events, each batch has to set the bound anew.
+    fn leading(
+        &mut self,
+        key: &SortKey,
+        first: &Vector,
+        rows: usize,
+        limit: usize,
+    ) -> Result<Selected, QueryError> {
+        let selected = self.within_limit(key, first, rows)?;
+        let count = match &selected {
+            Selected::All => rows,
+            Selected::Some(rows) => rows.len(),
+        };
+        if count > limit.saturating_add(DROPPED_ROWS_MIN)
+            && count > rows / TAKEN_PART
+            && let Some(last) = last_of_first(first, rows, limit, key.descending)
+        {
+            self.last_kept = Some(last);
+            return self.within_limit(key, first, rows);
+        }
+        Ok(selected)
+    }
+
+    /// Those that are not behind the last row kept.
     fn within_limit(
         &self,
         key: &SortKey,
