@@ -27,6 +27,25 @@ pub fn pipeline(pipeline: &mut Pipeline, edition: Edition) {
     }
 }
 
+/// Moves each SKIP ahead of the projections between it and a sort with a limit, so that a late page costs no more of them than the first.
+pub fn skip_first(pipeline: &mut Pipeline) {
+    let mut first = None;
+    for at in 0..pipeline.steps.len() {
+        let step = &mut pipeline.steps[at];
+        first = match (&step.operator, first) {
+            (Operator::Sort { limit: Some(_), .. }, _) => Some(at + 1),
+            (Operator::Project(_), Some(_)) => {
+                first.filter(|_| repeats::of_step(step) != Repeats::Never)
+            }
+            (Operator::Skip(_), Some(first)) => {
+                pipeline.steps[first..=at].rotate_right(1);
+                None
+            }
+            _ => None,
+        };
+    }
+}
+
 fn take_late(steps: &mut [Step], elements: &SlotSet, edition: Edition) -> Option<Step> {
     let [projection, sort] = steps else {
         return None;

@@ -165,6 +165,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     if rewrites.degrees && !plan.commits {
         ordered::mark(&mut plan.pipeline);
     }
+    if rewrites.late_columns {
+        each_pipeline(&mut plan.pipeline, &mut late::skip_first);
+    }
     plan.nests_deeply = nesting::of_pipeline(&mut plan.pipeline) > nesting::UNCHECKED_MAX;
     let mut next = 0;
     number(&mut plan.pipeline, &mut next);

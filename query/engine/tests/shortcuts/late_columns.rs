@@ -162,3 +162,37 @@ fn an_order_by_an_entry_of_a_map_does_not_wait_for_the_map() {
         assert_eq!(most <= 500, is_late, "{text}");
     }
 }
+
+#[test]
+fn a_column_is_not_computed_for_the_rows_that_are_skipped() {
+    let runner = circle();
+    for (skip, fails) in [(398, true), (400, true), (401, false)] {
+        let text =
+            format!("MATCH (a:P) RETURN a.i, 1 / (a.i - 400) ORDER BY a.i SKIP {skip} LIMIT 3");
+        let found = runner.run(&text, &RunOptions::default());
+        assert_eq!(found.is_err(), fails, "{text}");
+    }
+    assert_eq!(
+        runner
+            .rows("MATCH (a:P) RETURN a.i, COUNT { (a)-->() } ORDER BY a.i DESC SKIP 490 LIMIT 2"),
+        runner.rows("UNWIND [9, 8] AS i RETURN i, i % 7")
+    );
+}
+
+#[test]
+fn the_first_rows_are_right_where_each_batch_has_better_ones() {
+    let runner = Runner::new(&["UNWIND range(0, 6999) AS i CREATE (:P {i: i, steps: i / 9, rough: i + i * 7 % 50,
+        float: CASE WHEN i % 1500 = 7 THEN 0.0 / 0.0 ELSE (i - 3000) / 4 * 0.5 END, some: CASE WHEN i % 700 > 0 THEN i END,
+        edge: CASE i % 3 WHEN 0 THEN 9223372036854775807 WHEN 1 THEN i END, day: date('2020-01-01') + duration({days: i / 2}),
+        any: CASE WHEN i < 2048 THEN i WHEN i < 4096 THEN i - 1000.5 ELSE i - 3000 END})"]);
+    for key in ["i", "steps", "rough", "float", "some", "edge", "day", "any"] {
+        for order in ["", "DESC", "DESC, p.i DESC"] {
+            let text = format!("MATCH (p:P) RETURN p.i ORDER BY p.{key} {order}");
+            let all = runner.rows(&text);
+            for limit in [1, 4, 10, 25, 1000] {
+                let text = format!("{text} LIMIT {limit}");
+                assert_eq!(runner.rows(&text), all[..limit], "{text}");
+            }
+        }
+    }
+}
