@@ -327,6 +327,14 @@ pub(super) fn operate(
             }
             Ok(Flow::More)
         }
+        Operator::TopFilter { key, limit } => {
+            if let Kind::TopFilter(filter) = kind
+                && let Some(rows) = filter.leading(key, limit, &batch, context)?
+            {
+                batch = batch.gather(&rows, live);
+            }
+            rest.push(context, batch)
+        }
         Operator::Skip(count) => {
             let Kind::Skip(left) = kind else {
                 return Ok(Flow::More);

@@ -292,6 +292,10 @@ fn operator_slots(operator: &Operator, slots: &mut Slots) {
                 .iter()
                 .for_each(|limit| expression_slots(limit, slots));
         }
+        Operator::TopFilter { key, limit } => {
+            expression_slots(&key.expression, slots);
+            expression_slots(limit, slots);
+        }
         Operator::Optional { inner, .. } | Operator::Apply { inner, .. } => {
             slots.extend(pipeline_slots(inner));
         }

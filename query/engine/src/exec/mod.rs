@@ -102,6 +102,7 @@ mod stored_counts;
 mod subquery;
 mod system_times;
 mod together;
+mod top_filter;
 mod trail;
 mod trail_list;
 pub(crate) mod transactions;

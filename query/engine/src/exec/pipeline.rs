@@ -29,6 +29,7 @@ use super::live::Live;
 use super::liveness::live_after;
 use super::nested::Mode;
 use super::sort::SortState;
+use super::top_filter::TopFilter;
 use super::transactions::TransactionsState;
 use super::vector::Vector;
 use super::write;
@@ -68,6 +69,7 @@ pub(crate) enum Kind {
     Aggregate(Box<AggregateState>),
     Distinct(Box<DistinctState>),
     Sort(Box<SortState>),
+    TopFilter(TopFilter),
     /// How many rows are still to be skipped, once known.
     Skip(Option<u64>),
     /// How many rows may still pass, once known. If the rows come from updating steps, all of them
@@ -278,6 +280,7 @@ pub(crate) fn kind_of(operator: &Operator, live: &Live, draws_all: bool) -> Kind
         } => Kind::Aggregate(Box::new(AggregateState::new(keys, aggregates))),
         Operator::Distinct { .. } => Kind::Distinct(Box::default()),
         Operator::Sort { .. } => Kind::Sort(Box::default()),
+        Operator::TopFilter { .. } => Kind::TopFilter(TopFilter::default()),
         Operator::Skip(_) => Kind::Skip(None),
         Operator::Limit(_) => Kind::Limit {
             left: None,
@@ -330,6 +333,7 @@ pub(crate) fn begin(states: &mut [State], entry: &Batch) {
             Kind::Aggregate(aggregate) => aggregate.begin(entry),
             Kind::Distinct(distinct) => distinct.begin(),
             Kind::Sort(sort) => sort.begin(),
+            Kind::TopFilter(filter) => *filter = TopFilter::default(),
             Kind::Skip(left) => *left = None,
             Kind::Limit { left, .. } => *left = None,
             Kind::Barrier(held) => *held = Held::default(),
@@ -475,6 +479,7 @@ fn finish_first(
         if matches!(
             state.kind,
             Kind::Plain
+                | Kind::TopFilter(_)
                 | Kind::Skip(Some(_))
                 | Kind::Limit { left: Some(_), .. }
                 | Kind::Nested { .. }

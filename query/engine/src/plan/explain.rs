@@ -381,16 +381,14 @@ impl Table<'_> {
                 ordered_by.map_or("Distinct", |_| "OrderedDistinct"),
                 texts.slots(slots),
             ),
-            Operator::Sort { keys, limit, .. } => {
-                let mut details = join(keys, |key| {
-                    let descending = if key.descending { " DESC" } else { "" };
-                    format!("{}{descending}", texts.expression(&key.expression))
-                });
-                if let Some(limit) = limit {
-                    let _ = write!(details, " LIMIT {}", texts.expression(limit));
-                }
-                (if limit.is_some() { "SortTop" } else { "Sort" }, details)
-            }
+            Operator::Sort { keys, limit } => (
+                if limit.is_some() { "SortTop" } else { "Sort" },
+                texts.order(keys, limit.as_ref()),
+            ),
+            Operator::TopFilter { key, limit } => (
+                "TopFilter",
+                texts.order(std::slice::from_ref(key), Some(limit)),
+            ),
             Operator::Skip(count) => ("Skip", texts.expression(count)),
             Operator::Limit(count) => ("Limit", texts.expression(count)),
             Operator::Optional { introduced, .. } => ("Optional", texts.slots(introduced)),

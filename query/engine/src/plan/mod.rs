@@ -41,6 +41,7 @@ pub(crate) mod solve;
 pub mod stored_counts;
 mod text;
 pub(crate) mod top;
+mod top_filter;
 pub(crate) mod unique_keys;
 mod unmatched;
 pub(crate) mod versions;

@@ -677,6 +677,13 @@ pub enum Operator {
         /// The number of rows needed, if known.
         limit: Option<Expression>,
     },
+    /// Drops some of the rows whose key is behind so many other values. A later sort would drop all that is made of them.
+    TopFilter {
+        /// The first key of that sort.
+        key: SortKey,
+        /// Its limit.
+        limit: Expression,
+    },
     /// Drops the first rows.
     Skip(Expression),
     /// Keeps the first rows.

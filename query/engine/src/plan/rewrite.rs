@@ -11,8 +11,8 @@ use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
     Access, Plan, crossed, degrees, distinct_ends, early_sort, first_entries, first_items, fold,
-    late, late_paths, lengths, nesting, ordered, shared_ends, stored_counts, unique_keys,
-    unmatched, visit, whole_type,
+    late, late_paths, lengths, nesting, ordered, shared_ends, stored_counts, top_filter,
+    unique_keys, unmatched, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -159,6 +159,7 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
         each_pipeline(&mut plan.pipeline, &mut crossed::mark);
     }
     if rewrites.late_columns && plan.access == Access::Read {
+        top_filter::pipeline(&mut plan.pipeline);
         unique_keys::pipeline(&mut plan.pipeline, &mut plan.slot_names, schema);
         plan.width = plan.slot_names.len();
     }

@@ -63,7 +63,10 @@ pub(super) fn distinct_node(pipeline: &Pipeline) -> Option<Slot> {
 pub(super) fn keeps_rows_distinct(operator: &Operator) -> bool {
     matches!(
         operator,
-        Operator::Filter(_) | Operator::Project(_) | Operator::Degree { .. }
+        Operator::Filter(_)
+            | Operator::Project(_)
+            | Operator::Degree { .. }
+            | Operator::TopFilter { .. }
     )
 }
 

@@ -291,6 +291,10 @@ impl Uses {
                 keys.iter().for_each(|key| self.expression(&key.expression));
                 limit.iter().for_each(|limit| self.expression(limit));
             }
+            Operator::TopFilter { key, limit } => {
+                self.expression(&key.expression);
+                self.expression(limit);
+            }
             Operator::Skip(count) | Operator::Limit(count) => self.expression(count),
             Operator::Optional {
                 inner, introduced, ..
@@ -452,6 +456,7 @@ pub fn operator_expressions<'o>(operator: &'o Operator, f: &mut dyn FnMut(&'o Ex
                 .for_each(f);
         }
         Operator::Sort { keys, .. } => keys.iter().for_each(|key| f(&key.expression)),
+        Operator::TopFilter { key, .. } => f(&key.expression),
         Operator::Skip(count) | Operator::Limit(count) => f(count),
         Operator::CallProcedure { arguments, .. } => arguments.iter().for_each(f),
         Operator::Update(updates) => updates.iter().for_each(|update| updated(update, f)),

@@ -10,6 +10,7 @@ use super::expression::{
     Arithmetic, Comparison, Expression, PathPart, Projection, Quantifier, Slot, StringTest,
     SubqueryResult,
 };
+use super::operator::SortKey;
 
 /// Writes expressions with the names that slots and parameters have in a plan.
 pub struct Texts<'p> {
@@ -180,6 +181,18 @@ impl<'p> Texts<'p> {
 
     fn infix(&self, a: &Expression, symbol: &str, b: &Expression) -> String {
         format!("{} {symbol} {}", self.operand(a), self.operand(b))
+    }
+
+    /// The keys of a sort, and its limit.
+    pub fn order(&self, keys: &[SortKey], limit: Option<&Expression>) -> String {
+        let keys = join(keys, |key| {
+            let descending = if key.descending { " DESC" } else { "" };
+            format!("{}{descending}", self.expression(&key.expression))
+        });
+        match limit {
+            Some(limit) => format!("{keys} LIMIT {}", self.expression(limit)),
+            None => keys,
+        }
     }
 
     fn joined(&self, parts: &[Expression], symbol: &str) -> String {

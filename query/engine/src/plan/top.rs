@@ -24,7 +24,7 @@ pub fn behind(element: Slot, steps: &[Step]) -> Option<Top<'_>> {
     let mut projected = Vec::new();
     for (place, step) in steps.iter().enumerate() {
         match &step.operator {
-            Operator::Filter(_) | Operator::Expand { .. } => {}
+            Operator::Filter(_) | Operator::Expand { .. } | Operator::TopFilter { .. } => {}
             Operator::Optional { inner, .. } if inner.steps.iter().all(only_walks) => {}
             Operator::Project(items) => projected.extend(items),
             Operator::Sort {

@@ -98,6 +98,7 @@ fn roots(operator: &mut Operator, f: &mut dyn FnMut(&mut Expression)) {
             keys.iter_mut().for_each(|key| f(&mut key.expression));
             limit.iter_mut().for_each(f);
         }
+        Operator::TopFilter { key, limit } => [&mut key.expression, limit].into_iter().for_each(f),
         Operator::Skip(count) | Operator::Limit(count) => f(count),
         Operator::Apply {
             view: Some(view), ..

@@ -34,6 +34,7 @@ mod system_times;
 mod texts;
 mod times;
 mod together;
+mod top_filter;
 mod trails;
 mod unique_keys;
 mod unmatched;
