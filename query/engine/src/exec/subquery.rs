@@ -2,8 +2,8 @@
 //!
 //! The pipeline runs once for each row, with the row's values as constants. EXISTS stops it at its
 //! first row. A pipeline that treats each row by itself runs for all rows of the batch together, unless stopping early
-//! saves much, and where only the relationships of a node are counted, their numbers are read. A small one that sorts or groups
-//! runs for [some together](super::together). Rows that give it the same arguments [share a run](memoize).
+//! saves much, and where only the relationships of a node are counted, their numbers are read. A small one that sorts or groups,
+//! or an EXISTS that goes further, runs for [some together](super::together). Rows that give it the same arguments [share a run](memoize).
 
 pub(super) mod memoize;
 
@@ -50,7 +50,7 @@ pub(crate) fn eval(
             let entry = batch.gather(&all_rows(batch.rows), &slots);
             return run_together(pipeline, &mut states, entry, result, context);
         }
-        if batch.rows > 1 && !is_rowwise(pipeline) && !matches!(result, SubqueryResult::Exists) {
+        if batch.rows > 1 && (!is_rowwise(pipeline) || matches!(result, SubqueryResult::Exists)) {
             let entry = batch.gather(&all_rows(batch.rows), &slots);
             return run_in_parts(pipeline, &mut states, &entry, result, context);
         }
@@ -145,6 +145,7 @@ impl<'p> Answers<'p> {
     /// Takes the value of a row that has had a run of its own.
     fn set(&mut self, row: usize, value: Value) {
         match value {
+            Value::Bool(exists) => self.counts[row] = exists.into(),
             Value::Int(count) => self.counts[row] = count,
             Value::List(items) => self.lists[row] = items.to_vec(),
             _ => {}
@@ -192,6 +193,9 @@ fn run_in_parts(
 ) -> Result<Vector, QueryError> {
     let mut answers = Answers::new(result, entry.rows);
     let mut runs = Runs::new(std::slice::from_ref(pipeline), entry, 0);
+    if matches!(result, SubqueryResult::Exists) {
+        runs.end_early();
+    }
     while let Some(next) = runs.next(&mut [&mut *states], context)? {
         match next {
             Run::Found(found) => _ = answers.add(&found, context)?,

@@ -2,6 +2,7 @@
 //!
 //! Each row is tagged. All that the rows find is held, and a step that spans rows does its work for each tag. Nothing goes on
 //! before all is done. So if there is an error, or too much is found, these rows are given a run each instead.
+//! A small pattern in an EXISTS is run in the same way, as long as that takes little work.
 
 use std::ops::Range;
 
@@ -16,6 +17,7 @@ use super::ordering::first_rows_of_each;
 use super::pipeline::{Flow, State, push, row_count, spans_rows};
 use super::vector::Vector;
 use crate::base::error::QueryError;
+use crate::plan::operator::Seek;
 use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Operator, Pipeline, Step};
 
@@ -25,6 +27,11 @@ const ROWS_FIRST: usize = 8;
 /// What they may find: so many rows, and bytes.
 const HELD_ROWS_MAX: usize = 4 * BATCH_ROWS_MAX;
 const HELD_BYTES_MAX: usize = 4 << 20;
+
+/// Where only the first that a row finds is wanted, it may be expected to find so many on the way, and take so many ticks: about as
+/// long as a run of its own takes to begin.
+const EXISTS_ROWS_MAX: f64 = 12.0;
+const EXISTS_TICKS_MAX: u64 = 256;
 
 /// The next work on a batch.
 pub(super) enum Run {
@@ -44,6 +51,10 @@ pub(super) struct Runs<'b> {
     /// How many go together next, and at most.
     count: usize,
     count_max: usize,
+    /// How many more rows go singly if these cannot go together. It doubles until some can.
+    spared: usize,
+    /// Whether a run of its own would end at the first that a row finds.
+    ends_early: bool,
 }
 
 impl<'b> Runs<'b> {
@@ -60,6 +71,19 @@ impl<'b> Runs<'b> {
             singles: count_max.map_or(batch.rows, |_| 0),
             count: ROWS_FIRST,
             count_max: count_max.unwrap_or(0).max(ROWS_FIRST),
+            spared: 0,
+            ends_early: false,
+        }
+    }
+
+    /// Tells that only the first that a row finds is wanted.
+    pub(super) fn end_early(&mut self) {
+        self.ends_early = true;
+        let is_small = |it: &Pipeline| {
+            rows_for_each(it) <= EXISTS_ROWS_MAX && it.steps.iter().all(is_of_pattern)
+        };
+        if !self.pipelines.iter().all(is_small) {
+            self.singles = self.batch.rows;
         }
     }
 
@@ -75,16 +99,37 @@ impl<'b> Runs<'b> {
         if self.next >= self.singles {
             let rows = self.next..self.batch.rows.min(self.next + self.count);
             let standing = context.standing();
-            if let Some(Some(found)) = if_possible(self.find(rows.clone(), states, context))? {
+            if let Some(found) = self.try_to_find(rows.clone(), states, context)? {
+                self.spared = 0;
                 (self.next, self.count) = (rows.end, self.count_max.min(4 * self.count));
                 return Ok(Some(Run::Found(found)));
             }
             context.return_to(&standing);
             self.count_max = ROWS_FIRST.max(self.count / 2);
-            (self.singles, self.count) = (rows.end, ROWS_FIRST);
+            (self.singles, self.count) = (rows.end + self.spared, ROWS_FIRST);
+            self.spared = ROWS_FIRST.max(2 * self.spared);
         }
         self.next += 1;
         Ok(Some(Run::Single(self.next as u32 - 1)))
+    }
+
+    /// What some rows find; none if that fails, or takes too much memory or time.
+    fn try_to_find(
+        &self,
+        rows: Range<usize>,
+        states: &mut [impl AsMut<[State]>],
+        context: &mut Context<'_>,
+    ) -> Result<Option<Batch>, QueryError> {
+        let ticks = EXISTS_TICKS_MAX * rows.len() as u64;
+        let find = |context: &mut Context<'_>| self.find(rows, states, context);
+        let found = match self.ends_early {
+            true => context.for_ticks(ticks, find),
+            false => find(context),
+        };
+        match found {
+            Err(QueryError::Cancelled) if self.ends_early => context.check().map(|()| None),
+            found => Ok(if_possible(found)?.flatten()),
+        }
     }
 
     /// What some rows find: row after row, and for each pipeline after pipeline. None if that is too much.
@@ -197,6 +242,19 @@ fn is_short(step: &Step) -> bool {
         | Operator::Sort { .. }
         | Operator::Skip(_)
         | Operator::Limit(_) => true,
+        _ => false,
+    }
+}
+
+/// Whether a step is one of a plain pattern. What these keep for later rows stays right if they are cancelled.
+fn is_of_pattern(step: &Step) -> bool {
+    match &step.operator {
+        Operator::Argument | Operator::Expand { .. } => true,
+        Operator::Filter(value)
+        | Operator::SeekNodes {
+            seek: Seek::Equal(value),
+            ..
+        } => is_steady(value),
         _ => false,
     }
 }

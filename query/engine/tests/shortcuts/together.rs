@@ -2,8 +2,8 @@
 
 use retrograph_engine::{Collected, Parameters, RunOptions};
 
-use super::Runner;
 use super::calls::GRAPH;
+use super::{Runner, most_rows, rows_of};
 
 /// A text as it is, and with a step for each `@` that gives each row a run of its own.
 fn spellings(text: &str) -> [String; 2] {
@@ -128,4 +128,49 @@ fn before_a_limit_a_few_rows_run_together_and_no_more() {
          CALL (i) { UNWIND range(i, i + 999) AS k RETURN k ORDER BY k LIMIT 1 } RETURN i LIMIT 1",
     );
     assert_eq!((rows.len(), most), (1, 8 * 1_000));
+}
+
+#[test]
+fn an_exists_of_several_steps_tells_each_row_what_a_count_does() {
+    let runner = Runner::new(&GRAPH);
+    for inner in [
+        "(a)-->()-->()",
+        "(a)-->(b)-[{x: 2}]->(c) WHERE c.i > b.i",
+        "(a)-->()-->(:N {i: 8})",
+        "(a)<--()-->(c) WHERE c.s = a.s AND c.i % 2 = 0",
+        "MATCH (a)-->(b) WITH b, count(*) AS n WHERE n > 1 RETURN b",
+        "MATCH (a)-->(b) WHERE NOT EXISTS { (b)-->()-[{x: 5}]->() } RETURN b",
+    ] {
+        let [exists, counted] = ["EXISTS { @ }", "COUNT { @ } > 0"].map(|test| {
+            let test = test.replace('@', inner);
+            runner.rows(&format!(
+                "MATCH (a:N) WHERE a.i < 1200 AND {test} RETURN a.i"
+            ))
+        });
+        assert!(
+            (1..1200).contains(&exists.len()) && exists == counted,
+            "{inner}"
+        );
+    }
+}
+
+#[test]
+fn an_exists_still_ends_at_its_first_match() {
+    let runner = Runner::new(&[
+        "UNWIND range(1, 9000) AS i CREATE (:Hub)",
+        "CREATE (hub:Hub) WITH hub UNWIND range(0, 9999) AS i CREATE (hub)-[:HAS]->(:Leaf {i: i})",
+        "MATCH (hub:Hub) WHERE (hub)-->() UNWIND range(1, 500) AS i CREATE (:Start {i: i})-[:TO]->(hub)",
+    ]);
+    let text = |test| {
+        format!(
+            "MATCH (a:Start) WHERE EXISTS {{ (a)-[:TO]->()-[:HAS]->(c) WHERE {test} }} RETURN count(*)"
+        )
+    };
+    let profile = format!("PROFILE {}", text("c.i * a.i < 1"));
+    let (rows, summary) = runner.run(&profile, &RunOptions::default()).unwrap();
+    assert_eq!(rows, runner.rows("RETURN 500"));
+    // A few rows were tried together, in vain.
+    assert!((501..600).contains(&rows_of("Argument", &summary)));
+    assert!(most_rows(&summary) < 500 * 3_000);
+    assert_eq!(runner.rows(&text("a.i / (c.i - 9999) < 1")), rows);
 }

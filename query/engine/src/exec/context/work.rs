@@ -88,6 +88,19 @@ impl Context<'_> {
         }
     }
 
+    /// Has some work cancelled after about so many ticks.
+    pub(in crate::exec) fn for_ticks<T>(
+        &mut self,
+        ticks: u64,
+        run: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let ticks_max = self.ticks_max;
+        self.ticks_max = ticks_max.min(self.ticks() + ticks);
+        let ran = run(self);
+        self.ticks_max = ticks_max;
+        ran
+    }
+
     /// Runs steps of its own that only read, [within](Self::within) this execution. They are cancelled after about so many ticks, and
     /// the running step can go on whatever comes of them.
     pub(crate) fn attempt<T>(
@@ -96,10 +109,9 @@ impl Context<'_> {
         ticks: u64,
         run: impl FnOnce(&mut Self) -> T,
     ) -> T {
-        let (standing, help, ticks_max) = (self.standing(), self.help.take(), self.ticks_max);
-        self.ticks_max = ticks_max.min(self.ticks() + ticks);
-        let ran = self.within(width, run);
-        (self.help, self.ticks_max) = (help, ticks_max);
+        let (standing, help) = (self.standing(), self.help.take());
+        let ran = self.for_ticks(ticks, |context| context.within(width, run));
+        self.help = help;
         self.return_to(&standing);
         ran
     }
