@@ -8,6 +8,7 @@ use smallvec::SmallVec;
 use super::batch::Batch;
 use super::context::Context;
 use super::durations::Unit;
+use super::epochs::Instants;
 use super::expression::{eval_part, map_pairs, map_rows, per_row, per_unlike_row};
 use super::made::{self, Made};
 use super::memo::address;
@@ -26,6 +27,11 @@ pub(super) fn call(
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
+    if batch.rows > 1
+        && let Some(instants) = Instants::of(function, arguments)
+    {
+        return instants.values(batch, context);
+    }
     let subject = Subject::Call {
         function: address(function),
         address: address(arguments),
@@ -72,7 +78,8 @@ pub(super) fn time_between(
     elements::property(&durations, key, batch.rows, context).map(Some)
 }
 
-fn apply(
+/// The values of a function for so many rows.
+pub(super) fn apply(
     function: &Function,
     arguments: &[Cow<'_, Vector>],
     rows: usize,

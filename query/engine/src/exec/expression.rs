@@ -505,13 +505,22 @@ fn map(
         .iter()
         .map(|(_, value)| eval_part(value, batch, context))
         .collect::<Result<SmallVec<[_; 4]>, _>>()?;
+    maps(entries, &values, batch.rows)
+}
+
+/// The maps of so many rows, given the values of each entry.
+pub(super) fn maps(
+    entries: &[(Arc<str>, Expression)],
+    values: &[Cow<'_, Vector>],
+    rows: usize,
+) -> Result<Vector, QueryError> {
     let rows = if values
         .iter()
         .all(|value| matches!(**value, Vector::Constant(_)))
     {
         1
     } else {
-        batch.rows
+        rows
     };
     per_row(rows, |row| {
         // Collecting would sort a copy first.
@@ -519,7 +528,7 @@ fn map(
         map.extend(
             entries
                 .iter()
-                .zip(&values)
+                .zip(values)
                 .map(|((key, _), value)| (Arc::clone(key), value.get(row))),
         );
         Ok(Value::Map(Arc::new(map)))

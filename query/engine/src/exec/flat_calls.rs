@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 
 use retrograph_graph::value::Value;
-use retrograph_graph::value::temporal::{Scale, TemporalType};
+use retrograph_graph::value::temporal::{Scale, TemporalType, Zone};
 
+use super::epochs;
 use super::kernels::floats;
 use super::lists::relationships_at;
 use super::vector::Vector;
@@ -60,6 +61,9 @@ fn of_one(function: &Function, argument: &Vector, rows: usize) -> Option<Vector>
             nulls: nulls.clone(),
             scale: Scale::Days,
         }),
+        ("datetime.fromepochmillis", _) => {
+            epochs::times(argument, epochs::MILLISECOND, Scale::Zoned(Zone::UTC))
+        }
         ("size", Vector::Trails { trails, .. }) => Some(Vector::ints(
             (0..rows).map(|row| trails.length(row) as i64).collect(),
         )),

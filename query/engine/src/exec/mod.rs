@@ -46,6 +46,7 @@ mod durations;
 mod element_calls;
 mod elements;
 mod end_labels;
+mod epochs;
 mod expand;
 mod expression;
 mod filters;

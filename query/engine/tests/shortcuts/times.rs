@@ -115,3 +115,40 @@ fn case_and_coalesce_give_each_row_the_value_of_its_arm() {
         }
     }
 }
+
+#[test]
+fn times_are_made_of_columns_of_numbers_as_of_single_ones() {
+    let runner = Runner::new(&[]);
+    let mut failures = 0;
+    for number in [
+        "(i - 150) * 90001",
+        "(i - 150) * 90001001",
+        "i * 40000000000",
+        "i * 30000000000000000",
+        "CASE WHEN i <> 7 THEN i END",
+        "i / 2.0",
+        "5",
+    ] {
+        for time in [
+            "datetime({epochMillis: n})",
+            "datetime({epochSeconds: n})",
+            "datetime({timezone: 'America/New_York', epochMillis: n})",
+            "datetime({epochSeconds: n, timezone: '-09:30'})",
+            "datetime({epochSeconds: n, timezone: ['Z', '+01:00'][i % 2]})",
+            "datetime({epochSeconds: n, timezone: 'Nowhere'})",
+            "datetime({epochSeconds: n, nanosecond: 5})",
+            "datetime.fromEpochMillis(n)",
+        ] {
+            let [flat, single] = ["", "WITH * SKIP 0"].map(|apart| {
+                let text = format!(
+                    "UNWIND range(0, 299) AS i WITH i, {number} AS n
+                     CALL (i, n) {{ {apart} RETURN {time} AS t }} RETURN t, t.hour, date(t)"
+                );
+                outcome(&runner, &text)
+            });
+            assert_eq!(flat, single, "{time} of {number}");
+            failures += usize::from(flat.is_err());
+        }
+    }
+    assert!((7..35).contains(&failures), "{failures}");
+}
