@@ -182,6 +182,11 @@ impl AggregateState {
         (self.rows > 0 && count > self.rows - self.rows / 8).then_some(count)
     }
 
+    /// How many of its groups are found by a hash of their keys.
+    pub(super) fn hashed_groups(&self) -> usize {
+        self.groups.hashed()
+    }
+
     /// The bytes of the groups, without the values that aggregates keep.
     fn bytes(&self) -> usize {
         let count = self.groups.count();

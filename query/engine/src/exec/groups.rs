@@ -66,6 +66,11 @@ impl Groups {
         }
     }
 
+    /// How many of them are found by a hash.
+    pub(super) fn hashed(&self) -> usize {
+        self.keys.len() as usize
+    }
+
     /// The group that a new single key gets.
     #[inline(always)]
     const fn next(&self) -> u32 {

@@ -31,6 +31,9 @@ const HELD_BYTES_MAX: usize = 32 << 20;
 /// Where each row is a group and takes less than this, threads spare less than it takes to merge their groups.
 const GROUP_TIME_MIN: Duration = Duration::from_nanos(500);
 
+/// Each morsel may make all groups again, and one thread merges them. For each that is hashed, a scan has to have so much time left.
+const TIME_LEFT_PER_GROUP: Duration = Duration::from_micros(8);
+
 /// How often a query that waits for its helpers looks whether it is cancelled.
 const LOOK_PERIOD: Duration = Duration::from_millis(10);
 
@@ -186,6 +189,7 @@ pub(super) fn scan(
     let (mut next, begun) = (0, Instant::now());
     loop {
         let mut part = Part::of(next..u64::MAX, Role::Timed(help.after, None));
+        let part_begun = Instant::now();
         let flow = draw(&mut part, context, rest)?;
         if flow == Flow::Stop || part.cursor.is_done() {
             return Ok(flow);
@@ -195,7 +199,8 @@ pub(super) fn scan(
         let (passed, left) = (next - before, top.saturating_sub(next));
         // Starting threads takes a part of the time that it has run alone. Twice that is to be left.
         let is_short = left < 2 * passed;
-        if (is_short || only_makes_groups(&rest.states()[steps - 1], begun))
+        let time_left = part_begun.elapsed().as_secs_f64() * left as f64 / passed as f64;
+        if (is_short || has_too_many_groups(&rest.states()[steps - 1], begun, time_left))
             && !help.after.is_zero()
         {
             continue;
@@ -209,13 +214,14 @@ pub(super) fn scan(
     }
 }
 
-/// Whether the time since a scan has begun went mostly into new groups of a step.
-fn only_makes_groups(last: &State, begun: Instant) -> bool {
+/// Whether the time since a scan has begun went mostly into new groups of a step, or merging these would take the seconds that it has left.
+fn has_too_many_groups(last: &State, begun: Instant, time_left: f64) -> bool {
     let Kind::Aggregate(state) = &last.kind else {
         return false;
     };
     let count = state.count_if_mostly_new();
     count.is_some_and(|count| begun.elapsed() < GROUP_TIME_MIN.mul_f64(count as f64))
+        || time_left < TIME_LEFT_PER_GROUP.as_secs_f64() * state.hashed_groups() as f64
 }
 
 /// How many of the steps behind a scan can run on morsels: those that treat each row by itself, and one that holds all back. An
