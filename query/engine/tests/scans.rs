@@ -276,6 +276,47 @@ fn threads_make_one_group_of_the_nodes_that_lack_a_unique_property() {
 }
 
 #[test]
+fn what_threads_have_read_for_a_transaction_makes_it_conflict_and_nothing_else() {
+    let (graph, engine) = (graph(ImageMemory::default()), sharing(4));
+    run(&graph, HISTORY[0], None);
+    graph.warm().unwrap();
+    let (none, options) = (Parameters::new(), RunOptions::default());
+    let walk = "MATCH (n:N) WHERE n.i >= 0 OPTIONAL MATCH (n)-[r:R]->(m) RETURN sum(n.x), sum(r.x), count(m.f)";
+    for (read, change, conflicts) in [
+        (walk, "SET n.x = n.x + 1", true),
+        (walk, "SET r.x = r.x + 1", true),
+        (walk, "SET m.f = coalesce(m.f, 0) + 1", true),
+        (walk, "CREATE (n)-[:R]->(:Other)", true),
+        (walk, "CREATE (:N {i: -1})", true),
+        (walk, "CREATE (m)-[:S]->(:Other)", false),
+        (
+            "MATCH ()-[r:R]->() RETURN max(r.x % 7)",
+            "SET r.x = r.x + 1",
+            true,
+        ),
+        (
+            "MATCH ()-[r:R]->() RETURN max(r.x % 7)",
+            "SET n.x = n.x + 1",
+            false,
+        ),
+    ] {
+        let transaction = engine.begin(&graph, options.clone()).unwrap();
+        let ask_in = |text| {
+            let mut found = Collected::default();
+            (engine.run_in(&transaction, text, &none, &options, &mut found)).unwrap();
+            found.rows
+        };
+        let (expected, lent) = (ask(&engine, &graph, read, &options), engine.cores_lent());
+        assert_eq!(ask_in(read), expected.unwrap());
+        assert!(engine.cores_lent() > lent, "{read}");
+        let change = format!("MATCH (n:N {{i: 8990}})-[r:R]->(m:M) {change}");
+        run(&graph, &change, None);
+        ask_in("CREATE (:Report)");
+        assert_eq!(transaction.commit().is_err(), conflicts, "{change}");
+    }
+}
+
+#[test]
 fn a_shared_scan_ends_when_its_time_is_over() {
     let (graph, engine) = (graph(ImageMemory::default()), sharing(3));
     run(&graph, HISTORY[0], None);

@@ -220,6 +220,16 @@ impl Footprint {
         self.note(lower, upper, &[]);
     }
 
+    /// Notes all that another has.
+    pub fn add(&mut self, other: &Self) {
+        for (lower, upper) in (0..other.len()).map(|at| other.get(at)) {
+            self.range(lower, upper);
+        }
+        for ((fact, word), bits) in other.by_id.all() {
+            self.word(fact, word, bits);
+        }
+    }
+
     /// Notes a range whose upper bound has two pieces.
     fn note(&mut self, lower: &[u8], upper: &[u8], rest: &[u8]) {
         let last = self.len().checked_sub(1).map(|last| self.get(last));

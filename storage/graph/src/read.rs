@@ -188,6 +188,22 @@ impl GraphRead {
         }
     }
 
+    /// The same view for another thread. What is read through it is noted without waiting for others, and counts for the
+    /// transaction once it and all views made of it are dropped.
+    #[must_use]
+    pub fn noting_apart(&self) -> Self {
+        Self {
+            own: self.own.as_ref().map(OwnWrites::noting_apart),
+            ..self.clone()
+        }
+    }
+
+    /// Whether it may see writes of its transaction.
+    #[must_use]
+    pub fn has_own_writes(&self) -> bool {
+        self.written().is_some()
+    }
+
     /// Names and schema as of the view.
     #[must_use]
     pub fn catalog(&self) -> ReadCatalog {

@@ -391,7 +391,8 @@ impl Run<'_> {
         if prepared.mode == Some(StatementMode::Profile) {
             context.profile(plan.step_count.into());
         }
-        let only_reads = prepared.repeats != Repeats::Never && !context.read().is_noting();
+        // Threads would wait for each other at the lock of own writes.
+        let only_reads = prepared.repeats != Repeats::Never && !context.read().has_own_writes();
         context.help = (only_reads && prepared.mode.is_none()).then_some(Help {
             cores: &self.engine.cores,
             after: self.engine.settings.shared_after,

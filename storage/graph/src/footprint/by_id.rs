@@ -129,7 +129,7 @@ impl IdFacts {
     }
 
     /// All words, some of them in pieces.
-    fn all(&self) -> impl Iterator<Item = Word> {
+    pub fn all(&self) -> impl Iterator<Item = Word> {
         let earlier = self
             .earlier
             .iter()

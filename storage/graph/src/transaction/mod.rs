@@ -36,9 +36,12 @@ mod effects;
 mod ends;
 mod existing;
 mod holders;
+mod notes;
 pub(crate) mod rules;
 mod texts;
 mod valid;
+
+use self::notes::Notes;
 
 pub(crate) use changed::Changed;
 pub use create::NewRelationship;
@@ -184,8 +187,7 @@ pub(crate) struct OwnWrites {
     state: Arc<TransactionState>,
     /// Sequences below it are seen.
     below: u64,
-    /// Whether what is read goes into the footprint.
-    notes: bool,
+    notes: Notes,
 }
 
 impl OwnWrites {
@@ -194,7 +196,7 @@ impl OwnWrites {
         Self {
             state: TransactionState::new(graph, replica, view, None, Isolation::Serializable),
             below: 0,
-            notes: true,
+            notes: Notes::Together,
         }
     }
 
@@ -263,8 +265,13 @@ impl OwnWrites {
 
     /// Notes what was read, if the transaction is certified against that.
     pub fn note(&self, note: impl FnOnce(&mut Footprint)) {
-        if self.notes && self.state.isolation == Isolation::Serializable {
-            note(&mut self.state.footprint.lock());
+        let footprint = match &self.notes {
+            Notes::Nowhere => return,
+            Notes::Together => &self.state.footprint,
+            Notes::Apart(apart) => &apart.footprint,
+        };
+        if self.state.isolation == Isolation::Serializable {
+            note(&mut footprint.lock());
         }
     }
 
@@ -321,7 +328,7 @@ impl Transaction {
         let own = OwnWrites {
             state: Arc::clone(&self.state),
             below: u64::MAX,
-            notes: true,
+            notes: Notes::Together,
         };
         let TransactionState { graph, replica, .. } = &*self.state;
         let (graph, replica) = (Arc::clone(graph), Arc::clone(replica));

@@ -1,11 +1,14 @@
 //! Contexts for other threads, which do a part of the work of an execution that only reads.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use retrograph_admission::{Cores, Loan};
+use retrograph_graph::GraphRead;
 
 use super::{Context, Limits, Times};
+use crate::base::output::Views;
 use crate::exec::account::Account;
 
 /// A memo of this size is built in about the time that starting a thread takes.
@@ -82,7 +85,10 @@ impl<'a> Context<'a> {
         move |limits, run| {
             let read = views.reads[0].clone();
             let mut context = Context::new(read, parameters, limits, &times, width, planner);
-            context.views = views.clone();
+            context.views = Views {
+                reads: views.reads.iter().map(GraphRead::noting_apart).collect(),
+                deleted: Arc::clone(&views.deleted),
+            };
             (context.view, context.last, context.caller) = (view, last, caller);
             (context.drops_failing_rows, context.helps) = (drops_failing_rows, Some(helped));
             context.nests_deeply = nests_deeply;
