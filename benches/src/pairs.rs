@@ -10,6 +10,7 @@ use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphOptions};
 
 /// A name, a text, and what stands for `@` in the question and in the plainer one. `$accounts` is the size of the graph.
+/// A text that begins with `BEGIN` runs in a transaction, which is rolled back.
 pub type Question = (&'static str, &'static str, [&'static str; 2]);
 
 /// The least milliseconds of each question and of its plainer one.
@@ -41,7 +42,13 @@ fn measure(
                 Collected::default(),
                 Instant::now(),
             );
-            engine.run(&graph, &text, &none, &options, &mut found)?;
+            match text.strip_prefix("BEGIN") {
+                Some(text) => {
+                    let transaction = engine.begin(&graph, options.clone())?;
+                    engine.run_in(&transaction, text, &none, &options, &mut found)?
+                }
+                None => engine.run(&graph, &text, &none, &options, &mut found)?,
+            };
             least[side] = least[side].min(begun.elapsed().as_secs_f64() * 1e3);
             ensure!(!found.rows.is_empty(), "nothing was found: {text}");
         }

@@ -12,7 +12,7 @@ struct Settings {
     accounts: u32,
 }
 
-const QUESTIONS: [Question; 42] = [
+const QUESTIONS: [Question; 50] = [
     (
         "all versions of a 1-hop / now",
         "@ MATCH (:A {k: 7})-->(b) RETURN b.risk",
@@ -230,6 +230,55 @@ const QUESTIONS: [Question; 42] = [
         [
             "MATCH (a)-->(b) RETURN b UNION ALL MATCH (a)<--(b) RETURN b",
             "MATCH (a)--(b) RETURN b",
+        ],
+    ),
+    (
+        "latest ten / earliest",
+        "MATCH (a:A) RETURN a.name ORDER BY a.k @ LIMIT 10",
+        ["DESC", ""],
+    ),
+    (
+        "a page of groups / of rows",
+        "MATCH (a:A)-->(b) @ RETURN a.name, b.name, to ORDER BY a.k DESC LIMIT 20",
+        [
+            "OPTIONAL MATCH (b)-->(c) WITH a, b, collect(c.k) AS to",
+            "WITH a, b, [] AS to",
+        ],
+    ),
+    (
+        "a late page / its keys",
+        "MATCH (a:A) RETURN a.k @ ORDER BY a.k SKIP $accounts / 20 LIMIT 20",
+        [", [(a)-->(b) | b {.*}]", ""],
+    ),
+    (
+        "EXISTS of two hops / COUNT",
+        "MATCH (a:A) WHERE @ RETURN count(*)",
+        [
+            "EXISTS { (a)-[{n: 7}]->()-->({kind: 1}) }",
+            "COUNT { (a)-[{n: 7}]->()-->({kind: 1}) } = 1",
+        ],
+    ),
+    (
+        "years of numbers / of dates",
+        "MATCH ()-[r]->() RETURN @.year, count(*)",
+        ["datetime({epochSeconds: r.number * 100})", "r.day"],
+    ),
+    (
+        "groups in a transaction / alone",
+        "@ MATCH ()-[r]->() RETURN r.at.month, avg(r.amount)",
+        ["BEGIN", ""],
+    ),
+    (
+        "MERGE of few values / MATCH",
+        "BEGIN MATCH (a:A) @ (b:A {k: a.k % 30}) RETURN count(b)",
+        ["MERGE", "MATCH"],
+    ),
+    (
+        "FOREACH / UNWIND",
+        "BEGIN MATCH (a:A) @ RETURN count(*)",
+        [
+            "FOREACH (i IN [a.k] | CREATE (:B {i: i}))",
+            "UNWIND [a.k] AS i CREATE (:B {i: i})",
         ],
     ),
     (
