@@ -183,7 +183,7 @@ impl AggregateState {
     }
 
     /// How many of its groups are found by a hash of their keys.
-    pub(super) fn hashed_groups(&self) -> usize {
+    pub(super) fn hashed_groups(&self) -> u32 {
         self.groups.hashed()
     }
 

@@ -67,8 +67,8 @@ impl Groups {
     }
 
     /// How many of them are found by a hash.
-    pub(super) fn hashed(&self) -> usize {
-        self.keys.len() as usize
+    pub(super) fn hashed(&self) -> u32 {
+        self.keys.len()
     }
 
     /// The group that a new single key gets.

@@ -31,8 +31,11 @@ const HELD_BYTES_MAX: usize = 32 << 20;
 /// Where each row is a group and takes less than this, threads spare less than it takes to merge their groups.
 const GROUP_TIME_MIN: Duration = Duration::from_nanos(500);
 
-/// Each morsel may make all groups again, and one thread merges them. For each that is hashed, a scan has to have so much time left.
-const TIME_LEFT_PER_GROUP: Duration = Duration::from_micros(8);
+/// Making a group that is hashed takes about so long, and threads spare none of it.
+const HASHED_GROUP_TIME: Duration = Duration::from_micros(1);
+
+/// Each morsel may make all such groups again, and one thread merges them. So a scan has to have so many times that left.
+const HASHED_GROUP_REPEATS: f64 = 8.0;
 
 /// How often a query that waits for its helpers looks whether it is cancelled.
 const LOOK_PERIOD: Duration = Duration::from_millis(10);
@@ -189,7 +192,7 @@ pub(super) fn scan(
     let (mut next, begun) = (0, Instant::now());
     loop {
         let mut part = Part::of(next..u64::MAX, Role::Timed(help.after, None));
-        let part_begun = Instant::now();
+        let (since, hashed) = (Instant::now(), hashing_time(&rest.states()[steps - 1]));
         let flow = draw(&mut part, context, rest)?;
         if flow == Flow::Stop || part.cursor.is_done() {
             return Ok(flow);
@@ -199,10 +202,14 @@ pub(super) fn scan(
         let (passed, left) = (next - before, top.saturating_sub(next));
         // Starting threads takes a part of the time that it has run alone. Twice that is to be left.
         let is_short = left < 2 * passed;
-        let time_left = part_begun.elapsed().as_secs_f64() * left as f64 / passed as f64;
-        if (is_short || has_too_many_groups(&rest.states()[steps - 1], begun, time_left))
-            && !help.after.is_zero()
-        {
+        let last = &rest.states()[steps - 1];
+        let hashing = hashing_time(last);
+        let spared = since
+            .elapsed()
+            .saturating_sub(hashing.saturating_sub(hashed));
+        let is_outweighed = spared.as_secs_f64() * (left as f64)
+            < hashing.as_secs_f64() * HASHED_GROUP_REPEATS * passed as f64;
+        if (is_short || is_outweighed || only_makes_groups(last, begun)) && !help.after.is_zero() {
             continue;
         }
         let blocks = left / BLOCK_IDS;
@@ -214,14 +221,21 @@ pub(super) fn scan(
     }
 }
 
-/// Whether the time since a scan has begun went mostly into new groups of a step, or merging these would take the seconds that it has left.
-fn has_too_many_groups(last: &State, begun: Instant, time_left: f64) -> bool {
+/// About how long a step has taken to make its hashed groups.
+fn hashing_time(last: &State) -> Duration {
+    match &last.kind {
+        Kind::Aggregate(state) => HASHED_GROUP_TIME * state.hashed_groups(),
+        _ => Duration::ZERO,
+    }
+}
+
+/// Whether the time since a scan has begun went mostly into new groups of a step.
+fn only_makes_groups(last: &State, begun: Instant) -> bool {
     let Kind::Aggregate(state) = &last.kind else {
         return false;
     };
     let count = state.count_if_mostly_new();
     count.is_some_and(|count| begun.elapsed() < GROUP_TIME_MIN.mul_f64(count as f64))
-        || time_left < TIME_LEFT_PER_GROUP.as_secs_f64() * state.hashed_groups() as f64
 }
 
 /// How many of the steps behind a scan can run on morsels: those that treat each row by itself, and one that holds all back. An
