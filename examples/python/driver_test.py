@@ -38,6 +38,13 @@ class DriverTest(unittest.TestCase):
         self.assertRegex(info.agent, r"^Neo4j/5\.\d+\.\d+-retrograph-\d")
         self.assertEqual(info.protocol_version, (5, 8))
 
+    def test_sessions_that_name_no_database_share_a_routing_table(self) -> None:
+        with GraphDatabase.driver(URI.replace("bolt", "neo4j", 1), auth=AUTH) as driver:
+            with self.assertLogs("neo4j.io", "DEBUG") as logs:
+                databases = {driver.execute_query("RETURN 1").summary.database for _ in range(10)}
+        self.assertEqual(databases, {GRAPH})
+        self.assertEqual(sum("C: ROUTE" in line for line in logs.output), 1)
+
     def test_whoever_is_not_recognised_is_refused_as_such(self):
         for auth in [None, ("admin", "a guess"), ("nobody", "a guess")]:
             with GraphDatabase.driver(URI, auth=auth) as driver:

@@ -28,6 +28,11 @@ use crate::message::response::Response;
 use crate::value::Map;
 use crate::version::Version;
 
+/// The hint that a server takes requests for any database, and passes on what another one has to run. A driver that names
+/// no database then goes by the one that it was last told, and does not ask for a routing table in each session. It is
+/// given only in versions that tell which database was chosen.
+pub const SERVER_SIDE_ROUTING: &str = "ssr.enabled";
+
 /// The state of a connection after the handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum State {
@@ -441,7 +446,11 @@ impl Machine {
             greeting.connection_id.as_str().into(),
         );
         if self.version.has_hints() {
-            answer.insert("hints".to_owned(), greeting.hints.clone().into());
+            let mut hints = greeting.hints.clone();
+            if !self.version.has_home_database() {
+                hints.remove(SERVER_SIDE_ROUTING);
+            }
+            answer.insert("hints".to_owned(), hints.into());
         }
         if greeting.by_manifest {
             answer.insert(

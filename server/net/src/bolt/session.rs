@@ -8,8 +8,9 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc;
 use std::time::Duration;
 
+use retrograph_bolt::machine::SERVER_SIDE_ROUTING;
 use retrograph_bolt::message::request::AuthToken;
-use retrograph_bolt::value::Map;
+use retrograph_bolt::value::map;
 use retrograph_bolt::{
     Action, Connection, Dialect, Failure, Metadata, Outcome, Settings, State, Version,
 };
@@ -136,7 +137,7 @@ impl Session {
         let connection = Connection::new(Settings {
             agent: service.options.agent.clone(),
             connection_id,
-            hints: Map::new(),
+            hints: map([(SERVER_SIDE_ROUTING, true)]),
             limits: service.options.limits,
         });
         Self {

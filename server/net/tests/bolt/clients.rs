@@ -1,12 +1,13 @@
 //! What Neo4j's drivers and tools look for in a server.
 
+use retrograph_bolt::client::anonymous;
 use retrograph_bolt::message::request::{
     AuthToken, Extra, Mode, NotificationFilter, Portion, Request, Route, Run,
 };
-use retrograph_bolt::value::map;
+use retrograph_bolt::value::{Map, map};
 use retrograph_bolt::{Value, Version};
 
-use crate::fixture::{Client, Fixture, bolt};
+use crate::fixture::{Client, Fixture, bolt, run};
 
 /// The form that the drivers of all languages read: `Neo4j/`, numbers with points, then letters, digits, points and
 /// hyphens.
@@ -47,6 +48,27 @@ fn the_server_goes_by_a_name_that_drivers_of_neo4j_accept_with_its_own_behind_it
         );
         let (rows, _) = client.query(text);
         assert_eq!(rows[0], component.map(Value::from));
+    }
+}
+
+/// A driver that has the hint guesses its database, so it has to be told which one it got.
+#[test]
+fn drivers_are_spared_a_routing_table_for_each_session_where_they_are_told_their_database() {
+    let fixture = Fixture::new();
+    for (version, is_told) in [((4, 4), false), ((5, 7), false), ((5, 8), true)] {
+        let version = Version::new(version.0, version.1);
+        let mut client = Client::connect(fixture.address, version);
+        client.greet(NotificationFilter::default(), &anonymous());
+        let hints = Map::from_iter(is_told.then(|| ("ssr.enabled".to_owned(), true.into())));
+        assert_eq!(client.success()["hints"], hints.into(), "{version}");
+
+        let mut client = fixture.client_of(version);
+        let database = is_told.then(|| Value::from("g"));
+        client.send(&[Request::Begin(Extra::default()), Request::Rollback]);
+        assert_eq!(client.success().get("db"), database.as_ref(), "{version}");
+        client.success();
+        client.send(&[run("RETURN 1")]);
+        assert_eq!(client.success().get("db"), database.as_ref(), "{version}");
     }
 }
 
