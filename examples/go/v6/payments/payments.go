@@ -2,6 +2,8 @@
 // line, and prints each id once the payment is certain.
 //
 //	seq 100 | BOLT_URI=neo4j+s://graph.example:7687 BOLT_USER=ana BOLT_PASSWORD=… go run ./payments
+//
+// MEMBERS may name several members of a cluster, such as `one.example:7687 two.example:7687`, to connect while one is down.
 package main
 
 import (
@@ -10,15 +12,20 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"net/url"
 	"os"
+	"strings"
 
 	"github.com/neo4j/neo4j-go-driver/v6/neo4j"
+	"github.com/neo4j/neo4j-go-driver/v6/neo4j/config"
 )
 
 func main() {
 	ctx := context.Background()
 	auth := neo4j.BasicAuth(os.Getenv("BOLT_USER"), os.Getenv("BOLT_PASSWORD"), "")
-	driver, err := neo4j.NewDriver(os.Getenv("BOLT_URI"), auth)
+	driver, err := neo4j.NewDriver(os.Getenv("BOLT_URI"), auth, func(settings *config.Config) {
+		settings.AddressResolver = members
+	})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -35,6 +42,15 @@ func main() {
 		}
 		fmt.Println(id)
 	}
+}
+
+// Whom the driver asks for a routing table if the address of BOLT_URI does not answer.
+func members(address config.ServerAddress) []config.ServerAddress {
+	var found []config.ServerAddress
+	for _, member := range strings.Fields(os.Getenv("MEMBERS")) {
+		found = append(found, &url.URL{Host: member})
+	}
+	return append(found, address)
 }
 
 // However often this is run, the token has it take place once.

@@ -1,12 +1,18 @@
 package example;
 
+import java.net.URI;
 import java.util.Map;
 import java.util.Scanner;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.neo4j.driver.AuthTokens;
+import org.neo4j.driver.Config;
 import org.neo4j.driver.Driver;
 import org.neo4j.driver.GraphDatabase;
 import org.neo4j.driver.TransactionConfig;
 import org.neo4j.driver.exceptions.DatabaseException;
+import org.neo4j.driver.net.ServerAddress;
 
 /**
  * Payments that take place once each, also while the server that takes them dies. Makes those whose ids it reads, one a
@@ -17,13 +23,16 @@ import org.neo4j.driver.exceptions.DatabaseException;
  * seq 100 | BOLT_URI=neo4j+s://graph.example:7687 BOLT_USER=ana BOLT_PASSWORD=… \
  *     java -cp 'target/classes:target/dependency/*' example.Payments
  * </pre>
+ *
+ * MEMBERS may name several members of a cluster, such as {@code one.example:7687 two.example:7687}, to connect while one is down.
  */
 public final class Payments {
     private static final String UNKNOWN = "Neo.DatabaseError.Transaction.TransactionCommitFailed";
 
     public static void main(String[] arguments) {
         var auth = AuthTokens.basic(System.getenv("BOLT_USER"), System.getenv("BOLT_PASSWORD"));
-        try (var driver = GraphDatabase.driver(System.getenv("BOLT_URI"), auth);
+        var config = Config.builder().withResolver(Payments::members).build();
+        try (var driver = GraphDatabase.driver(System.getenv("BOLT_URI"), auth, config);
                 var lines = new Scanner(System.in)) {
             while (lines.hasNextLine()) {
                 var id = lines.nextLine();
@@ -31,6 +40,18 @@ public final class Payments {
                 System.out.println(id);
             }
         }
+    }
+
+    /** Whom the driver asks for a routing table, in place of the address of BOLT_URI. */
+    private static Set<ServerAddress> members(ServerAddress address) {
+        var members = System.getenv("MEMBERS");
+        if (members == null) {
+            return Set.of(address);
+        }
+        return Stream.of(members.split(" "))
+                .map(member -> URI.create("//" + member))
+                .map(member -> ServerAddress.of(member.getHost(), member.getPort()))
+                .collect(Collectors.toSet());
     }
 
     private static void pay(Driver driver, String id) {
