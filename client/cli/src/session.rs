@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use retrograph_config::settings::Engine;
 use retrograph_engine::{
     AsOf, CancelToken, Control, OpenTransaction, Parameters, QueryError, RowSink, RunOptions,
     Summary, Views,
@@ -15,32 +16,35 @@ use retrograph_graph::commit::CommitInfo;
 use retrograph_graph::ids::IndexId;
 use retrograph_graph::value::Value;
 use retrograph_ingest::ImportFolder;
-use retrograph_server::{Caches, Database, OpenOptions, Receipt, Scope, Wanted};
+use retrograph_server::{Database, OpenOptions, Receipt, Scope, Wanted};
 
-use crate::builds;
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Proof, Ran, parameter};
 use crate::failure::Failure;
 use crate::interrupt::interruptible;
 use crate::moment::Moment;
 use crate::output::Printer;
+use crate::{builds, settings};
 
 /// Opens a data directory that exists.
 pub fn open(data: &Path) -> Result<Arc<Database>, Failure> {
-    Ok(Database::open(data, OpenOptions::default())?)
+    open_with(data, OpenOptions::default(), &settings::of_engine()?)
 }
 
 /// Opens a data directory, or makes it.
 pub fn open_or_create(data: &Path) -> Result<Arc<Database>, Failure> {
-    open_or_create_with(data, Caches::default())
+    open_with(data, OpenOptions::creating(), &settings::of_engine()?)
 }
 
-/// Opens a data directory, or makes it, with so much memory for what is kept at hand.
-pub fn open_or_create_with(data: &Path, caches: Caches) -> Result<Arc<Database>, Failure> {
-    let options = OpenOptions {
-        create: true,
-        caches,
-    };
-    Ok(Database::open(data, options)?)
+fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<Database>, Failure> {
+    let database = Database::open(data, options)?;
+    limit_queries(&database, engine);
+    Ok(database)
+}
+
+/// Holds queries to what the settings say.
+pub fn limit_queries(database: &Database, settings: &Engine) {
+    let bytes_max = settings.memory_bytes_max.size();
+    database.engine().limit_memory(bytes_max);
 }
 
 /// Lets queries read the files of a folder.

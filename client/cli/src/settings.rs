@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
-use retrograph_config::settings::{SECTIONS, declarations};
+use retrograph_config::settings::{Engine, SECTIONS, declarations};
 use retrograph_config::{CONFIG_VARIABLE, Declaration, Loaded, Settings, Sources, load};
 
 use crate::failure::{Failure, Kind};
@@ -16,6 +16,9 @@ const DATA: &str = "data";
 
 /// The flag that names the file.
 const CONFIG: &str = "config";
+
+/// How the variables of the section `engine` begin.
+const ENGINE_VARIABLES: &str = "RETROGRAPH_ENGINE_";
 
 /// What the command line says about settings.
 #[derive(Clone, Debug, Default)]
@@ -43,15 +46,29 @@ impl SettingArguments {
 
     /// The settings, if nothing is wrong with them.
     pub fn settings(&self, data: Option<&Path>) -> Result<Settings, Failure> {
-        let loaded = self.load(data);
-        for warning in &loaded.warnings {
-            terminal::complain(&format!("warning: {warning}"));
-        }
-        loaded.settings.ok_or_else(|| {
-            let problems = loaded.problems.iter().map(ToString::to_string);
-            Failure::of(Kind::Usage, problems.collect::<Vec<_>>().join("\nerror: "))
-        })
+        checked(self.load(data))
     }
+}
+
+/// What the environment says about single queries, for commands that open a data directory themselves.
+pub fn of_engine() -> Result<Engine, Failure> {
+    let is_of_engine = |name: &OsString| name.to_string_lossy().starts_with(ENGINE_VARIABLES);
+    let environment = std::env::vars_os().filter(|(name, _)| is_of_engine(name));
+    let sources = Sources {
+        environment: environment.collect(),
+        ..Sources::default()
+    };
+    Ok(checked(load(&sources))?.engine)
+}
+
+fn checked(loaded: Loaded) -> Result<Settings, Failure> {
+    for warning in &loaded.warnings {
+        terminal::complain(&format!("warning: {warning}"));
+    }
+    loaded.settings.ok_or_else(|| {
+        let problems = loaded.problems.iter().map(ToString::to_string);
+        Failure::of(Kind::Usage, problems.collect::<Vec<_>>().join("\nerror: "))
+    })
 }
 
 impl clap::Args for SettingArguments {

@@ -16,6 +16,10 @@ struct Server {
 
 impl Server {
     fn start() -> Self {
+        Self::start_with(&[])
+    }
+
+    fn start_with(flags: &[&str]) -> Self {
         let retrograph = Retrograph::with_graph();
         let mut command = retrograph.command(&[
             "serve",
@@ -24,7 +28,7 @@ impl Server {
             "--grpc-listen",
             "127.0.0.1:0",
         ]);
-        let mut child = command.spawn().expect("the server starts");
+        let mut child = command.args(flags).spawn().expect("the server starts");
         let mut said = BufReader::new(child.stderr.take().expect("it is piped"));
         let url = loop {
             let mut line = String::new();
@@ -80,6 +84,32 @@ impl Drop for Server {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+#[test]
+fn the_memory_of_a_query_is_what_the_setting_says_that_its_error_names() {
+    let sort =
+        "UNWIND range(1, 300000) AS x WITH x ORDER BY toString(x) RETURN size(collect(x)) AS n";
+    let refusal = "limit of 1048576 bytes; let it hold fewer rows at a time, or raise engine.memory_bytes_max";
+    let server = Server::start_with(&["--engine-memory-bytes-max", "1MiB"]);
+    let complaint = server.query(sort).failure(1);
+    assert!(complaint.contains(refusal), "{complaint}");
+    let shown = "SHOW SETTINGS 'engine.memory_bytes_max' YIELD value, defaultValue";
+    let shown = server.query(shown).success();
+    assert!(shown.contains("1048576,1073741824"), "{shown}");
+
+    let retrograph = Retrograph::with_graph();
+    let under = |limit: &str| {
+        let mut command = retrograph.command(&["query", "g", sort]);
+        command.env("RETROGRAPH_ENGINE_MEMORY_BYTES_MAX", limit);
+        Outcome::of(command.output().expect("the command starts"))
+    };
+    let complaint = under("1MiB").failure(1);
+    assert!(complaint.contains(refusal), "{complaint}");
+    assert!(under("2GiB").success().contains("300000"));
+    let complaint = under("much").failure(2);
+    let variable = "RETROGRAPH_ENGINE_MEMORY_BYTES_MAX";
+    assert!(complaint.contains(variable), "{complaint}");
 }
 
 #[test]

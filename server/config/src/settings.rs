@@ -85,6 +85,13 @@ settings! {
         slow_query: Duration = "1s", from "0s" to "24h";
     }
 
+    /// Single queries.
+    ["engine"] engine: Engine {
+        /// The memory that one query may take, if the limits of its user, its tenant and the server leave it that much.
+        /// Commands that open the data directory themselves heed the variable too.
+        memory_bytes_max: Bytes = "1GiB", from "1MiB" to "1024TiB";
+    }
+
     /// Memory for what is kept at hand of all graphs, beside that of queries.
     ["caches"] caches: Caches {
         /// Read images: arrays of what is read often. Not set: a quarter of the memory that the machine or its

@@ -13,7 +13,7 @@ use retrograph_net::{
     Access, AdmissionSettings, Options, Server, TurnOptions, allow_open_files, bolt, grpc, http,
     machine_bytes, traces,
 };
-use retrograph_server::{Caches, Database, DatabaseError, MemberIdentity, Recorder};
+use retrograph_server::{Caches, Database, DatabaseError, MemberIdentity, OpenOptions, Recorder};
 use tracing::{info, warn};
 
 use crate::args::ServeArguments;
@@ -22,7 +22,7 @@ use crate::failure::{Failure, chain};
 use crate::interrupt::interruptible;
 use crate::member::Member;
 use crate::remote::local;
-use crate::session::{actor, open_or_create_with, read_csv_from};
+use crate::session::{actor, limit_queries, read_csv_from};
 use crate::{evidence, log, terminal};
 
 /// Serves until interrupted; then everything is made durable, so that the next start is quick.
@@ -35,12 +35,19 @@ pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failur
     }
     let data = &settings.general.data;
     let (database, member) = match MemberIdentity::read(data)? {
-        None => (open_or_create_with(data, caches(&settings.caches))?, None),
+        None => {
+            let options = OpenOptions {
+                create: true,
+                caches: caches(&settings.caches),
+            };
+            (Database::open(data, options)?, None)
+        }
         Some(identity) => {
             let member = Member::open(&settings, identity)?;
             (Arc::clone(&member.database), Some(member))
         }
     };
+    limit_queries(&database, &settings.engine);
     read_csv_from(&database, settings.general.import_dir.as_deref())?;
     if let Some(path) = &settings.receipts.passphrase_file {
         database.seal_keys_with(evidence::passphrase(path)?);

@@ -16,7 +16,17 @@ pub(crate) struct Host {
     /// Lists the servers of its cluster, if it belongs to one.
     pub(crate) servers: RwLock<Option<Arc<Servers>>>,
     /// The settings of the engine.
-    pub(crate) settings: Vec<Setting>,
+    pub(crate) settings: RwLock<Vec<Setting>>,
+}
+
+impl Host {
+    /// The settings of the engine and of the program around it, by name.
+    pub(crate) fn all_settings(&self) -> Vec<Setting> {
+        let mut settings = self.settings.read().clone();
+        settings.extend(self.info.read().settings());
+        settings.sort_by(|left, right| left.name.cmp(&right.name));
+        settings
+    }
 }
 
 impl Default for Host {
@@ -25,7 +35,7 @@ impl Default for Host {
             activity: Arc::default(),
             info: RwLock::new(Arc::new(NoHost)),
             servers: RwLock::default(),
-            settings: Vec::new(),
+            settings: RwLock::default(),
         }
     }
 }

@@ -21,19 +21,19 @@ mod past_answers;
 mod prepared;
 mod run;
 mod schedule;
+mod settings;
 pub mod tickets;
 pub mod trace;
 mod trials;
 mod view_schema;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, RwLock};
 use retrograph_admission::Cores;
 use retrograph_admission::Reservation;
-use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::Version;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 
@@ -43,12 +43,12 @@ use crate::base::authorizer::RequiredPrivileges;
 use crate::base::csv::CsvSource;
 use crate::base::error::QueryError;
 use crate::base::host::Host;
-use crate::base::host_info::{Caller, HostInfo, Servers, Setting};
+use crate::base::host_info::{Caller, HostInfo, Servers};
 use crate::base::output::RowSink;
 use crate::base::summary::Summary;
 use crate::exec::context::Limits;
 use crate::functions::{Procedure, Procedures};
-use crate::plan::{Access, Rewrites};
+use crate::plan::Access;
 use cache::PlanCache;
 pub use cache::PlanStatistics;
 use contended::{Contended, HONOURED_MAX, Opening};
@@ -58,93 +58,18 @@ pub use past_answers::PastAnswerStatistics;
 use past_answers::PastAnswers;
 use prepared::{Prepared, Request};
 use run::Run;
+pub use settings::EngineSettings;
 use trace::{Stage, measure};
 
 /// How long others wait for a client whose transaction lost to begin another one, if that is told which version
 /// it reads: it has to read that one before it says what it does.
 const RETURN_TIME: Duration = Duration::from_millis(250);
 
-/// The limits of an engine, its clock and its rewrites.
-#[derive(Clone)]
-pub struct EngineSettings {
-    /// How much memory cached plans may take.
-    pub plan_cache_bytes_max: usize,
-    /// How much memory answers about past versions may take that are kept for when they are asked for again.
-    pub past_answers_bytes_max: usize,
-    /// How much memory the blocking operators of one query may take, unless its caller says.
-    pub memory_bytes_max: usize,
-    /// How long a query may run, unless its caller says.
-    pub timeout: Option<Duration>,
-    /// How often a statement that met a write conflict is run again.
-    pub retries_max: u32,
-    /// How many cores queries have. A long scan is shared among those that are free.
-    pub cores: usize,
-    /// For how long a scan runs alone before that; twice as much work has to be left.
-    pub shared_after: Duration,
-    /// The source of `datetime()` and its kin.
-    pub clock: Arc<dyn Clock>,
-    /// Which rewrites the planner makes. The rows are the same with any of them: leaving some out is
-    /// for tests and for finding out which one makes a plan what it is.
-    pub rewrites: Rewrites,
-}
-
-impl Default for EngineSettings {
-    fn default() -> Self {
-        Self {
-            plan_cache_bytes_max: 64 << 20,
-            past_answers_bytes_max: 32 << 20,
-            memory_bytes_max: 1 << 30,
-            timeout: None,
-            retries_max: 100,
-            cores: std::thread::available_parallelism().map_or(1, usize::from),
-            shared_after: Duration::from_millis(1),
-            clock: Arc::new(MachineClock),
-            rewrites: Rewrites::default(),
-        }
-    }
-}
-
-impl EngineSettings {
-    /// The settings for SHOW SETTINGS.
-    fn described(&self) -> Vec<Setting> {
-        let default = Self::default();
-        let setting = |name: &str, describe: fn(&Self) -> String, description: &str| Setting {
-            name: name.into(),
-            value: describe(self),
-            default: describe(&default),
-            description: description.to_owned(),
-        };
-        vec![
-            setting(
-                "engine.plan_cache_bytes_max",
-                |settings| settings.plan_cache_bytes_max.to_string(),
-                "How much memory cached plans may take.",
-            ),
-            setting(
-                "engine.memory_bytes_max",
-                |settings| settings.memory_bytes_max.to_string(),
-                "How much memory the blocking operators of one query may take, unless its caller says.",
-            ),
-            setting(
-                "engine.timeout_ms",
-                |settings| match settings.timeout {
-                    Some(timeout) => timeout.as_millis().to_string(),
-                    None => "none".to_owned(),
-                },
-                "How long a query may run, unless its caller says.",
-            ),
-            setting(
-                "engine.retries_max",
-                |settings| settings.retries_max.to_string(),
-                "How often a statement that met a write conflict is run again.",
-            ),
-        ]
-    }
-}
-
 /// Runs queries over graphs.
 pub struct Engine {
     settings: EngineSettings,
+    /// What the settings say, or what was set since.
+    memory_bytes_max: AtomicUsize,
     cache: PlanCache,
     past_answers: PastAnswers,
     cores: Cores,
@@ -311,13 +236,14 @@ impl Engine {
     pub fn new(settings: EngineSettings) -> Self {
         let cache = PlanCache::new(settings.plan_cache_bytes_max);
         let host = Arc::new(Host {
-            settings: settings.described(),
+            settings: RwLock::new(settings.described()),
             ..Host::default()
         });
         let procedures = Procedures::new(Arc::clone(&host));
         Self {
             past_answers: PastAnswers::new(settings.past_answers_bytes_max),
             cores: Cores::new(settings.cores),
+            memory_bytes_max: AtomicUsize::new(settings.memory_bytes_max),
             settings,
             cache,
             procedures: RwLock::new(Arc::new(procedures)),
@@ -349,6 +275,18 @@ impl Engine {
     #[must_use]
     pub fn open_transactions(&self) -> usize {
         self.host.activity.count()
+    }
+
+    /// Says how much memory one query may take from now on, in place of [`EngineSettings::memory_bytes_max`].
+    pub fn limit_memory(&self, memory_bytes_max: usize) {
+        let settings = EngineSettings {
+            memory_bytes_max,
+            ..self.settings.clone()
+        };
+        let mut described = self.host.settings.write();
+        *described = settings.described();
+        self.memory_bytes_max
+            .store(memory_bytes_max, Ordering::Relaxed);
     }
 
     /// Lets LOAD CSV read the files of a source; none before.
@@ -649,7 +587,7 @@ impl Engine {
             deadline: timeout.map(|timeout| (now + timeout, timeout)),
             memory_bytes_max: options
                 .memory_bytes_max
-                .unwrap_or(self.settings.memory_bytes_max),
+                .unwrap_or_else(|| self.memory_bytes_max.load(Ordering::Relaxed)),
             ..Limits::default()
         }
     }

@@ -425,10 +425,7 @@ fn server_procedures(host: &Arc<Host>) -> Vec<Procedure> {
 }
 
 fn settings(host: &Host, sink: Sink<'_>) -> Result<(), QueryError> {
-    let mut settings = host.settings.clone();
-    settings.extend(host.info.read().settings());
-    settings.sort_by(|left, right| left.name.cmp(&right.name));
-    settings.into_iter().try_for_each(|setting| {
+    host.all_settings().into_iter().try_for_each(|setting| {
         let is_set = setting.value != setting.default;
         sink(vec![
             Value::String(setting.name),

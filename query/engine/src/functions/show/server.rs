@@ -340,10 +340,8 @@ pub(super) fn settings(host: &Arc<Host>) -> Listing {
     let host = Arc::clone(host);
     listing_of("SHOW SETTINGS", &columns, 5, move |_, arguments| {
         let wanted = named(arguments, "a setting")?;
-        let mut settings = host.settings.clone();
-        settings.extend(host.info.read().settings());
-        settings.sort_by(|left, right| left.name.cmp(&right.name));
-        Ok(settings
+        Ok(host
+            .all_settings()
             .into_iter()
             .filter(|setting| arguments.is_empty() || wanted.contains(&setting.name))
             .map(setting_row)
