@@ -17,6 +17,9 @@ use crate::plan::{Operator, Slot, Step};
 /// Rows whose paths have so many steps together are a full batch, however few they are.
 const ITEMS_MAX: usize = 32 * BATCH_ROWS_MAX;
 
+/// Where so many rows or more all extend one row of the input, its values go on as constants.
+const REPEATED_ROWS_MIN: usize = 256;
+
 /// The vector of these nodes; a constant if there is one.
 pub(crate) fn node_vector(ids: Vec<NodeId>, view: ViewNumber) -> Vector {
     match ids[..] {
@@ -263,10 +266,12 @@ impl<'b> RowExpander<'b> {
                 BATCH_ROWS_MAX
             };
             rows = rows.end..rows.end + count;
-            let mut batch = if self.batch.rows == 1 {
-                self.repeated(0, count, self.live)
-            } else {
-                self.batch.gather(&origins[rows.clone()], self.live)
+            let part = &origins[rows.clone()];
+            let is_of_one = self.batch.rows == 1
+                || count >= REPEATED_ROWS_MIN && part.iter().all(|row| *row == part[0]);
+            let mut batch = match is_of_one {
+                true => self.repeated(part[0] as usize, count, self.live),
+                false => self.batch.gather(part, self.live),
             };
             for added in &mut self.added {
                 let (slot, vector) = added.part(rows.clone(), self.view);

@@ -152,3 +152,24 @@ fn times_are_made_of_columns_of_numbers_as_of_single_ones() {
     }
     assert!((7..35).contains(&failures), "{failures}");
 }
+
+/// Some rows find a few nodes, and some thousands: a batch is of one of them or of several.
+#[test]
+fn each_found_node_is_compared_with_the_time_of_its_own_row() {
+    let runner = Runner::new(&[
+        "CREATE INDEX FOR (t:Ticket) ON (t.opened)",
+        "CALL db.awaitIndexes()",
+        "UNWIND range(1, 6000) AS i WITH i, datetime({epochSeconds: i}) AS at
+         CREATE (:Ticket {opened: at, closed: at + duration({seconds: 300})})",
+    ]);
+    let seconds = [3, 5000, 255, 256, 6000, 1, 2048, 4097];
+    let rows = runner.rows(&format!(
+        "UNWIND {seconds:?} AS second WITH second, datetime({{epochSeconds: 0}}) + duration({{seconds: second}}) AS at
+         MATCH (t:Ticket) WHERE t.opened <= at AND t.closed > at RETURN second, count(t)"
+    ));
+    let open = seconds.map(|second| [second, second.min(300)]);
+    assert_eq!(
+        rows,
+        runner.rows(&format!("UNWIND {open:?} AS row RETURN row[0], row[1]"))
+    );
+}
