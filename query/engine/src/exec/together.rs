@@ -242,8 +242,17 @@ fn is_short(step: &Step) -> bool {
         | Operator::Sort { .. }
         | Operator::Skip(_)
         | Operator::Limit(_) => true,
-        _ => false,
+        operator => connects(operator),
     }
+}
+
+/// Whether a step only asks whether any walk leads from one node to another, which passes no node twice.
+fn connects(operator: &Operator) -> bool {
+    matches!(
+        operator,
+        Operator::ExpandVariable { walk, relationships: None, min: ..=1, each, ends_only: true, .. }
+            if walk.into && each.is_empty()
+    )
 }
 
 /// Whether a step is one of a plain pattern. What these keep for later rows stays right if they are cancelled.
@@ -255,7 +264,7 @@ fn is_of_pattern(step: &Step) -> bool {
             seek: Seek::Equal(value),
             ..
         } => is_steady(value),
-        _ => false,
+        operator => connects(operator),
     }
 }
 
