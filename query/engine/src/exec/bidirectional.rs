@@ -11,7 +11,7 @@ use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use smallvec::SmallVec;
 
 use super::context::Context;
-use super::trail::Step;
+use super::neighbours::Step;
 use crate::base::error::QueryError;
 
 /// A frontier with so many relationships is weighed against the other one. Which of several shortest paths is found depends on

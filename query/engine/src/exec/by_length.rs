@@ -13,7 +13,7 @@ use retrograph_graph::ids::{NodeId, RelationshipId};
 
 use super::bidirectional::Adjacent;
 use super::context::Context;
-use super::trail::Step;
+use super::neighbours::Step;
 use crate::base::error::QueryError;
 
 /// As long as fewer nodes are equally far from the end, those beyond are explored too.

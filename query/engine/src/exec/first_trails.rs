@@ -10,8 +10,9 @@ use retrograph_graph::ids::{NodeId, RelationshipId};
 use super::context::Context;
 use super::distances::{Distances, Steps};
 use super::id_set::IdSet;
+use super::neighbours::Step;
 use super::pipeline::Flow;
-use super::trail::{Range, Step};
+use super::trail::Range;
 use crate::base::error::QueryError;
 
 /// Appends the steps of all repetitions from a node, one repetition after the other.

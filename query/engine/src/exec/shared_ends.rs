@@ -17,7 +17,7 @@ use super::bidirectional::{Adjacent, Demand, ways};
 use super::context::Context;
 use super::distances::LOOKUP_STEPS;
 use super::memo::{View, view_of};
-use super::trail::Step;
+use super::neighbours::Step;
 use crate::base::error::QueryError;
 
 /// So many of the last nodes are remembered for either end.

@@ -10,28 +10,31 @@
 
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
-use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
+use retrograph_graph::ids::{NodeId, RelationshipId};
 use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
 use super::distances::{Distances, Steps};
-use super::expand::{Exclusions, node_of};
-use super::expression::{eval, used};
+use super::expand::node_of;
 use super::first_trails::{FirstTrails, Search};
 use super::id_set::IdSet;
 use super::kept::filters_on;
-use super::kernels;
 use super::live::Live;
+use super::neighbours::{Neighbours, Step};
 use super::pipeline::{Flow, Rest};
 use super::pruning::Pruning;
-use super::row_expander::{Added, RowExpander, node_vector, relationship_vector};
+use super::read_ahead::{NODES_MAX, ReadAhead};
+use super::row_expander::{Added, RowExpander};
 use super::stack_set::StackSet;
 use super::trail_list::TrailBuilder;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::Slot;
 use crate::plan::operator::{Each, Walk};
+
+/// Up to this depth trails read the lists of several nodes ahead. Each depth holds its own.
+const DEPTH_READ_AHEAD_MAX: usize = 16;
 
 /// How many relationships a variable-length pattern may have.
 #[derive(Clone, Copy, Debug)]
@@ -55,116 +58,6 @@ pub(crate) struct Trails<'p> {
     pub(crate) range: Range,
     pub(crate) each: &'p [Each],
     pub(crate) only_ends: bool,
-}
-
-/// Finds the relationships of nodes that a pattern allows.
-pub(crate) struct Neighbours<'q> {
-    /// None if no relationship can match because none of the types exists.
-    pub(super) types: Option<Vec<TypeId>>,
-    /// The tests with what they read of the row.
-    each: SmallVec<[(&'q Each, Vec<Slot>); 1]>,
-    exclusions: Exclusions<'q>,
-    batch: &'q Batch,
-}
-
-/// A step: the node reached and the relationship that leads there.
-pub(crate) type Step = (NodeId, RelationshipId);
-
-impl<'q> Neighbours<'q> {
-    pub(crate) fn new(
-        walk: &Walk,
-        each: &'q [Each],
-        batch: &'q Batch,
-        context: &Context<'_>,
-    ) -> Self {
-        let each = each.iter().map(|each| {
-            let mut slots = used(&each.test);
-            slots.retain(|used| *used != each.item);
-            (each, slots)
-        });
-        Self {
-            types: context.types(&walk.types),
-            each: each.collect(),
-            exclusions: Exclusions::new(walk, batch),
-            batch,
-        }
-    }
-
-    /// Appends the steps from a node to `steps`.
-    pub(crate) fn of(
-        &self,
-        node: NodeId,
-        row: usize,
-        direction: Option<Direction>,
-        steps: &mut Vec<Step>,
-        context: &mut Context<'_>,
-    ) -> Result<(), QueryError> {
-        self.between(node, None, row, direction, steps, context)
-    }
-
-    /// The same to one node only, if that is given.
-    fn between(
-        &self,
-        node: NodeId,
-        other: Option<NodeId>,
-        row: usize,
-        direction: Option<Direction>,
-        steps: &mut Vec<Step>,
-        context: &mut Context<'_>,
-    ) -> Result<(), QueryError> {
-        let Some(types) = &self.types else {
-            return Ok(());
-        };
-        let before = steps.len();
-        let excluded = self.exclusions.of(row);
-        let excluded = excluded.as_slice();
-        let add = |neighbour, id, _| {
-            if !excluded.contains(&id) {
-                steps.push((neighbour, id));
-            }
-        };
-        match other {
-            Some(other) => context
-                .read()
-                .expand_into(node, direction, types, other, add)?,
-            None => context.read().expand(node, direction, types, add)?,
-        }
-        context.pass(steps.len() - before)?;
-        for (each, slots) in &self.each {
-            if steps.len() == before {
-                break;
-            }
-            let mut inner = self.batch.row(row, slots);
-            inner.rows = steps.len() - before;
-            let (found, view) = (steps[before..].iter(), context.view);
-            let looked_at = match each.is_node {
-                true => node_vector(found.map(|(node, _)| *node).collect(), view),
-                false => relationship_vector(found.map(|(_, id)| *id).collect(), view),
-            };
-            inner.set(each.item, looked_at);
-            let keep = eval(&each.test, &inner, context)?;
-            kernels::selected(&keep, inner.rows)?.retain_from(steps, before);
-        }
-        Ok(())
-    }
-
-    /// Whether a node may be on a walk; asked of those where walks begin.
-    pub(crate) fn admits(
-        &self,
-        node: NodeId,
-        row: usize,
-        context: &mut Context<'_>,
-    ) -> Result<bool, QueryError> {
-        for (each, slots) in self.each.iter().filter(|(each, _)| each.is_node) {
-            let mut inner = self.batch.row(row, slots);
-            inner.set(each.item, node_vector(vec![node], context.view));
-            let keep = eval(&each.test, &inner, context)?;
-            if kernels::ternary(&keep, 0)? != Some(true) {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
 }
 
 /// Variable-length expand.
@@ -425,6 +318,8 @@ struct DepthFirst {
     frames: Vec<usize>,
     path: StackSet<RelationshipId>,
     prunings: Vec<Pruning>,
+    /// For each of the first depths, but that of the start.
+    ahead: Vec<ReadAhead>,
 }
 
 impl DepthFirst {
@@ -457,7 +352,24 @@ impl DepthFirst {
             self.frames.push(begin);
             let is_last = self.path.len() + 1 >= max as usize;
             let only = found.target.filter(|_| is_last);
-            neighbours.between(node, only, row, direction, &mut self.steps, context)?;
+            let depth = self.path.len();
+            let list = match (only, depth) {
+                (None, 1..=DEPTH_READ_AHEAD_MAX) => {
+                    if self.ahead.len() < depth {
+                        self.ahead.resize_with(depth, ReadAhead::default);
+                    }
+                    let beside = self.steps[self.frames[depth - 1]..].iter().rev();
+                    let later = beside.take(NODES_MAX).map(|(node, _)| *node);
+                    let later = later.filter(|node| found.may_go_on(*node, depth));
+                    let ahead = &mut self.ahead[depth - 1];
+                    neighbours.listed(ahead, (node, later), direction, context)?
+                }
+                _ => None,
+            };
+            match list {
+                Some(list) => neighbours.among(list, row, &mut self.steps, context)?,
+                None => neighbours.between(node, only, row, direction, &mut self.steps, context)?,
+            }
             if let Some((distances, steps)) = &mut found.guide {
                 distances.grow(self.steps.len() - begin, *steps, context)?;
             }
@@ -538,6 +450,7 @@ struct Reach {
     frontier: Vec<NodeId>,
     next: Vec<NodeId>,
     steps: Vec<Step>,
+    ahead: ReadAhead,
     /// For undirected walks: depth and branch by node.
     branches: HashMap<NodeId, (u32, RelationshipId), foldhash::fast::RandomState>,
     /// Where it does not matter for which row an end is found: up to how many steps from a node earlier rows have found all.
@@ -584,7 +497,13 @@ impl Reach {
                     passed.push((node, depth - 1, left));
                 }
                 self.steps.clear();
-                neighbours.of(node, row, direction, &mut self.steps, context)?;
+                let is_new = |node: &NodeId| !self.covered.iter().any(|it| it.contains_key(node));
+                let later = self.frontier[at + 1..].iter().take(NODES_MAX);
+                let later = later.copied().filter(is_new);
+                match neighbours.listed(&mut self.ahead, (node, later), direction, context)? {
+                    Some(list) => neighbours.among(list, row, &mut self.steps, context)?,
+                    None => neighbours.of(node, row, direction, &mut self.steps, context)?,
+                }
                 for step in 0..self.steps.len() {
                     let (neighbour, id) = self.steps[step];
                     if !returned && self.closes_cycle(start, node, depth, (neighbour, id), trails) {

@@ -10,7 +10,7 @@ use super::machine::{Edge, Iteration, Machine, State};
 use crate::base::error::QueryError;
 use crate::exec::context::Context;
 use crate::exec::distances::{Distances, Steps};
-use crate::exec::trail::Step;
+use crate::exec::neighbours::Step;
 
 /// No edge, or no distance.
 pub(super) const NONE: u32 = u32::MAX;

@@ -17,8 +17,8 @@ use crate::base::error::QueryError;
 use crate::exec::context::Context;
 use crate::exec::distances::Distances;
 use crate::exec::kept::passing;
+use crate::exec::neighbours::Step;
 use crate::exec::pipeline::Flow;
-use crate::exec::trail::Step;
 use crate::plan::path::{Restriction, Select};
 use crate::plan::{Expression, Slot};
 
