@@ -171,7 +171,13 @@ impl Schema for ViewSchema {
     fn end_nodes(&self, type_id: TypeId, is_start: bool) -> Option<u64> {
         self.of_ends(type_id, is_start, |labels| {
             let of_all = labels.iter().filter(|(_, share)| **share >= NEARLY_ALL);
-            of_all.map(|(label, _)| self.nodes(Some(*label))).min()
+            let least = of_all.map(|(label, _)| self.nodes(Some(*label))).min();
+            // Ends of several kinds, such as files and folders, are among the nodes of these.
+            least.or_else(|| {
+                let of_kinds = labels.keys().map(|label| self.nodes(Some(*label)));
+                let are_labelled = labels.values().sum::<f64>() >= NEARLY_ALL;
+                are_labelled.then(|| of_kinds.sum::<u64>().min(self.nodes(None)))
+            })
         })
     }
 }
