@@ -60,8 +60,11 @@ pub enum Edition {
     Conditions = 10,
     /// A hash join by the items of a list, or by the arms of an OR, is taken before a range with one end. The first rows of an
     /// order are chosen before the OPTIONAL MATCH that adds to them.
-    #[default]
     Overlaps = 11,
+    /// Walks multiply by the lesser degree of their two directions, as in a tree. One between two known nodes begins where it
+    /// has fewer trails, and may give its end once if it is long and its least length is above 1.
+    #[default]
+    Hierarchies = 12,
 }
 
 /// The first two moves of the order of a pattern, each by its place among those that are possible then.
@@ -253,6 +256,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         9 => Ok(Edition::Pairs),
         10 => Ok(Edition::Conditions),
         11 => Ok(Edition::Overlaps),
+        12 => Ok(Edition::Hierarchies),
         found => Err(DecodeError::Unknown {
             what,
             found,

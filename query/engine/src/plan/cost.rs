@@ -8,6 +8,7 @@ use super::graph::Length;
 use super::schema::Schema;
 use super::slots::SlotSet;
 use super::visit::children;
+use crate::base::answers::Edition;
 
 /// A scan is taken to cost at least this, though it may find nothing now: plans are kept while the
 /// graph grows, and a seek that would have been as good then is better later.
@@ -147,18 +148,37 @@ pub fn fan_out(
     is_start: Option<bool>,
     length: Length,
 ) -> f64 {
-    let degree = degree(schema, types, is_start);
-    let (min, max) = match length {
-        Length::One => return degree,
-        Length::Shortest { .. } | Length::Program => return 1.0,
-        Length::Variable { min, max } => (min, max),
-    };
+    let forth = degree(schema, types, is_start);
+    match length {
+        Length::One => forth,
+        Length::Shortest { .. } | Length::Program => 1.0,
+        Length::Variable { min, max } => {
+            let back = || degree(schema, types, is_start.map(|is_start| !is_start));
+            repeated(schema, forth, back, (min, max))
+        }
+    }
+}
+
+/// How many rows one row becomes when a step is repeated that makes `forth` rows of one, and `back` the other way.
+///
+/// There are as many walks from either end, so both multiply alike behind their first step: by the lesser of the two, as no more
+/// nodes can lead on than the smaller side has. A folder has many files, but only one folder above it, and most files end a walk.
+pub fn repeated(
+    schema: &dyn Schema,
+    forth: f64,
+    back: impl FnOnce() -> f64,
+    (min, max): (u32, Option<u32>),
+) -> f64 {
     let max = max
         .unwrap_or(u32::MAX)
         .min(min.saturating_add(DEPTH_ESTIMATED_MAX));
-    let mut sum = 0.0;
-    for hops in min..=max {
-        sum += degree.powi(hops.min(DEPTH_ESTIMATED_MAX * 2) as i32);
-    }
-    sum.min(1e12)
+    let onward = match schema.edition() >= Edition::Hierarchies {
+        true => forth.min(back()),
+        false => forth,
+    };
+    let of_length = |steps: u32| match steps.min(DEPTH_ESTIMATED_MAX * 2) as i32 {
+        steps @ 1.. if onward < forth => forth * onward.powi(steps - 1),
+        steps => forth.powi(steps),
+    };
+    (min..=max).map(of_length).sum::<f64>().min(1e12)
 }

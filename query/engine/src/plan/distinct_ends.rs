@@ -11,6 +11,9 @@ use super::{Plan, visit};
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
 
+/// A walk to a known end is enumerated if its least and its greatest length are closer than this.
+const GUIDED_LENGTHS: u32 = 6;
+
 /// Marks those of a plan, whose unused relationships have been dropped.
 pub(super) fn mark(plan: &mut Plan, edition: Edition) {
     each_pipeline(&mut plan.pipeline, &mut |pipeline| {
@@ -20,7 +23,7 @@ pub(super) fn mark(plan: &mut Plan, edition: Edition) {
     if edition >= Edition::Ends {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| {
             least_lengths(pipeline, None, edition);
-            split_walks(pipeline, &mut plan.slot_names);
+            split_walks(pipeline, &mut plan.slot_names, edition);
         });
         plan.width = plan.slot_names.len();
     }
@@ -141,9 +144,9 @@ fn is_least_length(call: &AggregateCall) -> bool {
 }
 
 /// Makes two of each marked walk with a least length above 1, where that pays.
-fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
+fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, edition: Edition) {
     for at in (0..pipeline.steps.len()).rev() {
-        if let Some(operator) = split_walk(&mut pipeline.steps[at].operator, names) {
+        if let Some(operator) = split_walk(&mut pipeline.steps[at].operator, names, edition) {
             pipeline.steps.insert(
                 at,
                 Step {
@@ -156,7 +159,11 @@ fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
 }
 
 /// Takes the first relationships off a walk, and gives what enumerates them. The rest has a least length of 1.
-fn split_walk(operator: &mut Operator, names: &mut Vec<Arc<str>>) -> Option<Operator> {
+fn split_walk(
+    operator: &mut Operator,
+    names: &mut Vec<Arc<str>>,
+    edition: Edition,
+) -> Option<Operator> {
     let Operator::ExpandVariable {
         walk,
         min: min @ 2..,
@@ -168,7 +175,10 @@ fn split_walk(operator: &mut Operator, names: &mut Vec<Arc<str>>) -> Option<Oper
     else {
         return None;
     };
-    if walk.into || max.is_some_and(|max| max.saturating_sub(*min) < 2) {
+    let is_within = |lengths| max.is_some_and(|max| max.saturating_sub(*min) < lengths);
+    // Distances guide the trails to a known end, and few are in vain unless they are long.
+    let is_guided = walk.into && (edition < Edition::Hierarchies || is_within(GUIDED_LENGTHS));
+    if is_guided || is_within(2) {
         return None;
     }
     let last = u16::try_from(names.len() + 1).ok()?;
@@ -177,6 +187,7 @@ fn split_walk(operator: &mut Operator, names: &mut Vec<Arc<str>>) -> Option<Oper
     let beginning = Operator::ExpandVariable {
         walk: Walk {
             to: via,
+            into: false,
             ..walk.clone()
         },
         relationships: Some(first),

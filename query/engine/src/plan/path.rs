@@ -17,9 +17,7 @@ use super::cost;
 use super::expression::{Expression, Slot, TypeToken};
 use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
-
-/// Repetitions beyond the least number that an estimate counts.
-const REPETITIONS_ESTIMATED_MAX: u32 = 6;
+use crate::base::answers::Edition;
 
 /// What is to be found between two nodes.
 #[derive(Clone, Debug)]
@@ -251,24 +249,21 @@ impl PathProgram {
         hops().flat_map(|hop| hop.types.clone()).collect()
     }
 
-    /// How many matches one row is estimated to find.
-    pub fn fan_out(&self, schema: &dyn Schema) -> f64 {
+    /// How many matches one row is estimated to find, from the first node or else from the last.
+    pub fn fan_out(&self, schema: &dyn Schema, is_reversed: bool) -> f64 {
+        let is_reversed = is_reversed && schema.edition() >= Edition::Hierarchies;
         let mut found = 1.0;
         for segment in &self.segments {
-            let degree = |hop: &Hop| {
-                let is_start = hop.direction.map(|way| way == Direction::Outgoing);
-                cost::degree(schema, &hop.types, is_start)
-            };
-            let once: f64 = segment.hops.iter().map(degree).product();
             let keeps: f64 = segment.tests.iter().map(cost::keeps).product();
-            let (min, max) = segment.repeat.unwrap_or((1, Some(1)));
-            let max = max
-                .unwrap_or(u32::MAX)
-                .min(min.saturating_add(REPETITIONS_ESTIMATED_MAX));
-            let sum: f64 = (min..=max)
-                .map(|times| (once * keeps).powi(times.min(12) as i32))
-                .sum();
-            found *= sum.min(1e12);
+            let once = |is_reversed: bool| {
+                let degree = |hop: &Hop| {
+                    let leaves = |way| (way == Direction::Outgoing) != is_reversed;
+                    cost::degree(schema, &hop.types, hop.direction.map(leaves))
+                };
+                segment.hops.iter().map(degree).product::<f64>() * keeps
+            };
+            let repeat = segment.repeat.unwrap_or((1, Some(1)));
+            found *= cost::repeated(schema, once(is_reversed), || once(!is_reversed), repeat);
         }
         match self.select {
             Select::All => found.min(1e12),

@@ -419,7 +419,7 @@ impl<'a> Solver<'a> {
                 continue;
             }
             match (left, right) {
-                (true, true) => offer(self.rows, walk(false)),
+                (true, true) => offer(self.rows, walk(self.is_searched_backwards(part))),
                 (true, false) => offer(self.walk_cost(part, part.right), walk(false)),
                 (false, true) => offer(self.walk_cost(part, part.left), walk(true)),
                 (false, false) => continue,

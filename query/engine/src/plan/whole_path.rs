@@ -10,7 +10,7 @@ use super::graph::{PatternRelationship, QueryGraph};
 use super::operator::{Each, LengthBound, Passed, WholePath};
 use super::slots::{SlotSet, expression_reads};
 
-/// The variables that a shortest path fills: its list of relationships and the paths that it is.
+/// The variables that a walk fills: its list of relationships and the paths that it is.
 pub fn variables(graph: &QueryGraph, part: &PatternRelationship) -> SlotSet {
     let paths = graph.paths_of(part.slot).map(|path| path.slot);
     paths.chain([part.slot]).collect()

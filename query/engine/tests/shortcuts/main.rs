@@ -14,6 +14,7 @@ mod end_labels;
 mod first_items;
 mod foreach;
 mod groups;
+mod hierarchies;
 mod hubs;
 mod index_pages;
 mod joins;

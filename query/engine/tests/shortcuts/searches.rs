@@ -134,6 +134,29 @@ fn one_trail_to_each_end_answers_as_all_do() {
 }
 
 #[test]
+fn a_long_walk_between_known_nodes_exists_where_its_trails_are_counted() {
+    for links in 6..14 {
+        let runner = random_graph(8, links);
+        for walk in [
+            "-[*2..]->",
+            "-[*2..]-",
+            "<-[:R*3..]-",
+            "-[*2..8]-",
+            "-[:S]->()-[*2..]-",
+        ] {
+            for (ends, end) in [("(a), (b)", "b"), ("(a) WITH a, a AS b", "a")] {
+                let [exists, counted] = [("EXISTS", ""), ("COUNT", "> 0")].map(|(form, test)| {
+                    runner.rows(&format!(
+                        "MATCH {ends} RETURN a.i, b.i, {form} {{ (a){walk}({end}) }} {test} ORDER BY a.i, b.i"
+                    ))
+                });
+                assert_eq!(exists, counted, "{links}: {walk} to {end}");
+            }
+        }
+    }
+}
+
+#[test]
 fn one_trail_to_each_end_is_less_work_but_for_receipts_of_the_edition_before() {
     let runner = random_graph(20, 120);
     let lengths = WALKS.map(|walk| (walk, "min(length(p))"));

@@ -4,9 +4,12 @@ use retrograph_graph::ids::Direction;
 
 use super::Solver;
 use crate::base::answers::Edition;
-use crate::plan::cost;
 use crate::plan::expression::{LabelToken, Slot};
 use crate::plan::graph::{Length, PatternRelationship};
+use crate::plan::{cost, whole_path};
+
+/// A walk between known nodes begins at the right one if the left one has so many times as many trails.
+const TURNING_GAIN_MIN: f64 = 2.0;
 
 impl Solver<'_> {
     /// How many rows one row becomes when it walks a part of the pattern from a node to one not yet bound. The nodes
@@ -17,7 +20,7 @@ impl Solver<'_> {
         let labels = node.map_or(&[][..], |node| &node.labels);
         if part.length != Length::One || labels.is_empty() {
             return match &part.program {
-                Some(program) => program.fan_out(schema),
+                Some(program) => program.fan_out(schema, from != part.left),
                 None => cost::fan_out(schema, &part.types, starts_at(part, from), part.length),
             };
         }
@@ -97,16 +100,36 @@ impl Solver<'_> {
             let ends = [part.left, part.right];
             !**found && ends.contains(&node) && ends.iter().any(|end| self.is_bound(*end))
         });
-        let cost = between.map(|(part, _)| Self::search_cost(part, self.fan_out(part, node)));
+        let cost = between.map(|(part, _)| self.search_cost(part, node));
         cost.fold(1.0, f64::max)
     }
 
-    /// What it costs to look between two nodes: one relationship is looked up, a trail has to be searched for.
-    fn search_cost(part: &PatternRelationship, fan_out: f64) -> f64 {
+    /// What it costs to look from one node for another: one relationship is looked up, a trail has to be searched for. The
+    /// distances to its end guide that search, so it costs by the side that has fewer.
+    fn search_cost(&self, part: &PatternRelationship, from: Slot) -> f64 {
+        let is_guided = self.setting.schema.edition() >= Edition::Hierarchies;
+        let fan_out = |end| self.fan_out(part, end);
         match part.length {
             Length::One => 1.0,
-            _ => 1.0 + fan_out / 2.0,
+            Length::Variable { .. } if is_guided => {
+                1.0 + fan_out(part.left).min(fan_out(part.right)) / 2.0
+            }
+            _ => 1.0 + fan_out(from) / 2.0,
         }
+    }
+
+    /// Whether a walk between two known nodes begins at the right one, as up a tree. Conditions on its trails may end these
+    /// early only in the direction in which it is written.
+    pub(super) fn is_searched_backwards(&self, part: &PatternRelationship) -> bool {
+        let has_conditions = || {
+            let own = whole_path::variables(self.graph, part);
+            self.open_on(&own).next().is_some()
+        };
+        matches!(part.length, Length::Variable { .. })
+            && self.setting.choose_order
+            && self.setting.schema.edition() >= Edition::Hierarchies
+            && self.fan_out(part, part.left) > TURNING_GAIN_MIN * self.fan_out(part, part.right)
+            && !has_conditions()
     }
 
     pub(super) fn estimate_walk(&mut self, part: &PatternRelationship, from: Slot, into: bool) {
@@ -117,7 +140,7 @@ impl Solver<'_> {
         let schema = self.setting.schema;
         let fan_out = self.fan_out(part, from);
         if into {
-            self.cost += self.rows * Self::search_cost(part, fan_out);
+            self.cost += self.rows * self.search_cost(part, from);
             let to = if from == part.left {
                 part.right
             } else {
