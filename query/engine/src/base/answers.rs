@@ -62,7 +62,7 @@ pub enum Edition {
     /// order are chosen before the OPTIONAL MATCH that adds to them.
     Overlaps = 11,
     /// Walks multiply by the lesser degree of their two directions, as in a tree. One between two known nodes begins where it
-    /// has fewer trails, and may give its end once if it is long and its least length is above 1.
+    /// has fewer trails, and may give its end once if it is long and its least length is 2.
     #[default]
     Hierarchies = 12,
 }

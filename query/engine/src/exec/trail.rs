@@ -147,14 +147,14 @@ fn walk_rows(
                 (Entry::Vacant(unknown), Some((distances, steps))) if start != target => {
                     *unknown.insert(distances.connect(start, target, steps, context)?)
                 }
-                (Entry::Vacant(unknown), _) => {
-                    let look = &mut |node, _: &mut Context<'_>| match node == target {
-                        true => Ok(Flow::Stop),
-                        false => Ok(Flow::More),
-                    };
-                    let flow = reach.run(start, row, trails, &neighbours, context, look)?;
-                    *unknown.insert(flow == Flow::Stop)
-                }
+                (Entry::Vacant(unknown), _) => *unknown.insert(reach.finds(
+                    target,
+                    start,
+                    row,
+                    trails,
+                    &neighbours,
+                    context,
+                )?),
             };
             expander.origins.extend(is_reached.then_some(number));
             match expander.flush_full(context, rest)? {
@@ -178,8 +178,14 @@ fn walk_rows(
             target,
             guide,
         };
-        let flow = match by_reach {
-            true => reach.run(
+        let flow = match (by_reach, target) {
+            (true, Some(target)) => {
+                match reach.finds(target, start, row, trails, &neighbours, context)? {
+                    true => found.end(target, context)?,
+                    false => Flow::More,
+                }
+            }
+            (true, None) => reach.run(
                 start,
                 row,
                 trails,
@@ -187,7 +193,7 @@ fn walk_rows(
                 context,
                 &mut |node, context| found.end(node, context),
             )?,
-            false if trails.only_ends && trails.range.min <= 1 => {
+            _ if trails.only_ends && trails.range.min <= 1 => {
                 let aim = target.zip(found.guide.take());
                 let search = Search {
                     start,
@@ -204,7 +210,7 @@ fn walk_rows(
                     found.trail(end, trail, context)
                 })?
             }
-            false => search.run(start, row, trails, &neighbours, context, &mut found)?,
+            _ => search.run(start, row, trails, &neighbours, context, &mut found)?,
         };
         if flow == Flow::Stop {
             return Ok(Flow::Stop);
@@ -458,6 +464,23 @@ struct Reach {
 }
 
 impl Reach {
+    /// Whether a node is within reach. The search ends there.
+    fn finds(
+        &mut self,
+        target: NodeId,
+        start: NodeId,
+        row: usize,
+        trails: &Trails<'_>,
+        neighbours: &Neighbours<'_>,
+        context: &mut Context<'_>,
+    ) -> Result<bool, QueryError> {
+        let look = &mut |node, _: &mut Context<'_>| match node == target {
+            true => Ok(Flow::Stop),
+            false => Ok(Flow::More),
+        };
+        Ok(self.run(start, row, trails, neighbours, context, look)? == Flow::Stop)
+    }
+
     fn run(
         &mut self,
         start: NodeId,

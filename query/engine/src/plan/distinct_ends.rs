@@ -176,9 +176,15 @@ fn split_walk(
         return None;
     };
     let is_within = |lengths| max.is_some_and(|max| max.saturating_sub(*min) < lengths);
-    // Distances guide the trails to a known end, and few are in vain unless they are long.
-    let is_guided = walk.into && (edition < Edition::Hierarchies || is_within(GUIDED_LENGTHS));
-    if is_guided || is_within(2) {
+    // Distances guide the trails to a known end, and few are in vain unless they are long. They would guide neither the
+    // first relationships nor a breadth-first search with conditions.
+    let is_better_split = || {
+        edition >= Edition::Hierarchies
+            && *min == 2
+            && each.is_empty()
+            && !is_within(GUIDED_LENGTHS)
+    };
+    if is_within(2) || walk.into && !is_better_split() {
         return None;
     }
     let last = u16::try_from(names.len() + 1).ok()?;

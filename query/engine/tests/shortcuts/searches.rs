@@ -157,6 +157,22 @@ fn a_long_walk_between_known_nodes_exists_where_its_trails_are_counted() {
 }
 
 #[test]
+fn a_long_walk_to_an_end_that_few_lead_to_leaves_the_rest_of_the_graph_alone() {
+    let runner = random_graph(1_000, 10_000);
+    runner.rows(
+        "MATCH (n:N {i: 0}) CREATE (n)<-[:R {w: 1}]-(:Start)-[:R {w: 1}]->()-[:R {w: 1}]->(:End), (:End)
+         WITH count(*) AS made MATCH (:N)-[r]->() SET r.w = 1",
+    );
+    for (walk, ends) in [("*2..", 1), ("*6..", 0), ("*2.. {w: 1}", 1)] {
+        let (rows, passed) = runner.search(&format!(
+            "MATCH (a:Start), (b:End) WITH a, b SKIP 0 WHERE EXISTS {{ (a)-[{walk}]->(b) }} RETURN count(b)"
+        ));
+        assert_eq!(rows, runner.rows(&format!("RETURN {ends}")), "{walk}");
+        assert!(passed < 2_000, "{walk}: {passed}");
+    }
+}
+
+#[test]
 fn one_trail_to_each_end_is_less_work_but_for_receipts_of_the_edition_before() {
     let runner = random_graph(20, 120);
     let lengths = WALKS.map(|walk| (walk, "min(length(p))"));
