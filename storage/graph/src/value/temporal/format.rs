@@ -3,29 +3,44 @@
 //! Seconds are left out if they and the fraction are zero; fractions have no trailing zeros. Years
 //! have four digits at least, and a sign beyond that. What is printed here parses to an equal value.
 
-use std::fmt::{Display, Formatter, Result};
+use std::fmt::{Display, Error, Formatter, Result, Write};
 
 use super::calendar::NANOSECONDS_PER_SECOND;
 use super::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time};
 use crate::value::Value;
 
+/// Room for a datetime with nanoseconds and an offset.
+const TEXT_BYTES: usize = 40;
+
+/// Writes a text with the two digits of some numbers at their places. Padding each number takes several times as long.
+fn pairs<const BYTES: usize, const NUMBERS: usize>(
+    mut text: [u8; BYTES],
+    numbers: [(usize, i64); NUMBERS],
+    f: &mut Formatter<'_>,
+) -> Result {
+    for (at, number) in numbers {
+        [text[at], text[at + 1]] = [number / 10, number % 10].map(|digit| b'0' + digit as u8);
+    }
+    f.write_str(str::from_utf8(&text).map_err(|_| Error)?)
+}
+
 impl Display for Date {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         let ymd = self.ymd();
         match ymd.year {
-            0..=9999 => write!(f, "{:04}", ymd.year)?,
+            0..=9999 => pairs(*b"0000", [(0, ymd.year / 100), (2, ymd.year % 100)], f)?,
             10_000.. => write!(f, "+{}", ymd.year)?,
             _ => write!(f, "-{:04}", ymd.year.unsigned_abs())?,
         }
-        write!(f, "-{:02}-{:02}", ymd.month, ymd.day)
+        pairs(*b"-00-00", [(1, ymd.month), (4, ymd.day)], f)
     }
 }
 
 impl Display for LocalTime {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        write!(f, "{:02}:{:02}", self.hour(), self.minute())?;
+        pairs(*b"00:00", [(0, self.hour()), (3, self.minute())], f)?;
         if self.second() != 0 || self.nanosecond() != 0 {
-            write!(f, ":{:02}", self.second())?;
+            pairs(*b":00", [(1, self.second())], f)?;
         }
         fraction(self.nanosecond(), f)
     }
@@ -43,7 +58,9 @@ pub fn with_seconds(value: &Value) -> String {
         Value::DateTime(instant) => instant.local().time(),
         _ => return value.to_string(),
     };
-    let mut text = value.to_string();
+    let mut text = String::with_capacity(TEXT_BYTES);
+    // A string takes all that is written.
+    let _ = write!(text, "{value}");
     if time.second() == 0 && time.nanosecond() == 0 {
         let minutes = text.find(':').map_or(text.len(), |colon| colon + 3);
         text.insert_str(minutes, ":00");
