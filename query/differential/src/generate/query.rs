@@ -459,7 +459,9 @@ impl Generator {
             keys.push(match column.kind {
                 Kind::Node | Kind::Relationship => format!("{name}.i"),
                 Kind::Path => format!("length({name})"),
-                Kind::List(_) | Kind::Bag(_) if self.chance(1, 2) => format!("size({name})"),
+                Kind::List(_) if self.chance(1, 2) => format!("size({name})"),
+                // The order of its items is open, and so is its place among others.
+                Kind::Bag(_) => format!("size({name})"),
                 _ => name.clone(),
             });
         }
