@@ -92,9 +92,9 @@ pub use line::{Attempts, IsOver, Wants};
 pub use outcomes::CommitOutcome;
 pub use provenance::Provenance;
 pub use read::{
-    Among, Churn, Demand, ElementWatch, EndCheck, EndLabel, Found, GraphRead, Holding, LabelSets,
-    Life, NextProperty, NodeData, NodeWatch, Noted, OrderedSeek, RelationshipData, RelationshipRow,
-    RowsSought, ScanCursor, Selection, Sought, TextIndex, TextSearch, ViewStamp,
+    Among, Churn, Demand, ElementWatch, EndCheck, EndLabel, Found, GraphRead, Holding, KeySets,
+    LabelSets, Life, NextProperty, NodeData, NodeWatch, Noted, OrderedSeek, RelationshipData,
+    RelationshipRow, RowsSought, ScanCursor, Selection, Sought, TextIndex, TextSearch, ViewStamp,
 };
 pub use reads::Reads;
 pub use rule::{

@@ -16,6 +16,7 @@ use super::repeated::{Subject, of_call};
 use super::vector::Vector;
 use super::{element_calls, elements, flat_calls, kernels};
 use crate::base::error::QueryError;
+use crate::functions::internal::HAS_LABELS;
 use crate::functions::{Function, operators};
 use crate::plan::Expression;
 use crate::plan::expression::{Arithmetic, KeyToken, StringTest};
@@ -101,6 +102,13 @@ pub(super) fn apply(
         return Ok(values);
     }
     let (deleted, mut made) = (context.deleted.is_some(), Made::of(rows));
+    if rows > 1
+        && !deleted
+        && function.name == HAS_LABELS.name
+        && let Some(values) = element_calls::have_labels(arguments, rows, context)?
+    {
+        return Ok(values);
+    }
     context.call(|call| {
         let mut value = |values: &[Value]| {
             if function.null_propagates && values.iter().any(Value::is_null) {

@@ -1,18 +1,20 @@
 //! `id()`, `startNode()`, `endNode()`, `type()`, `labels()` and `keys()` of many elements. The last three have few distinct values, and come as a dictionary.
 //! Their [times](super::system_times) are asked for here, too.
 
-use std::hash::Hash;
+use std::borrow::Cow;
 
 use hashbrown::HashMap;
 use retrograph_graph::GraphRead;
-use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
+use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::Value;
 
 use super::context::Context;
+use super::expression::map_pairs;
 use super::system_times;
 use super::vector::{NULL_ID, Vector};
 use crate::base::error::QueryError;
 use crate::functions::graph::key_names;
+use crate::functions::internal::has_names;
 
 /// Longer lists of keys are made one by one, so that their memory is counted.
 const KEYS_MAX: usize = 64;
@@ -49,14 +51,7 @@ pub(super) fn of(
             if !ids.contains(&RelationshipId(NULL_ID)) =>
         {
             let read = context.read_in(*view);
-            let (Some(types), catalog) = (read.types_of(ids)?, read.catalog()) else {
-                return Ok(None);
-            };
-            dictionary(
-                &types,
-                |id| Ok(Some(id)),
-                |id| catalog.type_name(*id).map_or(Value::Null, Value::String),
-            )
+            Ok(read.types_of(ids)?.map(|types| type_names(&types, read)))
         }
         ("labels", Vector::Nodes { ids, view }) if !ids.contains(&NodeId(NULL_ID)) => {
             let read = context.read_in(*view);
@@ -91,32 +86,49 @@ fn keys<T: Copy + Eq + Into<ElementId>>(
     read: &GraphRead,
 ) -> Result<Option<Vector>, QueryError> {
     let catalog = read.catalog();
-    let few = |id: T| {
-        Ok(read
-            .keys_of(id.into())?
-            .filter(|keys| keys.len() <= KEYS_MAX))
-    };
-    dictionary(ids, few, |keys| key_names(keys, &catalog))
+    let names = |keys: &Vec<_>| key_names(keys, &catalog);
+    Ok(read
+        .key_sets(ids, KEYS_MAX)?
+        .map(|found| Vector::Dictionary {
+            codes: found.places,
+            values: found.sets.iter().map(names).collect(),
+        }))
 }
 
-/// The value of the key of each row, unless one has no key. Keys are asked once for each run of rows, values once for each key.
-fn dictionary<R: Copy + Eq, K: Eq + Hash>(
-    rows: &[R],
-    key: impl Fn(R) -> Result<Option<K>, QueryError>,
-    value: impl Fn(&K) -> Value,
-) -> Result<Option<Vector>, QueryError> {
-    let mut known = HashMap::<K, u32, foldhash::fast::RandomState>::default();
-    let (mut codes, mut values) = (Vec::with_capacity(rows.len()), Vec::new());
-    for run in rows.chunk_by(R::eq) {
-        let Some(key) = key(run[0])? else {
-            return Ok(None);
-        };
-        let code = known.entry(key).or_insert_with_key(|key| {
-            values.push(value(key));
+fn type_names(types: &[TypeId], read: &GraphRead) -> Vector {
+    let mut known = HashMap::<TypeId, u32, foldhash::fast::RandomState>::default();
+    let (mut codes, mut values) = (Vec::with_capacity(types.len()), Vec::new());
+    let catalog = read.catalog();
+    for run in types.chunk_by(TypeId::eq) {
+        let code = known.entry(run[0]).or_insert_with(|| {
+            values.push(catalog.type_name(run[0]).map_or(Value::Null, Value::String));
             values.len() as u32 - 1
         });
         codes.resize(codes.len() + run.len(), *code);
     }
     let values = values.into();
-    Ok(Some(Vector::Dictionary { codes, values }))
+    Vector::Dictionary { codes, values }
+}
+
+/// `element:$(names)` and `element:$any(names)`, asked once for each type or set of labels; none unless each row has an element that exists.
+pub(super) fn have_labels(
+    arguments: &[Cow<'_, Vector>],
+    rows: usize,
+    context: &Context<'_>,
+) -> Result<Option<Vector>, QueryError> {
+    let [elements, names, any] = arguments else {
+        return Ok(None);
+    };
+    let function = match **elements {
+        Vector::Relationships { .. } => "type",
+        _ => "labels",
+    };
+    let any = any.get(0);
+    let test = |own: &Value, names: &Value| match names {
+        Value::Null => Ok(Value::Null),
+        names => has_names(own, names, &any),
+    };
+    let own = of(function, elements, rows, context)?;
+    own.map(|own| map_pairs(&own, names, rows, test))
+        .transpose()
 }

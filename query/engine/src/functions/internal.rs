@@ -93,20 +93,24 @@ pub static HAS_LABELS: LazyLock<Function> = LazyLock::new(|| {
         [element, names, any],
         Type::Boolean,
         |context, arguments| {
-            let names = names_of(&arguments[1])?;
-            let own: Vec<Arc<str>> = match &arguments[0] {
-                Value::Node(_) => names_of(&super::graph::labels(context, arguments)?)?,
-                _ => names_of(&super::graph::relationship_type(context, arguments)?)?,
+            let own = match &arguments[0] {
+                Value::Node(_) => super::graph::labels(context, arguments)?,
+                _ => super::graph::relationship_type(context, arguments)?,
             };
-            let has = |name: &Arc<str>| own.contains(name);
-            Ok(Value::Bool(if arguments[2] == Value::Bool(true) {
-                names.iter().any(has)
-            } else {
-                names.iter().all(has)
-            }))
+            has_names(&own, &arguments[1], &arguments[2])
         },
     )
 });
+
+/// The same, given the labels or the type of the element.
+pub(crate) fn has_names(own: &Value, names: &Value, any: &Value) -> Result<Value, QueryError> {
+    let (names, own) = (names_of(names)?, names_of(own)?);
+    let has = |name: &Arc<str>| own.contains(name);
+    Ok(Value::Bool(match any {
+        Value::Bool(true) => names.iter().any(has),
+        _ => names.iter().all(has),
+    }))
+}
 
 /// `USE name`: whether this is the graph that the statement runs on. Another one is an error.
 pub static IS_OWN_GRAPH: LazyLock<Function> = LazyLock::new(|| {

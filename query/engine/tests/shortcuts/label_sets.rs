@@ -1,6 +1,6 @@
 //! `labels()` of many nodes, from the pages of the labels.
 
-use retrograph_engine::{Collected, Parameters, RunOptions};
+use retrograph_engine::RunOptions;
 
 use super::{Runner, most_reads};
 
@@ -55,15 +55,28 @@ fn labels_follow_own_writes_commits_and_both_times() {
 
 #[test]
 fn a_transaction_conflicts_with_whoever_changes_labels_that_it_has_listed() {
-    let (runner, options) = (Runner::new(&GRAPH), RunOptions::default());
     let text = "MATCH (n:B) WITH count(DISTINCT labels(n)) AS sets CREATE (:Note {sets: sets})";
-    let transaction = runner.engine.begin(&runner.graph, options.clone()).unwrap();
-    let (parameters, mut found) = (Parameters::new(), Collected::default());
-    (runner.engine)
-        .run_in(&transaction, text, &parameters, &options, &mut found)
-        .unwrap();
-    runner.rows("MATCH (n:B {i: -2000}) SET n:C");
-    assert!(transaction.commit().is_err());
+    assert!(!Runner::new(&GRAPH).commits_behind(text, "MATCH (n:B {i: -2000}) SET n:C"));
+}
+
+#[test]
+fn computed_labels_are_those_of_each_node() {
+    let pairs = [
+        "n:$('L1')",
+        "n:$(['L1', 'L2'])",
+        "n:$any(['L4', 'A', 'Unknown'])",
+        "n:$('L' + n.i % 3)",
+        "n:$(CASE WHEN n.i % 2 = 0 THEN 'A' END)",
+        "n:$([]) AND NOT n:$any([])",
+    ]
+    .map(|test| {
+        [
+            format!("WITH n, {test} AS has"),
+            format!("CALL (n) {{ RETURN {test} AS has LIMIT 1 }}"),
+        ]
+        .map(|has| format!("MATCH (n) {has} RETURN has, count(*), sum(n.i) ORDER BY has"))
+    });
+    Runner::new(&GRAPH).agrees_behind(&CHANGES[1..3], &pairs);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use super::{Rows, Runner};
+use super::Runner;
 
 /// The same nodes with indexes and without.
 fn twins(count: usize) -> [Runner; 2] {
@@ -21,13 +21,6 @@ fn twins(count: usize) -> [Runner; 2] {
     ];
     let nodes = nodes.each_ref().map(String::as_str);
     [&indexes[..], &[]].map(|indexes| Runner::new(&[indexes, &nodes].concat()))
-}
-
-fn outcome(runner: &Runner, text: &str) -> Result<Rows, String> {
-    let answer = runner.run(text, &RunOptions::default());
-    answer
-        .map(|(rows, _)| rows)
-        .map_err(|error| error.to_string())
 }
 
 const ROWS: &str =
@@ -108,8 +101,8 @@ fn rows_and_errors_are_those_of_the_scan() {
     ] {
         for rows in ["[7, 57, null, 8]", "[7, 57]"] {
             let text = format!("UNWIND {rows} AS x MATCH {pattern} RETURN x, n.i");
-            let found = outcome(&indexed, &text);
-            assert!(found == outcome(&plain, &text), "{text}");
+            let found = indexed.outcome(&text);
+            assert!(found == plain.outcome(&text), "{text}");
             assert_eq!(found.is_ok(), is_answered, "{text}");
         }
     }

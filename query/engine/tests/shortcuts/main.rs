@@ -93,6 +93,57 @@ impl Runner {
         self.run(text, &RunOptions::default()).expect(text).0
     }
 
+    /// The rows of a query, or the text of its error.
+    fn outcome(&self, text: &str) -> Result<Rows, String> {
+        let answer = self.run(text, &RunOptions::default());
+        answer
+            .map(|(rows, _)| rows)
+            .map_err(|error| error.to_string())
+    }
+
+    /// Whether a transaction of one statement commits, behind another that has run meanwhile.
+    fn commits_behind(&self, text: &str, other: &str) -> bool {
+        let (engine, options) = (&self.engine, RunOptions::default());
+        let transaction = engine.begin(&self.graph, options.clone()).unwrap();
+        let (parameters, mut found) = (Parameters::new(), Collected::default());
+        engine
+            .run_in(&transaction, text, &parameters, &options, &mut found)
+            .expect(text);
+        self.rows(other);
+        transaction.commit().is_ok()
+    }
+
+    /// Has pairs of reads give the same rows in their order behind each change: within its transaction, behind its commit, before it, and
+    /// at a later valid time.
+    fn agrees_behind(&self, changes: &[&str], pairs: &[[String; 2]]) {
+        let (engine, options) = (&self.engine, RunOptions::default());
+        for change in changes {
+            let transaction = engine.begin(&self.graph, options.clone()).unwrap();
+            let own = |text: &str| {
+                let (parameters, mut found) = (Parameters::new(), Collected::default());
+                engine
+                    .run_in(&transaction, text, &parameters, &options, &mut found)
+                    .expect(text);
+                found.rows
+            };
+            own(change);
+            for [usual, plain] in pairs {
+                assert_eq!(own(usual), own(plain), "{change} {usual}");
+            }
+            transaction.commit().unwrap();
+            self.graph.warm().unwrap();
+            let before = format!("AS OF VERSION {}", self.graph.latest().0 - 1);
+            for view in ["", &before, "FOR VALID_TIME AS OF datetime('2201-01-01')"] {
+                for pair in pairs {
+                    let [usual, plain] = pair
+                        .each_ref()
+                        .map(|text| self.rows(&format!("{view} {text}")));
+                    assert_eq!(usual, plain, "{change} {view} {}", pair[0]);
+                }
+            }
+        }
+    }
+
     fn plan(&self, text: &str) -> String {
         let explained = self.run(&format!("EXPLAIN {text}"), &RunOptions::default());
         explained.expect(text).1.plan.unwrap()

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::exceptions::places_of;
+use super::key_sets::shown_keys;
 use super::verdicts::Verdict;
 use super::{GraphRead, Result, ends_of, not_a_relationship, place};
 use crate::blocks::{BLOCK_IDS, Space};
@@ -16,7 +17,7 @@ use crate::replica::Replica;
 use crate::rows::closed::SetRange;
 use crate::rows::label_prefix;
 use crate::timeline::columns::column_value;
-use crate::timeline::{TIMELINE_KEY, shown};
+use crate::timeline::shown;
 use crate::value::Value;
 
 /// Where the content of an element comes from.
@@ -260,11 +261,7 @@ impl GraphRead {
     /// The keys of the properties of an element, ascending; `None` if it does not exist. No value is decoded.
     pub fn keys_of(&self, element: ElementId) -> Result<Option<Vec<KeyId>>> {
         Ok(self.source(element)?.map(|source| match source {
-            Source::Record(record) => record
-                .as_ref()
-                .keys()
-                .filter(|key| ![PROVENANCE_KEY, TIMELINE_KEY].contains(key))
-                .collect(),
+            Source::Record(record) => shown_keys(&record.as_ref()).collect(),
             Source::Own(state) => shown(state.properties())
                 .iter()
                 .map(|(key, _)| *key)
