@@ -3,6 +3,8 @@
 //! Properties of a flat vector of elements are fetched as one column. In a statement that has
 //! deleted something, access to what it deleted fails instead of giving null.
 
+use std::sync::Arc;
+
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
 use retrograph_graph::value::{Map, NodeRef, Path, RelationshipRef, Value};
 use retrograph_graph::{Bitmap, Column, GraphError};
@@ -10,8 +12,10 @@ use retrograph_graph::{Bitmap, Column, GraphError};
 use super::batch::Batch;
 use super::column::with_nulls;
 use super::context::{Context, deleted_access};
-use super::expression::per_row;
-use super::vector::{NULL_ID, Nulls, Vector};
+use super::element_calls;
+use super::expression::{map_rows, per_row};
+use super::shared_lists::{ROWS_PER_VALUE_MIN, rows_by_code};
+use super::vector::{NULL_ID, Nulls, Vector, are_short_texts};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::property;
 use crate::plan::Expression;
@@ -139,6 +143,41 @@ pub(crate) fn property(
     }
 }
 
+/// `of[names]` as a column for each name; none unless these are elements, and few strings.
+pub(super) fn named_property(
+    of: &Vector,
+    names: &Vector,
+    rows: usize,
+    context: &Context<'_>,
+) -> Result<Option<Vector>, QueryError> {
+    if !of.has_elements() {
+        return Ok(None);
+    }
+    let column = |of: &Vector, name: &Arc<str>, rows| {
+        let name = Arc::clone(name);
+        property(of, &KeyToken { name, id: None }, rows, context)
+    };
+    match names {
+        Vector::Constant(Value::String(name)) => column(of, name, rows).map(Some),
+        Vector::Dictionary { codes, values }
+            if values.len() <= rows / ROWS_PER_VALUE_MIN && are_short_texts(values) =>
+        {
+            check_vector(of, rows, context)?;
+            let mut found = vec![Value::Null; rows];
+            for (name, rows) in values.iter().zip(rows_by_code(codes, values.len())) {
+                if let (Value::String(name), false) = (name, rows.is_empty()) {
+                    let values = column(&of.gather(&rows), name, rows.len())?;
+                    for (at, row) in rows.into_iter().enumerate() {
+                        found[row as usize] = values.get(at);
+                    }
+                }
+            }
+            Ok(Some(Vector::from_values(found)))
+        }
+        _ => Ok(None),
+    }
+}
+
 /// The column that is read of some ids. The store is not asked about those that stand for null: it has no page for them.
 fn of_known<T: Copy + Eq>(
     ids: &[T],
@@ -236,6 +275,13 @@ pub(crate) fn has_labels(
             read.have_label(nodes, label, &mut has)?;
         }
         return Ok(Vector::Bool { values: has, nulls });
+    }
+    if let Some(types) = element_calls::of("type", of, rows, context)? {
+        return map_rows(&types, rows, |own| {
+            let is_own =
+                |label: &LabelToken| matches!(own, Value::String(own) if *own == label.name);
+            Ok(Value::Bool(labels.iter().all(is_own)))
+        });
     }
     per_row(
         if matches!(of, Vector::Constant(_)) {

@@ -18,6 +18,7 @@ use super::batch::{Batch, all_rows};
 use super::conditional::{case, coalesce};
 use super::context::Context;
 use super::liveness::expression_slots;
+use super::quantifiers::Quantified;
 use super::repeated::of_loop;
 use super::scan::known;
 use super::vector::Vector;
@@ -25,7 +26,7 @@ use super::{calls, elements, kernels, lists, made, membership, reduce, subquery}
 use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::types::is_of_type;
 use crate::functions::{operators, property};
-use crate::plan::expression::{Arithmetic, KeyToken, Projection};
+use crate::plan::expression::{Arithmetic, Projection};
 use crate::plan::{Expression, Slot};
 
 /// Shorthand for the result of evaluating over a batch.
@@ -145,14 +146,8 @@ pub(super) fn eval_part<'b>(
         Expression::Index(of, index) => {
             let of = eval_part(of, batch, context)?;
             let index = eval_part(index, batch, context)?;
-            if let Vector::Constant(Value::String(name)) = &*index
-                && of.has_elements()
-            {
-                let key = KeyToken {
-                    name: Arc::clone(name),
-                    id: None,
-                };
-                return elements::property(&of, &key, batch.rows, context).map(Cow::Owned);
+            if let Some(values) = elements::named_property(&of, &index, batch.rows, context)? {
+                return Ok(Cow::Owned(values));
             }
             if let Vector::Constant(Value::Int(place)) = *index
                 && let Some(found) = lists::relationships_at(&of, place, batch.rows)
@@ -240,9 +235,12 @@ pub(super) fn eval_part<'b>(
                     context,
                 )? {
                     Some(found) => Ok(found),
-                    None => lists::in_parts(&of, batch, context, &mut |of, part, context| {
-                        lists::quantified(*quantifier, *item, of, predicate, part, context)
-                    }),
+                    None => Quantified {
+                        quantifier: *quantifier,
+                        item: *item,
+                        predicate,
+                    }
+                    .values(&of, batch, context),
                 }
             },
         )?),

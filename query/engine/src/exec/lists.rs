@@ -13,9 +13,9 @@ use super::context::Context;
 use super::expression::{eval, per_row, used};
 use super::kernels::{self, Selected};
 use super::made::Made;
+use super::shared_lists::SharedLists;
 use super::vector::{NULL_ID, Vector};
 use crate::base::error::{QueryError, RuntimeError};
-use crate::plan::expression::Quantifier;
 use crate::plan::{Expression, Slot};
 
 /// The items of the lists of a batch.
@@ -88,31 +88,42 @@ pub(super) fn unfold(
 ) -> Result<Items, QueryError> {
     let mut counts = Vec::with_capacity(batch.rows);
     let mut origins: Vec<u32> = Vec::new();
-    let mut items: Vec<Value> = Vec::new();
-    for (row, number) in (0..batch.rows).zip(0u32..) {
-        match lists.get(row) {
-            Value::Null => counts.push(None),
-            Value::List(list) => {
-                counts.push(Some(list.len()));
-                origins.resize(origins.len() + list.len(), number);
-                items.extend(list.iter().cloned());
-            }
-            other => return Err(not_a_list(&other)),
+    let items = if let Some(shared) = SharedLists::of_texts(lists, batch.rows) {
+        let mut codes = Vec::new();
+        for (row, number) in (0..batch.rows).zip(0u32..) {
+            codes.extend(shared.codes(row));
+            counts.push(Some(codes.len() - origins.len()));
+            origins.resize(codes.len(), number);
         }
-    }
-    context.tick(items.len())?;
+        shared.items(codes)
+    } else {
+        let mut items: Vec<Value> = Vec::new();
+        for (row, number) in (0..batch.rows).zip(0u32..) {
+            match lists.get(row) {
+                Value::Null => counts.push(None),
+                Value::List(list) => {
+                    counts.push(Some(list.len()));
+                    origins.resize(origins.len() + list.len(), number);
+                    items.extend(list.iter().cloned());
+                }
+                other => return Err(not_a_list(&other)),
+            }
+        }
+        Vector::from_values(items)
+    };
+    context.tick(origins.len())?;
     let mut slots: Vec<Slot> = bodies.iter().flat_map(|body| used(body)).collect();
     slots.retain(|slot| *slot != item);
     let mut inner = if batch.rows == 1 {
         // One row: its values are constants for all items.
         let mut inner = batch.row(0, &slots);
-        inner.rows = items.len();
+        inner.rows = origins.len();
         inner
     } else {
         batch.gather(&origins, &slots)
     };
     inner.tags = None;
-    inner.set(item, Vector::from_values(items));
+    inner.set(item, items);
     Ok(Items {
         batch: inner,
         counts,
@@ -205,101 +216,5 @@ pub(crate) fn comprehension(
         };
         at += count;
         Ok(Value::List(list))
-    })
-}
-
-/// `all(item IN list WHERE predicate)` and its kin.
-pub(crate) fn quantified(
-    quantifier: Quantifier,
-    item: Slot,
-    lists: &Vector,
-    predicate: &Expression,
-    batch: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Vector, QueryError> {
-    let items = unfold(lists, item, &[predicate], batch, context)?;
-    let truths = if items.batch.rows > 0 {
-        match eval(predicate, &items.batch, context) {
-            Ok(truths) => truths.into_owned(),
-            Err(QueryError::Runtime(_)) => {
-                return one_by_one(quantifier, predicate, &items, context);
-            }
-            Err(error) => return Err(error),
-        }
-    } else {
-        Vector::Absent
-    };
-    let mut at = 0;
-    per_row(batch.rows, |row| {
-        let Some(count) = items.counts[row] else {
-            return Ok(Value::Null);
-        };
-        let (mut holds, mut fails, mut unknown) = (0, 0, 0);
-        for at in at..at + count {
-            match kernels::ternary(&truths, at)? {
-                Some(true) => holds += 1,
-                Some(false) => fails += 1,
-                None => unknown += 1,
-            }
-        }
-        at += count;
-        Ok(judged(quantifier, holds, fails, unknown))
-    })
-}
-
-/// The answer that no further item can change.
-fn decided(quantifier: Quantifier, holds: u32, fails: u32) -> Option<bool> {
-    match quantifier {
-        Quantifier::All if fails > 0 => Some(false),
-        Quantifier::Any if holds > 0 => Some(true),
-        Quantifier::None if holds > 0 => Some(false),
-        Quantifier::Single if holds > 1 => Some(false),
-        _ => None,
-    }
-}
-
-/// The answer when all items have been asked.
-fn judged(quantifier: Quantifier, holds: u32, fails: u32, unknown: u32) -> Value {
-    let truth = match (decided(quantifier, holds, fails), quantifier) {
-        (Some(truth), _) => truth,
-        _ if unknown > 0 => return Value::Null,
-        (None, Quantifier::All | Quantifier::None) => true,
-        (None, Quantifier::Any) => false,
-        (None, Quantifier::Single) => holds == 1,
-    };
-    Value::Bool(truth)
-}
-
-/// The same item after item, for a predicate that fails for some: an item behind the one that decides is not asked.
-fn one_by_one(
-    quantifier: Quantifier,
-    predicate: &Expression,
-    items: &Items,
-    context: &mut Context<'_>,
-) -> Result<Vector, QueryError> {
-    let mut end = 0;
-    per_row(items.counts.len(), |row| {
-        let Some(count) = items.counts[row] else {
-            return Ok(Value::Null);
-        };
-        let start = end;
-        end += count;
-        let (mut holds, mut fails, mut unknown) = (0, 0, 0);
-        for at in start..end {
-            context.tick(1)?;
-            let one = items
-                .batch
-                .gather_all(&[u32::try_from(at).unwrap_or(u32::MAX)]);
-            let truth = eval(predicate, &one, context)?.into_owned();
-            match kernels::ternary(&truth, 0)? {
-                Some(true) => holds += 1,
-                Some(false) => fails += 1,
-                None => unknown += 1,
-            }
-            if let Some(truth) = decided(quantifier, holds, fails) {
-                return Ok(Value::Bool(truth));
-            }
-        }
-        Ok(judged(quantifier, holds, fails, unknown))
     })
 }

@@ -5,7 +5,7 @@
 //! | `vector`, `trail_list`, `batch`, `row_expander`, `result_rows` | columns of values, rows in columns, rows that multiply, rows as they leave |
 //! | `context`, `account`, `profiler` | views, limits, counters and the transaction of an execution; what it has used, and each step |
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
-//! | `scan`, `scan_relationships`, `stored_counts`, `pushdown`, `filters`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
+//! | `scan`, `scan_relationships`, `stored_counts`, `pushdown`, `filters`, `asked_ids`, `asked_types`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `best_rows`, `held`, `runs` | operators that hold rows back |
 //! | `memo`, `repeated` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
@@ -14,7 +14,7 @@
 //! | `csv` | LOAD CSV |
 //! | `transactions` | CALL { … } IN TRANSACTIONS |
 //! | `create`, `merge`, `write`, `schema` | CREATE, MERGE, SET, DELETE, FOREACH; indexes and constraints |
-//! | `expression`, `kernels`, `elements`, `calls`, `system_times`, `names`, `lists`, `reduce`, `made`, `depth`, `membership`, `subquery` | expressions over batches |
+//! | `expression`, `kernels`, `elements`, `calls`, `system_times`, `names`, `lists`, `shared_lists`, `quantifiers`, `reduce`, `made`, `depth`, `membership`, `subquery` | expressions over batches |
 //! | `liveness`, `live` | which slots a step still needs |
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
@@ -82,6 +82,7 @@ pub(crate) mod pipeline;
 mod profiler;
 mod pruning;
 mod pushdown;
+mod quantifiers;
 mod read_ahead;
 mod reduce;
 mod repeated;
@@ -97,6 +98,7 @@ mod seek;
 mod seek_rows;
 mod seek_top;
 mod shared_ends;
+mod shared_lists;
 mod shortest;
 mod sort;
 mod stack_set;

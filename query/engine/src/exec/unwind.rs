@@ -13,6 +13,7 @@ use super::expression::eval;
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
+use super::shared_lists::SharedLists;
 use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::functions::lists::range_items_unbounded;
@@ -52,6 +53,11 @@ pub(crate) fn unwind(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
+    if let Items::Lists(lists) = items
+        && let Some(lists) = SharedLists::of_texts(lists, batch.rows)
+    {
+        return shared(&lists, item, batch, live, context, rest);
+    }
     let added = vec![Added::Values(item, Vec::new())];
     let mut expander = RowExpander::new(batch, live, context.view, added);
     let drawn = match items {
@@ -59,6 +65,34 @@ pub(crate) fn unwind(
         Items::Lists(of_rows) => lists(of_rows, batch.rows, &mut expander, context, rest),
     };
     expander.end(drawn, context, rest)
+}
+
+/// The items stay a dictionary, in batches about as large as the one that has come.
+fn shared(
+    lists: &SharedLists<'_>,
+    item: Slot,
+    batch: &Batch,
+    live: &Live,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    let rows = (0..batch.rows).zip(0u32..);
+    let mut all = rows.flat_map(|(row, number)| lists.codes(row).map(move |code| (number, code)));
+    loop {
+        let some = all.by_ref().take(batch.rows.min(BATCH_ROWS_MAX));
+        let (origins, codes): (Vec<_>, Vec<_>) = some.unzip();
+        if origins.is_empty() {
+            return Ok(Flow::More);
+        }
+        context.tick(origins.len())?;
+        let mut rows = batch.gather(&origins, live);
+        if live.contains(&item) {
+            rows.set(item, lists.items(codes));
+        }
+        if rest.push(context, rows)? == Flow::Stop {
+            return Ok(Flow::Stop);
+        }
+    }
 }
 
 fn lists(

@@ -30,6 +30,7 @@ mod searches;
 mod seeks;
 mod shapes;
 mod shared_ends;
+mod shared_lists;
 mod stated;
 mod system_times;
 mod texts;
