@@ -32,7 +32,10 @@ const HISTORY: [&str; 8] = [
 /// From this step of the history on, the present has its pages.
 const WARM_FROM: usize = 6;
 
-const QUERIES: [&str; 34] = [
+const QUERIES: [&str; 37] = [
+    "MATCH (n) WHERE 100 < id(n) < 13000 RETURN collect(n.i)",
+    "MATCH ()-[r]->() WHERE id(r) >= 77 AND type(r) IN ['S', 'T'] RETURN collect(id(r))",
+    "MATCH (n) UNWIND keys(n) AS key RETURN key, count(n[key])",
     "MATCH (n:N) RETURN n.s, n.small, count(n.t), min(n.x), max(n.x), collect(n.i)[..3], percentileCont(n.f, 0.5)",
     "MATCH (n) WHERE n.f < 6 RETURN n.late, 1, count(DISTINCT n.mixed), sum(n.f)",
     "MATCH (n:N) RETURN sum(n.i), avg(n.f), count(*)",

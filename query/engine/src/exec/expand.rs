@@ -11,10 +11,12 @@ use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
+use super::asked_types::narrowed;
 use super::batch::Batch;
 use super::context::Context;
 use super::degree::count_only;
 use super::end_labels::are_implied;
+use super::filters::{Filters, leading};
 use super::join::hubs::source::{Origin, Source};
 use super::join::hubs::{HUB_HITS, Hubs, RUN_ROWS_MAX};
 use super::live::Live;
@@ -149,10 +151,13 @@ pub(crate) fn expand(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let Some(types) = context.types(&walk.types) else {
+    let (mut types, steps) = (context.types(&walk.types), rest.steps());
+    if let Some(slot) = relationship {
+        types = narrowed(types, leading(steps), &Filters::on(slot), context)?;
+    }
+    let Some(types) = types else {
         return Ok(Flow::More);
     };
-    let steps = rest.steps();
     let labels = steps
         .first()
         .and_then(|next| next.operator.labels_of(walk.to));

@@ -9,15 +9,23 @@ use super::batch::Batch;
 use super::block_aggregation::key_of;
 use super::context::Context;
 use super::expression::{eval, eval_single, used};
-use super::scan::known;
+use super::made::if_possible;
 use crate::base::error::QueryError;
 use crate::functions::operators::substring_test;
 use crate::plan::expression::Comparison;
 use crate::plan::purity::is_steady;
-use crate::plan::{Expression, Slot};
+use crate::plan::{Expression, Operator, Slot, Step};
 
 /// `IN` is a comparison for each item of a list of so many at most.
 const ITEMS_MAX: usize = 15;
+
+/// The conditions of the filters with which some steps begin.
+pub(super) fn leading(steps: &[Step]) -> impl Iterator<Item = &Expression> + Clone {
+    steps.iter().map_while(|step| match &step.operator {
+        Operator::Filter(test) => Some(test),
+        _ => None,
+    })
+}
 
 /// Makes filters for the elements in a slot.
 pub(super) struct Filters<'r> {
@@ -121,6 +129,26 @@ impl<'r> Filters<'r> {
         }))
     }
 
+    /// Whether an expression is the element.
+    pub(super) fn is_element(&self, expression: &Expression) -> bool {
+        matches!(expression, Expression::Slot(slot) if *slot == self.slot)
+    }
+
+    /// Whether it is a function of the element, such as `id`.
+    pub(super) fn is_call(&self, expression: &Expression, function: &str) -> bool {
+        matches!(expression.arguments_of(function), [of] if self.is_element(of))
+    }
+
+    /// Whether a test is false or null, whatever the element.
+    pub(super) fn holds_for_none(
+        &self,
+        test: &Expression,
+        context: &mut Context<'_>,
+    ) -> Result<bool, QueryError> {
+        let truth = self.constant(test, context)?;
+        Ok(matches!(truth, Some(Value::Bool(false) | Value::Null)))
+    }
+
     /// The value of an expression, if it is the same for all elements. What cannot be computed fails in the test, if a row comes to it.
     pub(super) fn constant(
         &self,
@@ -130,9 +158,9 @@ impl<'r> Filters<'r> {
         let slots = used(expression);
         match self.row {
             _ if !is_steady(expression) => Ok(None),
-            None if slots.is_empty() => known(eval_single(expression, context)),
+            None if slots.is_empty() => if_possible(eval_single(expression, context)),
             Some((row, unknown)) if !slots.iter().any(|slot| unknown.contains(slot)) => {
-                known(eval(expression, row, context).map(|value| value.get(0)))
+                if_possible(eval(expression, row, context).map(|value| value.get(0)))
             }
             _ => Ok(None),
         }

@@ -13,11 +13,11 @@ use retrograph_graph::{GraphError, ScanCursor};
 use self::wanted::{Analysis, Lookup, depends_on_values};
 use super::batch::{All, Batch};
 use super::context::Context;
+use super::filters::leading;
 use super::join;
 use super::pipeline::{Flow, Rest};
 use super::scan::{NodeScan, node_expander};
 use crate::base::error::QueryError;
-use crate::plan::{Expression, Operator, Step};
 
 /// Fewer nodes are scanned sooner than their filters are looked at.
 const NODES_MIN: usize = 256;
@@ -28,14 +28,6 @@ const FOUND_PART: usize = 16;
 /// But no more than these are found beyond that: a LIMIT may end a scan for a common value at once.
 const FOUND_MAX: usize = 1024;
 
-/// The conditions of the filters with which some steps begin.
-fn filters(steps: &[Step]) -> impl Iterator<Item = &Expression> {
-    steps.iter().map_while(|step| match &step.operator {
-        Operator::Filter(test) => Some(test),
-        _ => None,
-    })
-}
-
 /// Runs a scan of what the planner has named.
 pub(super) fn scan(
     scan: &NodeScan<'_>,
@@ -43,7 +35,7 @@ pub(super) fn scan(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    match filters(rest.steps()).any(depends_on_values) {
+    match leading(rest.steps()).any(depends_on_values) {
         true => scan_or_look_up(scan, batch, context, rest),
         false => join::nodes::scan(scan, batch, context, rest),
     }
@@ -62,7 +54,7 @@ pub(super) fn scan_or_look_up(
     }
     let (steps, most) = (rest.steps(), nodes / FOUND_PART);
     let lookups_of = |row, context: &mut Context<'_>| {
-        Analysis::new(scan, batch.row(row, &All), most).of_filters(filters(steps), context)
+        Analysis::new(scan, batch.row(row, &All), most).of_filters(leading(steps), context)
     };
     let rows_of = |rows: Range<usize>| batch.part(rows, &All);
     let mut expander = node_expander(scan.node, batch, scan.live, context);

@@ -24,6 +24,8 @@
 pub(crate) mod account;
 mod aggregate;
 mod alike;
+mod asked_ids;
+mod asked_types;
 pub(crate) mod batch;
 mod best_rows;
 mod bidirectional;

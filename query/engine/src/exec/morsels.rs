@@ -79,9 +79,18 @@ impl<'p> Part<'p> {
         }
     }
 
+    /// Ends it, as nothing of it is wanted.
+    pub(super) const fn skip(&mut self) {
+        self.end = 0;
+    }
+
+    fn has_ended(&self) -> bool {
+        self.cursor.is_done() || self.cursor.next_id() >= self.end
+    }
+
     /// Whether more is to be drawn.
     pub(super) fn goes_on(&mut self) -> bool {
-        if self.cursor.is_done() || self.cursor.next_id() >= self.end {
+        if self.has_ended() {
             return false;
         }
         match &mut self.role {
@@ -179,26 +188,34 @@ struct Done {
     _limits: Limits,
 }
 
-/// Runs a scan for one row; `top` gives an id behind all that it may find.
+/// Runs a scan for one row over some ids, or a few more; `top` gives an id behind all that are stored.
 pub(super) fn scan(
-    top: fn(&GraphRead) -> u64,
+    (ids, top): (Range<u64>, fn(&GraphRead) -> u64),
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
     draw: &Draw<'_>,
 ) -> Result<Flow, QueryError> {
-    let (Some(help), Some(steps)) = (context.help, shared_steps(rest)) else {
-        return draw(&mut Part::whole(), context, rest);
+    let mut next = match ids.start {
+        0 => 0,
+        start => start.min(top(context.read())),
     };
-    let (mut next, begun) = (0, Instant::now());
+    let end = ids
+        .end
+        .checked_next_multiple_of(BLOCK_IDS)
+        .unwrap_or(u64::MAX);
+    let (Some(help), Some(steps)) = (context.help, shared_steps(rest)) else {
+        return draw(&mut Part::of(next..end, Role::Alone), context, rest);
+    };
+    let begun = Instant::now();
     loop {
-        let mut part = Part::of(next..u64::MAX, Role::Timed(help.after, None));
+        let mut part = Part::of(next..end, Role::Timed(help.after, None));
         let (since, hashed) = (Instant::now(), hashing_time(&rest.states()[steps - 1]));
         let flow = draw(&mut part, context, rest)?;
-        if flow == Flow::Stop || part.cursor.is_done() {
+        if flow == Flow::Stop || part.has_ended() {
             return Ok(flow);
         }
         let before = std::mem::replace(&mut next, part.cursor.next_id());
-        let top = top(context.read());
+        let top = top(context.read()).min(end);
         let (passed, left) = (next - before, top.saturating_sub(next));
         // Starting threads takes a part of the time that it has run alone. Twice that is to be left.
         let is_short = left < 2 * passed;
@@ -215,7 +232,7 @@ pub(super) fn scan(
         let blocks = left / BLOCK_IDS;
         let loans: Vec<_> = context.borrow_cores().take(blocks as usize).collect();
         if !loans.is_empty() {
-            let all = Mutex::new(vec![Morsel::of(next..u64::MAX)]);
+            let all = Mutex::new(vec![Morsel::of(next..end)]);
             return share(Morsels { all, top }, loans, steps, context, rest, draw);
         }
     }

@@ -1,25 +1,30 @@
 //! The steps that a search for paths may take from a node.
 
-use std::iter::zip;
+use std::iter::{once, zip};
 
 use retrograph_graph::ids::{Direction, NodeId, RelationshipId, TypeId};
 use smallvec::SmallVec;
 
+use super::asked_types::narrowed;
 use super::batch::Batch;
 use super::context::Context;
 use super::expand::Exclusions;
 use super::expression::{eval, used};
+use super::filters::Filters;
 use super::kernels;
 use super::read_ahead::{List, ReadAhead};
 use super::row_expander::{node_vector, relationship_vector};
 use crate::base::error::QueryError;
 use crate::plan::Slot;
 use crate::plan::operator::{Each, Walk};
+use crate::plan::purity::is_movable_test;
 
 /// Finds the relationships of nodes that a pattern allows.
 pub(crate) struct Neighbours<'q> {
-    /// None if no relationship can match because none of the types exists.
+    /// None if no relationship can match, as none of the types exists or passes the tests.
     pub(super) types: Option<Vec<TypeId>>,
+    /// The same before the tests have narrowed them. A search weighs its ends by these, which decides among paths of one length.
+    pub(super) planned_types: Option<Vec<TypeId>>,
     /// The tests with what they read of the row.
     each: SmallVec<[(&'q Each, Vec<Slot>); 1]>,
     exclusions: Exclusions<'q>,
@@ -34,19 +39,27 @@ impl<'q> Neighbours<'q> {
         walk: &Walk,
         each: &'q [Each],
         batch: &'q Batch,
-        context: &Context<'_>,
-    ) -> Self {
+        context: &mut Context<'_>,
+    ) -> Result<Self, QueryError> {
+        let planned_types = context.types(&walk.types);
+        let mut types = planned_types.clone();
+        for (at, own) in each.iter().enumerate() {
+            if !own.is_node && each[..at].iter().all(|it| is_movable_test(&it.test)) {
+                types = narrowed(types, once(&own.test), &Filters::on(own.item), context)?;
+            }
+        }
         let each = each.iter().map(|each| {
             let mut slots = used(&each.test);
             slots.retain(|used| *used != each.item);
             (each, slots)
         });
-        Self {
-            types: context.types(&walk.types),
+        Ok(Self {
+            types,
+            planned_types,
             each: each.collect(),
             exclusions: Exclusions::new(walk, batch),
             batch,
-        }
+        })
     }
 
     /// Appends the steps from a node to `steps`.

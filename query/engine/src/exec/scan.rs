@@ -10,6 +10,7 @@ use retrograph_graph::{GraphRead, ScanCursor};
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
+use super::filters::Filters;
 use super::kept::{KeptScan, filters_on};
 use super::live::Live;
 use super::morsels::{self, Part};
@@ -17,7 +18,7 @@ use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
 use super::vector::Vector;
-use super::{lookup, scan_extremes};
+use super::{asked_ids, lookup, scan_extremes};
 use crate::base::error::QueryError;
 use crate::functions::internal::names_of;
 use crate::plan::expression::LabelToken;
@@ -270,7 +271,10 @@ impl NodeScan<'_> {
         let Self { node, label, live } = *self;
         if batch.rows == 1 {
             let top = GraphRead::node_ids_end;
-            return morsels::scan(top, context, rest, &|part, context, rest| {
+            let own = [node];
+            let ids =
+                asked_ids::range(rest.steps(), &Filters::for_row(node, batch, &own), context)?;
+            return morsels::scan((ids, top), context, rest, &|part, context, rest| {
                 let mut expander = node_expander(node, batch, live, context).before(rest.steps());
                 match draw_part((&mut expander, 0), node, label, part, context, rest)? {
                     Flow::More => expander.flush(context, rest),

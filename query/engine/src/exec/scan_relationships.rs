@@ -4,8 +4,11 @@ use retrograph_graph::ids::{NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphRead, ScanCursor};
 
-use super::batch::Batch;
+use super::asked_ids;
+use super::asked_types::narrowed;
+use super::batch::{All, Batch};
 use super::context::Context;
+use super::filters::{Filters, leading};
 use super::live::Live;
 use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
@@ -13,9 +16,9 @@ use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
 use super::scan::{Computed, id_in, wanted_ids};
 use crate::base::error::QueryError;
-use crate::plan::Slot;
 use crate::plan::expression::TypeToken;
 use crate::plan::operator::Ids;
+use crate::plan::{Slot, Step};
 
 /// Where the relationships of a scan go.
 pub(crate) struct RelationshipScan {
@@ -23,6 +26,12 @@ pub(crate) struct RelationshipScan {
     pub(crate) start: Slot,
     pub(crate) end: Slot,
     pub(crate) is_directed: bool,
+}
+
+impl RelationshipScan {
+    const fn slots(&self) -> [Slot; 3] {
+        [self.relationship, self.start, self.end]
+    }
 }
 
 /// Every relationship of these types.
@@ -47,7 +56,10 @@ pub(crate) fn relationships(
         return rows.draw(&mut Part::whole(), context, rest);
     }
     let top = GraphRead::relationship_ids_end;
-    morsels::scan(top, context, rest, &|part, context, rest| {
+    let own = scan.slots();
+    let relationship = Filters::for_row(scan.relationship, batch, &own);
+    let ids = asked_ids::range(rest.steps(), &relationship, context)?;
+    morsels::scan((ids, top), context, rest, &|part, context, rest| {
         rows.draw(part, context, rest)
     })
 }
@@ -61,6 +73,23 @@ struct Rows<'r> {
 }
 
 impl Rows<'_> {
+    /// The types that the filters among some steps leave to a row.
+    fn types_of(
+        &self,
+        row: u32,
+        steps: &[Step],
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<TypeId>>, QueryError> {
+        let (row, own) = (self.batch.row(row as usize, &All), self.scan.slots());
+        let relationship = Filters::for_row(self.scan.relationship, &row, &own);
+        narrowed(
+            Some(self.types.to_vec()),
+            leading(steps),
+            &relationship,
+            context,
+        )
+    }
+
     /// Draws a part of the relationships for the first row, and all for each other one.
     fn draw(
         &self,
@@ -68,7 +97,7 @@ impl Rows<'_> {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
-        let (scan, types) = (self.scan, self.types);
+        let scan = self.scan;
         let is_live = |slot: Slot| self.live.contains(&slot);
         let mut added = Vec::with_capacity(3);
         if is_live(scan.relationship) {
@@ -88,6 +117,10 @@ impl Rows<'_> {
             if row > 0 {
                 *part = Part::whole();
             }
+            let Some(types) = &self.types_of(row, rest.steps(), context)? else {
+                part.skip();
+                continue;
+            };
             while part.goes_on() {
                 if scan.is_directed {
                     match pushdown.relationships(

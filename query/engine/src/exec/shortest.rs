@@ -52,7 +52,7 @@ struct RowNeighbours<'n, 'q> {
 
 impl Adjacent for RowNeighbours<'_, '_> {
     fn followed(&self) -> Option<(Option<Direction>, &[TypeId])> {
-        Some((self.direction, self.neighbours.types.as_deref()?))
+        Some((self.direction, self.neighbours.planned_types.as_deref()?))
     }
 
     fn of(
@@ -102,7 +102,7 @@ fn search_rows(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let walk = search.walk;
-    let neighbours = Neighbours::new(walk, search.each, batch, context);
+    let neighbours = Neighbours::new(walk, search.each, batch, context)?;
     let mut bidirectional = BidirectionalSearch::new(search.weighs_ends);
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let (Some(from), Some(to)) = (

@@ -107,7 +107,7 @@ fn walk_rows(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let walk = trails.walk;
-    let neighbours = Neighbours::new(walk, trails.each, batch, context);
+    let neighbours = Neighbours::new(walk, trails.each, batch, context)?;
     let by_reach = trails.only_ends && are_ends_enough && trails.range.min <= 1;
     // Whether one node is reached from another is then the same for all rows.
     let is_of_ends_alone = by_reach && trails.each.is_empty() && walk.distinct_from.is_empty();

@@ -13,11 +13,13 @@ use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
 
 use crate::base::error::QueryError;
+use crate::exec::asked_types::narrowed;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::distances::Steps;
 use crate::exec::expand::Exclusions;
 use crate::exec::expression::{eval, used};
+use crate::exec::filters::Filters;
 use crate::exec::kernels::{self, Selected};
 use crate::exec::neighbours::Step;
 use crate::exec::trail::Range;
@@ -57,8 +59,10 @@ const EDGES_BETWEEN_LOOKS: usize = 4096;
 struct Hop<'q> {
     relationship: Slot,
     direction: Option<Direction>,
-    /// None if no type of these names exists.
+    /// None if no type of these names exists, or passes the tests.
     types: Option<Vec<TypeId>>,
+    /// The same before the tests have narrowed them. A search weighs its ends by these.
+    planned_types: Option<Vec<TypeId>>,
     /// The tests that can be decided here and no earlier, with what they read of the row.
     tests: Vec<&'q Expression>,
     reads: Vec<Slot>,
@@ -95,13 +99,13 @@ impl<'q> Machine<'q> {
         walk: &Walk,
         is_reversed: bool,
         batch: &'q Batch,
-        context: &Context<'_>,
-    ) -> Self {
+        context: &mut Context<'_>,
+    ) -> Result<Self, QueryError> {
         let mut lines: Vec<Line<'q>> = program
             .segments
             .iter()
             .map(|segment| line(segment, is_reversed, context))
-            .collect();
+            .collect::<Result<_, _>>()?;
         let mut node_tests: Vec<NodeTests<'q>> = program
             .junctures
             .iter()
@@ -115,13 +119,13 @@ impl<'q> Machine<'q> {
             lines.reverse();
             node_tests.reverse();
         }
-        Self {
+        Ok(Self {
             lines,
             node_tests,
             exclusions: Exclusions::new(walk, batch),
             batch,
             may_repeat: program.restriction == Restriction::Walk,
-        }
+        })
     }
 
     /// The types of all hops; empty if one takes any.
@@ -266,7 +270,7 @@ impl<'q> Machine<'q> {
     /// The direction and the types of the first relationship; `None` if there can be none.
     pub(super) fn first_hop(&self) -> Option<(Option<Direction>, &[TypeId])> {
         let hop = self.lines.first()?.hops.first()?;
-        Some((hop.direction, hop.types.as_deref()?))
+        Some((hop.direction, hop.planned_types.as_deref()?))
     }
 
     fn neighbours(
@@ -391,7 +395,11 @@ impl<'q> Machine<'q> {
     }
 }
 
-fn line<'q>(segment: &'q Segment, is_reversed: bool, context: &Context<'_>) -> Line<'q> {
+fn line<'q>(
+    segment: &'q Segment,
+    is_reversed: bool,
+    context: &mut Context<'_>,
+) -> Result<Line<'q>, QueryError> {
     let (min, max) = segment.repeat.unwrap_or((1, Some(1)));
     let mut nodes = segment.nodes.clone();
     let mut hops: Vec<Hop<'q>> = segment
@@ -400,7 +408,8 @@ fn line<'q>(segment: &'q Segment, is_reversed: bool, context: &Context<'_>) -> L
         .map(|hop| Hop {
             relationship: hop.relationship,
             direction: hop.direction,
-            types: context.types(&hop.types),
+            types: None,
+            planned_types: context.types(&hop.types),
             tests: Vec::new(),
             reads: Vec::new(),
         })
@@ -423,14 +432,16 @@ fn line<'q>(segment: &'q Segment, is_reversed: bool, context: &Context<'_>) -> L
         }
     }
     for hop in &mut hops {
-        hop.reads = reads(hop.tests.iter().copied());
+        let (tests, own) = (hop.tests.iter().copied(), Filters::on(hop.relationship));
+        hop.reads = reads(tests.clone());
+        hop.types = narrowed(hop.planned_types.clone(), tests, &own, context)?;
     }
-    Line {
+    Ok(Line {
         min,
         max: max.unwrap_or(u32::MAX),
         nodes,
         hops,
-    }
+    })
 }
 
 fn reads<'q>(tests: impl Iterator<Item = &'q Expression>) -> Vec<Slot> {

@@ -88,10 +88,11 @@ pub(crate) fn expand(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let Paths { walk, program, .. } = paths;
-    let machine = Machine::new(program, walk, paths.is_reversed, batch, context);
+    let machine = Machine::new(program, walk, paths.is_reversed, batch, context)?;
     let backward = paths
         .meets_in_the_middle()
-        .then(|| Machine::new(program, walk, !paths.is_reversed, batch, context));
+        .then(|| Machine::new(program, walk, !paths.is_reversed, batch, context))
+        .transpose()?;
     let outputs = paths.outputs(live);
     let mut expander = RowExpander::new(batch, live, context.view, Vec::new());
     if !walk.into {
