@@ -19,6 +19,7 @@ mod first_entries;
 mod first_items;
 mod fold;
 pub(crate) mod graph;
+mod id_order;
 mod late;
 mod late_paths;
 mod lengths;

@@ -11,7 +11,7 @@ use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
     Access, Plan, crossed, degrees, distinct_ends, early_sort, first_entries, first_items, fold,
-    late, late_paths, lengths, nesting, ordered, shared_ends, stored_counts, top_filter,
+    id_order, late, late_paths, lengths, nesting, ordered, shared_ends, stored_counts, top_filter,
     unique_keys, unmatched, visit, whole_type,
 };
 use crate::base::answers::Edition;
@@ -168,6 +168,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     }
     if rewrites.late_columns {
         each_pipeline(&mut plan.pipeline, &mut late::skip_first);
+    }
+    if rewrites.top_n && !plan.commits {
+        id_order::pipeline(&mut plan.pipeline);
     }
     plan.nests_deeply = nesting::of_pipeline(&mut plan.pipeline) > nesting::UNCHECKED_MAX;
     let mut next = 0;

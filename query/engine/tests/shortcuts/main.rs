@@ -4,6 +4,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod asked_ids;
 mod asked_types;
 mod best_rows;
 mod blocks;
