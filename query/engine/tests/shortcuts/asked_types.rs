@@ -103,6 +103,26 @@ fn rows_and_their_order_are_those_of_all_types() {
 }
 
 #[test]
+fn a_hub_of_other_types_still_decides_among_shortest_paths() {
+    // The two paths cross, so that it matters from which end they are found.
+    let runner = Runner::new(&[
+        "CREATE (s:Start), (a:N), (b:N), (c:N), (d:N), (t:End),
+                (s)-[:OWNS]->(a)-[:OWNS]->(d)-[:OWNS]->(t), (s)-[:OWNS]->(b)-[:OWNS]->(c)-[:OWNS]->(t)",
+        "MATCH (s:Start) UNWIND range(1, 5000) AS i CREATE (s)-[:LIKES]->(s)",
+    ]);
+    for path in [
+        "shortestPath((s)-[*]->(t)) WHERE all(r IN relationships(p) WHERE @)",
+        "ANY SHORTEST (s)-[r WHERE @]->+(t)",
+    ] {
+        let question = format!(
+            "MATCH (s:Start), (t:End) WITH * SKIP 0 MATCH p = {path} RETURN [n IN nodes(p) | id(n)]"
+        );
+        let [usual, plain] = spellings(&question, "r:OWNS").map(|text| runner.rows(&text));
+        assert_eq!((usual.len(), &usual), (1, &plain), "{path}");
+    }
+}
+
+#[test]
 fn errors_are_those_of_all_types() {
     let runner = Runner::new(&GRAPH);
     for test in [

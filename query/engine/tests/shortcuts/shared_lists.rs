@@ -64,12 +64,15 @@ fn the_first_row_that_fails_raises_its_error() {
     let runner = Runner::new(&GRAPH);
     for value in [
         "any(k IN keys(x) WHERE toLower(x[k]) = 'n7')",
-        "all(i IN [900, 300] WHERE CASE WHEN x.i = i THEN date('x' + i) IS NULL ELSE true END)",
+        "all(i IN [901, 900] WHERE CASE WHEN x.i = i THEN date('x' + i) IS NULL ELSE true END)",
         "all(k IN ['flag', 'name'] WHERE x[k])",
     ] {
         let [usual, single] = spellings("(x:N)", value).map(|text| runner.outcome(&text));
         assert!(usual.is_err(), "{value}");
         assert_eq!(usual, single);
+        // An aggregation does not try again with fewer rows.
+        let counted = runner.outcome(&format!("MATCH (x:N) RETURN count({value})"));
+        assert_eq!(counted, single);
     }
     let text = "MATCH (x:N) DETACH DELETE x WITH x UNWIND ['i', 'name'] AS k RETURN x[k]";
     assert!(
