@@ -35,6 +35,7 @@ use super::vector::Vector;
 use super::write;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::apoc;
+use crate::plan::expression::Arithmetic;
 use crate::plan::purity::draws;
 use crate::plan::{Expression, Operator, Pipeline, Step};
 
@@ -565,7 +566,18 @@ pub(crate) fn row_count(
     count: &Expression,
     context: &mut Context<'_>,
 ) -> Result<u64, QueryError> {
-    match eval_single(count, context)? {
+    let count = match (eval_single(count, context), count) {
+        // A sort is told the sum of SKIP and LIMIT, and programs give the greatest integer for no limit.
+        (
+            Err(error @ QueryError::Runtime(_)),
+            Expression::Arithmetic(Arithmetic::Add, one, other),
+        ) => match (eval_single(one, context), eval_single(other, context)) {
+            (Ok(Value::Int(one)), Ok(Value::Int(other))) => Value::Int(one.saturating_add(other)),
+            _ => return Err(error),
+        },
+        (count, _) => count?,
+    };
+    match count {
         Value::Int(count) => u64::try_from(count).map_err(|_| {
             let message = format!("{clause} takes a number of rows, which cannot be {count}");
             RuntimeError::new(RuntimeKind::SyntaxError, "NegativeIntegerArgument", message).into()

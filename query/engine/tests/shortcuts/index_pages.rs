@@ -231,3 +231,29 @@ fn a_range_is_whole_while_commits_are_applied_and_pages_replaced() {
         }
     });
 }
+
+#[test]
+fn the_greatest_limit_is_no_limit_behind_any_skip() {
+    let runner = Runner::new(&[
+        "CREATE CONSTRAINT FOR (n:N) REQUIRE n.i IS UNIQUE",
+        "UNWIND range(0, 299) AS i CREATE (:N {i: i})-[:R]->()",
+    ]);
+    for start in [
+        "MATCH (n:N) RETURN n.i ORDER BY n.i",
+        "MATCH (n:N) WHERE n.i > 3 RETURN n.i ORDER BY n.i DESC",
+        "MATCH (n:N) RETURN n.i ORDER BY id(n)",
+        "MATCH (n:N) OPTIONAL MATCH (n)-->(m) RETURN n.i, count(m.k) ORDER BY n.i",
+        "MATCH (n:N)-->(m) RETURN DISTINCT n.i ORDER BY n.i",
+    ] {
+        for skip in [0, 290, i64::MAX] {
+            let text = format!("{start} SKIP {skip}");
+            let limited = format!("{text} LIMIT {}", i64::MAX);
+            assert_eq!(runner.rows(&limited), runner.rows(&text), "{text}");
+            let within = format!(
+                "UNWIND range(1, 20) AS j RETURN COUNT {{ {} }}",
+                limited.replace("(n:N)", "(n:N {i: j})")
+            );
+            assert_eq!(runner.rows(&within).len(), 20);
+        }
+    }
+}
