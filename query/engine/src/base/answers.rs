@@ -63,8 +63,12 @@ pub enum Edition {
     Overlaps = 11,
     /// Walks multiply by the lesser degree of their two directions, as in a tree. One between two known nodes begins where it
     /// has fewer trails, and may give its end once if it is long and its least length is 2.
-    #[default]
     Hierarchies = 12,
+    /// A pattern is looked for by conditions in later clauses and behind its subquery, also under other names. An OPTIONAL MATCH
+    /// whose rows without a match are dropped is a MATCH. Ends of relationships and paths are the nodes of the pattern. A query
+    /// about most relationships of a type begins at the end by which it wants its first rows.
+    #[default]
+    Pushdown = 13,
 }
 
 /// The first two moves of the order of a pattern, each by its place among those that are possible then.
@@ -257,6 +261,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         10 => Ok(Edition::Conditions),
         11 => Ok(Edition::Overlaps),
         12 => Ok(Edition::Hierarchies),
+        13 => Ok(Edition::Pushdown),
         found => Err(DecodeError::Unknown {
             what,
             found,

@@ -279,6 +279,8 @@ struct Substitution {
 
 struct Binder<'a> {
     source: &'a str,
+    /// See [`pushdown::validates`].
+    validates: bool,
     schema: &'a dyn Schema,
     procedures: &'a Procedures,
     rewrites: Rewrites,
@@ -343,6 +345,7 @@ impl<'a> Binder<'a> {
     ) -> Self {
         Self {
             source,
+            validates: pushdown::validates(source),
             schema,
             procedures,
             rewrites,

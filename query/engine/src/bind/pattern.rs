@@ -8,6 +8,7 @@ use retrograph_cypher::{Detail, Diagnostic, Span};
 use retrograph_graph::ids::Direction;
 
 use super::path::ProgramDraft;
+use super::pushdown::Reach;
 use super::types::Asked;
 use super::{Binder, Bound, already_bound};
 use crate::base::types::Type;
@@ -15,6 +16,7 @@ use crate::plan::expression::{Comparison, PathPart};
 use crate::plan::graph::{Length, PathBinding, PatternRelationship, QueryGraph};
 use crate::plan::operator::Each;
 use crate::plan::slots::Earlier;
+use crate::plan::spellings::respell;
 use crate::plan::{Expression, Slot};
 
 /// Whether a pattern may introduce variables.
@@ -67,6 +69,9 @@ impl Binder<'_> {
         }
         for predicate in predicates {
             self.demand_predicate(Some(predicate), &mut graph)?;
+        }
+        if self.reach() == Reach::Far {
+            respell(&mut graph, earlier);
         }
         graph.absorb_quantifiers();
         // Over a range of time nothing is sought by a value that is drawn.

@@ -8,7 +8,7 @@ use retrograph_graph::value::Value;
 
 use super::pattern::Names;
 use super::projection::{Column, variable};
-use super::pushdown::Taken;
+use super::pushdown::{Pushdown, Taken};
 use super::syntax::{clause_is_updating, is_updating};
 use super::typing::item_of;
 use super::{Binder, Bound, Steps};
@@ -77,22 +77,22 @@ impl Binder<'_> {
         steps: Steps,
         place: Place,
     ) -> Bound<BoundQuery> {
-        self.composed(query, steps, place, Operator::Union)
+        self.composed(query, steps, (place, &[]), Operator::Union)
     }
 
-    /// The same; `unite` is what a UNION at its beginning becomes.
-    fn composed(
+    /// The same where later clauses demand something of its columns; `unite` is what a UNION at its beginning becomes.
+    pub(super) fn composed(
         &mut self,
         query: &ast::Query,
         steps: Steps,
-        place: Place,
+        (place, demanded): (Place, &[ast::Expression]),
         unite: fn(Vec<Pipeline>) -> Operator,
     ) -> Bound<BoundQuery> {
         let Some(next) = &query.next else {
-            return self.union(query, steps, place, unite);
+            return self.union(query, steps, (place, demanded), unite);
         };
         let imported = self.scope.imported();
-        let bound = self.union(query, steps, place, unite)?;
+        let bound = self.union(query, steps, (place, &[]), unite)?;
         self.scope = imported;
         for column in &bound.columns {
             self.scope.push(variable(column));
@@ -102,7 +102,7 @@ impl Binder<'_> {
             steps.push(Operator::Barrier { live: Vec::new() }, self.clause);
         }
         // The rows that come are a table, and each part of a union takes up all of it.
-        self.composed(next, steps, place, Operator::Fork)
+        self.composed(next, steps, (place, demanded), Operator::Fork)
     }
 
     /// Binds a query without what stands behind NEXT.
@@ -110,11 +110,11 @@ impl Binder<'_> {
         &mut self,
         query: &ast::Query,
         mut steps: Steps,
-        place: Place,
+        (place, demanded): (Place, &[ast::Expression]),
         unite: fn(Vec<Pipeline>) -> Operator,
     ) -> Bound<BoundQuery> {
         if query.unions.is_empty() {
-            return self.single_query(&query.first, steps, place);
+            return self.single_query(&query.first, steps, place, demanded);
         }
         let scope = self.scope.clone();
         let (csv, range) = (self.csv, self.range);
@@ -127,7 +127,7 @@ impl Binder<'_> {
             self.scope = scope.clone();
             (self.csv, self.range) = (csv, range);
             let argument = Steps::new(Operator::Argument, steps.rows);
-            let mut bound = self.single_query(part, argument, place)?;
+            let mut bound = self.single_query(part, argument, place, demanded)?;
             if branches.is_empty() {
                 returns = bound.returns;
                 columns = self.union_columns(bound.columns.clone());
@@ -178,6 +178,7 @@ impl Binder<'_> {
         query: &SingleQuery,
         mut steps: Steps,
         place: Place,
+        demanded: &[ast::Expression],
     ) -> Bound<BoundQuery> {
         if let [Clause::Braced(inner)] = &query.clauses[..] {
             if let Some(graph) = &query.graph {
@@ -193,8 +194,7 @@ impl Binder<'_> {
         let mut columns = Vec::new();
         let mut returns = false;
         let mut has_written = false;
-        // Of the next clause, where the one before has taken it.
-        let mut taken = Taken::default();
+        let mut pushdown = Pushdown::new(&query.clauses, demanded);
         for (number, clause) in query.clauses.iter().enumerate() {
             self.check_stopped(clause.span())?;
             if has_written {
@@ -208,15 +208,13 @@ impl Binder<'_> {
             }
             match clause {
                 Clause::Match(clause) => {
-                    if self.rewrites.push_down && self.range.is_none() {
-                        taken = Taken::of(clause, query.clauses.get(number + 1));
-                    }
-                    self.match_clause(clause, &taken.conditions, &mut steps)?;
+                    let taken = pushdown.take(number, clause, &self.scope, self.reach());
+                    self.match_clause(clause, &taken, &mut steps)?;
                 }
                 Clause::Unwind(clause) => self.unwind(clause, &mut steps)?,
                 Clause::With(clause) => {
                     let predicate = clause.predicate.as_ref();
-                    let predicate = predicate.filter(|_| !std::mem::take(&mut taken).is_all);
+                    let predicate = predicate.filter(|it| !pushdown.has_taken(number, it));
                     self.projection(&clause.projection, predicate, true, &mut steps)?;
                     self.join_filter(&mut steps);
                 }
@@ -231,9 +229,12 @@ impl Binder<'_> {
                         columns = yielded;
                     }
                 }
-                Clause::Subquery(call) => self.subquery(call, place, &mut steps)?,
+                Clause::Subquery(call) => {
+                    let demanded = pushdown.of_subquery(number, call, self.reach());
+                    self.subquery(call, place, &demanded, &mut steps)?;
+                }
                 Clause::Filter(clause) => {
-                    if !std::mem::take(&mut taken).is_all {
+                    if !pushdown.has_taken(number, &clause.predicate) {
                         self.filter(clause, &mut steps)?;
                         self.join_filter(&mut steps);
                     }
@@ -335,14 +336,9 @@ impl Binder<'_> {
         Ok((columns, returns))
     }
 
-    fn match_clause(
-        &mut self,
-        clause: &Match,
-        also: &[&ast::Expression],
-        steps: &mut Steps,
-    ) -> Bound<()> {
+    fn match_clause(&mut self, clause: &Match, taken: &Taken, steps: &mut Steps) -> Bound<()> {
         let earlier = self.earlier_slots();
-        let conditions = clause.predicate.iter().chain(also.iter().copied());
+        let conditions = clause.predicate.iter().chain(&taken.conditions);
         let graph =
             self.query_graph_in(clause.mode, &clause.patterns, conditions, Names::Introduced)?;
         for name in clause.hints.iter().flat_map(ast::Hint::variables) {
@@ -354,7 +350,7 @@ impl Binder<'_> {
         if let Some(range) = self.range {
             return self.match_versions(clause, graph, earlier, range, steps);
         }
-        if !clause.optional {
+        if !taken.is_optional {
             self.push_match(graph, earlier, steps);
             return Ok(());
         }

@@ -13,10 +13,12 @@ use crate::plan::operator::{InTransactions, Retry};
 use crate::plan::{Expression, Operator, Slot};
 
 impl Binder<'_> {
+    /// `demanded` is what later clauses ask of its columns.
     pub(super) fn subquery(
         &mut self,
         call: &SubqueryCall,
         place: Place,
+        demanded: &[ast::Expression],
         steps: &mut Steps,
     ) -> Bound<()> {
         if let Some(transactions) = &call.transactions {
@@ -26,12 +28,17 @@ impl Binder<'_> {
             self.remark_imports(call);
         }
         let inside = self.imports(call)?;
+        // What it imports may be of another view than what it finds.
+        let demanded = if inside.depth() == 0 { demanded } else { &[] };
         let outside = std::mem::replace(&mut self.scope, inside);
         let own_clause = self.clause;
         let (csv, range) = (self.csv, self.range);
         let mut inner = Steps::new(Operator::Argument, 1.0);
         let view = self.begin_time(&call.query, &mut inner);
-        let bound = view.and_then(|view| Ok((view, self.query(&call.query, inner, Place::Call)?)));
+        let bound = view.and_then(|view| {
+            let bound = self.composed(&call.query, inner, (Place::Call, demanded), Operator::Union);
+            Ok((view, bound?))
+        });
         self.scope = outside;
         self.csv = csv;
         self.leave_subquery(range, call.query.time.is_some() || call.optional);

@@ -39,6 +39,7 @@ pub mod shared_ends;
 mod single_rows;
 pub(crate) mod slots;
 pub(crate) mod solve;
+pub(crate) mod spellings;
 pub mod stored_counts;
 mod text;
 pub(crate) mod top;

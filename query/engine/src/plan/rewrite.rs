@@ -24,7 +24,7 @@ pub struct Rewrites {
     pub choose_order: bool,
     /// Take the cheapest of these ways; else the last of those that a long query would try.
     pub cheapest_order: bool,
-    /// Look for a pattern by the conditions of the next clause, too.
+    /// Look for a pattern by the conditions of later clauses, too.
     pub push_down: bool,
     /// Compute what is constant once.
     pub fold_constants: bool,

@@ -26,6 +26,7 @@ mod lists;
 mod long;
 mod lookups;
 mod optional;
+mod pushdown;
 mod ranges;
 mod reports;
 mod searches;
