@@ -19,6 +19,7 @@ use super::end_labels::are_implied;
 use super::filters::{Filters, leading};
 use super::join::hubs::source::{Origin, Source};
 use super::join::hubs::{HUB_HITS, Hubs, RUN_ROWS_MAX};
+use super::list_heads::{Head, first_head, last_hub, note_stop};
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
@@ -320,36 +321,67 @@ impl Step<'_> {
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
         let with_ids = self.relationship.is_some() || !self.exclusions.columns.is_empty();
-        let (direction, mut done) = (self.walk.direction, 0);
-        check_degrees(&starts.nodes, self.walk, self.types, context)?;
+        let (walk, types, mut done) = (self.walk, self.types, 0);
+        check_degrees(&starts.nodes, walk, types, context)?;
         while done < starts.nodes.len() {
-            let (nodes, wanted) = (&starts.nodes[done..], self.expander.wanted());
-            let mut found = Expansion::default();
-            let count = match self.hubs.has_tables() {
+            let (mut nodes, is_joined) = (&starts.nodes[done..], self.hubs.has_tables());
+            let head = first_head((walk, types), nodes, context).filter(|_| !is_joined);
+            if let Some((place, _)) = head {
+                nodes = &nodes[..place.max(1)];
+            }
+            let head = head.and_then(|(place, head)| (place == 0).then_some(head));
+            for part in head.iter().flat_map(Head::parts) {
+                if part.len() >= HUB_HITS / 2 {
+                    self.hubs
+                        .visit(Origin::Node(nodes[0]), usize::MAX, context)?;
+                }
+                if self.push_lists(part, starts, done, context, rest)? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
+            }
+            let (mut found, wanted) = (Expansion::default(), self.expander.wanted());
+            let count = match is_joined {
                 true => self.expand_joined(starts, done, &mut found, context)?,
                 false => {
                     let read = context.read();
-                    read.expand_batch(nodes, direction, self.types, with_ids, wanted, &mut found)?
+                    read.expand_batch(nodes, walk.direction, types, with_ids, wanted, &mut found)?
                 }
             };
             for at in self.hubs.visited(found.rows.iter().copied(), context) {
                 self.hubs
                     .visit(Origin::Node(nodes[at as usize]), usize::MAX, context)?;
             }
-            if done > 0 || starts.rows.is_some() {
-                for row in &mut found.rows {
-                    *row = starts.row(done + *row as usize);
-                }
-            }
-            done += count;
-            self.exclusions.remove_from(&mut found);
-            context.tick(count + found.len())?;
-            self.found = found;
-            if self.flush(context, rest)? == Flow::Stop {
+            let hub = last_hub(nodes, &found).filter(|_| !is_joined);
+            head.inspect(|head| head.skip(&mut found));
+            context.tick(count)?;
+            if self.push_lists(found, starts, done, context, rest)? == Flow::Stop {
+                hub.map_or(Ok(()), |hub| note_stop((walk, types), hub, context))?;
                 return Ok(Flow::Stop);
             }
+            done += count;
         }
         Ok(Flow::More)
+    }
+
+    /// Pushes on the lists of the nodes from a place on.
+    #[inline]
+    fn push_lists(
+        &mut self,
+        mut found: Expansion,
+        starts: &Starts<'_>,
+        first: usize,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        if first > 0 || starts.rows.is_some() {
+            for row in &mut found.rows {
+                *row = starts.row(first + *row as usize);
+            }
+        }
+        self.exclusions.remove_from(&mut found);
+        context.tick(found.len())?;
+        self.found = found;
+        self.flush(context, rest)
     }
 
     /// Expands the nodes from a place on as [`GraphRead::expand_batch`](retrograph_graph::GraphRead::expand_batch) does, but

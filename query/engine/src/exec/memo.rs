@@ -10,6 +10,7 @@ use super::distances::Distances;
 use super::join::hubs::HubJoin;
 use super::join::nodes::NodeJoin;
 use super::join::patterns::PatternJoin;
+use super::list_heads::Heads;
 use super::membership::Membership;
 use super::repeated::{Last, Subject};
 use super::shared_ends::SharedEnds;
@@ -33,6 +34,8 @@ pub(super) struct Memo {
     pub(super) shared_ends: ByAddress<Box<SharedEnds>>,
     /// For a walk, with the view that it is about.
     pub(super) end_checks: ByAddress<(View, EndCheck)>,
+    /// For a walk that was stopped at hubs.
+    pub(super) list_heads: ByAddress<Heads>,
     /// For a pattern over a range of time.
     pub(super) narrowings: ByAddress<Narrowing>,
     pub(super) lists: ByAddress<Membership>,

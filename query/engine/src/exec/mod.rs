@@ -65,6 +65,7 @@ mod kept;
 mod kernels;
 mod key_hasher;
 mod key_table;
+mod list_heads;
 mod lists;
 pub(crate) mod live;
 mod liveness;

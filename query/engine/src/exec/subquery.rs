@@ -22,8 +22,13 @@ use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::degrees::PlainWalk;
 use crate::plan::expression::SubqueryResult;
+use crate::plan::operator::Walk;
 use crate::plan::slots::hops;
 use crate::plan::{Operator, Pipeline, Slot};
+
+/// A row that has so many matches is at a hub. With so many relationships, a run of its own takes less than going through them.
+const HUB_MATCHES: usize = 64;
+const HUB_DEGREE: i64 = 128;
 
 /// The values of a subquery expression over a batch.
 pub(crate) fn eval(
@@ -167,7 +172,8 @@ impl<'p> Answers<'p> {
     }
 }
 
-/// Runs a pipeline that treats each row by itself for all rows together.
+/// Runs a pipeline that treats each row by itself for all rows together. Once an EXISTS has met a hub, the other rows at hubs get a
+/// run each, which ends with its first match.
 fn run_together(
     pipeline: &Pipeline,
     states: &mut [State],
@@ -178,9 +184,45 @@ fn run_together(
     let mut answers = Answers::new(result, entry.rows);
     entry.tags = Some(all_rows(entry.rows));
     begin(states, &entry);
+    if let (SubqueryResult::Exists, Some(walk)) = (result, first_walk(pipeline)) {
+        let mut next = entry.rows;
+        let add = &mut |context: &mut Context<'_>, found: Batch| {
+            let flow = answers.add(&found, context)?;
+            Ok(row_at_hub(&found).map_or(flow, |row| {
+                next = row + 1;
+                Flow::Stop
+            }))
+        };
+        push(&pipeline.steps, states, context, entry.clone(), add)?;
+        if next == entry.rows {
+            return Ok(answers.into_vector());
+        }
+        let degrees = degrees(walk, &[], &entry.part(next..entry.rows, &All), context)?;
+        let (at_hubs, others): (Vec<u32>, Vec<u32>) = (next as u32..entry.rows as u32)
+            .partition(|row| degrees[*row as usize - next] >= HUB_DEGREE);
+        for row in at_hubs {
+            let one = entry.row(row as usize, &All);
+            answers.set(row as usize, run(pipeline, states, one, result, context)?);
+        }
+        entry = entry.gather_all(&others);
+    }
     let add = &mut |context: &mut Context<'_>, found: Batch| answers.add(&found, context);
     push(&pipeline.steps, states, context, entry, add)?;
     Ok(answers.into_vector())
+}
+
+fn first_walk(pipeline: &Pipeline) -> Option<&Walk> {
+    pipeline.steps.iter().find_map(|step| match &step.operator {
+        Operator::Expand { walk, .. } if !walk.into => Some(walk),
+        _ => None,
+    })
+}
+
+/// The row that the last of some matches belong to, if it has many.
+fn row_at_hub(found: &Batch) -> Option<usize> {
+    let tags = tags_of(found);
+    let (first, last) = (tags[tags.len().checked_sub(HUB_MATCHES)?], *tags.last()?);
+    (first == last).then_some(last as usize)
 }
 
 /// Runs any other for as many together as it can.

@@ -22,6 +22,7 @@ mod index_pages;
 mod joins;
 mod label_sets;
 mod late_columns;
+mod list_heads;
 mod lists;
 mod long;
 mod lookups;
