@@ -1,4 +1,4 @@
-//! OPTIONAL MATCH for rows that [need not be crossed](crate::plan::crossed) with all of its matches.
+//! A pattern for rows that [need not be crossed](crate::plan::crossed) with all of its matches.
 //!
 //! It runs for the first of the rows of a batch that are alike. The others follow that row's first match, and get a copy of it.
 
@@ -12,15 +12,15 @@ use super::repeated::changes_at;
 use crate::base::error::QueryError;
 use crate::plan::Slot;
 
-/// `optional` runs the clause as usual.
-pub(super) fn optional(
+/// Rows are alike if they follow one another. `run` finds the matches of rows as usual.
+pub(super) fn in_succession(
     alike_in: &[Slot],
     introduced: &[Slot],
     batch: &Batch,
     live: &Live,
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
-    optional: impl FnOnce(&Batch, &mut Context<'_>, &mut Rest<'_>) -> Result<Flow, QueryError>,
+    run: impl FnOnce(&Batch, &mut Context<'_>, &mut Rest<'_>) -> Result<Flow, QueryError>,
 ) -> Result<Flow, QueryError> {
     let columns = Vec::from_iter(batch.columns(alike_in).map(|(_, column)| column));
     let mut starts = all_rows(batch.rows);
@@ -31,7 +31,7 @@ pub(super) fn optional(
             || (batch.tags.as_ref()).is_some_and(|tags| tags[row - 1] != tags[row])
     });
     if starts.len() == batch.rows {
-        return optional(batch, context, rest);
+        return run(batch, context, rest);
     }
     let mut firsts = batch.gather_all(&starts);
     firsts.tags = Some(all_rows(starts.len()));
@@ -56,5 +56,5 @@ pub(super) fn optional(
         }
         rest.push(context, all)
     };
-    optional(&firsts, context, &mut Rest::new(&[], &mut [], &mut spread))
+    run(&firsts, context, &mut Rest::new(&[], &mut [], &mut spread))
 }

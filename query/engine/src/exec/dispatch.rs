@@ -397,10 +397,16 @@ pub(super) fn operate(
             };
             match alike_in {
                 Some(slots) => {
-                    crossed::optional(slots, introduced, &batch, live, context, rest, run)
+                    crossed::in_succession(slots, introduced, &batch, live, context, rest, run)
                 }
                 None => run(&batch, context, rest),
             }
+        }
+        Operator::MatchOnce { inner, alike_in } => {
+            let Kind::MatchOnce(state) = kind else {
+                return Ok(Flow::More);
+            };
+            state.push((inner, alike_in), batch, live, context, rest)
         }
         Operator::Apply { inner, view } => {
             let Kind::Nested {

@@ -296,7 +296,9 @@ fn operator_slots(operator: &Operator, slots: &mut Slots) {
             expression_slots(&key.expression, slots);
             expression_slots(limit, slots);
         }
-        Operator::Optional { inner, .. } | Operator::Apply { inner, .. } => {
+        Operator::Optional { inner, .. }
+        | Operator::Apply { inner, .. }
+        | Operator::MatchOnce { inner, .. } => {
             slots.extend(pipeline_slots(inner));
         }
         Operator::LoadCsv(load) => expression_slots(&load.url, slots),

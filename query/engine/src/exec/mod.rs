@@ -71,6 +71,7 @@ pub(crate) mod live;
 mod liveness;
 mod lookup;
 mod made;
+mod match_once;
 mod membership;
 mod memo;
 mod merge;

@@ -276,7 +276,7 @@ fn shared_steps(rest: &mut Rest<'_>) -> Option<usize> {
             ) if is_first => last = Some(count),
             (Kind::Aggregate(_) | Kind::Sort(_), _) => return Some(count),
             (_, Operator::CallProcedure { .. } | Operator::LoadCsv(_)) => break,
-            (Kind::Plain | Kind::TopFilter(_) | Kind::Nested { .. }, _) => {}
+            (Kind::Plain | Kind::TopFilter(_) | Kind::MatchOnce(_) | Kind::Nested { .. }, _) => {}
             _ => break,
         }
     }

@@ -27,6 +27,7 @@ use super::held::Held;
 use super::join::patterns;
 use super::live::Live;
 use super::liveness::live_after;
+use super::match_once::MatchOnce;
 use super::nested::Mode;
 use super::sort::SortState;
 use super::top_filter::TopFilter;
@@ -71,6 +72,7 @@ pub(crate) enum Kind {
     Distinct(Box<DistinctState>),
     Sort(Box<SortState>),
     TopFilter(TopFilter),
+    MatchOnce(Box<MatchOnce>),
     /// How many rows are still to be skipped, once known.
     Skip(Option<u64>),
     /// How many rows may still pass, once known. If the rows come from updating steps, all of them
@@ -282,6 +284,7 @@ pub(crate) fn kind_of(operator: &Operator, live: &Live, draws_all: bool) -> Kind
         Operator::Distinct { .. } => Kind::Distinct(Box::default()),
         Operator::Sort { .. } => Kind::Sort(Box::default()),
         Operator::TopFilter { .. } => Kind::TopFilter(TopFilter::default()),
+        Operator::MatchOnce { inner, .. } => Kind::MatchOnce(Box::new(MatchOnce::new(inner, live))),
         Operator::Skip(_) => Kind::Skip(None),
         Operator::Limit(_) => Kind::Limit {
             left: None,
@@ -335,6 +338,7 @@ pub(crate) fn begin(states: &mut [State], entry: &Batch) {
             Kind::Distinct(distinct) => distinct.begin(),
             Kind::Sort(sort) => sort.begin(),
             Kind::TopFilter(filter) => *filter = TopFilter::default(),
+            Kind::MatchOnce(state) => state.begin(entry),
             Kind::Skip(left) => *left = None,
             Kind::Limit { left, .. } => *left = None,
             Kind::Barrier(held) => *held = Held::default(),
@@ -481,6 +485,7 @@ fn finish_first(
             state.kind,
             Kind::Plain
                 | Kind::TopFilter(_)
+                | Kind::MatchOnce(_)
                 | Kind::Skip(Some(_))
                 | Kind::Limit { left: Some(_), .. }
                 | Kind::Nested { .. }

@@ -223,9 +223,9 @@ fn rows_for_each(pipeline: &Pipeline) -> f64 {
 /// Whether a step can be repeated, and does not search for paths, which may take for ever for a row that a LIMIT spares.
 fn is_short(step: &Step) -> bool {
     match &step.operator {
-        Operator::Optional { inner, .. } | Operator::Apply { inner, .. } => {
-            inner.steps.iter().all(is_short)
-        }
+        Operator::Optional { inner, .. }
+        | Operator::Apply { inner, .. }
+        | Operator::MatchOnce { inner, .. } => inner.steps.iter().all(is_short),
         Operator::Union(branches) => branches.iter().all(|it| it.steps.iter().all(is_short)),
         Operator::Argument
         | Operator::SeekNodes { .. }

@@ -13,7 +13,7 @@ use super::slots::{SlotSet, Uses, expression_reads};
 use crate::base::repeats::Repeats;
 
 /// So many steps before an aggregation are looked at, each with all behind it.
-const STEPS_MAX: usize = 32;
+pub(super) const STEPS_MAX: usize = 32;
 
 /// Marks those of a pipeline.
 pub fn mark(Pipeline { steps }: &mut Pipeline) {
@@ -24,14 +24,12 @@ pub fn mark(Pipeline { steps }: &mut Pipeline) {
             continue;
         }
         for at in (end.saturating_sub(STEPS_MAX)..end).rev() {
-            if !treats_rows_alike(&steps[at].operator)
-                || matches!(steps[at].operator, Operator::Sort { .. })
-                || repeats::of_step(&mut steps[at]) == Repeats::Never
-            {
+            if !may_stand_between(&mut steps[at]) {
                 break;
             }
             if matches!(steps[at].operator, Operator::Optional { .. })
-                && let Some(slots) = read_with_matches(&steps[at..=end])
+                && let Some(slots) =
+                    read_with_matches(uses_of(&steps[at].operator), &steps[at + 1..=end])
                 && let Operator::Optional { alike_in, .. } = &mut steps[at].operator
             {
                 *alike_in = Some(Vec::from_iter(slots));
@@ -40,11 +38,16 @@ pub fn mark(Pipeline { steps }: &mut Pipeline) {
     }
 }
 
-/// The variables from before the first of some steps that decide what becomes of its matches. None if a later one may drop a row for its
+/// Whether a step makes the same of each row, and leaves them in their order.
+pub(super) fn may_stand_between(step: &mut Step) -> bool {
+    treats_rows_alike(&step.operator)
+        && !matches!(step.operator, Operator::Sort { .. })
+        && repeats::of_step(step) != Repeats::Never
+}
+
+/// The variables from before a pattern that decide what becomes of its matches. None if a step behind it may drop a row for its
 /// match, or the last one groups by it.
-fn read_with_matches(steps: &[Step]) -> Option<SlotSet> {
-    let (first, behind) = steps.split_first()?;
-    let own = uses_of(&first.operator);
+pub(super) fn read_with_matches(own: Uses, behind: &[Step]) -> Option<SlotSet> {
     let mut flow = Dependencies {
         deciding: own.outside(),
         sources: BTreeMap::from_iter(own.fills.iter().map(|slot| (*slot, SlotSet::new()))),
@@ -80,13 +83,13 @@ fn read_with_matches(steps: &[Step]) -> Option<SlotSet> {
     Some(flow.deciding)
 }
 
-fn uses_of(operator: &Operator) -> Uses {
+pub(super) fn uses_of(operator: &Operator) -> Uses {
     let mut uses = Uses::default();
     uses.operator(operator);
     uses
 }
 
-/// What the steps behind an OPTIONAL MATCH make of which variables.
+/// What the steps behind a pattern make of which variables.
 struct Dependencies {
     /// See [`read_with_matches`].
     deciding: SlotSet,

@@ -141,7 +141,9 @@ impl Table<'_> {
             time: done.map_or(String::new(), |done| milliseconds(done.time)),
         });
         match &step.operator {
-            Operator::Optional { inner, .. } | Operator::Apply { inner, .. } => {
+            Operator::Optional { inner, .. }
+            | Operator::Apply { inner, .. }
+            | Operator::MatchOnce { inner, .. } => {
                 self.pipeline(inner, depth + 1);
             }
             Operator::InTransactions(call) => self.pipeline(&call.inner, depth + 1),
@@ -392,6 +394,7 @@ impl Table<'_> {
             Operator::Skip(count) => ("Skip", texts.expression(count)),
             Operator::Limit(count) => ("Limit", texts.expression(count)),
             Operator::Optional { introduced, .. } => ("Optional", texts.slots(introduced)),
+            Operator::MatchOnce { alike_in, .. } => ("MatchOnce", texts.slots(alike_in)),
             Operator::Apply { view, .. } => (
                 "Apply",
                 view.as_ref().map_or(String::new(), |view| self.view(view)),

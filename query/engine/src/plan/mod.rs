@@ -24,6 +24,7 @@ mod late;
 mod late_paths;
 mod lengths;
 mod liveness;
+pub(crate) mod match_once;
 pub(crate) mod nesting;
 pub mod operator;
 pub mod ordered;

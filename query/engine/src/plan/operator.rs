@@ -698,6 +698,13 @@ pub enum Operator {
         /// Of rows in succession that are alike in these slots, one needs all matches, and the others one each.
         alike_in: Option<Vec<Slot>>,
     },
+    /// The rows of the inner pipeline for each row, before a step that ignores duplicates.
+    MatchOnce {
+        /// A part of a pattern.
+        inner: Pipeline,
+        /// Of rows that are alike in these slots, one needs all matches, and the others one each.
+        alike_in: Vec<Slot>,
+    },
     /// The rows of the inner pipeline for each row. With a view, the inner pipeline reads there.
     Apply {
         /// The inner pipeline.

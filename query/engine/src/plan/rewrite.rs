@@ -11,8 +11,8 @@ use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
     Access, Plan, crossed, degrees, distinct_ends, early_sort, first_entries, first_items, fold,
-    id_order, late, late_paths, lengths, nesting, ordered, shared_ends, stored_counts, top_filter,
-    unique_keys, unmatched, visit, whole_type,
+    id_order, late, late_paths, lengths, match_once, nesting, ordered, shared_ends, stored_counts,
+    top_filter, unique_keys, unmatched, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -171,6 +171,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     }
     if rewrites.top_n && !plan.commits {
         id_order::pipeline(&mut plan.pipeline);
+    }
+    if rewrites.ends_only && !plan.commits {
+        each_pipeline(&mut plan.pipeline, &mut match_once::pipeline);
     }
     plan.nests_deeply = nesting::of_pipeline(&mut plan.pipeline) > nesting::UNCHECKED_MAX;
     let mut next = 0;

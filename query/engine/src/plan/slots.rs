@@ -302,6 +302,7 @@ impl Uses {
                 self.pipeline(inner);
                 self.fills.extend(introduced);
             }
+            Operator::MatchOnce { inner, .. } => self.pipeline(inner),
             Operator::Apply { inner, view } => {
                 self.pipeline(inner);
                 let parts = view.iter().flat_map(super::ViewClause::expressions);

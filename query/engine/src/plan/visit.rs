@@ -8,7 +8,9 @@ use super::operator::{CreateRelationship, Creation, Ids, Operator, Pipeline, See
 /// Calls `f` for each pipeline that stands directly within an operator, those of expressions left out.
 pub fn nested(operator: &mut Operator, f: &mut dyn FnMut(&mut Pipeline)) {
     match operator {
-        Operator::Optional { inner, .. } | Operator::Apply { inner, .. } => f(inner),
+        Operator::Optional { inner, .. }
+        | Operator::Apply { inner, .. }
+        | Operator::MatchOnce { inner, .. } => f(inner),
         Operator::InTransactions(call) => f(&mut call.inner),
         Operator::Union(branches) | Operator::Fork(branches) => branches.iter_mut().for_each(f),
         Operator::Merge { find, .. } => f(find),

@@ -26,6 +26,7 @@ mod list_heads;
 mod lists;
 mod long;
 mod lookups;
+mod match_once;
 mod optional;
 mod pushdown;
 mod ranges;
