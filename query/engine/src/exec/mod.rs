@@ -96,6 +96,7 @@ mod runs;
 mod scan;
 mod scan_extremes;
 mod scan_relationships;
+mod scan_top;
 mod schema;
 mod schema_errors;
 mod seek;

@@ -18,7 +18,7 @@ use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
 use super::vector::Vector;
-use super::{asked_ids, lookup, scan_extremes};
+use super::{asked_ids, lookup, scan_extremes, scan_top};
 use crate::base::error::QueryError;
 use crate::functions::internal::names_of;
 use crate::plan::expression::LabelToken;
@@ -274,6 +274,11 @@ impl NodeScan<'_> {
             let own = [node];
             let ids =
                 asked_ids::range(rest.steps(), &Filters::for_row(node, batch, &own), context)?;
+            if let Some(label) = label.filter(|_| ids == (0..u64::MAX))
+                && scan_top::draw((node, label), batch, live, context, rest)?
+            {
+                return Ok(Flow::More);
+            }
             return morsels::scan((ids, top), context, rest, &|part, context, rest| {
                 let mut expander = node_expander(node, batch, live, context).before(rest.steps());
                 match draw_part((&mut expander, 0), node, label, part, context, rest)? {

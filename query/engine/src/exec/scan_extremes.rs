@@ -13,10 +13,8 @@ use crate::base::error::QueryError;
 use crate::functions::Aggregator;
 use crate::plan::expression::KeyToken;
 use crate::plan::operator::AggregateCall;
+use crate::plan::top::NODES_MIN;
 use crate::plan::{Expression, Operator, Slot, Step};
-
-/// Fewer nodes are scanned sooner than an index is entered.
-const NODES_MIN: u64 = 8192;
 
 /// Where an end has more nodes, the label is scanned.
 const TIES_MAX: usize = 256;
@@ -34,12 +32,7 @@ pub(super) fn nodes(
     let Some(ends) = ends_wanted(node, steps) else {
         return Ok(None);
     };
-    let read = context.read();
-    // In another time, much of an index may have to be passed.
-    if read.is_dated()
-        || read.valid_instant().is_some()
-        || read.estimate_nodes(Some(label)) < NODES_MIN
-    {
+    if !has_quick_ends(label, context) {
         return Ok(None);
     }
     let mut all = Vec::new();
@@ -54,6 +47,14 @@ pub(super) fn nodes(
     all.sort_unstable();
     all.dedup();
     Ok(Some(all))
+}
+
+/// Whether an end of an index is read sooner than the nodes of its label. In another time, much of it may have to be passed.
+pub(super) fn has_quick_ends(label: LabelId, context: &Context<'_>) -> bool {
+    let read = context.read();
+    !read.is_dated()
+        && read.valid_instant().is_none()
+        && read.estimate_nodes(Some(label)) >= NODES_MIN
 }
 
 /// The properties of which some steps take the least or greatest value, if they do nothing else.

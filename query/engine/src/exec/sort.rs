@@ -63,6 +63,21 @@ impl SortState {
         *self = Self::default();
     }
 
+    /// The same where it has had rows, and gives their memory back.
+    pub(super) fn forget(&mut self, context: &mut Context<'_>) {
+        context.release(self.charged);
+        self.begin();
+    }
+
+    /// Whether no row has come yet.
+    pub(super) const fn is_unused(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    pub(super) const fn rows_held(&self) -> usize {
+        self.rows.rows
+    }
+
     /// Takes the rows of a batch. `next` is the step that gets them in the end, if it is known.
     pub(crate) fn push(
         &mut self,

@@ -121,6 +121,9 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     if may_begin_elsewhere {
         whole_type::scan_relationships(&mut plan.pipeline, schema);
     }
+    if rewrites.choose_order && edition >= Edition::Pushdown {
+        whole_type::begin_at_order(&mut plan.pipeline, schema);
+    }
     if rewrites.stored_counts {
         each_pipeline(&mut plan.pipeline, &mut count_rows);
     }

@@ -2,9 +2,12 @@
 
 use std::ops::Bound;
 
-use super::expression::{Expression, KeyToken, Slot};
+use super::expression::{Expression, KeyToken, LabelToken, Slot};
 use super::operator::{Operator, Seek, Step};
-use super::schema::Schema;
+use super::schema::{IndexInfo, Schema};
+
+/// Fewer nodes are scanned sooner than an index is entered.
+pub const NODES_MIN: u64 = 8192;
 
 /// With fewer values, so many nodes tie for the first that a scan is quicker.
 const DISTINCT_VALUES_MIN: u64 = 100;
@@ -58,6 +61,12 @@ const fn only_walks(step: &Step) -> bool {
     )
 }
 
+/// The index on a property, if few nodes tie in it.
+pub fn index_on(label: &LabelToken, key: &KeyToken, schema: &dyn Schema) -> Option<IndexInfo> {
+    let index = schema.index(label.id?, key.id?)?;
+    (index.is_unique || index.distinct_values >= DISTINCT_VALUES_MIN).then_some(index)
+}
+
 /// Has an index read in place of the scan, where steps end as those of `MATCH (n:L) WHERE n.key IS NOT NULL … ORDER BY n.key
 /// LIMIT …` do. With other filters it might be read to its end, which takes far longer than a scan.
 pub fn seek_in_place_of_scan(steps: &mut [Step], schema: &dyn Schema) {
@@ -71,11 +80,7 @@ pub fn seek_in_place_of_scan(steps: &mut [Step], schema: &dyn Schema) {
         && let Operator::Filter(Expression::IsNotNull(value)) = &steps[filter].operator
         && let Some(key) = value.key_of(*node)
         && behind(*node, &steps[filter..]).is_some_and(|top| top.key.name == key.name)
-        && let Some(index) = label
-            .id
-            .zip(key.id)
-            .and_then(|(label, key)| schema.index(label, key))
-        && (index.is_unique || index.distinct_values >= DISTINCT_VALUES_MIN)
+        && let Some(index) = index_on(label, key, schema)
     {
         steps[filter - 1].operator = Operator::SeekNodes {
             node: *node,

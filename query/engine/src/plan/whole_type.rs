@@ -1,7 +1,7 @@
 //! Queries that begin with most relationships of a type: `MATCH (a:Account)-[t:PAID]->(b:Account)`.
 //!
 //! The order of a pattern is chosen without a look at what is read behind it. For this one that decides: counts for each `b` are
-//! the degrees of `b`, and `sum(t.amount)` is quickest in the order of the columns of the type.
+//! the degrees of `b`, `sum(t.amount)` is quickest in the order of the columns of the type, and an index has the first `b` of an order.
 
 use retrograph_graph::ids::Direction;
 
@@ -9,7 +9,7 @@ use super::degrees::only_count;
 use super::expression::{Expression, LabelToken, Slot, TypeToken};
 use super::operator::{Operator, Pipeline, Step, Walk};
 use super::schema::Schema;
-use super::{cost, visit};
+use super::{cost, top, visit};
 use crate::base::answers::Edition;
 
 /// The part of the relationships that a walk has to find at least.
@@ -116,6 +116,33 @@ impl Pattern {
         schema.edition() >= Edition::Pairs && self.ends.iter().all(is_key)
     }
 
+    /// Makes it a scan of so many nodes of one end, and a walk from there.
+    fn walk(&self, pipeline: &mut Pipeline, direction: Direction, nodes: f64) {
+        let [from, to] = [direction, direction.reverse()].map(|at| &self.ends[at as usize]);
+        let scan = Operator::ScanNodes {
+            node: from.node,
+            label: from.labels.first().cloned(),
+        };
+        let expand = Operator::Expand {
+            walk: Walk {
+                from: from.node,
+                to: to.node,
+                into: false,
+                direction: self.is_directed.then_some(direction),
+                types: self.types.clone(),
+                distinct_from: Vec::new(),
+                repeats_from: Vec::new(),
+            },
+            relationship: Some(self.relationship),
+        };
+        let rows = pipeline.steps[self.behind - 1].rows_estimated;
+        let filter = to.filter().map(|filter| (filter, rows));
+        self.replace(
+            pipeline,
+            [(scan, nodes), (expand, rows)].into_iter().chain(filter),
+        );
+    }
+
     /// Puts other operators in the place of its steps, each with the rows that are estimated for it.
     fn replace(&self, pipeline: &mut Pipeline, operators: impl Iterator<Item = (Operator, f64)>) {
         let clause = pipeline.steps[1].clause;
@@ -148,49 +175,51 @@ pub fn begin_at_groups(pipeline: &mut Pipeline, schema: &dyn Schema) {
     let ways = Direction::ALL.into_iter().filter_map(|direction| {
         let [from, to] = [direction, direction.reverse()].map(|at| &pattern.ends[at as usize]);
         let is_counted = only_count(behind, from.node, &[to.node, pattern.relationship], false);
-        (is_counted || is_paired).then_some((direction, from, to))
+        (is_counted || is_paired).then_some((direction, from))
     });
     let ways = Vec::from_iter(ways);
-    if ways
-        .iter()
-        .any(|(_, from, _)| Some(from.node) == pattern.from)
-    {
+    if ways.iter().any(|(_, from)| Some(from.node) == pattern.from) {
         return;
     }
     let all = cost::relationships(schema, &pattern.types);
-    let chosen = ways.into_iter().find_map(|(direction, from, to)| {
+    let chosen = ways.into_iter().find_map(|(direction, from)| {
         let nodes = match &from.labels[..] {
             [] => cost::nodes(schema),
             [label] => cost::nodes_with(schema, label),
             _ => return None,
         };
-        (nodes * RELATIONSHIPS_PER_NODE_MIN <= all).then_some((direction, from, to, nodes))
+        (nodes * RELATIONSHIPS_PER_NODE_MIN <= all).then_some((direction, nodes))
     });
-    let Some((direction, from, to, nodes)) = chosen else {
+    if let Some((direction, nodes)) = chosen {
+        pattern.walk(pipeline, direction, nodes);
+    }
+}
+
+/// Has a query walk from the end by which it wants its first rows, if an index has that order and most of these nodes have a row.
+pub fn begin_at_order(pipeline: &mut Pipeline, schema: &dyn Schema) {
+    let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
         return;
     };
-    let scan = Operator::ScanNodes {
-        node: from.node,
-        label: from.labels.first().cloned(),
-    };
-    let expand = Operator::Expand {
-        walk: Walk {
-            from: from.node,
-            to: to.node,
-            into: false,
-            direction: pattern.is_directed.then_some(direction),
-            types: pattern.types.clone(),
-            distinct_from: Vec::new(),
-            repeats_from: Vec::new(),
-        },
-        relationship: Some(pattern.relationship),
-    };
-    let rows = pipeline.steps[pattern.behind - 1].rows_estimated;
-    let filter = to.filter().map(|filter| (filter, rows));
-    pattern.replace(
-        pipeline,
-        [(scan, nodes), (expand, rows)].into_iter().chain(filter),
-    );
+    let (own, behind) = pipeline.steps.split_at(pattern.behind);
+    let rows = own[own.len() - 1].rows_estimated;
+    let chosen = Direction::ALL.into_iter().find_map(|direction| {
+        let from = &pattern.ends[direction as usize];
+        let (top, [label]) = (top::behind(from.node, behind)?, &from.labels[..]) else {
+            return None;
+        };
+        // A condition may keep so few that all relationships have to be passed.
+        let is_condition = |step: &Step| matches!(&step.operator, Operator::Filter(test) if !matches!(test, Expression::HasLabels(..)));
+        let nodes = cost::nodes_with(schema, label);
+        (Some(from.node) != pattern.from
+            && nodes >= top::NODES_MIN as f64
+            && rows >= FOUND_MIN * nodes
+            && !behind[..top.place].iter().any(is_condition)
+            && top::index_on(label, top.key, schema).is_some())
+        .then_some((direction, nodes))
+    });
+    if let Some((direction, nodes)) = chosen {
+        pattern.walk(pipeline, direction, nodes);
+    }
 }
 
 /// Has a query scan the relationships, if it aggregates or sorts their properties. The lists of nodes name them in no order.

@@ -134,19 +134,21 @@ fn a_merge_by_a_computed_label_finds_what_it_has_made() {
     assert_eq!(indexed.1, plain.1);
 }
 
+/// Has twins give the same rows behind a write, in its transaction and later. `is_sought` is whether the first then reads few.
+fn ask(twins: &[Runner; 2], write: &str, text: &str, is_sought: bool) {
+    let [indexed, plain] = twins.each_ref().map(|runner| {
+        let [behind] = runner.rows_behind(write, [text]);
+        // NaN equals nothing, and 1 equals 1.0.
+        let (rows, most) = runner.profile(text);
+        (format!("{behind:?} {rows:?}"), most)
+    });
+    assert_eq!(indexed.0, plain.0, "{write} {text}");
+    assert_eq!(indexed.1 < 600, is_sought, "{write} {text}: {}", indexed.1);
+}
+
 #[test]
 fn least_and_greatest_values_are_read_from_the_ends_of_indexes() {
     let twins = twins(9_000);
-    let ask = |write: &str, text: &str, is_sought: bool| {
-        let [indexed, plain] = twins.each_ref().map(|runner| {
-            let [behind] = runner.rows_behind(write, [text]);
-            // NaN equals nothing, and 1 equals 1.0.
-            let (rows, most) = runner.profile(text);
-            (format!("{behind:?} {rows:?}"), most)
-        });
-        assert_eq!(indexed.0, plain.0, "{write} {text}");
-        assert_eq!(indexed.1 < 600, is_sought, "{write} {text}: {}", indexed.1);
-    };
     for (text, is_sought) in [
         (
             "MATCH (n:N) RETURN min(n.i), max(n.i) + 1, max(n.k), min(n.k)",
@@ -158,7 +160,7 @@ fn least_and_greatest_values_are_read_from_the_ends_of_indexes() {
         ("MATCH (n:N) RETURN max(n.i), max(n.s)", false),
         ("MATCH (n:N) RETURN max(n.odd)", false),
     ] {
-        ask("RETURN 1", text, is_sought);
+        ask(&twins, "RETURN 1", text, is_sought);
     }
     for write in [
         "RETURN 1",
@@ -168,6 +170,91 @@ fn least_and_greatest_values_are_read_from_the_ends_of_indexes() {
         "MATCH (n:N) WHERE n.x = 8 REMOVE n:N CREATE (:N {x: -0.0}), (:N {x: 0.0})",
         "UNWIND ['a', true, [1], date('2020-01-01'), point({x: 1, y: 2})] AS x CREATE (:N {x: x})",
     ] {
-        ask(write, "MATCH (n:N) RETURN min(n.x), max(n.x)", true);
+        ask(&twins, write, "MATCH (n:N) RETURN min(n.x), max(n.x)", true);
+    }
+}
+
+#[test]
+fn the_first_rows_of_an_order_are_read_from_an_end_of_an_index() {
+    let twins = twins(9_000);
+    let none = "RETURN 1";
+    for (text, is_sought) in [
+        ("RETURN n.s ORDER BY n.i SKIP 20 LIMIT 10", true),
+        ("RETURN n.i, n.k AS k ORDER BY k LIMIT 70", true),
+        ("RETURN n.i ORDER BY n.k, n.s DESC LIMIT 5", true),
+        (
+            "WHERE n.s ENDS WITH '7' RETURN n.s ORDER BY n.i LIMIT 5",
+            true,
+        ),
+        (
+            "OPTIONAL MATCH (n)-->(m) RETURN n.i, m ORDER BY n.k LIMIT 5",
+            true,
+        ),
+        // Too few pass, too many tie, too few have the property, and some have none.
+        (
+            "WHERE n.s CONTAINS '000' OR n.s = 's1' RETURN n.i ORDER BY n.i LIMIT 5",
+            false,
+        ),
+        ("RETURN n.i ORDER BY n.odd, n.s LIMIT 5", false),
+        ("RETURN n.i ORDER BY n.x LIMIT 5", false),
+        ("RETURN n.s ORDER BY n.i DESC LIMIT 7", false),
+    ] {
+        ask(&twins, none, &format!("MATCH (n:N) {text}"), is_sought);
+    }
+    let text = "UNWIND [1, 2] AS round MATCH (n:N) WHERE n.i % 2 = round % 2 RETURN round, n.i ORDER BY n.i LIMIT 9";
+    ask(&twins, none, text, false);
+    let last = "MATCH (n:N) RETURN n.i, n.k ORDER BY n.k DESC LIMIT 60";
+    for (write, is_sought) in [
+        ("MATCH (n:N) WHERE n.k IS NULL DELETE n", true),
+        ("MATCH (n:N {i: 4000}) REMOVE n.k", false),
+        ("MATCH (n:N {i: 4000}) REMOVE n:N", true),
+        ("CREATE (:N {i: -1})", false),
+        ("MATCH (n:N {i: -1}) SET n.k = date('2020-01-01')", true),
+    ] {
+        ask(&twins, write, last, is_sought);
+    }
+    let first = "MATCH (n:N) RETURN n.i, n.x ORDER BY n.x LIMIT 8";
+    ask(
+        &twins,
+        "MATCH (n:N) WHERE n.i % 2000 = 1 SET n.x = -n.i",
+        first,
+        false,
+    );
+    ask(
+        &twins,
+        "MATCH (n:N) WHERE n.i % 2000 = 2 SET n.x = 'a'",
+        first,
+        true,
+    );
+}
+
+#[test]
+fn who_has_read_the_last_rows_conflicts_with_a_node_that_loses_its_value() {
+    let [runner, _] = twins(9_000);
+    runner.rows("MATCH (n:Odd) DELETE n");
+    let text = "MATCH (n:N) WITH n ORDER BY n.i DESC LIMIT 1 CREATE (:Last {s: n.s})";
+    assert!(runner.commits_behind(text, "MATCH (n:N {i: 5}) SET n.s = 'other'"));
+    assert!(!runner.commits_behind(text, "MATCH (n:N {i: 5}) REMOVE n.i"));
+    runner.rows("MATCH (n:N {s: 'other'}) DELETE n");
+    assert!(!runner.commits_behind(text, "CREATE (:N)"));
+}
+
+#[test]
+fn relationships_are_found_from_the_end_that_has_the_order() {
+    let [indexed, plain] = twins(9_000).map(|runner| {
+        runner.rows("MATCH (n:N) WHERE n.i % 5 > 0 CREATE (n)<-[:R {w: n.i % 3}]-(:M {i: n.i})");
+        runner
+    });
+    for (pattern, order, is_sought) in [
+        ("(m:M)-[r:R]->(n:N)", "n.i", true),
+        ("(n:N)-[r:R]-(m)", "n.k, m.i", true),
+        ("(m:M)-[r:R]->(n:N)", "n.i DESC", false),
+        ("(m:M)-[r:R]->(n:N)", "m.i", false),
+        ("(m:M)<-[r:R]-(n:N)", "n.i", false),
+    ] {
+        let text = format!("MATCH {pattern} RETURN m.i, r.w ORDER BY {order} LIMIT 9");
+        let (rows, most) = indexed.profile(&text);
+        assert_eq!(rows, plain.rows(&text), "{text}");
+        assert_eq!(most < 600, is_sought, "{}", indexed.plan(&text));
     }
 }

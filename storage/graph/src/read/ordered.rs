@@ -9,7 +9,9 @@ use std::sync::Arc;
 
 use super::row_scan::RowScan;
 use super::{GraphRead, Result, RowsSought, ScanCursor};
+use crate::blocks::Space;
 use crate::ids::{ElementId, IndexId, KeyId};
+use crate::rows::meta::Statistic;
 use crate::rows::{Key, prefix_end};
 use crate::rule::{IndexSort, RuleDefinition, RuleKind};
 use crate::value::Value;
@@ -61,6 +63,28 @@ impl GraphRead {
             below: lower..cut,
             part_rows: FIRST_ROWS,
         })
+    }
+
+    /// Whether an index on one property is known to have each node of its label. It is not behind own writes of nodes, or once times
+    /// were stated.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn are_all_indexed(&self, index: IndexId) -> Result<bool> {
+        let rule = self.usable_index(index).ok();
+        let Some(((label, _), rule)) = rule.and_then(|rule| Some((rule.one_property()?, rule)))
+        else {
+            return Ok(false);
+        };
+        if self.valid_instant().is_some() || self.written_in(Space::Nodes).is_some() {
+            return Ok(false);
+        }
+        let all = ScanCursor {
+            done: true,
+            ..ScanCursor::default()
+        };
+        self.note_scan(&rule.set(), &[], None, &all);
+        Ok(self.stored_count(Statistic::Index(index))? == self.count_nodes(Some(label))?)
     }
 }
 

@@ -1,0 +1,114 @@
+//! `MATCH (n:L) … ORDER BY n.key LIMIT 10` from an end of an index.
+//!
+//! The sort stays, and gets the nodes that tie in the order of a scan. If the index does not give enough rows soon, the sort forgets
+//! them and the label is scanned. So the rows are the same either way.
+
+use retrograph_graph::ids::{ElementId, LabelId};
+use retrograph_graph::{GraphError, NextProperty, OrderedSeek, RowsSought};
+
+use super::batch::Batch;
+use super::context::Context;
+use super::live::Live;
+use super::pipeline::{Kind, Rest, State, row_count};
+use super::scan::node_expander;
+use super::scan_extremes::has_quick_ends;
+use crate::base::error::QueryError;
+use crate::plan::top::{self, Top};
+use crate::plan::{Operator, Slot};
+
+/// One in so many of the nodes is read to see how many rows they give.
+const TRIED_PART: u64 = 256;
+
+/// It goes on while the limit is likely to be reached with one in so many. A node of an index takes about so many times as long.
+const READ_PART: u64 = 32;
+
+/// Gives the steps behind a scan for one row what their sort needs. False if they are as before, and need all nodes.
+pub(super) fn draw(
+    (node, label): (Slot, LabelId),
+    batch: &Batch,
+    live: &Live,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<bool, QueryError> {
+    let Some(top) = top::behind(node, rest.steps()) else {
+        return Ok(false);
+    };
+    let (
+        Operator::Sort {
+            keys,
+            limit: Some(limit),
+        },
+        Kind::Sort(sort),
+    ) = (
+        &rest.steps()[top.place].operator,
+        &rest.states()[top.place].kind,
+    )
+    else {
+        return Ok(false);
+    };
+    if !sort.is_unused() || !has_quick_ends(label, context) {
+        return Ok(false);
+    }
+    let nodes = context.read().estimate_nodes(Some(label));
+    // The sort tells of a limit that is none.
+    let limit = row_count("LIMIT", limit, context).unwrap_or(u64::MAX);
+    if limit > nodes / READ_PART {
+        return Ok(false);
+    }
+    let Some(mut seek) = begin(label, &top, context)? else {
+        return Ok(false);
+    };
+    let (mut expander, mut read) = (node_expander(node, batch, live, context), 0);
+    loop {
+        let page = match seek.next_page(context.read(), expander.wanted()) {
+            Err(GraphError::IndexNotCovering { .. }) => None,
+            page => Some(page?),
+        };
+        let count = page.as_ref().map_or(0, Vec::len).max(1);
+        context.tick(count)?;
+        read += count as u64;
+        for element in page.iter().flatten() {
+            if let ElementId::Node(id) = element {
+                expander.add_node(0, *id);
+            }
+        }
+        expander.flush(context, rest)?;
+        let State {
+            kind: Kind::Sort(sort),
+            live,
+            ..
+        } = &mut rest.states()[top.place]
+        else {
+            return Ok(false);
+        };
+        let last = sort.last_within_limit(keys, live, context);
+        let is_full = last.inspect(|last| seek.end_at(last)).is_some();
+        if is_full && seek.is_done() {
+            return Ok(true);
+        }
+        let held = limit.min(sort.rows_held() as u64);
+        let is_likely = read.saturating_mul(limit) <= held.saturating_mul(nodes / READ_PART);
+        if page.is_none() || seek.is_done() || read > nodes / TRIED_PART && !is_likely {
+            sort.forget(context);
+            return Ok(false);
+        }
+    }
+}
+
+/// None unless an index has all nodes that can be first. Those without the property come last, and so first in a descending order.
+fn begin(
+    label: LabelId,
+    top: &Top<'_>,
+    context: &Context<'_>,
+) -> Result<Option<OrderedSeek>, GraphError> {
+    let (read, key) = (context.read(), context.key(top.key));
+    let Some((key, index)) = key.and_then(|key| Some((key, read.catalog().index_on(label, key)?)))
+    else {
+        return Ok(None);
+    };
+    if top.is_descending && !read.are_all_indexed(index.id)? {
+        return Ok(None);
+    }
+    let all = RowsSought::Values(&[], NextProperty::Any);
+    Ok(read.seek_ordered(index.id, &all, key, top.is_descending))
+}
