@@ -60,8 +60,11 @@ fn a_hub_is_not_read_for_each_row() {
 
 #[test]
 fn a_run_sees_what_earlier_ones_have_written() {
-    let text = "UNWIND range(1, 200) AS i MATCH (t:T {i: 0})
-        CALL (t) { MATCH (t)<-[r:IN]-(q) WITH r, q LIMIT 1 DELETE r RETURN q } RETURN count(DISTINCT q)";
+    // Heads are kept in between.
+    let text = "UNWIND range(1, 200) AS i MATCH (t:T {i: 0}) CALL (t, i) {
+          UNWIND range(1, 4) AS round CALL (t, round) { MATCH (t)<-[r:IN]-(q) WHERE q.i > -round RETURN r, q LIMIT 1 }
+          WITH DISTINCT r, q DELETE r RETURN q
+        } RETURN count(DISTINCT q)";
     let runner = towns();
     assert_eq!(runner.rows(text), runner.rows("RETURN 200"));
 }
