@@ -13,7 +13,8 @@ use retrograph_cypher::ast::{
 };
 
 use self::conditions::{
-    Names, conjuncts, is_distance, is_name_or_constant, narrows, rejects_null, replace_variables,
+    Names, conjuncts, has_list_parameter, is_distance, is_name_or_constant, narrows, rejects_null,
+    replace_variables,
 };
 use super::Binder;
 use super::scope::Scope;
@@ -90,6 +91,12 @@ impl<'q> Pushdown<'q> {
     /// The conditions for the MATCH with a number. `scope` is that before it.
     pub fn take(&mut self, at: usize, found: &Match, scope: &Scope, reach: Reach) -> Taken {
         let mut conditions = self.suited(at, found, scope, reach);
+        // A parameter may be no list, so it is asked of no rows that a clause in between drops.
+        if conditions.iter().any(|it| has_list_parameter(&it.test)) {
+            let near = self.suited(at, found, scope, Reach::NextClause);
+            let is_near = |origin| !found.optional && near.iter().any(|it| it.origin == origin);
+            conditions.retain(|it| !has_list_parameter(&it.test) || is_near(it.origin));
+        }
         let mut introduced = elements(found).filter(|name| scope.get(name).is_none());
         let is_demanded = |name| conditions.iter().any(|it| rejects_null(&it.test, name));
         let is_optional = found.optional && !(reach == Reach::Far && introduced.any(is_demanded));

@@ -1,7 +1,8 @@
 //! Conditions in later clauses, by which a pattern is looked for.
 
 use rand::prelude::*;
-use retrograph_engine::Edition;
+use retrograph_engine::{Collected, Edition, Parameters, RunOptions};
+use retrograph_graph::value::Value;
 
 use super::{Rows, Runner};
 
@@ -143,6 +144,45 @@ fn what_other_rows_do_or_decide_stays() {
         let values = "MATCH (p:P) RETURN count(DISTINCT p.k), count(p.k)";
         assert_eq!(runner.rows(values), runner.rows("RETURN 1, 1000"), "{text}");
     }
+}
+
+#[test]
+fn a_parameter_that_is_no_list_fails_only_for_rows_that_come_to_it() {
+    let runner = register();
+    let parameters = Parameters::from_iter([("ids".into(), Value::Int(5))]);
+    let run = |text: &str| {
+        let (options, found) = (RunOptions::default(), &mut Collected::default());
+        (runner.engine).run(&runner.graph, text, &parameters, &options, found)
+    };
+    for (start, is_answered) in [
+        ("MATCH (p:P) UNWIND [] AS x WITH * WHERE p.i IN $ids", true),
+        (
+            "MATCH (p:P) UNWIND [] AS x FILTER NOT p.i IN $ids OR p.k = 1",
+            true,
+        ),
+        (
+            "MATCH (p:P) WITH p.i AS i WHERE $ids <> 5 AND i IN $ids",
+            true,
+        ),
+        (
+            "OPTIONAL MATCH (p:P) WITH p WHERE $ids <> 5 AND p.i IN $ids",
+            true,
+        ),
+        (
+            "CALL { MATCH (p:P) RETURN p } UNWIND [] AS x FILTER p.i IN $ids",
+            true,
+        ),
+        (
+            "MATCH (p:P) UNWIND [1] AS x WITH * WHERE p.i IN $ids",
+            false,
+        ),
+    ] {
+        let answer = run(&format!("{start} RETURN count(*)"));
+        assert_eq!(answer.is_ok(), is_answered, "{start}");
+    }
+    let explained = run("EXPLAIN MATCH (p:P) WITH p WHERE p.i IN $ids RETURN p");
+    let plan = explained.unwrap().plan.unwrap();
+    assert!(plan.contains("SeekNodes"), "{plan}");
 }
 
 /// A condition on some of the elements `a` and `b` and the values `x` and `y`.

@@ -129,6 +129,20 @@ fn arguments_of<'e>(function: &str, value: &'e Expression) -> Option<&'e [Expres
     }
 }
 
+/// Whether a test has `IN $parameter`, which fails unless that is a list or null.
+pub(super) fn has_list_parameter(test: &Expression) -> bool {
+    match &test.kind {
+        ExpressionKind::Logical { operands, .. } => operands.iter().any(has_list_parameter),
+        ExpressionKind::Unary { operand, .. } => has_list_parameter(operand),
+        ExpressionKind::Binary {
+            operator: BinaryOperator::In,
+            right,
+            ..
+        } => matches!(right.kind, ExpressionKind::Parameter(_)),
+        _ => false,
+    }
+}
+
 /// Whether a test asks for some values or a range of them, as an index can.
 pub(super) fn narrows(test: &Expression) -> bool {
     match &test.kind {
