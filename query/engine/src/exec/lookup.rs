@@ -1,23 +1,29 @@
 //! Scans that an index or a label can stand in for, once the row and the parameters are known: `WHERE $id IS NULL OR n.id = $id`,
-//! `(n:$(label) {id: $id})`, `$label IN labels(n)`.
+//! `(n:$(label) {id: $id})`, `$label IN labels(n)`, `$from IS NULL OR n.at >= $from`.
 //!
 //! What is found goes on in the order of the ids, and the filters still judge it. So plan, rows and errors are those of the scan.
 
+mod ranges;
 mod wanted;
 
 use std::ops::Range;
 
-use retrograph_graph::ids::{LabelId, NodeId};
+use retrograph_graph::ids::{KeyId, LabelId, NodeId};
 use retrograph_graph::{GraphError, ScanCursor};
 
-use self::wanted::{Analysis, Lookup, depends_on_values};
+use self::ranges::ValueRange;
+use self::wanted::{Analysis, Lookup, Served, depends_on_values};
 use super::batch::{All, Batch};
 use super::context::Context;
+use super::expression::used;
 use super::filters::leading;
 use super::join;
 use super::pipeline::{Flow, Rest};
 use super::scan::{NodeScan, node_expander};
+use super::scan_extremes::has_quick_ends;
 use crate::base::error::QueryError;
+use crate::plan::expression::Comparison;
+use crate::plan::{Expression, Step, top};
 
 /// Fewer nodes are scanned sooner than their filters are looked at.
 const NODES_MIN: usize = 256;
@@ -53,8 +59,9 @@ pub(super) fn scan_or_look_up(
         return join::nodes::scan(scan, batch, context, rest);
     }
     let (steps, most) = (rest.steps(), nodes / FOUND_PART);
+    let served = served(scan, batch, steps, context);
     let lookups_of = |row, context: &mut Context<'_>| {
-        Analysis::new(scan, batch.row(row, &All), most).of_filters(leading(steps), context)
+        Analysis::new(scan, batch.row(row, &All), served, most).of_filters(leading(steps), context)
     };
     let rows_of = |rows: Range<usize>| batch.part(rows, &All);
     let mut expander = node_expander(scan.node, batch, scan.live, context);
@@ -94,6 +101,47 @@ pub(super) fn scan_or_look_up(
     expander.flush(context, rest)
 }
 
+/// Ranges are looked up for a single row, unless a join may serve it. One by which the first rows of an order are wanted is
+/// [read from its end](super::scan_top).
+fn served(scan: &NodeScan<'_>, batch: &Batch, steps: &[Step], context: &Context<'_>) -> Served {
+    let may_join = |test: &Expression| {
+        matches!(
+            test,
+            Expression::Compare(Comparison::Equal, ..) | Expression::In(..)
+        ) && used(test).len() > 1
+    };
+    if batch.rows > 1 || leading(steps).any(may_join) {
+        return Served::Values;
+    }
+    let is_read_in_order = scan
+        .label
+        .is_some_and(|label| has_quick_ends(label, context));
+    let top = top::behind(scan.node, steps).filter(|_| is_read_in_order);
+    Served::Ranges {
+        but: top.and_then(|top| context.key(top.key)),
+    }
+}
+
+/// A range that has a property of each node which the filters behind a scan let pass for a row, if they name one and an index has it.
+pub(super) fn range_of(
+    key: KeyId,
+    scan: &NodeScan<'_>,
+    (row, steps): (&Batch, &[Step]),
+    context: &mut Context<'_>,
+) -> Result<Option<ValueRange>, QueryError> {
+    if !leading(steps).any(depends_on_values) {
+        return Ok(None);
+    }
+    let analysis = Analysis::new(scan, row.clone(), Served::Only(key), FOUND_MAX);
+    let lookups = analysis.of_filters(leading(steps), context)?;
+    let ranges = lookups.into_iter().flatten().map(|lookup| match lookup {
+        Lookup::Range(_, range) => Some(range),
+        Lookup::Value { value, .. } => ValueRange::compared(Comparison::Equal, value),
+        Lookup::Label(_) => None,
+    });
+    Ok(ranges.reduce(|all, range| all?.with(range?)).flatten())
+}
+
 fn only_label(lookups: Option<&[Lookup]>) -> Option<LabelId> {
     match lookups? {
         [Lookup::Label(label)] => Some(*label),
@@ -116,6 +164,13 @@ fn look_up(
                 Lookup::Label(label) => read.scan_label(*label, &mut cursor, limit, &mut nodes),
                 Lookup::Value { index, value, .. } => {
                     read.seek_equal(*index, value, &mut cursor, limit, &mut nodes)
+                }
+                Lookup::Range(index, ValueRange::Between(lower, upper)) => {
+                    let (lower, upper) = (lower.as_ref(), upper.as_ref());
+                    read.seek_range(*index, lower, upper, &mut cursor, limit, &mut nodes)
+                }
+                Lookup::Range(index, ValueRange::Prefix(prefix)) => {
+                    read.seek_prefix(*index, prefix, &mut cursor, limit, &mut nodes)
                 }
             };
             match found {

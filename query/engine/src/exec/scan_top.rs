@@ -1,20 +1,20 @@
-//! `MATCH (n:L) … ORDER BY n.key LIMIT 10` from an end of an index.
+//! `MATCH (n:L) … ORDER BY n.key LIMIT 10` from an end of an index, or of the range that a cursor leaves of it.
 //!
 //! The sort stays, and gets the nodes that tie in the order of a scan. If the index does not give enough rows soon, the sort forgets
 //! them and the label is scanned. So the rows are the same either way.
 
-use retrograph_graph::ids::{ElementId, LabelId};
+use retrograph_graph::ids::{ElementId, KeyId, LabelId};
 use retrograph_graph::{GraphError, NextProperty, OrderedSeek, RowsSought};
 
 use super::batch::Batch;
 use super::context::Context;
 use super::live::Live;
+use super::lookup;
 use super::pipeline::{Kind, Rest, State, row_count};
-use super::scan::node_expander;
+use super::scan::{NodeScan, node_expander};
 use super::scan_extremes::has_quick_ends;
 use crate::base::error::QueryError;
-use crate::plan::top::{self, Top};
-use crate::plan::{Operator, Slot};
+use crate::plan::{Operator, Slot, top};
 
 /// One in so many of the nodes is read to see how many rows they give.
 const TRIED_PART: u64 = 256;
@@ -55,7 +55,17 @@ pub(super) fn draw(
     if limit > nodes / READ_PART {
         return Ok(false);
     }
-    let Some(mut seek) = begin(label, &top, context)? else {
+    let Some(key) = context.key(top.key) else {
+        return Ok(false);
+    };
+    let scan = NodeScan {
+        node,
+        label: Some(label),
+        live,
+    };
+    let range = lookup::range_of(key, &scan, (batch, rest.steps()), context)?;
+    let values = range.as_ref().map_or(NextProperty::Any, |it| it.sought());
+    let Some(mut seek) = begin((label, key), values, top.is_descending, context)? else {
         return Ok(false);
     };
     let (mut expander, mut read) = (node_expander(node, batch, live, context), 0);
@@ -83,7 +93,7 @@ pub(super) fn draw(
         };
         let last = sort.last_within_limit(keys, live, context);
         let is_full = last.inspect(|last| seek.end_at(last)).is_some();
-        if is_full && seek.is_done() {
+        if (is_full || range.is_some()) && seek.is_done() {
             return Ok(true);
         }
         let held = limit.min(sort.rows_held() as u64);
@@ -95,20 +105,21 @@ pub(super) fn draw(
     }
 }
 
-/// None unless an index has all nodes that can be first. Those without the property come last, and so first in a descending order.
+/// None unless an index has all nodes that can be first. Those without the property come last, and so first in a descending order;
+/// they are in no range.
 fn begin(
-    label: LabelId,
-    top: &Top<'_>,
+    (label, key): (LabelId, KeyId),
+    values: NextProperty<'_>,
+    is_descending: bool,
     context: &Context<'_>,
 ) -> Result<Option<OrderedSeek>, GraphError> {
-    let (read, key) = (context.read(), context.key(top.key));
-    let Some((key, index)) = key.and_then(|key| Some((key, read.catalog().index_on(label, key)?)))
-    else {
+    let read = context.read();
+    let Some(index) = read.catalog().index_on(label, key) else {
         return Ok(None);
     };
-    if top.is_descending && !read.are_all_indexed(index.id)? {
+    if is_descending && matches!(values, NextProperty::Any) && !read.are_all_indexed(index.id)? {
         return Ok(None);
     }
-    let all = RowsSought::Values(&[], NextProperty::Any);
-    Ok(read.seek_ordered(index.id, &all, key, top.is_descending))
+    let sought = RowsSought::Values(&[], values);
+    Ok(read.seek_ordered(index.id, &sought, key, is_descending))
 }

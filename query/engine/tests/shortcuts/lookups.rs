@@ -229,6 +229,87 @@ fn the_first_rows_of_an_order_are_read_from_an_end_of_an_index() {
 }
 
 #[test]
+fn a_range_that_is_given_is_looked_up() {
+    let twins = twins(9_000);
+    let texts = "MATCH (n:N) WHERE n.i % 9 = 0 SET n.x = 'name ' + n.i";
+    for (test, is_sought) in [
+        (
+            "(x IS NULL OR n.i >= x) AND (x IS NULL OR n.i < x + 9)",
+            true,
+        ),
+        (
+            "(none IS NULL OR n.i >= none) AND (x IS NULL OR x > n.i)",
+            true,
+        ),
+        (
+            "n.i <= coalesce(x, n.i) AND n.k >= coalesce(none, n.k)",
+            true,
+        ),
+        ("n.i < x OR n.i > 8990.5 OR n.i > none OR n.i < 'a'", true),
+        ("x IS NULL OR n.x STARTS WITH 'name ' + x", true),
+        (
+            "any(y IN ['name 18', 'name 7'] WHERE n.x STARTS WITH y)",
+            true,
+        ),
+        ("n.x =~ 'name ' + x + '.*'", true),
+        ("[n.i, n.k] < [x, 400]", true),
+        // These are wide, or no ranges.
+        ("x IS NULL OR n.i > x", false),
+        ("n.x =~ 'name 7|name 9.*'", false),
+        ("n.x =~ 'name 72?.*'", false),
+        ("n.x =~ '(?i)NAME 7.*'", false),
+        ("[n.i, n.k] <> [none, 7]", false),
+        ("x IS NULL OR n.k >= [x]", false),
+        ("x IS NULL OR NOT n.i > x", false),
+    ] {
+        let text = format!("WITH 57 AS x, null AS none MATCH (n:N) WHERE {test} RETURN n.i, n.k");
+        let write = if test.contains("n.x") {
+            texts
+        } else {
+            "RETURN 1"
+        };
+        let [indexed, plain] = twins.each_ref().map(|runner| {
+            let [behind] = runner.rows_behind(write, [&text]);
+            (format!("{behind:?}"), runner.profile(&text))
+        });
+        assert_eq!(indexed.0, plain.0, "{test}");
+        assert_eq!(format!("{:?}", indexed.1.0), plain.0, "{test}");
+        assert!(!is_sought || indexed.1.1 < 600, "{test}: {}", indexed.1.1);
+    }
+}
+
+#[test]
+fn the_page_behind_a_cursor_is_read_from_there() {
+    let twins = twins(9_000);
+    for (test, order) in [
+        ("k IS NULL OR n.k > k", "n.k, n.s"),
+        ("n.k > k OR n.k = k AND n.i > i", "n.k, n.i"),
+        ("n.k = k AND n.i < i OR n.k < k", "n.k DESC, n.i DESC"),
+        ("[n.k, n.i] > [k, i]", "n.k, n.i"),
+        ("[k, i] >= [n.k, n.i]", "n.k DESC"),
+        (
+            "(k IS NULL OR n.odd = 1) AND (k IS NULL OR n.k >= k)",
+            "n.k",
+        ),
+    ] {
+        // Some pages are short, or empty, or begin among values of two types.
+        for k in ["100", "7.0", "199", "0", "'7'", "'8'", "date()"] {
+            let text = format!(
+                "WITH {k} AS k, 4000 AS i MATCH (n:N) WHERE {test} RETURN n.i, n.k ORDER BY {order} LIMIT 30"
+            );
+            ask(&twins, "RETURN 1", &text, true);
+        }
+    }
+    let text = "WITH 150 AS k MATCH (n:N) WHERE n.k > k OR n.k = '7' RETURN n.i, n.k ORDER BY n.k LIMIT 30";
+    let [indexed, plain] = twins.each_ref().map(|runner| runner.rows(text));
+    assert_eq!(indexed, plain);
+    let text =
+        "MATCH (n:N) WHERE [n.k, n.i] > [150, 4000] RETURN n.i, n.k ORDER BY n.k, n.i LIMIT 30";
+    let write = "MATCH (n:N {k: 150}) WHERE n.i % 3 = 0 SET n.k = 150.5 CREATE (:N {k: 150.0, i: 10000 + n.i})";
+    ask(&twins, write, text, true);
+}
+
+#[test]
 fn who_has_read_the_last_rows_conflicts_with_a_node_that_loses_its_value() {
     let [runner, _] = twins(9_000);
     runner.rows("MATCH (n:Odd) DELETE n");

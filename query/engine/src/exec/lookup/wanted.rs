@@ -5,6 +5,7 @@
 use retrograph_graph::ids::{IndexId, KeyId, LabelId};
 use retrograph_graph::value::Value;
 
+use super::ranges::ValueRange;
 use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
@@ -26,6 +27,19 @@ pub(super) enum Lookup {
         is_unique: bool,
         value: Value,
     },
+    Range(IndexId, ValueRange),
+}
+
+/// What indexes are asked for.
+#[derive(Clone, Copy)]
+pub(super) enum Served {
+    Values,
+    /// Ranges too, but for those of a property.
+    Ranges {
+        but: Option<KeyId>,
+    },
+    /// Both, of one property alone.
+    Only(KeyId),
 }
 
 /// For which nodes a test holds.
@@ -56,6 +70,7 @@ pub(super) struct Analysis {
     node: Slot,
     label: Option<LabelId>,
     row: Batch,
+    served: Served,
     /// How many more items of lists may be gone through.
     items_left: usize,
 }
@@ -70,6 +85,10 @@ pub(super) fn depends_on_values(test: &Expression) -> bool {
             matches!(**item, Expression::List(_)) || !list.arguments_of("labels").is_empty()
         }
         Expression::Compare(Comparison::Equal, left, right) => is_open(left) || is_open(right),
+        Expression::Compare(_, left, right) => [left, right]
+            .iter()
+            .any(|side| is_open(side) || matches!(***side, Expression::List(_))),
+        Expression::StringTest(StringTest::Matches, ..) => true,
         _ => false,
     }
 }
@@ -91,22 +110,39 @@ impl Wanted {
         Self::Among(lookups)
     }
 
-    /// Takes the side with fewer lookups that may find many nodes.
+    /// Takes the side with fewer lookups that may find many nodes, and rather values than ranges. Two ranges of an index become one.
     fn and(self, other: Self) -> Self {
-        let is_wide =
-            |lookup: &&Lookup| !matches!(lookup, Lookup::Value { is_unique, .. } if *is_unique);
-        let sides = self.lookups().into_iter().chain(other.lookups());
-        let best = sides.min_by_key(|lookups| lookups.iter().filter(is_wide).count());
+        let (mut own, more) = (self.lookups(), other.lookups());
+        if let (Some([Lookup::Range(index, range)]), Some([Lookup::Range(other, more)])) =
+            (own.as_deref_mut(), more.as_deref())
+            && index == other
+        {
+            range.close_by(more);
+        }
+        let best = own.into_iter().chain(more).min_by_key(|lookups| {
+            let count = |test: fn(&Lookup) -> bool| lookups.iter().filter(|it| test(it)).count();
+            (
+                count(|it| matches!(it, Lookup::Range(_, range) if range.is_open())),
+                count(|it| matches!(it, Lookup::Range(..))),
+                count(|it| !matches!(it, Lookup::Value { is_unique, .. } if *is_unique)),
+            )
+        });
         best.map_or(Self::Unknown, Self::Among)
     }
 }
 
 impl Analysis {
-    pub(super) const fn new(scan: &NodeScan<'_>, row: Batch, items_max: usize) -> Self {
+    pub(super) const fn new(
+        scan: &NodeScan<'_>,
+        row: Batch,
+        served: Served,
+        items_max: usize,
+    ) -> Self {
         Self {
             node: scan.node,
             label: scan.label,
             row,
+            served,
             items_left: items_max,
         }
     }
@@ -160,28 +196,82 @@ impl Analysis {
                 Ok(self.labelled(&[self.given(name, context)?], context))
             }
             Expression::In(item, list) => self.among(item, list, context),
-            Expression::Compare(Comparison::Equal, left, right) => Ok(
-                match (self.operand(left, context)?, self.operand(right, context)?) {
-                    (Operand::Own(key), Operand::Given(value))
-                    | (Operand::Given(value), Operand::Own(key)) => {
-                        self.sought(key, [&value], context)
+            Expression::Compare(comparison, left, right) => match used(left).contains(&self.node) {
+                true => self.compared(left, *comparison, right, context),
+                false => self.compared(right, comparison.mirrored(), left, context),
+            },
+            Expression::StringTest(test, subject, other) => {
+                self.string_test(subject, *test, other, context)
+            }
+            _ => self.check(test, context).map(|()| Wanted::Unknown),
+        }
+    }
+
+    /// A comparison whose first side reads the node. Of two lists, as in a cursor `[n.a, n.b] > [$a, $b]`, the first items decide.
+    fn compared(
+        &self,
+        own: &Expression,
+        comparison: Comparison,
+        other: &Expression,
+        context: &mut Context<'_>,
+    ) -> Result<Wanted, Stop> {
+        let Expression::List(items) = own else {
+            return Ok(
+                match (self.operand(own, context)?, self.operand(other, context)?) {
+                    (Operand::Own(key), Operand::Given(value)) => {
+                        self.beside(key, comparison, value, context)
+                    }
+                    (Operand::Given(value), Operand::Own(key)) => {
+                        self.beside(key, comparison.mirrored(), value, context)
                     }
                     _ => Wanted::Unknown,
                 },
-            ),
-            _ => self.check(test, context).map(|()| Wanted::Unknown),
-        }
+            );
+        };
+        let items = items.iter().map(|item| self.operand(item, context));
+        let items = items.collect::<Result<Vec<_>, _>>()?;
+        let comparison = match comparison {
+            Comparison::Less => Comparison::LessOrEqual,
+            Comparison::Greater => Comparison::GreaterOrEqual,
+            Comparison::NotEqual => return Ok(Wanted::Unknown),
+            same => same,
+        };
+        Ok(match (items.first(), self.given(other, context)?) {
+            (Some(Operand::Own(key)), Value::List(values)) if !values.is_empty() => {
+                self.beside(*key, comparison, values[0].clone(), context)
+            }
+            _ => Wanted::Unknown,
+        })
+    }
+
+    fn string_test(
+        &self,
+        subject: &Expression,
+        test: StringTest,
+        other: &Expression,
+        context: &mut Context<'_>,
+    ) -> Result<Wanted, Stop> {
+        let subject = self.operand(subject, context)?;
+        let range = match (test, self.operand(other, context)?) {
+            (StringTest::StartsWith, Operand::Given(Value::String(prefix))) => {
+                ValueRange::Prefix(prefix)
+            }
+            (StringTest::Matches, Operand::Given(Value::String(pattern))) => {
+                ValueRange::matched(&pattern).ok_or(Stop::Unclear)?
+            }
+            (StringTest::Matches, _) => return Err(Stop::Unclear),
+            _ => return Ok(Wanted::Unknown),
+        };
+        Ok(match subject {
+            Operand::Own(key) => self.within(key, range, context),
+            Operand::Given(_) => Wanted::Unknown,
+        })
     }
 
     /// Makes sure that a test which no index serves cannot fail.
     fn check(&mut self, test: &Expression, context: &mut Context<'_>) -> Result<(), Stop> {
         match test {
             Expression::Not(inner) => self.test(inner, context).map(drop),
-            Expression::StringTest(StringTest::Matches, ..) => Err(Stop::Unclear),
-            Expression::Compare(_, left, right) | Expression::StringTest(_, left, right) => {
-                self.operand(left, context)?;
-                self.operand(right, context).map(drop)
-            }
             Expression::IsNull(of) | Expression::IsNotNull(of) => {
                 self.operand(of, context).map(drop)
             }
@@ -308,17 +398,49 @@ impl Analysis {
         values: impl IntoIterator<Item = &'v Value>,
         context: &Context<'_>,
     ) -> Wanted {
-        let index_on = |(label, key)| context.read().catalog().index_on(label, key);
-        let Some(index) = self.label.zip(key).and_then(index_on) else {
+        let Some((index, is_unique)) = self.index_on(key, context) else {
             return Wanted::Unknown;
         };
         let lookup = |value: &Value| Lookup::Value {
-            index: index.id,
-            is_unique: index.kind.is_unique(),
+            index,
+            is_unique,
             value: value.clone(),
         };
         let values = values.into_iter().filter(|value| is_findable(value));
         Wanted::Among(values.map(lookup).collect())
+    }
+
+    /// The same of those whose value compares so with one.
+    fn beside(
+        &self,
+        key: Option<KeyId>,
+        comparison: Comparison,
+        value: Value,
+        context: &Context<'_>,
+    ) -> Wanted {
+        match comparison {
+            Comparison::Equal => self.sought(key, [&value], context),
+            _ if value.is_null() => Wanted::Among(Vec::new()),
+            _ => ValueRange::compared(comparison, value)
+                .map_or(Wanted::Unknown, |range| self.within(key, range, context)),
+        }
+    }
+
+    /// The same for a range.
+    fn within(&self, key: Option<KeyId>, range: ValueRange, context: &Context<'_>) -> Wanted {
+        match (self.served, self.index_on(key, context)) {
+            (Served::Values, _) => Wanted::Unknown,
+            (Served::Ranges { but }, _) if but == key => Wanted::Unknown,
+            (_, Some((index, _))) => Wanted::Among(vec![Lookup::Range(index, range)]),
+            (_, None) => Wanted::Unknown,
+        }
+    }
+
+    /// The index that serves a property, and whether it is unique.
+    fn index_on(&self, key: Option<KeyId>, context: &Context<'_>) -> Option<(IndexId, bool)> {
+        let key = key.filter(|key| !matches!(self.served, Served::Only(only) if only != *key));
+        let index = context.read().catalog().index_on(self.label?, key?)?;
+        Some((index.id, index.kind.is_unique()))
     }
 
     /// The nodes that have one of some labels, unless the scan is of one already.
