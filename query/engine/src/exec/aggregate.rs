@@ -13,6 +13,7 @@ mod lists;
 mod node_groups;
 mod node_lists;
 mod ordered;
+mod partials;
 pub(crate) mod per_row;
 mod rows;
 mod sums;
@@ -24,6 +25,7 @@ use smallvec::SmallVec;
 use self::call::Aggregate;
 use self::node_groups::NodeGroups;
 pub(crate) use self::ordered::OrderedStep;
+pub(crate) use self::partials::Partials;
 use super::batch::Batch;
 use super::column::Column;
 use super::context::Context;
@@ -49,6 +51,8 @@ pub(crate) struct AggregateState {
     /// Of an ordered one: the node of the last row, and whether it keeps its groups nevertheless, to be merged.
     last_node: Option<NodeId>,
     pub(super) holds_all: bool,
+    /// They are here while it is given rows that stand for several.
+    pub(super) partials: Option<Box<Partials>>,
 }
 
 impl AggregateState {
@@ -66,6 +70,7 @@ impl AggregateState {
             rows: 0,
             last_node: None,
             holds_all: false,
+            partials: None,
         }
     }
 
@@ -114,6 +119,7 @@ impl AggregateState {
         if let [vector] = &vectors[..]
             && let Vector::Dictionary { codes, values } = &**vector
             && calls.iter().all(|call| call.arguments.is_empty())
+            && self.partials.is_none()
         {
             self.rows += batch.rows;
             let counted = self.groups.count_codes(codes, values);
@@ -138,8 +144,14 @@ impl AggregateState {
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         self.rows += batch.rows;
-        for (aggregate, call) in self.aggregates.iter_mut().zip(calls) {
+        for (at, (aggregate, call)) in self.aggregates.iter_mut().zip(calls).enumerate() {
             aggregate.accumulators.resize(self.groups.count());
+            if let Some(partials) = &self.partials
+                && let own = (at, call, &mut aggregate.accumulators)
+                && partials.merge_into(own, numbers, batch, context)?
+            {
+                continue;
+            }
             let grown = aggregate.push(call, numbers, batch, context)?;
             if grown > 0 {
                 context.charge("Aggregate", grown)?;

@@ -1,4 +1,4 @@
-//! Scans that several rows ask for: the nodes found for the first row are kept for those behind it.
+//! Scans that several rows ask for: the nodes found for the first row are kept for those behind it, also in later batches.
 //!
 //! Filters that follow and read nothing but the node would keep the same nodes for every row, so only these are kept.
 //! The filters run again on them, which costs little.
@@ -10,7 +10,9 @@ use super::batch::{BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::expression::{eval, used};
 use super::kernels::{self, Selected};
+use super::memo::{View, address, view_of};
 use super::pipeline::{Flow, Rest};
+use super::reuse::room;
 use super::row_expander::{Added, RowExpander, node_vector};
 use super::scan::{draw_page_of, known};
 use crate::base::error::QueryError;
@@ -68,7 +70,13 @@ pub(crate) struct KeptScan<'p> {
     label: Option<LabelId>,
     filters: Vec<&'p Expression>,
     found: Found,
+    /// Its place in the memo, and the view that it reads.
+    key: (usize, Option<LabelId>),
+    view: View,
 }
+
+/// The nodes that pass the filters in a view.
+pub(super) struct KeptNodes(View, Vec<NodeId>);
 
 enum Found {
     Growing(Vec<NodeId>),
@@ -77,12 +85,51 @@ enum Found {
 }
 
 impl<'p> KeptScan<'p> {
-    pub(crate) fn new(node: Slot, label: Option<LabelId>, filters: Vec<&'p Expression>) -> Self {
+    /// For a scan with some steps behind it. It has the nodes of an earlier batch, if they are of this view.
+    pub(crate) fn begin(
+        (node, label): (Slot, Option<LabelId>),
+        steps: &'p [Step],
+        context: &mut Context<'_>,
+    ) -> Self {
+        let (key, view) = ((address(steps), label), view_of(context));
+        let filters = filters_on(node, steps);
+        let kept = context
+            .memo_if_any()
+            .filter(|_| !filters.is_empty())
+            .and_then(|memo| {
+                let kept = memo.kept_nodes.remove(&key)?;
+                memo.recorded_bytes -= size_of_val(&kept.1[..]);
+                Some(kept)
+            });
+        let found = match kept {
+            Some(KeptNodes(own, nodes)) if own == view => Found::Whole(nodes),
+            _ => Found::Growing(Vec::new()),
+        };
         Self {
             node,
             label,
             filters,
-            found: Found::Growing(Vec::new()),
+            found,
+            key,
+            view,
+        }
+    }
+
+    pub(crate) const fn has_filters(&self) -> bool {
+        !self.filters.is_empty()
+    }
+
+    /// Leaves its nodes for the next batch.
+    pub(crate) fn end(self, context: &mut Context<'_>) {
+        if self.has_filters()
+            && let Found::Whole(nodes) = self.found
+            && let bytes = size_of_val(&nodes[..])
+            && bytes <= room(context)
+        {
+            let memo = context.memo();
+            memo.recorded_bytes += bytes;
+            memo.kept_nodes
+                .insert(self.key, KeptNodes(self.view, nodes));
         }
     }
 

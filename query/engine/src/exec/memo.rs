@@ -10,9 +10,12 @@ use super::distances::Distances;
 use super::join::hubs::HubJoin;
 use super::join::nodes::NodeJoin;
 use super::join::patterns::PatternJoin;
+use super::kept::KeptNodes;
 use super::list_heads::Heads;
 use super::membership::Membership;
 use super::repeated::{Last, Subject};
+use super::reuse::extremes::ExtremeReuse;
+use super::reuse::steps::StepReuse;
 use super::shared_ends::SharedEnds;
 use super::subquery::memoize::Memoized;
 use super::versions::Narrowing;
@@ -40,6 +43,13 @@ pub(super) struct Memo {
     pub(super) narrowings: ByAddress<Narrowing>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) subqueries: ByAddress<Memoized>,
+    /// For a step, and for the pipeline of an EXISTS; none if nothing of it can be reused.
+    pub(super) reused_steps: ByAddress<Option<Box<StepReuse>>>,
+    pub(super) reused_extremes: ByAddress<Option<Box<ExtremeReuse>>>,
+    /// For the steps behind a scan, and its label.
+    pub(super) kept_nodes: ByAddress<KeptNodes, (usize, Option<LabelId>)>,
+    /// What these three take. It is not charged.
+    pub(super) recorded_bytes: usize,
     pub(super) last: ByAddress<Last, Subject>,
     /// The long list or map of a variable that was held back last, and its bytes.
     pub(super) sizes: ByAddress<(Value, usize), Slot>,

@@ -7,7 +7,7 @@
 //! | `pipeline`, `dispatch` | pushing batches through steps; what each operator does with one |
 //! | `scan`, `scan_relationships`, `stored_counts`, `pushdown`, `filters`, `asked_ids`, `asked_types`, `kept`, `join`, `seek_rows`, `seek_top`, `expand`, `bound`, `trail`, `first_trails`, `stack_set`, `distances`, `shortest`, `by_length`, `path` | reading the graph |
 //! | `aggregate`, `groups`, `distinct`, `sort`, `best_rows`, `held`, `runs` | operators that hold rows back |
-//! | `memo`, `repeated` | what is kept to spare later rows work |
+//! | `memo`, `repeated`, `reuse`, `arguments` | what is kept to spare later rows work |
 //! | `morsels` | scans that several threads share |
 //! | `inner` | queries that a procedure is given as text |
 //! | `nested`, `together`, `fork` | OPTIONAL MATCH, subqueries, UNION, procedures |
@@ -24,6 +24,7 @@
 pub(crate) mod account;
 mod aggregate;
 mod alike;
+mod arguments;
 mod asked_ids;
 mod asked_types;
 pub(crate) mod batch;
@@ -91,6 +92,7 @@ mod read_ahead;
 mod reduce;
 mod repeated;
 pub(crate) mod result_rows;
+mod reuse;
 mod row_expander;
 mod runs;
 mod scan;

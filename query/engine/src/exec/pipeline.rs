@@ -29,6 +29,7 @@ use super::live::Live;
 use super::liveness::live_after;
 use super::match_once::MatchOnce;
 use super::nested::Mode;
+use super::reuse::steps as reused;
 use super::sort::SortState;
 use super::top_filter::TopFilter;
 use super::transactions::TransactionsState;
@@ -449,12 +450,27 @@ fn push_on(
         states,
         out,
     };
-    let flow = match patterns::may_begin(step, &batch, context) {
-        true => patterns::run(step, state, context, batch, &mut rest)?,
-        false => operate(step, state, context, batch, &mut rest)?,
+    let flow = match reused::may_begin(step, &batch, &rest, context) {
+        true => reused::run(step, state, context, batch, &mut rest)?,
+        false => run_step(step, state, context, batch, &mut rest)?,
     };
     context.leave(&saved);
     Ok(flow)
+}
+
+/// Has the running step do its work for a batch, as a join if it begins one.
+#[inline]
+pub(super) fn run_step(
+    step: &Step,
+    state: &mut State,
+    context: &mut Context<'_>,
+    batch: Batch,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    match patterns::may_begin(step, &batch, context) {
+        true => patterns::run(step, state, context, batch, rest),
+        false => operate(step, state, context, batch, rest),
+    }
 }
 
 /// Tells the steps that their input has ended.

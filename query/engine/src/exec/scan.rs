@@ -11,7 +11,7 @@ use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
 use super::filters::Filters;
-use super::kept::{KeptScan, filters_on};
+use super::kept::KeptScan;
 use super::live::Live;
 use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
@@ -288,10 +288,9 @@ impl NodeScan<'_> {
             });
         }
         let mut expander = node_expander(node, batch, live, context);
-        let filters = filters_on(node, rest.steps());
+        let mut kept = KeptScan::begin((node, label), rest.steps(), context);
         // The nodes of a label come quickly enough unless few of them are kept.
-        let plain = label.filter(|_| filters.is_empty());
-        let mut kept = KeptScan::new(node, label, filters);
+        let plain = label.filter(|_| !kept.has_filters());
         for (_, row) in (0..batch.rows).zip(0u32..) {
             let flow = match plain {
                 Some(label) => draw_label(&mut expander, row, node, label, context, rest)?,
@@ -301,6 +300,7 @@ impl NodeScan<'_> {
                 return Ok(Flow::Stop);
             }
         }
+        kept.end(context);
         expander.flush(context, rest)
     }
 }

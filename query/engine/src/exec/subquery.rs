@@ -3,7 +3,8 @@
 //! The pipeline runs once for each row, with the row's values as constants. EXISTS stops it at its
 //! first row. A pipeline that treats each row by itself runs for all rows of the batch together, unless stopping early
 //! saves much, and where only the relationships of a node are counted, their numbers are read. A small one that sorts or groups,
-//! or an EXISTS that goes further, runs for [some together](super::together). Rows that give it the same arguments [share a run](memoize).
+//! or an EXISTS that goes further, runs for [some together](super::together). Rows that give it the same arguments [share a run](memoize), and those that
+//! only differ in a limit [share an extreme](extremes).
 
 pub(super) mod memoize;
 
@@ -17,6 +18,7 @@ use super::live::Live;
 use super::liveness::pipeline_slots;
 use super::memo::address;
 use super::pipeline::{Flow, State, begin, is_rowwise, push, run_nested, states_of};
+use super::reuse::extremes;
 use super::together::{Run, Runs, tags_of};
 use super::vector::Vector;
 use crate::base::error::QueryError;
@@ -29,6 +31,10 @@ use crate::plan::{Operator, Pipeline, Slot};
 /// A row that has so many matches is at a hub. With so many relationships, a run of its own takes less than going through them.
 const HUB_MATCHES: usize = 64;
 const HUB_DEGREE: i64 = 128;
+
+/// Runs a subquery for the rows of a batch.
+pub(super) type Compute<'c> =
+    dyn FnMut(&Batch, &mut Context<'_>) -> Result<Vector, QueryError> + 'c;
 
 /// The values of a subquery expression over a batch.
 pub(crate) fn eval(
@@ -50,7 +56,7 @@ pub(crate) fn eval(
         .remove(&key)
         .unwrap_or_else(|| states_of(pipeline, &Live::of(&live)));
     let standing = context.standing();
-    let mut compute = |batch: &Batch, context: &mut Context<'_>| {
+    let mut run_rows = |batch: &Batch, context: &mut Context<'_>| {
         if batch.rows > 1 && runs_together(pipeline, result) {
             let entry = batch.gather(&all_rows(batch.rows), &slots);
             return run_together(pipeline, &mut states, entry, result, context);
@@ -68,6 +74,12 @@ pub(crate) fn eval(
                 context,
             )
         })
+    };
+    let mut compute = |batch: &Batch, context: &mut Context<'_>| match result {
+        SubqueryResult::Exists => {
+            extremes::values((pipeline, &slots), batch, context, &mut run_rows)
+        }
+        _ => run_rows(batch, context),
     };
     let values = match counted_walk(pipeline, result) {
         Some(counted) if batch.rows > 1 => count_walks(&counted, result, batch, context),

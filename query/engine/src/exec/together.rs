@@ -214,7 +214,7 @@ fn is_one_hop(steps: &[Step]) -> bool {
 }
 
 /// The most rows that a step of a pipeline is expected to give for each that enters.
-fn rows_for_each(pipeline: &Pipeline) -> f64 {
+pub(super) fn rows_for_each(pipeline: &Pipeline) -> f64 {
     let rows = pipeline.steps.iter().map(|step| step.rows_estimated);
     let entering = rows.clone().next().unwrap_or(0.0).max(1.0);
     rows.fold(entering, f64::max) / entering

@@ -38,6 +38,12 @@ pub enum Comparison {
 }
 
 impl Comparison {
+    /// Whether it asks which of two values is less.
+    #[must_use]
+    pub const fn is_order(self) -> bool {
+        !matches!(self, Self::Equal | Self::NotEqual)
+    }
+
     /// The comparison with its sides exchanged.
     #[must_use]
     pub const fn mirrored(self) -> Self {

@@ -208,7 +208,8 @@ fn split_walk(
     Some(beginning)
 }
 
-pub(super) fn ignores_duplicates(call: &AggregateCall) -> bool {
+/// Whether an aggregate is the same with any number of equal rows.
+pub fn ignores_duplicates(call: &AggregateCall) -> bool {
     call.distinct || matches!(call.aggregator, Aggregator::Min | Aggregator::Max)
 }
 
@@ -218,7 +219,7 @@ fn any_draws(items: &[(Slot, Expression)]) -> bool {
 
 /// Whether a step makes the same rows of equal rows, however many, so that dropping duplicates before
 /// it or after it comes to the same.
-pub(super) fn treats_rows_alike(operator: &Operator) -> bool {
+pub fn treats_rows_alike(operator: &Operator) -> bool {
     match operator {
         Operator::Filter(value) | Operator::Unwind { list: value, .. } => !draws(value),
         Operator::Project(items) => !any_draws(items),

@@ -11,7 +11,7 @@ pub(crate) mod answers;
 pub(crate) mod cost;
 pub(crate) mod crossed;
 pub mod degrees;
-mod distinct_ends;
+pub(crate) mod distinct_ends;
 mod early_sort;
 pub mod explain;
 pub mod expression;

@@ -5,10 +5,11 @@
 use retrograph_graph::value::Value;
 
 use super::expression::{Expression, Slot, SubqueryResult};
+use super::match_once::has_many_matches;
 use super::operator::{Operator, Pipeline};
-use super::slots::hops;
+use super::slots::{expression_reads, hops};
 
-/// Replaces each such pair of steps, if the pattern is one step long and cannot fail.
+/// Replaces each such pair of steps, if the pattern is one step long, and cannot fail or looks for a later one among many.
 pub fn pipeline(pipeline: &mut Pipeline) {
     for at in 1..pipeline.steps.len() {
         if let [optional, filter, ..] = &mut pipeline.steps[at - 1..]
@@ -17,7 +18,7 @@ pub fn pipeline(pipeline: &mut Pipeline) {
             } = &optional.operator
             && let Operator::Filter(Expression::IsNull(of)) = &filter.operator
             && matches!(**of, Expression::Slot(slot) if finds(inner, slot))
-            && matches!(hops(inner), Some(0 | 1))
+            && (matches!(hops(inner), Some(0 | 1)) || asks_for_extreme(inner))
         {
             let null = |slot: &Slot| (*slot, Expression::Literal(Value::Null));
             filter.operator = Operator::Project(introduced.iter().map(null).collect());
@@ -26,6 +27,20 @@ pub fn pipeline(pipeline: &mut Pipeline) {
             optional.rows_estimated = filter.rows_estimated;
         }
     }
+}
+
+/// Whether a pattern is one large step whose conditions order two variables, as `later.at > e.at` does. Rows can share its extreme.
+fn asks_for_extreme(pipeline: &Pipeline) -> bool {
+    let mut is_ordered = false;
+    let are_tests = pipeline.steps.iter().skip(2).all(|step| {
+        let Operator::Filter(test) = &step.operator else {
+            return false;
+        };
+        is_ordered |= matches!(test, Expression::Compare(comparison, ..) if comparison.is_order())
+            && expression_reads(test).len() > 1;
+        true
+    });
+    are_tests && is_ordered && has_many_matches(pipeline)
 }
 
 /// Whether each row of a pipeline has an element in a slot that one of its walks has put there.

@@ -31,6 +31,7 @@ mod optional;
 mod pushdown;
 mod ranges;
 mod reports;
+mod reuse;
 mod searches;
 mod seeks;
 mod shapes;

@@ -112,19 +112,30 @@ impl Accumulators {
     pub(super) fn merge(&mut self, other: Self, numbers: &[u32]) {
         let here = numbers.iter().map(|group| *group as usize);
         match (self, other) {
-            (own, Self::Counts(more)) => own.count(here.zip(more)),
-            (Self::Sums(sums), Self::Sums(more)) => sums.merge(&more, here),
-            (Self::Extremes(extremes), Self::Extremes(more)) => here
-                .zip(&more.best)
-                .for_each(|(group, best)| extremes.add_value(group, best)),
             (Self::Lists(lists), Self::Lists(more)) => lists.merge(more, numbers),
             (Self::Firsts(firsts), Self::Firsts(more)) => firsts.merge(&more, here),
-            (Self::Deviations { groups, .. }, Self::Deviations { groups: more, .. }) => here
-                .zip(&more)
-                .for_each(|(group, more)| groups[group].merge(more)),
             (Self::Percentiles { groups, .. }, Self::Percentiles { groups: more, .. }) => here
                 .zip(more)
                 .for_each(|(group, more)| groups[group].merge(more)),
+            (own, other) => own.merge_groups(&other, here.enumerate()),
+        }
+    }
+
+    /// The same for some of their groups, each with its number here. The function keeps no more for many rows than for one.
+    pub(super) fn merge_groups(
+        &mut self,
+        other: &Self,
+        pairs: impl Iterator<Item = (usize, usize)> + Clone,
+    ) {
+        match (self, other) {
+            (own, Self::Counts(more)) => own.count(pairs.map(|(from, to)| (to, more[from]))),
+            (Self::Sums(sums), Self::Sums(more)) => sums.merge(more, pairs),
+            (Self::Extremes(extremes), Self::Extremes(more)) => {
+                pairs.for_each(|(from, to)| extremes.add_value(to, &more.best[from]));
+            }
+            (Self::Deviations { groups, .. }, Self::Deviations { groups: more, .. }) => {
+                pairs.for_each(|(from, to)| groups[to].merge(&more[from]));
+            }
             _ => debug_assert!(false, "accumulators of different functions"),
         }
     }

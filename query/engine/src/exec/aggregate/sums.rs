@@ -58,6 +58,15 @@ fn for_all<'s, T: Default>(sums: &'s mut Vec<T>, counts: &[u64]) -> &'s mut [T] 
     sums
 }
 
+/// The sums that there are at the first places of some pairs, each with the second.
+fn picked<T>(
+    sums: &[T],
+    pairs: impl Iterator<Item = (usize, usize)>,
+) -> impl Iterator<Item = (&T, usize)> {
+    let pairs = pairs.take_while(|_| !sums.is_empty());
+    pairs.filter_map(|(from, to)| Some((sums.get(from)?, to)))
+}
+
 impl Sums {
     pub(super) fn new(is_mean: bool) -> Self {
         Self {
@@ -136,18 +145,22 @@ impl Sums {
         Ok(())
     }
 
-    /// Adds the sums of others to these groups.
-    pub(super) fn merge(&mut self, other: &Self, groups: impl Iterator<Item = usize> + Clone) {
-        for (more, group) in other.counts.iter().zip(groups.clone()) {
+    /// Adds the sums of groups of others, each to a group here.
+    pub(super) fn merge(
+        &mut self,
+        other: &Self,
+        pairs: impl Iterator<Item = (usize, usize)> + Clone,
+    ) {
+        for (more, group) in picked(&other.counts, pairs.clone()) {
             self.counts[group] += more;
         }
-        for (more, group) in other.integers.iter().zip(groups.clone()) {
+        for (more, group) in picked(&other.integers, pairs.clone()) {
             for_all(&mut self.integers, &self.counts)[group] += more;
         }
-        for (more, group) in other.floats.iter().zip(groups.clone()) {
+        for (more, group) in picked(&other.floats, pairs.clone()) {
             for_all(&mut self.floats, &self.counts)[group].merge(more);
         }
-        for (more, group) in other.durations.iter().zip(groups) {
+        for (more, group) in picked(&other.durations, pairs) {
             for_all(&mut self.durations, &self.counts)[group].add(more);
         }
     }

@@ -1,22 +1,19 @@
 //! The values of a subquery expression by what it reads of its row, kept for as long as the view stays the same.
 
-use std::sync::Arc;
+use std::cell::OnceCell;
 
-use hashbrown::HashMap;
-use retrograph_graph::ids::ElementId;
-use retrograph_graph::value::{Value, ViewNumber};
-use smallvec::SmallVec;
+use retrograph_graph::value::Value;
 
-use super::hops;
+use super::{Compute, hops};
 use crate::base::error::QueryError;
-use crate::base::repeats::Repeats;
+use crate::exec::arguments::{Arguments, ByKey, key_bytes};
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::memo::{View, address, view_of};
 use crate::exec::vector::{Vector, value_bytes};
 use crate::plan::expression::SubqueryResult;
 use crate::plan::purity::is_steady;
-use crate::plan::{Pipeline, Slot, repeats};
+use crate::plan::{Pipeline, Slot};
 
 /// Keeping the value of a row takes about as long as so many ticks.
 const ROW_TICKS: u64 = 32;
@@ -27,41 +24,19 @@ const ROWS_TRIED: u64 = 32;
 /// Keeping values may cost this part of computing them, beyond what it saves.
 const WASTED_PART: u64 = 16;
 
-/// A value that nothing tells from an equal one, as something does 1.0 from 1.
-#[derive(PartialEq, Eq, Hash)]
-enum Argument {
-    Null,
-    Bool(bool),
-    Int(i64),
-    String(Arc<str>),
-    Element(ElementId, ViewNumber),
-}
-
-impl Argument {
-    fn of(value: Value) -> Option<Self> {
-        Some(match value {
-            Value::Null => Self::Null,
-            Value::Bool(truth) => Self::Bool(truth),
-            Value::Int(number) => Self::Int(number),
-            Value::String(text) => Self::String(text),
-            Value::Node(node) => Self::Element(node.id.into(), node.view),
-            Value::Relationship(link) => Self::Element(link.id.into(), link.view),
-            _ => return None,
-        })
-    }
-}
-
-type Key = SmallVec<[(Slot, Argument); 1]>;
-type ByKey<T> = HashMap<Key, T, foldhash::fast::RandomState>;
-
-/// Runs the subquery for the rows of a batch.
-type Compute<'c> = dyn FnMut(&Batch, &mut Context<'_>) -> Result<Vector, QueryError> + 'c;
+/// No more is kept until a row has been spared its run.
+const UNUSED_BYTES_MAX: usize = 8 << 20;
 
 /// See the module.
 #[derive(Default)]
 pub(in crate::exec) struct Memoized {
-    /// Whether it draws no random number and calls no procedure, once that is asked.
-    is_repeatable: Option<bool>,
+    /// Once they are asked for; none within if it draws random numbers or calls a procedure.
+    arguments: OnceCell<Option<Arguments>>,
+    known: Known,
+}
+
+#[derive(Default)]
+struct Known {
     view: Option<View>,
     values: ByKey<Value>,
     /// How many rows were looked up, and how many of them were spared a run.
@@ -90,29 +65,33 @@ pub(super) fn values(
     {
         return compute(batch, context);
     }
-    let known = context.memo().subqueries.remove(&address(pipeline));
-    let mut known = known.unwrap_or_default();
-    let is_repeatable = || {
-        repeats::of(&mut pipeline.clone()) != Repeats::Never
-            && !matches!(result, SubqueryResult::Collect(item) if !is_steady(item))
+    let kept = context.memo().subqueries.remove(&address(pipeline));
+    let mut kept = kept.unwrap_or_default();
+    let Memoized { arguments, known } = &mut kept;
+    let find = || match result {
+        SubqueryResult::Collect(item) if !is_steady(item) => None,
+        SubqueryResult::Collect(item) => Arguments::of(&pipeline.steps, [&**item]),
+        _ => Arguments::of(&pipeline.steps, []),
     };
     // A few first rows may be all, as behind a LIMIT. Whether their nodes are connected is told sooner than kept.
     let are_few = known.computed == 0 && batch.rows as u64 <= ROWS_TRIED;
     let values = if are_few && !are_alike && hops(pipeline) == Some(0) {
         known.compute(batch, context, compute)
-    } else if !*known.is_repeatable.get_or_insert_with(is_repeatable) {
-        compute(batch, context)
-    } else if are_alike {
-        let one = known.values(slots, &batch.row(0, slots), context, compute);
-        one.map(|one| Vector::Constant(one.get(0)))
     } else {
-        known.values(slots, batch, context, compute)
+        match arguments.get_or_init(find) {
+            None => compute(batch, context),
+            Some(arguments) if are_alike => {
+                let one = known.values((arguments, slots), &batch.row(0, slots), context, compute);
+                one.map(|one| Vector::Constant(one.get(0)))
+            }
+            Some(arguments) => known.values((arguments, slots), batch, context, compute),
+        }
     };
-    context.memo().subqueries.insert(address(pipeline), known);
+    context.memo().subqueries.insert(address(pipeline), kept);
     values
 }
 
-impl Memoized {
+impl Known {
     fn pays(&self) -> bool {
         let saved = self
             .spared
@@ -136,7 +115,7 @@ impl Memoized {
 
     fn values(
         &mut self,
-        slots: &[Slot],
+        (arguments, slots): (&Arguments, &[Slot]),
         batch: &Batch,
         context: &mut Context<'_>,
         compute: &mut Compute<'_>,
@@ -149,14 +128,12 @@ impl Memoized {
             self.values = ByKey::default();
             context.resize_memo(&mut self.charged, 0);
         }
-        let columns = Vec::from_iter(batch.columns(slots));
+        let keys = arguments.keys(batch, context)?;
+        self.asked += batch.rows as u64;
         // The first row with each new key, and for each row its value or its place among those.
         let (mut new, mut rows, mut found) = (ByKey::default(), Vec::new(), Vec::new());
         for row in 0..batch.rows {
-            let key = columns
-                .iter()
-                .map(|(slot, column)| Some((*slot, Argument::of(column.get(row))?)));
-            let Some(key) = key.collect::<Option<Key>>() else {
+            let Some(key) = keys.as_ref().and_then(|keys| keys.of(row)) else {
                 return self.compute(batch, context, compute);
             };
             found.push(self.values.get(&key).cloned().ok_or_else(|| {
@@ -166,17 +143,17 @@ impl Memoized {
                 })
             }));
         }
-        self.asked += batch.rows as u64;
         self.spared += (batch.rows - rows.len()) as u64;
         let mut computed = Vector::Absent;
         if !rows.is_empty() {
             let firsts = batch.gather(&rows, slots);
             computed = self.compute(&firsts, context, compute)?;
-            let each = (0..rows.len()).map(|at| {
-                (2 + columns.len()) * size_of::<Key>() + value_bytes(&computed.value(at))
-            });
-            let bytes = self.charged + firsts.bytes() + each.sum::<usize>();
-            if context.resize_memo(&mut self.charged, bytes) {
+            let each =
+                (new.iter()).map(|(key, at)| key_bytes(key) + value_bytes(&computed.value(*at)));
+            let bytes = self.charged + each.sum::<usize>();
+            if (self.spared > 0 || bytes <= UNUSED_BYTES_MAX)
+                && context.resize_memo(&mut self.charged, bytes)
+            {
                 self.values
                     .extend(new.into_iter().map(|(key, at)| (key, computed.get(at))));
             }
