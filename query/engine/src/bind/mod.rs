@@ -52,6 +52,7 @@ use retrograph_cypher::ast::{self, StatementBody};
 use retrograph_cypher::{Concealed, Detail, Diagnostic, Span};
 use retrograph_graph::value::Map;
 
+use crate::base::repeats::Repeats;
 use crate::base::types::Type;
 use crate::functions::Procedures;
 use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
@@ -184,6 +185,7 @@ fn compile_in(
         pipeline,
         width: 0,
         nests_deeply: false,
+        repeats: Repeats::Never,
         has_other_orders: binder.patterns.get() > 0,
         columns,
         access,

@@ -174,7 +174,7 @@ impl Prepared {
             Some(_) => Repeats::WithSamePlan,
             None => Repeats::Always,
         };
-        let of_state = repeats::of(&mut plan.pipeline);
+        let of_state = plan.repeats;
         // Values that sort alike may differ, as 1 and 1.0 do: which comes first follows the plan.
         let is_ordered = repeats::is_ordered(&statement);
         let repeats = match is_ordered {

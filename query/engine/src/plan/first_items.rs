@@ -56,11 +56,19 @@ fn each_collect(pipeline: &mut Pipeline, mut visit: impl FnMut(&mut AggregateCal
 
 /// The variable of which an expression reads no more than so many first items.
 fn first_items(expression: &Expression) -> Option<(Slot, usize)> {
+    match items_read(expression)? {
+        (Expression::Slot(list), count) => Some((*list, count)),
+        _ => None,
+    }
+}
+
+/// The same of any list.
+pub(super) fn items_read(expression: &Expression) -> Option<(&Expression, usize)> {
     let place = |expression: &Expression| match expression {
         Expression::Literal(Value::Int(place)) => usize::try_from(*place).ok(),
         _ => None,
     };
-    let (list, count) = match expression {
+    Some(match expression {
         Expression::Call(function, arguments) if function.name == "head" => (arguments.first()?, 1),
         Expression::Index(list, at) => (&**list, place(at)?.checked_add(1)?),
         Expression::Slice(list, from, Some(to)) => {
@@ -68,9 +76,5 @@ fn first_items(expression: &Expression) -> Option<(Slot, usize)> {
             (&**list, place(to)?)
         }
         _ => return None,
-    };
-    match list {
-        Expression::Slot(list) => Some((*list, count)),
-        _ => None,
-    }
+    })
 }

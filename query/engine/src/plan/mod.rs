@@ -12,6 +12,7 @@ pub(crate) mod cost;
 pub(crate) mod crossed;
 pub mod degrees;
 pub(crate) mod distinct_ends;
+mod early_ends;
 mod early_sort;
 pub mod explain;
 pub mod expression;
@@ -57,6 +58,7 @@ use std::sync::Arc;
 use retrograph_cypher::Span;
 
 pub use crate::base::access::Access;
+use crate::base::repeats::Repeats;
 pub use expression::{Expression, Slot, Token};
 pub use operator::{Operator, Pipeline, Step};
 pub use rewrite::Rewrites;
@@ -81,6 +83,8 @@ pub struct Plan {
     pub reads_past: bool,
     /// Whether it makes so many lists and maps that the depth of its variables has to be looked at.
     pub nests_deeply: bool,
+    /// How far its steps give the same answer again.
+    pub repeats: Repeats,
     /// Whether one of its patterns could be looked for in another order.
     pub has_other_orders: bool,
     /// Whether its literals may be passwords, which nobody is to be shown.

@@ -10,9 +10,9 @@ use super::operator::{AggregateCall, Operator, Pipeline};
 use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
-    Access, Plan, crossed, degrees, distinct_ends, early_sort, first_entries, first_items, fold,
-    id_order, late, late_paths, lengths, match_once, nesting, ordered, shared_ends, stored_counts,
-    top_filter, unique_keys, unmatched, visit, whole_type,
+    Access, Plan, crossed, degrees, distinct_ends, early_ends, early_sort, first_entries,
+    first_items, fold, id_order, late, late_paths, lengths, match_once, nesting, ordered, repeats,
+    shared_ends, stored_counts, top_filter, unique_keys, unmatched, visit, whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -142,6 +142,7 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
         rewrites.drop_unused,
     );
     if rewrites.ends_only {
+        early_ends::exists(&mut plan.pipeline);
         distinct_ends::mark(plan, edition);
     }
     if rewrites.choose_order && edition >= Edition::Conditions {
@@ -177,6 +178,12 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     }
     if rewrites.ends_only && !plan.commits {
         each_pipeline(&mut plan.pipeline, &mut match_once::pipeline);
+    }
+    // The limits and lists that the last passes add leave no choice to the plan.
+    plan.repeats = repeats::of(&mut plan.pipeline);
+    if rewrites.top_n && !plan.commits {
+        early_ends::limit_lists(&mut plan.pipeline);
+        early_ends::limit_count(&mut plan.pipeline, &columns);
     }
     plan.nests_deeply = nesting::of_pipeline(&mut plan.pipeline) > nesting::UNCHECKED_MAX;
     let mut next = 0;

@@ -12,6 +12,7 @@ mod calls;
 mod chains;
 mod conditions;
 mod draws;
+mod early_ends;
 mod end_labels;
 mod first_items;
 mod foreach;
