@@ -169,7 +169,7 @@ pub(super) fn only_count(steps: &[Step], from: Slot, found: &[Slot], keeps_all: 
         let reads = expression_reads(value);
         !found.iter().any(|slot| reads.contains(slot)) && is_steady(value)
     };
-    let is_served = |call: &AggregateCall| match ignores_duplicates(call) {
+    let is_served = |call: &AggregateCall| match is_blind(call) {
         true => call.arguments.iter().all(is_alike),
         false if keeps_all => !call.arguments.is_empty() && counts_rows(call, found),
         false => counts_rows(call, found) || counts_rows(call, &[from]),
@@ -192,15 +192,17 @@ pub(super) fn only_count(steps: &[Step], from: Slot, found: &[Slot], keeps_all: 
     false
 }
 
+/// Whether one row does for an aggregate what any number of equal ones do.
+pub(super) fn is_blind(call: &AggregateCall) -> bool {
+    ignores_duplicates(call) || call.aggregator == Aggregator::Any
+}
+
 /// Has some steps that [only count](only_count) add up the numbers in a slot for that.
 pub(super) fn add_up(steps: &mut [Step], degree: Slot) {
     let mut operators = steps.iter_mut().map(|step| &mut step.operator);
     let last = operators.find(|operator| !matches!(operator, Operator::Project(_)));
     if let Some(Operator::Aggregate { aggregates, .. }) = last {
-        for call in aggregates
-            .iter_mut()
-            .filter(|call| !ignores_duplicates(call))
-        {
+        for call in aggregates.iter_mut().filter(|call| !is_blind(call)) {
             (call.aggregator, call.arguments) = (Aggregator::Sum, vec![Expression::Slot(degree)]);
         }
     }

@@ -29,6 +29,7 @@ pub(crate) mod match_once;
 pub(crate) mod nesting;
 pub mod operator;
 pub mod ordered;
+mod other_matches;
 pub(crate) mod overlap;
 pub(crate) mod path;
 mod privileges;

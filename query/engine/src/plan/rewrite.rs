@@ -11,8 +11,9 @@ use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
     Access, Plan, crossed, degrees, distinct_ends, early_ends, early_sort, first_entries,
-    first_items, fold, id_order, late, late_paths, lengths, match_once, nesting, ordered, repeats,
-    shared_ends, stored_counts, top_filter, unique_keys, unmatched, visit, whole_type,
+    first_items, fold, id_order, late, late_paths, lengths, match_once, nesting, ordered,
+    other_matches, repeats, shared_ends, stored_counts, top_filter, unique_keys, unmatched, visit,
+    whole_type,
 };
 use crate::base::answers::Edition;
 use crate::functions::Aggregator;
@@ -181,6 +182,12 @@ pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
     }
     // The limits and lists that the last passes add leave no choice to the plan.
     plan.repeats = repeats::of(&mut plan.pipeline);
+    if rewrites.degrees {
+        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
+            other_matches::pipeline(pipeline, &mut plan.slot_names)
+        });
+        plan.width = plan.slot_names.len();
+    }
     if rewrites.top_n && !plan.commits {
         early_ends::limit_lists(&mut plan.pipeline);
         early_ends::limit_count(&mut plan.pipeline, &columns);

@@ -29,6 +29,7 @@ mod long;
 mod lookups;
 mod match_once;
 mod optional;
+mod other_matches;
 mod pushdown;
 mod ranges;
 mod reports;
