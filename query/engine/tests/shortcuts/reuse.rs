@@ -6,9 +6,9 @@ use retrograph_engine::{Engine, EngineSettings};
 use super::Runner;
 
 /// So many people and firms in twelve towns. Half are in one town, and one has no firms. `k` has few values and is sometimes null.
-/// `v` has numbers of both types, of which some are equal; `w` has these, strings, lists and NaN.
+/// `v` has numbers of both types, of which some are equal; `w` has these, strings, lists and NaN. `u` ascends as a number or a string.
 fn towns(count: u64) -> Runner {
-    let node = "{i: i, k: CASE WHEN i % 13 > 0 THEN i * 7 % 9 END, x: 1.0 / (1 + i % 97), name: 'n' + i % 6,
+    let node = "{i: i, k: CASE WHEN i % 13 > 0 THEN i * 7 % 9 END, x: 1.0 / (1 + i % 97), name: 'n' + i % 6, u: CASE WHEN i % 8 = 0 THEN toString(10000 + i) ELSE i END,
         v: [1, 1.0, 2.5, null, -0.0, 0, 9007199254740993, 9007199254740992.0][i / 2 % 8],
         w: [1, 'a', [1], 2.5, 0.0 / 0.0, [2], 'b', null][i / 22 % 8], day: date('2020-01-01') + duration({days: i / 2})}";
     Runner::new(&[
@@ -172,7 +172,7 @@ fn a_subquery_gives_each_row_what_its_own_run_would() {
 fn an_extreme_answers_as_all_matches_would() {
     let runner = towns(2_400);
     let mut texts = Vec::new();
-    for key in ["day", "i", "k", "v", "w", "name"] {
+    for key in ["day", "i", "k", "u", "v", "w", "name"] {
         for (test, more) in [
             ("o.@ > p.@", ""),
             ("o.@ >= p.@", "AND o.i % 50 = 48"),
@@ -231,6 +231,16 @@ fn each_view_has_its_own_records() {
     let (expected, all) = towns(2_000).profile(&plain);
     assert_eq!(rows, expected);
     assert!(4 * most < all, "{most} {all}");
+}
+
+#[test]
+fn the_nodes_that_a_scan_has_kept_end_with_their_view() {
+    let text = "UNWIND [1, 2, 3] AS turn CALL (turn) {
+        UNWIND [1, 2] AS twice WITH twice SKIP 0 MATCH (f:F) WHERE f.i < 0
+        WITH count(*) AS found CREATE (:F {i: -1}) RETURN found
+    } RETURN collect(found)";
+    let runner = towns(100);
+    assert_eq!(runner.rows(text), runner.rows("RETURN [0, 2, 4]"));
 }
 
 #[test]
