@@ -4,7 +4,7 @@
 
 use retrograph_graph::value::Value;
 
-use super::distinct_ends::treats_rows_alike;
+use super::crossed::may_stand_between;
 use super::expression::{Comparison, Expression, Slot, SubqueryResult};
 use super::first_items::items_read;
 use super::operator::{Operator, Pipeline, Step, Walk};
@@ -45,7 +45,7 @@ pub fn limit_lists(pipeline: &mut Pipeline) {
         visit::children_mut(expression, &mut |list| {
             if let Expression::Subquery(inner, SubqueryResult::Collect(_)) = list
                 && finds_more_than(count, &inner.steps)
-                && inner.steps.iter().skip(1).all(passes_rows_on)
+                && inner.steps.iter_mut().skip(1).all(may_stand_between)
                 && let Some(last) = inner.steps.last()
             {
                 inner.steps.push(limit(count, last));
@@ -153,10 +153,6 @@ fn has_walk(steps: &[Step], test: fn(&Walk, Option<u32>) -> bool) -> bool {
         Operator::ExpandPath { walk, .. } => test(walk, None),
         _ => false,
     })
-}
-
-fn passes_rows_on(step: &Step) -> bool {
-    treats_rows_alike(&step.operator) && !matches!(step.operator, Operator::Sort { .. })
 }
 
 /// A LIMIT beside a step.
