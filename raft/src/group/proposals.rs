@@ -324,8 +324,7 @@ impl Future for Proposal {
 
 impl Pending for Proposal {
     fn wait(self: Box<Self>) -> Result<(), Lost> {
-        let outcome = self.0.receiver().recv();
-        outcome.unwrap_or_else(|_| Err(unanswered()))
+        self.0.wait().unwrap_or_else(|| Err(unanswered()))
     }
 }
 
