@@ -5,7 +5,7 @@
 //! that first uses it, so every member knows the owners and a new leader goes on behind the last
 //! id that was ever used.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 
 use smallvec::SmallVec;
 
@@ -60,8 +60,8 @@ impl Space {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Blocks {
     owners: [BTreeMap<u64, Owner>; 2],
-    /// Those of relationships by their type; by none if they are shared.
-    by_type: BTreeSet<(Option<u32>, u64)>,
+    /// Those of relationships by their type, ascending; by none if they are shared.
+    by_type: BTreeMap<Option<u32>, Vec<u64>>,
     /// How many were ever given out, also those whose rows are gone.
     given: [u64; 2],
 }
@@ -100,8 +100,13 @@ impl Blocks {
         self.given[space] = self.given[space].max(grant.block + 1);
         self.owners[space].insert(grant.block, Owner::from_slice(&grant.owner));
         if space == Space::Relationships as usize {
-            self.by_type
-                .insert((grant.owner.first().copied(), grant.block));
+            let blocks = self
+                .by_type
+                .entry(grant.owner.first().copied())
+                .or_default();
+            if let Err(at) = blocks.binary_search(&grant.block) {
+                blocks.insert(at, grant.block);
+            }
         }
     }
 
@@ -149,11 +154,10 @@ impl Blocks {
         }
         let owners = types.iter().map(|type_id| Some(type_id.0)).chain([None]);
         let firsts = owners.filter_map(|owner| {
-            self.by_type
-                .range((owner, block)..=(owner, u64::MAX))
-                .next()
+            let blocks = self.by_type.get(&owner)?;
+            blocks.get(blocks.partition_point(|own| *own < block))
         });
-        firsts.map(|(_, block)| *block).min()
+        firsts.min().copied()
     }
 }
 
@@ -351,6 +355,8 @@ fn first_unused(
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
     use crate::kv::MemoryStore;
     use crate::rows::meta::blocks_given_value;
