@@ -65,7 +65,6 @@ impl ApplyObserver for Shared {
 /// Labels, and the nodes that got or lost them.
 type Relabelled = SmallVec<[(LabelId, (NodeId, bool)); 4]>;
 
-/// In the order of their labels.
 /// The keys of the values that a record has for a property at any time, each once. What cannot be read here could not have been
 /// written a moment ago.
 fn indexed_values(record: &RecordRef<'_>, key: KeyId) -> SmallVec<[Key; 1]> {
@@ -81,6 +80,7 @@ fn indexed_values(record: &RecordRef<'_>, key: KeyId) -> SmallVec<[Key; 1]> {
     keys
 }
 
+/// In the order of their labels.
 type LiveIndexes = SmallVec<[ValuesOf; 4]>;
 
 impl Shared {
