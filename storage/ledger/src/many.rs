@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 
 use crate::hash::sha256;
 
-/// Fewer messages are hashed one by one.
-const MESSAGES_MIN: usize = 4;
+/// Fewer messages are hashed one by one. A small commit would find the kernel's code cold, and its widest registers switched off.
+const MESSAGES_MIN: usize = 16;
 
 /// So are longer ones: what a message has beyond those beside it, it would take alone, and some kernels are slow at that.
 const MESSAGE_BYTES_MAX: usize = 247;
