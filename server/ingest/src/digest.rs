@@ -6,7 +6,7 @@
 
 use retrograph_graph::encoding::value::encode_value;
 use retrograph_graph::encoding::varint::put_u64;
-use sha2::{Digest as _, Sha256};
+use retrograph_ledger::Hasher;
 
 use crate::change::IdRef;
 use crate::events::{EventRef, ItemRef, Kind};
@@ -20,7 +20,7 @@ const BUFFER_BYTES: usize = 4 << 10;
 /// The checksum so far.
 #[derive(Clone, Default)]
 pub(crate) struct Digest {
-    hasher: Sha256,
+    hasher: Hasher,
     /// Events as they are spelled out, which the hasher has not had yet.
     bytes: Vec<u8>,
 }
@@ -56,9 +56,10 @@ impl Digest {
 
     /// The checksum of what was taken in.
     pub(crate) fn checksum(&self) -> Checksum {
-        let whole = self.hasher.clone().chain_update(&self.bytes).finalize();
+        let mut hasher = self.hasher.clone();
+        hasher.update(&self.bytes);
         let mut checksum = Checksum::default();
-        checksum.copy_from_slice(&whole[..16]);
+        checksum.copy_from_slice(&hasher.finish().0[..16]);
         checksum
     }
 }

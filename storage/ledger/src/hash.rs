@@ -121,14 +121,36 @@ pub fn empty_root() -> Hash {
     sha256(b"")
 }
 
+/// The SHA-256 of bytes that come in pieces.
+#[derive(Clone)]
+pub struct Hasher(digest::Context);
+
+impl Default for Hasher {
+    fn default() -> Self {
+        Self(digest::Context::new(&digest::SHA256))
+    }
+}
+
+impl Hasher {
+    /// Appends some bytes.
+    pub fn update(&mut self, bytes: &[u8]) {
+        self.0.update(bytes);
+    }
+
+    /// The hash of everything appended.
+    pub fn finish(self) -> Hash {
+        of_digest(self.0.finish())
+    }
+}
+
 /// The hash of a leaf whose data comes in pieces.
 #[derive(Clone)]
-pub struct LeafHasher(digest::Context);
+pub struct LeafHasher(Hasher);
 
 impl LeafHasher {
     /// A hasher of a leaf without data yet.
     pub fn new() -> Self {
-        let mut hasher = LeafHasher(digest::Context::new(&digest::SHA256));
+        let mut hasher = LeafHasher(Hasher::default());
         hasher.update(&[LEAF_PREFIX]);
         hasher
     }
@@ -140,7 +162,7 @@ impl LeafHasher {
 
     /// The hash of everything appended.
     pub fn finish(self) -> Hash {
-        of_digest(self.0.finish())
+        self.0.finish()
     }
 }
 

@@ -23,7 +23,7 @@ mod tile;
 
 pub use builder::{Builder, LEAVES_MAX, root_of};
 pub use hash::{
-    Hash, LEAF_PREFIX, LeafHasher, ParseHashError, empty_root, leaf_hash, node_hash, sha256,
+    Hash, Hasher, LEAF_PREFIX, LeafHasher, ParseHashError, empty_root, leaf_hash, node_hash, sha256,
 };
 pub use ledger::{Appended, Ledger};
 pub use many::sha256_each;

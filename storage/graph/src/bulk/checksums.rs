@@ -9,8 +9,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use parking_lot::Mutex;
-use retrograph_ledger::Hash;
-use sha2::{Digest, Sha256};
+use retrograph_ledger::{Hash, Hasher};
 
 /// More than the files of the batches that can be on their way.
 const WRITTEN_MAX: usize = 16;
@@ -27,12 +26,12 @@ pub(crate) struct Checksums {
 impl Checksums {
     /// The checksum of a file that was just written.
     pub fn of_new(&self, path: &Path) -> io::Result<Hash> {
-        let (mut hasher, mut crc) = (Sha256::new(), crc32fast::Hasher::new());
+        let (mut hasher, mut crc) = (Hasher::default(), crc32fast::Hasher::new());
         read_pieces(path, |piece| {
             hasher.update(piece);
             crc.update(piece);
         })?;
-        let (checksum, mut written) = (Hash(hasher.finalize().into()), self.written.lock());
+        let (checksum, mut written) = (hasher.finish(), self.written.lock());
         written.push_front((checksum, crc.finalize()));
         written.truncate(WRITTEN_MAX);
         Ok(checksum)
@@ -51,9 +50,9 @@ impl Checksums {
             read_pieces(path, |piece| crc.update(piece))?;
             return Ok(crc.finalize() == expected);
         }
-        let mut hasher = Sha256::new();
+        let mut hasher = Hasher::default();
         read_pieces(path, |piece| hasher.update(piece))?;
-        Ok(Hash(hasher.finalize().into()) == checksum)
+        Ok(hasher.finish() == checksum)
     }
 }
 
@@ -68,6 +67,8 @@ fn read_pieces(path: &Path, mut take: impl FnMut(&[u8])) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use sha2::{Digest, Sha256};
+
     use super::*;
 
     #[test]

@@ -15,9 +15,8 @@
 //! which tells whoever is shown both hashes that a restored value is the same. Integers are varints; `previous` is 0 for
 //! a creation.
 
-use hmac::{Hmac, KeyInit, Mac};
 use retrograph_ledger::{Builder, Hash, LEAF_PREFIX, sha256, sha256_each};
-use sha2::Sha256;
+use ring::hmac;
 
 use super::{EffectRef, decode_effect, put_element_head};
 use crate::encoding::DecodeError;
@@ -165,6 +164,8 @@ impl Leaves {
             }
         }
         put_u64(record.property_count() as u64, leaf);
+        self.salts
+            .reserve(record.property_count() * SALT_MESSAGE_BYTES);
         for (at, key) in record.keys().enumerate() {
             put_salt_message(commit_salt, element, key, &mut self.salts);
             self.values.begin();
@@ -212,7 +213,12 @@ struct Messages {
 
 impl Messages {
     fn begin(&mut self) {
-        self.bytes.reserve(256);
+        if self.starts.is_empty() {
+            // What a small commit takes.
+            self.bytes.reserve(512);
+            self.starts.reserve(16);
+            self.gaps.reserve(16);
+        }
         self.starts.push(self.bytes.len());
     }
 
@@ -248,11 +254,13 @@ impl Messages {
 }
 
 fn commit_salt(key: &[u8; 32], first: ElementId, previous: Option<Version>) -> [u8; 32] {
-    let mut message = element_key(first).to_vec();
+    let mut message = Vec::with_capacity(32);
+    message.extend_from_slice(&element_key(first));
     put_u64(previous.map_or(0, |version| version.0), &mut message);
-    let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
-    mac.update(&message);
-    mac.finalize().into_bytes().into()
+    let code = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), &message);
+    let mut salt = [0; 32];
+    salt.copy_from_slice(code.as_ref());
+    salt
 }
 
 /// Commit salt, element and key.
