@@ -11,6 +11,7 @@ use crate::background;
 use crate::blocks::Space;
 use crate::error::GraphError;
 use crate::ids::{Direction, LabelId, Version};
+use crate::rule::RuleDefinition;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -20,6 +21,12 @@ const MISSES_MAX: usize = 1 << 16;
 const SHORTAGE: u32 = 16;
 /// For how long from now on misses build nothing, at most.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// Writers get the page of a unique index once they have looked up so many values in its rows, and one for so many of these.
+const CHECKS_MIN: u64 = 4_096;
+const ROWS_PER_CHECK: u64 = 64;
+/// About what a row takes beside its values while that page is built.
+const INDEX_ROW_BYTES: u64 = 128;
 
 /// For how long a replaced page is kept that nobody reads, at least.
 const REPLACED_TIME: Duration = Duration::from_secs(1);
@@ -36,6 +43,8 @@ pub(super) enum Source {
 #[derive(Default)]
 pub(super) struct Requests {
     misses: HashMap<(What, When), u32>,
+    /// How many values writers have looked up in the rows of a unique index.
+    checks: HashMap<What, u64>,
     queue: VecDeque<(What, When, Version)>,
     queued: HashSet<(What, When)>,
     /// What there is to be built once somebody reads.
@@ -302,6 +311,30 @@ impl Images {
         // It helps, and builds anew what changes from now on.
         self.ensure_thread();
         self.shared.build_everything(everything)
+    }
+
+    /// Notes that a writer checks whether some values are unique among so many rows. Many checks get the page of the index, but only from
+    /// memory to spare, and other than misses they set off no other page.
+    pub fn note_check(&self, rule: &RuleDefinition, values: &[u8], rows: impl FnOnce() -> u64) {
+        let (shared, memory) = (&self.shared, &self.shared.options.memory);
+        let lacks_page = |of: &ValuesOf| shared.indexes.present(of.index.0.into()).is_none();
+        let Some(what) = ValuesOf::new(rule).filter(lacks_page).map(What::Index) else {
+            return;
+        };
+        let rows = rows();
+        let bytes = rows.saturating_mul(INDEX_ROW_BYTES + 2 * values.len() as u64);
+        if !rule.is_online() || !memory.has_spare() || bytes >= memory.bytes_max() as u64 / 2 {
+            return;
+        }
+        let mut requests = shared.requests.lock();
+        let checks = requests.checks.entry(what).or_default();
+        *checks += 1;
+        if *checks >= CHECKS_MIN.max(rows / ROWS_PER_CHECK) {
+            requests.checks.remove(&what);
+            drop(requests);
+            shared.request(what, When::Present, shared.recorded());
+            self.ensure_thread();
+        }
     }
 
     /// Starts the thread that builds pages, unless it runs or there is to be none.

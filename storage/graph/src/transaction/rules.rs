@@ -17,6 +17,7 @@ use crate::error::GraphError;
 use crate::footprint::fact;
 use crate::ids::{ElementId, IndexId, KeyId, Version};
 use crate::replica::Replica;
+use crate::rows::meta::Statistic;
 use crate::rows::{Key, VALUE_KEY_BYTES_MAX, prefix_end};
 use crate::rule::{FULLTEXT_KEYS_MAX, RuleDefinition, RuleKind, Target};
 use crate::value::Value;
@@ -165,7 +166,7 @@ impl Replica {
             having = Some(element).filter(|element| counts(*element));
             having.is_none()
         };
-        // For one who only writes no page is built.
+        // A miss would have all pages built for one who only writes.
         match self.images.built_index(rule, version) {
             Some(found) => found.page.find(values, version.0, |node| look(node.into())),
             None => {
@@ -257,6 +258,9 @@ impl Transaction {
         let start = &row[..row.len() - 8];
         let end = prefix_end(start);
         self.require((fact::index(start), fact::index(&end)));
+        let TransactionState { replica, view, .. } = &*self.state;
+        let rows = || replica.count_now(Statistic::Index(rule.id));
+        replica.images.note_check(rule, start, rows);
         if self.has_stated_times() {
             let other = self.holder_beside(rule, start, element, holders)?;
             return other.map_or(Ok(()), |other| Err(self.taken(rule, element, other, state)));
@@ -264,7 +268,6 @@ impl Transaction {
         let overlay = self.state.overlay.read();
         // An element of the view that the transaction has written is judged by what it is now.
         let is_other = |other| other != element && !overlay.has_state(other);
-        let TransactionState { replica, view, .. } = &*self.state;
         let mut existing = replica.having(rule, start, *view, is_other)?;
         for candidate in overlay.values().range(Key::from_slice(start)..end) {
             let other = rule.element_of(candidate)?;
