@@ -99,6 +99,8 @@ pub struct BulkLoader {
     sent: Option<JoinHandle<Result<Committed, CommitError>>>,
     /// The version that it gets unless others commit first.
     expected: Version,
+    /// The last commit that was waited for.
+    committed: Option<Version>,
     /// Commits that were waited for, and not asked for yet.
     done: Vec<Committed>,
     /// Whether a batch is lost, whose nodes and names later ones may use.
@@ -115,7 +117,15 @@ pub struct BulkLoader {
 impl Drop for BulkLoader {
     fn drop(&mut self) {
         // Whoever wants to know what became of it has asked.
-        let _ = self.settle();
+        if self.settle().is_ok()
+            && let Some(version) = self.committed
+        {
+            self.renew_view(Some(version));
+            // A leadership that has ended has forgotten what others wrote.
+            if self.leader.is_leading() {
+                self.taken.save(version);
+            }
+        }
     }
 }
 
@@ -149,16 +159,17 @@ impl Graph {
             catalog: leader.replica.catalog.load_full(),
             stated: leader.replica.stated.get(),
             now: leader.replica.now(&*self.options.clock),
+            taken: TakenValues::new(&leader),
             leader,
             graph: Arc::clone(self),
             before: None,
             sent: None,
             expected: Version(0),
+            committed: None,
             done: Vec::new(),
             has_failed: false,
             ends: KnownEnds::default(),
             end_periods: EndPeriods::default(),
-            taken: TakenValues::default(),
         })
     }
 }
@@ -297,7 +308,7 @@ impl BulkLoader {
             for row in rule.rows(element, |key| Ok::<_, GraphError>(property(key)))? {
                 check_length(rule, element, &names, &row)?;
                 if rule.kind.is_unique()
-                    && self.taken.may_have(replica, view, rule, values_of(&row))?
+                    && self.taken.may_have(view, rule, values_of(&row))?
                     && let Some(existing) = self.having(rule, values_of(&row))?
                 {
                     return Err(not_unique(rule, element, existing, &names, property));
@@ -312,7 +323,7 @@ impl BulkLoader {
             }
             if rule.kind.is_unique() {
                 self.batch.unique.insert(values_of(&row), element);
-                self.taken.insert(values_of(&row));
+                self.taken.note_row(&row);
             }
             self.batch.index.push(row);
         }
@@ -546,14 +557,18 @@ impl BulkLoader {
     ) -> Result<Committed, CommitError> {
         let committed = batch.commit(&self.graph, &self.view, draft, info);
         self.has_failed = committed.is_err();
-        committed.inspect(|committed| drop(self.renew_view(Some(committed.version))))
+        let committed = committed?;
+        self.committed = Some(committed.version);
+        self.renew_view(self.committed);
+        Ok(committed)
     }
 
     /// Notes what came of the batch before.
     fn follow(&mut self, committed: Result<Committed, CommitError>) -> Result<(), CommitError> {
         self.has_failed = committed.is_err();
         let committed = committed?;
-        self.view.ahead = Some(committed.version);
+        self.committed = Some(committed.version);
+        self.view.ahead = self.committed;
         self.done.push(committed);
         Ok(())
     }
@@ -574,7 +589,8 @@ impl BulkLoader {
                 }
             }
             None if committed.is_some() => {
-                (self.ends, self.end_periods, self.taken) = Default::default()
+                (self.ends, self.end_periods) = Default::default();
+                self.taken = TakenValues::new(&self.leader);
             }
             // Its view is too old, so neither it nor the next will be committed.
             None => {}

@@ -87,6 +87,8 @@ impl Replica {
         if read_version(store, &SWEPT_KEY)? >= horizon {
             return Ok(0);
         }
+        // They would tell of values that are gone.
+        self.remove_fingerprints(None);
         let mut removed = 0;
         let mut next = Key::new();
         loop {

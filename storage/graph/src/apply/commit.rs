@@ -475,6 +475,7 @@ impl Application<'_> {
             return Err(Stop::Diverged(format!("there is no index {id} to drop")));
         };
         self.drop_rule(&rule);
+        self.replica.remove_fingerprints(Some(id));
         Ok(())
     }
 

@@ -2,11 +2,14 @@
 //!
 //! A value that is said to be free is free. One that may be taken is looked up.
 
-use std::hash::BuildHasher;
+mod fingerprints;
+mod saved;
+
+use std::sync::Arc;
 use std::thread::Builder;
 
-use foldhash::quality::RandomState;
 use parking_lot::Mutex;
+use retrograph_ledger::sha256;
 
 use super::files::panicked;
 use super::values_of;
@@ -14,186 +17,256 @@ use crate::background::side_by_side;
 use crate::error::GraphError;
 use crate::ids::{IndexId, Version};
 use crate::kv::Family;
+use crate::leader::Leader;
 use crate::replica::Replica;
 use crate::rows::meta::Statistic;
 use crate::rows::{Key, prefix_end};
 use crate::rule::RuleDefinition;
+use fingerprints::{Fingerprint, Fingerprints};
 
-/// So many rows of a rule are read in about the time that it takes to seek one in the files of some loads, which all overlap. Once
-/// lookups have cost as much as all of them, or are going to, they are read.
+/// So many rows of a rule, or so many saved fingerprints, are read in about the time that it takes to seek one row in the files of some
+/// loads, which all overlap. Once lookups have cost as much as all of them, or are going to, they are read.
 const ROWS_PER_LOOKUP: u64 = 1_024;
+const SAVED_PER_LOOKUP: u64 = 32_768;
 
 /// So many lookups tell how many more will come, and their values cut the rows into ranges for two threads.
 const SAMPLED_LOOKUPS: usize = 32;
 
-/// So many hashes go into a filter together, so that the processor waits for their words at once.
-const HASHES_TOGETHER: usize = 1_024;
+/// Fewer rows are read in no time, so their fingerprints are not saved.
+const SAVED_MIN: u64 = 65_536;
 
 /// See the module. Values are given as their row begins.
-#[derive(Default)]
 pub(super) struct TakenValues {
-    /// Hashes of the values that the load has brought, and that others have written meanwhile.
-    added: foldhash::HashSet<u32>,
-    stored: Vec<StoredValues>,
-    hasher: RandomState,
+    replica: Arc<Replica>,
+    /// That of fingerprints. Those who bring values do not know it.
+    seed: u64,
+    rules: Vec<RuleValues>,
     /// How many elements are known to come.
     pub coming: u64,
 }
 
-/// What is known of the values that a rule had when it was first asked about.
-struct StoredValues {
+struct RuleValues {
     rule: IndexId,
     prefix: Key,
-    /// The greatest; empty if there was none.
-    last: Key,
-    /// How many were asked about, how many of them were looked up in rows for want of a filter, and the first of those.
+    /// Those that the load has brought, and that others have written meanwhile.
+    added: foldhash::HashSet<Fingerprint>,
+    /// None until it is asked about while it is online.
+    stored: Option<StoredValues>,
+}
+
+/// What is known of the values that a rule had when it was first asked about.
+#[derive(Default)]
+struct StoredValues {
+    /// The greatest; none if it had none.
+    last: Option<Key>,
+    /// In that case: the value that was asked about last, and how many were less than the one before them.
+    previous: Key,
+    descents: u64,
+    /// How many were asked about, how many of them were looked up in rows for want of fingerprints, and the first of those.
     asked: u64,
     lookups: u64,
     sample: Vec<Key>,
-    filter: Option<Filter>,
+    has_tried_saved: bool,
+    has_tried_rows: bool,
+    fingerprints: Option<Fingerprints>,
+}
+
+/// Where the stored values of a rule are read.
+///
+/// Current rows are read, not those of the view. A batch that takes a value which was given up since is refused for the conflict.
+struct Source<'a> {
+    replica: &'a Arc<Replica>,
+    rule: &'a RuleDefinition,
+    seed: u64,
 }
 
 impl TakenValues {
-    /// Notes values of the load.
-    pub fn insert(&mut self, values: &[u8]) {
-        self.added.insert(self.hasher.hash_one(values) as u32);
+    pub fn new(leader: &Leader) -> Self {
+        let hash = sha256(&leader.identity.salt_key);
+        Self {
+            replica: Arc::clone(&leader.replica),
+            seed: u64::from_le_bytes(std::array::from_fn(|at| hash.0[at])),
+            rules: Vec::new(),
+            coming: 0,
+        }
     }
 
-    /// Notes a row of a label or a rule that somebody else has written or removed.
+    /// Notes a row of a label or a rule that the load or somebody else has written, or removed.
     pub fn note_row(&mut self, row: &[u8]) {
-        let mut stored = self.stored.iter();
-        if stored.any(|stored| row.starts_with(&stored.prefix)) {
-            self.insert(values_of(row));
+        for of in self
+            .rules
+            .iter_mut()
+            .filter(|of| row.starts_with(&of.prefix))
+        {
+            of.added.insert(Fingerprint::of(values_of(row), self.seed));
         }
     }
 
     /// Whether the load, or the graph at the version of its view, may have some values.
     pub fn may_have(
         &mut self,
-        replica: &Replica,
         view: Version,
         rule: &RuleDefinition,
         values: &[u8],
     ) -> Result<bool, GraphError> {
-        let hash = self.hasher.hash_one(values);
-        if !rule.is_online() || self.added.contains(&(hash as u32)) {
+        let at = self.rules.iter().position(|of| of.rule == rule.id);
+        self.rules.extend(at.is_none().then(|| RuleValues {
+            rule: rule.id,
+            prefix: rule.prefix(),
+            added: foldhash::HashSet::default(),
+            stored: None,
+        }));
+        if !rule.is_online() {
             return Ok(true);
         }
-        let at = self.stored.iter().position(|stored| stored.rule == rule.id);
-        if at.is_none() {
-            self.stored.push(StoredValues::of(replica, rule)?);
+        let at = at.unwrap_or(self.rules.len() - 1);
+        let (RuleValues { added, stored, .. }, replica, seed) =
+            (&mut self.rules[at], &self.replica, self.seed);
+        let source = Source {
+            replica,
+            rule,
+            seed,
+        };
+        let stored = match stored {
+            Some(stored) => stored,
+            None => stored.insert(StoredValues {
+                last: source.last()?,
+                ..StoredValues::default()
+            }),
+        };
+        let fingerprint = Fingerprint::of(values, seed);
+        if let Some(fingerprints) = &stored.fingerprints {
+            fingerprints.prefetch(fingerprint);
+            return Ok(added.contains(&fingerprint) || fingerprints.contains(fingerprint));
         }
-        let at = at.unwrap_or(self.stored.len() - 1);
-        let stored = &mut self.stored[at];
-        stored.asked += 1;
-        if values > &stored.last[..] {
-            return Ok(false);
+        if added.contains(&fingerprint) {
+            return Ok(true);
         }
-        if let Some(filter) = &stored.filter {
-            return Ok(filter.may_have(hash));
+        let may_have = stored.may_have(values);
+        if may_have && replica.images.built_index(rule, view).is_none() {
+            stored.note_lookup(values, self.coming, &source)?;
         }
-        if replica.images.built_index(rule, view).is_none() {
-            let lookups = stored.note_lookup(values, self.coming);
-            let rows = replica.count_now(Statistic::Index(rule.id));
-            if lookups.saturating_mul(ROWS_PER_LOOKUP) >= rows {
-                stored.filter = Some(stored.read_filter(replica, rows, &self.hasher)?);
+        Ok(may_have)
+    }
+
+    /// Leaves the fingerprints to the next load, where all are known and that is likely to need them. The rows of all commits up to a
+    /// version must have been noted.
+    pub fn save(&mut self, version: Version) {
+        let (replica, seed, catalog) = (&self.replica, self.seed, self.replica.catalog.load());
+        for RuleValues {
+            rule,
+            added,
+            stored,
+            ..
+        } in self.rules.drain(..)
+        {
+            let rule = catalog.rule(rule).filter(|rule| rule.dropped.is_none());
+            if let Some(source) = rule.map(|rule| Source {
+                replica,
+                rule,
+                seed,
+            }) && source.rows() >= SAVED_MIN
+                && let Some(stored) = stored.and_then(StoredValues::worth_saving)
+                && let Some(all) = stored.with(Vec::from_iter(added))
+            {
+                source.save(&all, version);
             }
         }
-        Ok(true)
     }
 }
 
-// Current rows are read, not those of the view. A batch that takes a value which was given up since is refused for the conflict.
 impl StoredValues {
-    fn of(replica: &Replica, rule: &RuleDefinition) -> Result<Self, GraphError> {
-        let prefix = rule.prefix();
-        let end = prefix_end(&prefix);
-        let rows = replica.store.scan(Family::Index, &prefix, &end, true)?;
-        let last = rows.valid().then(|| Key::from_slice(values_of(rows.key())));
-        rows.status()?;
-        Ok(Self {
-            rule: rule.id,
-            last: last.unwrap_or_default(),
-            prefix,
-            asked: 0,
-            lookups: 0,
-            sample: Vec::new(),
-            filter: None,
-        })
-    }
-
-    /// Gives the number of lookups so far and, once that can be told, among some elements to come.
-    fn note_lookup(&mut self, values: &[u8], coming: u64) -> u64 {
-        self.lookups += 1;
-        if self.sample.len() < SAMPLED_LOOKUPS {
-            self.sample.push(Key::from_slice(values));
-            return self.lookups;
+    /// Whether they may have some values, as far as their order tells.
+    fn may_have(&mut self, values: &[u8]) -> bool {
+        self.asked += 1;
+        if self.last.is_none() {
+            self.descents += u64::from(values < &self.previous[..]);
+            self.previous = Key::from_slice(values);
         }
-        self.lookups + coming.saturating_mul(self.lookups) / self.asked
+        self.last.as_ref().is_some_and(|last| values <= &last[..])
     }
 
-    /// The load waits for this, so a second core is free.
-    fn read_filter(
-        &self,
-        replica: &Replica,
-        count: u64,
-        hasher: &RandomState,
-    ) -> Result<Filter, GraphError> {
-        let mut bounds = self.sample.clone();
-        bounds.extend([self.prefix.clone(), prefix_end(&self.prefix)]);
+    /// Gets the fingerprints if the lookups so far and, once that can be told, those of some elements to come take longer.
+    fn note_lookup(
+        &mut self,
+        values: &[u8],
+        coming: u64,
+        source: &Source<'_>,
+    ) -> Result<(), GraphError> {
+        self.lookups += 1;
+        let mut lookups = self.lookups;
+        match self.sample.len() < SAMPLED_LOOKUPS {
+            true => self.sample.push(Key::from_slice(values)),
+            false => lookups += coming.saturating_mul(self.lookups) / self.asked,
+        }
+        let is_due = |per_lookup, has_tried: &mut bool| {
+            lookups.saturating_mul(per_lookup) >= source.rows()
+                && !std::mem::replace(has_tried, true)
+        };
+        if is_due(SAVED_PER_LOOKUP, &mut self.has_tried_saved) {
+            self.fingerprints = source.read_saved();
+        }
+        if self.fingerprints.is_none() && is_due(ROWS_PER_LOOKUP, &mut self.has_tried_rows) {
+            self.fingerprints = source.read_rows(&self.sample)?;
+        }
+        Ok(())
+    }
+
+    /// Their fingerprints if these were needed, or if there were no values and those of the load came in no order.
+    fn worth_saving(self) -> Option<Fingerprints> {
+        let is_unordered = self.descents > self.asked / ROWS_PER_LOOKUP;
+        (self.fingerprints).or_else(|| is_unordered.then(Fingerprints::default))
+    }
+}
+
+impl Source<'_> {
+    fn rows(&self) -> u64 {
+        self.replica.count_now(Statistic::Index(self.rule.id))
+    }
+
+    /// The greatest values.
+    fn last(&self) -> Result<Option<Key>, GraphError> {
+        let (store, prefix) = (&self.replica.store, self.rule.prefix());
+        let rows = store.scan(Family::Index, &prefix, &prefix_end(&prefix), true)?;
+        rows.status()?;
+        Ok(rows.valid().then(|| Key::from_slice(values_of(rows.key()))))
+    }
+
+    /// The fingerprints of all rows, which some values cut into ranges; none if they are too many. The load waits for this, so a second
+    /// core is free.
+    fn read_rows(&self, sample: &[Key]) -> Result<Option<Fingerprints>, GraphError> {
+        let (store, prefix) = (&self.replica.store, self.rule.prefix());
+        let mut bounds = [sample, &[prefix_end(&prefix), prefix]].concat();
         bounds.sort_unstable();
         bounds.dedup();
         let ranges = Mutex::new(bounds.windows(2));
-        let filter = Mutex::new(Filter::for_values(count as usize));
+        let all = Mutex::new(Some(Fingerprints::default()));
+        let add = |mut part: Vec<Fingerprint>| {
+            // Here the other thread does not wait for it.
+            part.sort_unstable();
+            let mut all = all.lock();
+            *all = all.take().and_then(|all| all.with(part));
+        };
+        // They take three times the memory until they are in the set.
+        let part_max = (self.rows() / 8).max(SAVED_MIN) as usize;
         let read = || {
-            let mut hashes = Vec::with_capacity(HASHES_TOGETHER);
+            let mut part = Vec::new();
             for range in std::iter::from_fn(|| ranges.lock().next()) {
-                let mut rows = replica
-                    .store
-                    .scan_once(Family::Index, &range[0], &range[1])?;
+                let mut rows = store.scan_once(Family::Index, &range[0], &range[1])?;
                 while rows.valid() {
-                    while rows.valid() && hashes.len() < HASHES_TOGETHER {
-                        hashes.push(hasher.hash_one(values_of(rows.key())));
-                        rows.next();
+                    part.push(Fingerprint::of(values_of(rows.key()), self.seed));
+                    if part.len() == part_max {
+                        add(std::mem::take(&mut part));
                     }
-                    let mut filter = filter.lock();
-                    hashes.drain(..).for_each(|hash| filter.insert(hash));
+                    rows.next();
                 }
                 rows.status()?;
             }
+            add(part);
             Ok::<_, GraphError>(())
         };
         let (other, own) = side_by_side(Builder::new(), read, read);
         other.map_err(|_| panicked())?.and(own)?;
-        Ok(filter.into_inner())
-    }
-}
-
-/// A Bloom filter that has all bits of a value in one word. Of the values that it lacks it passes about one in 2,000.
-struct Filter(Box<[u64]>);
-
-impl Filter {
-    const VALUES_PER_WORD: usize = 2;
-    const BITS_PER_VALUE: u32 = 6;
-
-    fn for_values(count: usize) -> Self {
-        Self(vec![0; count / Self::VALUES_PER_WORD + 1].into())
-    }
-
-    /// The word of a hash by its high bits, and the bits in it by its low ones.
-    fn place(&self, hash: u64) -> (usize, u64) {
-        let word = (u128::from(hash) * self.0.len() as u128) >> u64::BITS;
-        let bits = (0..Self::BITS_PER_VALUE).map(|number| 1 << ((hash >> (6 * number)) % 64));
-        (word as usize, bits.fold(0, |all, bit| all | bit))
-    }
-
-    fn insert(&mut self, hash: u64) {
-        let (word, bits) = self.place(hash);
-        self.0[word] |= bits;
-    }
-
-    fn may_have(&self, hash: u64) -> bool {
-        let (word, bits) = self.place(hash);
-        self.0[word] & bits == bits
+        Ok(all.into_inner())
     }
 }
