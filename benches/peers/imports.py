@@ -85,7 +85,9 @@ class Files:
         ids = list(range(count * many))
         yield f"{many:,} people whose keys ascend", [self.people(ids[at * many:][:many]) for at in range(count)]
         self.rng.shuffle(ids)
-        yield "as many with keys in no order", [self.people(ids[at * many:][:many]) for at in range(count)]
+        yield f"{many:,} people with keys in no order", [self.people(ids[at * many:][:many]) for at in range(count)]
+        fewer = (self.people(ids[at * people:][:people]) for at in range(count))
+        yield f"{people:,} in no order, in transactions of 1,000", [Import([*it.arguments, "--batch=1000"], it.elements) for it in fewer]
 
 
 @contextmanager
@@ -130,6 +132,7 @@ def main() -> None:
     parser.add_argument("--people", default=100_000, type=int, help="each of whom knows 20")
     parser.add_argument("--imports", default=4, type=int, help="how many follow each other")
     parser.add_argument("--rounds", default=5, type=int)
+    parser.add_argument("--only", default="", help="the kinds of imports whose title has this text")
     options = parser.parse_args()
     if min(options.people, options.imports, options.rounds) < 1:
         parser.error("it takes at least one person, one import and one round")
@@ -142,6 +145,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory(dir=options.place) as name:
         folder = Path(name).resolve()
         for kind, imports in Files(folder).kinds(options.people, options.imports):
+            if options.only not in kind:
+                continue
             rounds = [[[load(program, imports, folder, is_served) for is_served in (False, True)] for program in programs] for _ in range(options.rounds)]
             for title, runs in zip([kind, *map(str, options.beside)], zip(*rounds, strict=True), strict=True):
                 ratios = [median(times[at] / times[0] for times, _ in runs) for at in range(1, options.imports)]
