@@ -56,6 +56,10 @@ pub use error::LoadError;
 /// Smaller batches are transactions: a bulk batch flushes the store.
 const BULK_EVENTS_MIN: usize = 10_000;
 
+/// The same for the one batch behind a large bulk batch, such as the rest of a file. A transaction would seek each of its unique values
+/// in all files of the load.
+const REST_EVENTS_MIN: usize = 256;
+
 /// Commits of a history are waited for when this many are on their way.
 const COMMITS_AHEAD_MAX: usize = 64;
 
@@ -206,6 +210,7 @@ pub fn load(
         late: Late::default(),
         defers: source.refers_ahead() && !options.history,
         bulk: None,
+        was_large: false,
         begun: None,
         untold: VecDeque::new(),
         ahead: Ahead::default(),
@@ -256,6 +261,8 @@ struct Loader<'a> {
     /// Whether relationships may wait for their nodes.
     defers: bool,
     bulk: Option<BulkLoader>,
+    /// Whether the last batch that was begun had enough events to be loaded in bulk by itself.
+    was_large: bool,
     /// The nodes and named relationships that earlier pieces of a batch have made. They are in the bulk loader or, without one, in the
     /// transaction that goes on.
     begun: Option<(Runs, Runs)>,
@@ -405,6 +412,9 @@ impl Loader<'_> {
             true => self.bulk.is_some(),
             false => self.suits_bulk(events),
         };
+        if !is_begun {
+            self.was_large = events.len() >= BULK_EVENTS_MIN;
+        }
         let mut bulk = None;
         let writer = if in_bulk {
             let mut loader = self.bulk.take().map_or_else(|| self.graph.bulk(), Ok)?;
@@ -437,7 +447,11 @@ impl Loader<'_> {
 
     /// Whether a batch that begins with some events is loaded in bulk.
     fn suits_bulk(&self, events: &Events) -> bool {
-        if !self.options.in_bulk || self.options.history || events.len() < BULK_EVENTS_MIN {
+        let events_min = match self.was_large && self.bulk.is_some() {
+            true => REST_EVENTS_MIN,
+            false => BULK_EVENTS_MIN,
+        };
+        if !self.options.in_bulk || self.options.history || events.len() < events_min {
             return false;
         }
         let latest = self.graph.read_latest();

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
+use retrograph_graph::{Graph, Reads};
 use retrograph_ingest::csv::{CsvOptions, CsvSource};
 use retrograph_ingest::{
     Event, LoadError, LoadOptions, LoadReport, Observer, Progress, Reject, Source, SourceError,
@@ -54,8 +54,24 @@ fn load_people(
 }
 
 #[test]
+fn the_unique_values_of_the_rest_of_a_file_are_not_looked_up_one_by_one() {
+    let [whole, with_rest] = [BATCH, BATCH + 3_000].map(|count| {
+        let graph = Graph::in_memory().unwrap();
+        run(
+            &graph,
+            "CREATE CONSTRAINT FOR (p:P) REQUIRE p.number IS UNIQUE",
+        );
+        let before = Reads::of_thread().rows;
+        let (report, _) = load_people(&graph, 0..count);
+        assert_eq!(report.unwrap().nodes_created, count);
+        Reads::of_thread().rows - before
+    });
+    assert!(whole > 0 && with_rest < whole + 300, "{whole} {with_rest}");
+}
+
+#[test]
 fn each_commit_is_told_once_it_is_there_whatever_comes_last() {
-    for count in [3 * BATCH, 2 * BATCH + 5] {
+    for count in [3 * BATCH, 2 * BATCH + 500, 2 * BATCH + 5] {
         let graph = Graph::in_memory().unwrap();
         let (report, told) = load_people(&graph, 0..count);
         assert_eq!(told, [(1, BATCH), (2, 2 * BATCH), (3, count)]);
