@@ -259,6 +259,25 @@ fn saved_fingerprints_have_what_was_written_beside_and_between_loads() {
 }
 
 #[test]
+fn saved_fingerprints_have_a_commit_that_overtakes_the_last_batch() {
+    let mut people = People::unordered();
+    // Which comes first is open. Mostly it is the transaction, as the batch has its keys to list.
+    for round in 1..6 {
+        let (mut loader, number) = (people.loader(), 2 * round + 1);
+        (0..5_000).for_each(|at| people.load(&mut loader, round * SAVED + 2 * at));
+        let transaction = people.graph.begin(Isolation::Serializable);
+        let node = transaction.create_node(SEQ, &[people.label], people.number(number));
+        people.by_number.insert(number, node.unwrap());
+        transaction.check_statement().unwrap();
+        loader.commit_pipelined(CommitInfo::default()).unwrap();
+        transaction.commit(CommitInfo::default()).unwrap();
+        loader.settle().unwrap();
+        drop(loader);
+        assert!(people.is_saved_used());
+    }
+}
+
+#[test]
 fn fingerprints_that_are_torn_damaged_or_of_another_graph_are_not_used() {
     let mut people = People::unordered();
     // So that there is a later version which the file could name.
