@@ -1048,3 +1048,34 @@ fn relationships_are_shown_whichever_transaction_deleted_them() {
         );
     }
 }
+
+#[test]
+fn nodes_that_rows_seek_conflict_by_what_found_them_and_by_no_other_property() {
+    let text = "UNWIND [i IN range(0, 9) | {id: i, other: i + 250}] AS row \
+                MATCH (p:N {id: row.id}), (q:N {id: row.other}) CREATE (p)-[:R]->(q)";
+    let changes = [
+        ("SET n.id = -1", true),
+        ("REMOVE n:N", true),
+        ("DELETE n", true),
+        ("CREATE (:N {id: n.id})", true),
+        ("SET n.name = 'other'", false),
+    ];
+    for (id, is_sought) in [(5, true), (10, false), (255, true)] {
+        for (change, matters) in changes {
+            let fixture = Fixture::new(&[
+                "UNWIND range(0, 999) AS id CREATE (:N {id: id, name: 'one'})",
+                "CREATE INDEX FOR (n:N) ON (n.id)",
+                "CALL db.awaitIndexes(60)",
+            ]);
+            let Fixture { engine, graph } = &fixture;
+            graph.warm().unwrap();
+            let (options, none) = (RunOptions::default(), Parameters::new());
+            let open = engine.begin(graph, options.clone()).unwrap();
+            let made = engine.run_in(&open, text, &none, &options, &mut Collected::default());
+            assert_eq!(made.unwrap().counters.relationships_created, 10);
+            let change = format!("MATCH (n:N {{id: {id}}}) {change}");
+            fixture.run(&change).unwrap();
+            assert_eq!(open.commit().is_err(), is_sought && matters, "{change}");
+        }
+    }
+}

@@ -238,6 +238,7 @@ pub(super) fn operate(
             super::stated::state(stated.as_deref(), batch, live, context, rest)
         }
         Operator::MatchVersions(pattern) => versions::find(pattern, &batch, live, context, rest),
+        Operator::Filter(_) if state.is_passed => rest.push(context, batch),
         Operator::Filter(predicate) => {
             let keep = match eval(predicate, &batch, context) {
                 Ok(keep) => keep,

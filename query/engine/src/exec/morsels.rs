@@ -350,6 +350,7 @@ fn fresh_states(steps: &[Step], live: &[Live]) -> Vec<State> {
         kind: kind_of(&step.operator, live, false),
         live: live.clone(),
         is_outermost: false,
+        is_passed: false,
     });
     let mut states = Vec::from_iter(states);
     if let Some(Kind::Aggregate(last)) = states.last_mut().map(|state| &mut state.kind) {

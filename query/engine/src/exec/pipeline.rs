@@ -63,6 +63,8 @@ pub(crate) struct State {
     pub(crate) kind: Kind,
     /// Whether it is within no other step.
     pub(crate) is_outermost: bool,
+    /// Whether it is a filter that the rows which come now are known to pass.
+    pub(crate) is_passed: bool,
 }
 
 /// The kinds of state.
@@ -140,6 +142,14 @@ impl<'r> Rest<'r> {
             // Its rows are counted by then.
             out: &mut |context, batch| self.push_past(&[0], context, batch),
         })
+    }
+
+    /// The same for the filter behind so many steps, none of which holds rows back.
+    pub(crate) fn through_filter<T>(&mut self, at: usize, work: impl FnOnce(&mut Self) -> T) -> T {
+        self.states[at].is_passed = true;
+        let done = work(self);
+        self.states[at].is_passed = false;
+        done
     }
 
     /// Whether the running step is the one with which its query begins.
@@ -262,6 +272,7 @@ pub(crate) fn states_of(pipeline: &Pipeline, end: &Live) -> Vec<State> {
                 live,
                 kind,
                 is_outermost: false,
+                is_passed: false,
             }
         })
         .collect()

@@ -59,6 +59,17 @@ impl Sought<'_> {
         value.is_some() && (sides == [own, value] || sides == [value, own])
     }
 
+    /// Where that filter is among some steps, if only filters and seeks are before it.
+    fn repeated_at(&self, seek: &Seek, steps: &[Step]) -> Option<usize> {
+        let mut near = steps.iter().take_while(|step| {
+            matches!(
+                step.operator,
+                Operator::Filter(_) | Operator::SeekNodes { .. }
+            )
+        });
+        near.position(|step| self.is_repeated_by(seek, step))
+    }
+
     /// The nodes with some values, if the index answers and they are so few that rows may share them.
     fn few(
         &self,
@@ -202,8 +213,10 @@ pub(crate) fn seek(
         Seek::Equal(value) if batch.rows > 1 => Some(Computed::of(value, batch, context)?),
         _ => None,
     };
-    let is_judged = matches!(values, Some(Computed::All(_)))
-        && (rest.steps().first()).is_some_and(|next| sought.is_repeated_by(seek, next));
+    let repeated = match values {
+        Some(Computed::All(_)) => sought.repeated_at(seek, rest.steps()),
+        _ => None,
+    };
     let mut hubs = Hubs::begin(Source::Seek(sought), rest.steps(), batch, context)?;
     let draw = |rest: &mut Rest<'_>| {
         seek_batch(
@@ -216,9 +229,9 @@ pub(crate) fn seek(
             rest,
         )
     };
-    let flow = match is_judged {
-        true => rest.past_filter(draw),
-        false => draw(rest),
+    let flow = match repeated {
+        Some(at) => rest.through_filter(at, draw),
+        None => draw(rest),
     };
     hubs.end(context);
     flow
