@@ -277,7 +277,7 @@ impl Prepared {
         Ok(moment)
     }
 
-    /// The values of the plan's parameters.
+    /// The values of the plan's parameters. EXPLAIN reads none, and needs none.
     pub(crate) fn parameters(
         &self,
         given: &Parameters,
@@ -287,6 +287,7 @@ impl Prepared {
             .iter()
             .map(|name| match given.get(&**name) {
                 Some(value) => Ok(value.clone()),
+                None if self.mode == Some(StatementMode::Explain) => Ok(Value::Null),
                 None => Err(RuntimeError::new(
                     RuntimeKind::ParameterMissing,
                     "MissingParameter",
