@@ -220,6 +220,14 @@ impl Footprint {
         self.note(lower, upper, &[]);
     }
 
+    /// Notes the facts that start with a key.
+    pub fn starting_with(&mut self, key: &[u8]) {
+        match key {
+            [start @ .., last] if *last < u8::MAX => self.note(key, start, &[last + 1]),
+            _ => self.range(key, &prefix_end(key)),
+        }
+    }
+
     /// Notes all that another has.
     pub fn add(&mut self, other: &Self) {
         for (lower, upper) in (0..other.len()).map(|at| other.get(at)) {
@@ -445,6 +453,21 @@ mod tests {
             ] {
                 let found = keys(ids).conflict(&footprint(ranges)).is_some();
                 assert_eq!(found, expected, "{ids:?} {}", ranges.len());
+            }
+        }
+    }
+
+    #[test]
+    fn the_facts_that_start_with_a_key_are_noted_whatever_its_last_bytes() {
+        for id in [1, 0xfe, 0xff, 0x100, 0xffff] {
+            let mut footprint = Footprint::default();
+            footprint.starting_with(&fact::node(NodeId(id)));
+            for other in id - 1..=id + 1 {
+                let mut longer = KeyList::default();
+                longer.push_joined(&fact::node(NodeId(other)), &[u8::MAX]);
+                for written in [keys(&[other]), WriteKeys::new(longer)] {
+                    assert_eq!(written.conflict(&footprint).is_some(), other == id);
+                }
             }
         }
     }

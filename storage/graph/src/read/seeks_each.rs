@@ -84,8 +84,7 @@ impl GraphRead {
         self.note(|footprint| {
             let set = rule.set();
             for key in (0..done).map(|at| keys.get(at)) {
-                let (lower, upper) = fact::starting_with(fact::index_of(&set.prefix, key));
-                footprint.range(&lower, &upper);
+                footprint.starting_with(&fact::index_of(&set.prefix, key));
             }
         });
         Ok(done)
