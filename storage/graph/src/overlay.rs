@@ -6,7 +6,6 @@
 //! only grow: whether a candidate counts is decided by its element's state at the sequence, so there
 //! is one truth and rolling back a statement is popping states.
 
-use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::iter::successors;
 use std::sync::{Arc, OnceLock, Weak};
@@ -78,6 +77,18 @@ impl OwnState {
 }
 
 impl Written {
+    /// One without states. Adds what it takes to some memory.
+    fn new(base: Option<(Version, Arc<ElementState>)>, memory: &mut usize) -> Self {
+        let written = Self {
+            base,
+            states: SmallVec::new(),
+            committed: None,
+            changed: Changed::default(),
+        };
+        *memory += written.memory();
+        written
+    }
+
     /// The state that the next commit changes, and since when it is.
     pub fn before(&self) -> Option<&(Version, Arc<ElementState>)> {
         match &self.committed {
@@ -325,17 +336,9 @@ impl Overlay {
     }
 
     /// Notes the state of an element in the view, before its first write.
-    pub fn note_base(&mut self, element: ElementId, base: Option<(Version, Arc<ElementState>)>) {
-        if let Entry::Vacant(place) = self.elements.entry(element) {
-            let written = Written {
-                base,
-                states: SmallVec::new(),
-                committed: None,
-                changed: Changed::default(),
-            };
-            self.memory += written.memory();
-            place.insert(written);
-        }
+    pub fn note_base(&mut self, element: ElementId, base: (Version, Arc<ElementState>)) {
+        let new = || Written::new(Some(base), &mut self.memory);
+        self.elements.entry(element).or_insert_with(new);
     }
 
     /// Property rows that came to be at some time.
@@ -359,7 +362,7 @@ impl Overlay {
         }
     }
 
-    /// Gives an element a state. Its base must have been noted.
+    /// Gives an element a state. Its base must have been noted, if it has one.
     pub fn put(
         &mut self,
         element: ElementId,
@@ -371,7 +374,6 @@ impl Overlay {
             self.note_candidates(element, state);
         }
         let sequence = writing.sequence;
-        self.note_base(element, None);
         self.note_change(element, sequence);
         let (space, id) = place(element);
         *self.ids[space as usize].entry(id / 64).or_default() |= 1 << (id % 64);
@@ -384,9 +386,8 @@ impl Overlay {
             memory: 0,
             state: state.map(Arc::new),
         };
-        let Some(written) = self.elements.get_mut(&element) else {
-            return;
-        };
+        let new = || Written::new(None, &mut self.memory);
+        let written = self.elements.entry(element).or_insert_with(new);
         written.changed |= changed;
         self.hides_relationships |= space == Space::Relationships
             && written.base.is_some()

@@ -10,6 +10,7 @@ use crate::error::GraphError;
 use crate::footprint::IdFact;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::overlay::Seen;
+use crate::provenance::set_provenance;
 use crate::value::Value;
 
 /// They need not be sorted; of several values of one key the last counts, and nulls are dropped.
@@ -112,8 +113,8 @@ impl Transaction {
             if overlay.bytes > TRANSACTION_BYTES_MAX {
                 return Err(too_large());
             }
-            let (element, state) = ((*id).into(), self.created(state, writing.valid));
-            overlay.note_base(element, None);
+            let (element, mut state) = ((*id).into(), self.created(state, writing.valid));
+            set_provenance(&mut state, writing.provenance.as_deref());
             self.put_by(
                 &catalog,
                 &mut overlay,

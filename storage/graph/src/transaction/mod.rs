@@ -444,19 +444,6 @@ impl Transaction {
         element: ElementId,
         writing: &Writing,
         changed: Changed,
-        state: Option<ElementState>,
-    ) -> Result<()> {
-        let catalog = self.state.replica.catalog.load();
-        self.put_by(&catalog, overlay, element, writing, changed, state)
-    }
-
-    fn put_by(
-        &self,
-        catalog: &Catalog,
-        overlay: &mut Overlay,
-        element: ElementId,
-        writing: &Writing,
-        changed: Changed,
         mut state: Option<ElementState>,
     ) -> Result<()> {
         // Without it the commit would create the element over the version that is there, which would be lost.
@@ -466,6 +453,20 @@ impl Transaction {
             let own = overlay.provenance(element);
             set_provenance(state, writing.provenance.as_deref().or(own.as_ref()));
         }
+        let catalog = self.state.replica.catalog.load();
+        self.put_by(&catalog, overlay, element, writing, changed, state)
+    }
+
+    /// The same for a state that has its provenance, of an element that is new or whose base is noted.
+    fn put_by(
+        &self,
+        catalog: &Catalog,
+        overlay: &mut Overlay,
+        element: ElementId,
+        writing: &Writing,
+        changed: Changed,
+        state: Option<ElementState>,
+    ) -> Result<()> {
         // One value may be named in a list many times over, and then takes little until it is written.
         if state.as_ref().map_or(0, size_of_state) > TRANSACTION_BYTES_MAX {
             return Err(too_large());
@@ -570,7 +571,7 @@ impl Transaction {
         let base = replica.record(element, *view, |record| {
             Ok((record.from(), Arc::new(record.state()?)))
         })?;
-        if base.is_some() {
+        if let Some(base) = base {
             overlay.note_base(element, base);
         }
         Ok(())
