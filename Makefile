@@ -21,7 +21,9 @@ export TCK_DIR DATA_DIR
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
 GUIDED := $(filter 1,$(PGO))
-PROGRAMS := $(TARGET)/$(if $(GUIDED),$(shell rustc --print host-tuple)/)release
+PROGRAMS := $(TARGET)/$(if $(GUIDED),$(shell rustc --print host-tuple)/guided,release)
+# Each benchmark takes minutes to build so.
+BENCHES ?= retrograph-bench retrograph-bench-ask retrograph-bench-scale
 
 .PHONY: help setup build packages demo cluster test test-rust tck differential drivers neo4j crash soak siege check-data bench lint fmt fuzz clean
 
@@ -138,7 +140,7 @@ plots: bench-programs ## Measure reads as the graph grows to SIZES, as memory sh
 
 .PHONY: bench-programs
 bench-programs: setup
-	$(if $(GUIDED),scripts/static.sh,$(CARGO) build --release -p retrograph-cli -p retrograph-bench)
+	$(if $(GUIDED),scripts/static.sh $(BENCHES),$(CARGO) build --release -p retrograph-cli -p retrograph-bench)
 
 .PHONY: peers
 peers: bench-programs ## The present beside Neo4j, FalkorDB, Ladybug, DuckDB and SQLite, which it installs (takes a JDK and Maven)
