@@ -66,7 +66,7 @@ use crate::transaction::rules::{check_alone, check_length, named, not_unique};
 use crate::value::Value;
 use adjacency::Link;
 use batch::Batch;
-pub(crate) use checksums::Checksums;
+use checksums::Algorithm;
 use conflicts::View;
 use draft::Draft;
 use ends::KnownEnds;
@@ -153,7 +153,7 @@ impl Graph {
     pub fn bulk(self: &Arc<Self>) -> Result<BulkLoader, GraphError> {
         let leader = self.leader()?;
         Ok(BulkLoader {
-            batch: Batch::new(leader.identity.salt_key),
+            batch: Batch::new(leader.identity.salt_key, Algorithm::for_graph(self)),
             links: Vec::new(),
             view: View::latest(&leader),
             catalog: leader.replica.catalog.load_full(),
@@ -534,7 +534,10 @@ impl BulkLoader {
 
     /// Ends the batch, and waits for the one before. Meanwhile this one is hashed and, unless others write too, drafted.
     fn close(&mut self) -> Result<(Arc<Batch>, Option<Draft>), CommitError> {
-        let (next, links) = (self.batch.empty_alike(), room::empty_alike(&self.links));
+        let (next, links) = (
+            self.batch.empty_alike(Algorithm::for_graph(&self.graph)),
+            room::empty_alike(&self.links),
+        );
         let links = std::mem::replace(&mut self.links, links);
         let batch = std::mem::replace(&mut self.batch, next).close(links);
         let is_alone = self.sent.is_some() && self.leader.last_version() <= self.expected;

@@ -41,7 +41,8 @@ pub const FORMAT: u8 = 2;
 /// 2: tokens of commits are remembered for a time, so that one that is not found never was.
 /// 3: deletions that say where they come from.
 /// 4: bulk batches that state times.
-pub const LEVEL: u32 = 4;
+/// 5: bulk batches whose files are checked by their CRC.
+pub const LEVEL: u32 = 5;
 
 /// The format of entries that name no leadership.
 const FORMAT_UNNAMED: u8 = 1;

@@ -14,7 +14,6 @@ use roaring::RoaringTreemap;
 
 use crate::apply::{ApplyObserver, Machine};
 use crate::blocks::Blocks;
-use crate::bulk::Checksums;
 use crate::catalog::{Catalog, ReadCatalog};
 use crate::clock::Clock;
 use crate::commit::CommitHeader;
@@ -65,7 +64,6 @@ pub(crate) struct Replica {
     pub summaries: Summaries,
     /// When the last batch of a bulk load came, while that lasts.
     pub last_batch: Mutex<Option<Instant>>,
-    pub checksums: Checksums,
     /// The latest version that views may see.
     version: AtomicU64,
     pub published: Mutex<Applied>,
@@ -112,7 +110,6 @@ impl Replica {
             summaries: Summaries::default(),
             commit_times: CommitTimes::default(),
             last_batch: Mutex::default(),
-            checksums: Checksums::default(),
             stated,
             version: AtomicU64::new(applied.version.0),
             published: Mutex::new(applied),

@@ -502,6 +502,51 @@ fn a_changed_file_is_noticed() {
 }
 
 #[test]
+fn files_have_a_sha_256_until_all_members_know_the_crc() {
+    /// Notes for each file whether its entry has its SHA-256.
+    struct Looking(Loopback, std::path::PathBuf, std::sync::mpsc::Sender<bool>);
+    impl Replicate for Looking {
+        fn reserve(&self, bytes: usize, is_over: IsOver<'_>) -> Result<Room, Refusal> {
+            self.0.reserve(bytes, is_over)
+        }
+
+        fn propose(
+            &self,
+            payload: Vec<u8>,
+            room: Option<Room>,
+        ) -> Result<Box<dyn Pending>, Refusal> {
+            for file in std::fs::read_dir(&self.1).into_iter().flatten() {
+                let hash = retrograph_ledger::sha256(&std::fs::read(file.unwrap().path()).unwrap());
+                self.2
+                    .send(payload.windows(32).any(|it| it == hash.0))
+                    .unwrap();
+            }
+            self.0.propose(payload, room)
+        }
+    }
+    for known in [4, 5] {
+        let (directory, log) = (tempfile::tempdir().unwrap(), Loopback::new());
+        let options = GraphOptions {
+            can_apply: Some(Arc::new(move |level| level <= known)),
+            ..options()
+        };
+        let graph = Arc::new(Graph::open(on_disk(directory.path()), options).unwrap());
+        log.attach(&graph).unwrap();
+        let (tell, told) = std::sync::mpsc::channel();
+        graph
+            .lead(Arc::new(Looking(
+                log,
+                directory.path().join("ingest"),
+                tell,
+            )))
+            .unwrap();
+        people(&graph);
+        assert_eq!(Vec::from_iter(told.try_iter()), [known == 4; 6]);
+        graph.verify().unwrap();
+    }
+}
+
+#[test]
 fn bad_batches_are_refused() {
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options()).unwrap();
     make_index(&graph);

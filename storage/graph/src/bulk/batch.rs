@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 use retrograph_ledger::Hash;
 
 use super::adjacency::{Adjacency, Link};
+use super::checksums::Algorithm;
 use super::conflicts::View;
 use super::draft::Draft;
 use super::ingest::{contents, remove_files};
@@ -34,6 +35,8 @@ type Entry = (ElementId, u32, u32);
 /// It holds nothing of its graph, so that the thread which hashes it may outlast that.
 pub(super) struct Batch {
     pub salt_key: [u8; 32],
+    /// For the checksums of its files.
+    pub algorithm: Algorithm,
     pub records: Vec<Entry>,
     pub bytes: Vec<u8>,
     /// Its relationships once it is closed: for their rows of adjacency, and for the keys that others are certified against.
@@ -56,9 +59,10 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    pub fn new(salt_key: [u8; 32]) -> Self {
+    pub fn new(salt_key: [u8; 32], algorithm: Algorithm) -> Self {
         Self {
             salt_key,
+            algorithm,
             records: Vec::new(),
             bytes: Vec::new(),
             links: Arc::default(),
@@ -74,13 +78,13 @@ impl Batch {
     }
 
     /// An empty one with room for about what this one has.
-    pub fn empty_alike(&self) -> Self {
+    pub fn empty_alike(&self, algorithm: Algorithm) -> Self {
         Self {
             records: empty_alike(&self.records),
             bytes: empty_alike(&self.bytes),
             labels: empty_alike(&self.labels),
             index: empty_alike(&self.index),
-            ..Self::new(self.salt_key)
+            ..Self::new(self.salt_key, algorithm)
         }
     }
 

@@ -1,58 +1,64 @@
-//! The checksums of the sorted files of bulk batches.
+//! The checksums of the sorted files of bulk batches, by which damage is found when their entry is applied.
 //!
-//! A file is checked when its entry is applied. One that this process has just written is checked by its CRC-32, which was taken
-//! together with its SHA-256 and tells damage in a fraction of the time.
+//! ```text
+//! checksum := length(8) CRC-32(4) zeros(20)  |  SHA-256(32)        numbers are big-endian
+//! ```
 
-use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use parking_lot::Mutex;
-use retrograph_ledger::{Hash, Hasher};
+use retrograph_ledger::Hasher;
 
-/// More than the files of the batches that can be on their way.
-const WRITTEN_MAX: usize = 16;
+use crate::graph::Graph;
+
+/// The [level](crate::entry::LEVEL) from which on files are checked by their CRC.
+const CRC_LEVEL: u32 = 5;
 
 const PIECE_BYTES: usize = 256 << 10;
 
-/// See the module.
-#[derive(Default)]
-pub(crate) struct Checksums {
-    /// Both sums of the last files that were written, the newest first.
-    written: Mutex<VecDeque<(Hash, u32)>>,
+pub(super) type Checksum = [u8; 32];
+
+/// How a checksum is taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Algorithm {
+    Crc32,
+    /// That of older programs, which takes many times as long.
+    Sha256,
 }
 
-impl Checksums {
-    /// The checksum of a file that was just written.
-    pub fn of_new(&self, path: &Path) -> io::Result<Hash> {
-        let (mut hasher, mut crc) = (Hasher::default(), crc32fast::Hasher::new());
-        read_pieces(path, |piece| {
-            hasher.update(piece);
-            crc.update(piece);
-        })?;
-        let (checksum, mut written) = (hasher.finish(), self.written.lock());
-        written.push_front((checksum, crc.finalize()));
-        written.truncate(WRITTEN_MAX);
-        Ok(checksum)
+impl Algorithm {
+    /// The quickest that all members know.
+    pub fn for_graph(graph: &Graph) -> Self {
+        match graph.can_apply(CRC_LEVEL) {
+            true => Self::Crc32,
+            false => Self::Sha256,
+        }
     }
 
-    /// Whether a file has a checksum.
-    pub fn is_of(&self, path: &Path, checksum: Hash) -> io::Result<bool> {
-        let known = self
-            .written
-            .lock()
-            .iter()
-            .copied()
-            .find(|sums| sums.0 == checksum);
-        if let Some((_, expected)) = known {
-            let mut crc = crc32fast::Hasher::new();
-            read_pieces(path, |piece| crc.update(piece))?;
-            return Ok(crc.finalize() == expected);
+    /// The one that has given a checksum.
+    pub fn of(checksum: &Checksum) -> Self {
+        match checksum.ends_with(&[0; 20]) {
+            true => Self::Crc32,
+            false => Self::Sha256,
         }
-        let mut hasher = Hasher::default();
-        read_pieces(path, |piece| hasher.update(piece))?;
-        Ok(hasher.finish() == checksum)
+    }
+
+    pub fn checksum(self, path: &Path) -> io::Result<Checksum> {
+        if self == Self::Sha256 {
+            let mut hasher = Hasher::default();
+            read_pieces(path, |piece| hasher.update(piece))?;
+            return Ok(hasher.finish().0);
+        }
+        let (mut crc, mut length) = (crc32fast::Hasher::new(), 0);
+        read_pieces(path, |piece| {
+            crc.update(piece);
+            length += piece.len() as u64;
+        })?;
+        let mut checksum = Checksum::default();
+        checksum[..8].copy_from_slice(&length.to_be_bytes());
+        checksum[8..12].copy_from_slice(&crc.finalize().to_be_bytes());
+        Ok(checksum)
     }
 }
 
@@ -71,30 +77,34 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn the_writer_and_others_notice_a_change_anywhere() {
+    fn checksum(algorithm: Algorithm, bytes: &[u8]) -> Checksum {
         let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), bytes).unwrap();
+        algorithm.checksum(file.path()).unwrap()
+    }
+
+    #[test]
+    fn checksums_are_those_that_logs_have() {
+        let (text, crc) = (b"123456789", [0xcb, 0xf4, 0x39, 0x26]);
+        let expected = [&9_u64.to_be_bytes()[..], &crc, &[0; 20]].concat();
+        assert_eq!(checksum(Algorithm::Crc32, text)[..], expected);
+        assert_eq!(checksum(Algorithm::Sha256, text), Sha256::digest(text)[..]);
+    }
+
+    #[test]
+    fn a_change_anywhere_is_noticed() {
         let whole = Vec::from_iter((0..2 * PIECE_BYTES + 9).map(|at| (at % 7 * (at % 3)) as u8));
-        std::fs::write(file.path(), &whole).unwrap();
-        let (writer, other) = (Checksums::default(), Checksums::default());
-        let checksum = writer.of_new(file.path()).unwrap();
-        assert_eq!(checksum.0[..], Sha256::digest(&whole)[..]);
-        let is_right = |bytes: &[u8]| {
-            std::fs::write(file.path(), bytes).unwrap();
-            [&writer, &other].map(|who| who.is_of(file.path(), checksum).unwrap())
-        };
-        assert_eq!(is_right(&whole), [true; 2]);
-        for at in (0..whole.len())
-            .step_by(PIECE_BYTES / 8 + 1)
-            .chain([whole.len() - 1])
-        {
-            let mut changed = whole.clone();
-            changed[at] ^= 1;
-            assert_eq!(
-                [is_right(&changed), is_right(&whole[..at])],
-                [[false; 2]; 2]
-            );
+        for algorithm in [Algorithm::Crc32, Algorithm::Sha256] {
+            let right = checksum(algorithm, &whole);
+            assert_eq!(Algorithm::of(&right), algorithm);
+            let places = (0..whole.len()).step_by(PIECE_BYTES / 8 + 1);
+            for at in places.chain([whole.len() - 1]) {
+                let mut changed = whole.clone();
+                changed[at] ^= 1;
+                assert_ne!(checksum(algorithm, &changed), right);
+                assert_ne!(checksum(algorithm, &whole[..at]), right);
+            }
+            assert_ne!(checksum(algorithm, &[&whole[..], &[0]].concat()), right);
         }
-        assert_eq!(is_right(&[&whole[..], &[0]].concat()), [false; 2]);
     }
 }

@@ -4,10 +4,9 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::Builder;
 
-use retrograph_ledger::Hash;
-
 use super::adjacency::Adjacency;
 use super::batch::Batch;
+use super::checksums::Checksum;
 use super::ingest::{checksum, ingest_directory};
 use crate::background::side_by_side;
 use crate::effect::record_at;
@@ -25,7 +24,7 @@ use crate::rows::{ADJACENCY_KEY_BYTES, element_key, from_value, label_key, put_b
 static WRITTEN: AtomicU64 = AtomicU64::new(0);
 
 /// A file with its checksum.
-pub(super) type Written = (SortedFile, Hash);
+pub(super) type Written = (SortedFile, Checksum);
 
 pub(super) fn panicked() -> GraphError {
     GraphError::corrupt("bulk batch", "a thread of it panicked")
@@ -47,7 +46,7 @@ impl Batch {
             (family, directory.join(name))
         };
         let elements = || {
-            write_file(replica, path(Family::Element), |writer| {
+            self.write_file(replica, path(Family::Element), |writer| {
                 self.put_elements(writer, version)
             })
         };
@@ -55,7 +54,7 @@ impl Batch {
         let sets = || {
             let has_index = !self.labels.is_empty() || !self.index.is_empty();
             let adjacency = (!self.links.is_empty()).then(|| {
-                write_file(replica, path(Family::Adjacency), |writer| {
+                self.write_file(replica, path(Family::Adjacency), |writer| {
                     // Its rows are read by ranges. Merging brings the filters.
                     writer.leave_filters_out();
                     let mut keys = adjacency.keys();
@@ -65,7 +64,7 @@ impl Batch {
                 })
             });
             let index = has_index.then(|| {
-                write_file(replica, path(Family::Index), |writer| {
+                self.write_file(replica, path(Family::Index), |writer| {
                     for (label, node) in &self.labels {
                         writer.put(&label_key(*label, *node), &from)?;
                     }
@@ -127,7 +126,7 @@ impl Batch {
             plan.push(file.family as u8);
             let name = file.path.file_name().unwrap_or_default();
             put_bytes(name.as_encoded_bytes(), &mut plan);
-            plan.extend_from_slice(checksum.as_bytes());
+            plan.extend_from_slice(checksum);
         }
         let mut touched = Touched {
             tokens: self.tokens.all().map(|(kind, id, _)| (kind, id)).collect(),
@@ -147,18 +146,19 @@ impl Batch {
         }
         Ok(plan)
     }
-}
 
-/// Writes a file with the rows that `fill` gives it.
-fn write_file(
-    replica: &Replica,
-    (family, path): (Family, PathBuf),
-    fill: impl FnOnce(&mut dyn SortedFileWriter) -> Result<(), GraphError>,
-) -> Result<Written, GraphError> {
-    let mut writer = replica.store.write_sorted(family, &path)?;
-    fill(&mut *writer)?;
-    let file = writer.finish()?;
-    checksum(replica, &file.path).map(|checksum| (file, checksum))
+    /// Writes a file with the rows that `fill` gives it.
+    fn write_file(
+        &self,
+        replica: &Replica,
+        (family, path): (Family, PathBuf),
+        fill: impl FnOnce(&mut dyn SortedFileWriter) -> Result<(), GraphError>,
+    ) -> Result<Written, GraphError> {
+        let mut writer = replica.store.write_sorted(family, &path)?;
+        fill(&mut *writer)?;
+        let file = writer.finish()?;
+        checksum(replica, &file.path, self.algorithm).map(|checksum| (file, checksum))
+    }
 }
 
 /// The rows that a loader would write are those that applying its effects would: see the tests of

@@ -6,8 +6,7 @@ use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use retrograph_ledger::Hash;
-
+use super::checksums::{Algorithm, Checksum};
 use super::periods::Periods;
 use crate::apply::{Change, Machine, Outcome, Stop};
 use crate::catalog::Catalog;
@@ -22,7 +21,7 @@ use crate::key_list::KeyList;
 use crate::kv::{Family, SortedFile, StoreError, WriteBatch};
 use crate::replica::Replica;
 use crate::rows::entry::Touched;
-use crate::rows::meta::{Statistic, read_hash, token_key, token_value};
+use crate::rows::meta::{Statistic, token_key, token_value};
 use crate::rows::{element_key, prefix_end, put_bytes, read_bytes, read_text};
 
 /// The directory of a store's sorted files on their way.
@@ -47,25 +46,22 @@ fn io_error(path: &Path, error: &std::io::Error) -> GraphError {
     })
 }
 
-/// The checksum of a sorted file that was just written; zero if the store keeps its files in memory.
-pub(super) fn checksum(replica: &Replica, path: &Path) -> Result<Hash, GraphError> {
+/// The checksum of a sorted file; zero if the store keeps its files in memory.
+pub(super) fn checksum(
+    replica: &Replica,
+    path: &Path,
+    algorithm: Algorithm,
+) -> Result<Checksum, GraphError> {
     if replica.store.directory().is_none() {
-        return Ok(Hash::default());
+        return Ok(Checksum::default());
     }
-    replica
-        .checksums
-        .of_new(path)
+    algorithm
+        .checksum(path)
         .map_err(|error| io_error(path, &error))
 }
 
-fn has_checksum(replica: &Replica, path: &Path, checksum: Hash) -> Result<bool, GraphError> {
-    if replica.store.directory().is_none() {
-        return Ok(checksum == Hash::default());
-    }
-    replica
-        .checksums
-        .is_of(path, checksum)
-        .map_err(|error| io_error(path, &error))
+fn has_checksum(replica: &Replica, path: &Path, expected: Checksum) -> Result<bool, GraphError> {
+    Ok(checksum(replica, path, Algorithm::of(&expected))? == expected)
 }
 
 /// What the files hold, for other members.
@@ -95,7 +91,7 @@ pub(super) fn remove_files(files: &[SortedFile]) {
 pub(super) struct Plan<'a> {
     tokens: &'a [u8],
     pub counts: BTreeMap<Statistic, i64>,
-    pub files: Vec<(Family, &'a str, Hash)>,
+    pub files: Vec<(Family, &'a str, Checksum)>,
     pub touched: Touched,
 }
 
@@ -121,7 +117,7 @@ impl<'a> Plan<'a> {
                 offset,
             })?;
             let name = read_text(&mut reader, "file name")?;
-            files.push((family, name, read_hash(&mut reader)?));
+            files.push((family, name, reader.array("checksum")?));
         }
         Ok(Self {
             tokens,
@@ -152,7 +148,7 @@ impl Replica {
     /// The files of a bulk batch. Those that this member does not have are made of the contents that came with the log.
     fn take_files(
         &self,
-        planned: Vec<(Family, &str, Hash)>,
+        planned: Vec<(Family, &str, Checksum)>,
         contents: Option<&[u8]>,
     ) -> Result<Vec<SortedFile>, Stop> {
         let directory = ingest_directory(self)?;
