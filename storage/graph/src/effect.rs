@@ -289,12 +289,17 @@ pub(crate) fn encode_element(
 ) -> Result<(), EncodeError> {
     put_element_head(element, previous, state.is_some(), out);
     if let Some(state) = state {
+        // The length goes before the record, and mostly takes one byte.
+        out.push(0);
         let start = out.len();
         encode_record(Version(0), state, out)?;
-        // The length goes before the record.
         let length = out.len() - start;
-        put_u64(length as u64, out);
-        out[start..].rotate_left(length);
+        out[start - 1] = length as u8;
+        if length >= 0x80 {
+            out[start - 1] |= 0x80;
+            put_u64(length as u64 >> 7, out);
+            out[start..].rotate_left(length);
+        }
     }
     Ok(())
 }
@@ -553,6 +558,22 @@ mod tests {
     }
 
     #[test]
+    fn a_record_of_any_length_stands_behind_that() {
+        for length in (100..300).chain(16_360..16_400) {
+            let state = ElementState::Node {
+                labels: Vec::new(),
+                properties: vec![(KeyId(2), Value::string("x".repeat(length)))],
+            };
+            let (mut record, mut expected, mut written) = (Vec::new(), vec![7], vec![7]);
+            encode_record(Version(0), &state, &mut record).unwrap();
+            put_element_head(NodeId(5).into(), None, true, &mut expected);
+            put_bytes(&record, &mut expected);
+            encode_element(NodeId(5).into(), None, Some(&state), &mut written).unwrap();
+            assert_eq!(written, expected);
+        }
+    }
+
+    #[test]
     fn an_effect_keeps_its_bytes() {
         let mut bytes = Vec::new();
         encode_effect(
@@ -580,7 +601,7 @@ mod tests {
     #[test]
     fn effects_have_the_same_leaves_together_as_one_by_one() {
         let mut effects = Vec::new();
-        for id in 0..1_000 {
+        for id in 0..2_500 {
             let long = if id % 300 == 7 {
                 100_000
             } else {

@@ -29,10 +29,15 @@ use crate::rows::element_key;
 pub(crate) const LEAVES_TOGETHER: usize = 128;
 const VALUE_BYTES_TOGETHER: usize = 64 << 10;
 
+/// So many hashes of leaves go into the tree together. The last few nodes above them are hashed one by one, which is slow.
+const HASHES_TOGETHER: usize = 1_024;
+
 /// Computes the root over the effects of one commit, given in order. After an error the root means nothing.
 pub struct EffectHasher {
     tree: Builder,
-    /// Those that are not in the tree yet.
+    /// The hashes of the leaves behind those of the tree.
+    hashes: Vec<[u8; 32]>,
+    /// The leaves behind these.
     leaves: Leaves,
 }
 
@@ -42,6 +47,7 @@ impl EffectHasher {
     pub fn new(salt_key: &[u8; 32]) -> Self {
         Self {
             tree: Builder::new(),
+            hashes: Vec::new(),
             leaves: Leaves::new(salt_key),
         }
     }
@@ -76,24 +82,28 @@ impl EffectHasher {
     fn make_room(&mut self) {
         let Leaves { leaves, values, .. } = &self.leaves;
         if leaves.starts.len() >= LEAVES_TOGETHER || values.bytes.len() >= VALUE_BYTES_TOGETHER {
-            self.hash_leaves();
+            self.hash_leaves(HASHES_TOGETHER);
         }
     }
 
-    fn hash_leaves(&mut self) {
-        self.tree.push_hashes(self.leaves.hashes());
+    /// The hashes go into the tree if they are so many.
+    fn hash_leaves(&mut self, hashes_min: usize) {
+        self.hashes.extend(self.leaves.hashes());
         self.leaves.clear();
+        if self.hashes.len() >= hashes_min {
+            self.tree.push_hashes(std::mem::take(&mut self.hashes));
+        }
     }
 
     /// The number of effects so far.
     #[must_use]
     pub fn count(&self) -> u64 {
-        self.tree.size() + self.leaves.leaves.starts.len() as u64
+        self.tree.size() + (self.hashes.len() + self.leaves.leaves.starts.len()) as u64
     }
 
     /// The root over the effects so far.
     pub fn root(&mut self) -> Hash {
-        self.hash_leaves();
+        self.hash_leaves(0);
         self.tree.root()
     }
 }
