@@ -185,7 +185,8 @@ fn describe(key: &[u8]) -> String {
 pub(crate) struct Footprint {
     /// Two keys for each range: from the first up to, not including, the second.
     bounds: KeyList,
-    /// Empty once it is coalesced.
+    /// Keys that stand for all facts which start with them. Empty once it is coalesced, as is the next.
+    prefixes: KeyList,
     by_id: by_id::IdFacts,
 }
 
@@ -220,18 +221,19 @@ impl Footprint {
         self.note(lower, upper, &[]);
     }
 
-    /// Notes the facts that start with a key.
-    pub fn starting_with(&mut self, key: &[u8]) {
-        match key {
-            [start @ .., last] if *last < u8::MAX => self.note(key, start, &[last + 1]),
-            _ => self.range(key, &prefix_end(key)),
-        }
+    /// Notes the facts that start with the key that two pieces make.
+    pub fn prefix(&mut self, start: &[u8], end: &[u8]) {
+        self.prefixes.push_joined(start, end);
+        self.keep_small();
     }
 
     /// Notes all that another has.
     pub fn add(&mut self, other: &Self) {
         for (lower, upper) in (0..other.len()).map(|at| other.get(at)) {
             self.range(lower, upper);
+        }
+        for at in 0..other.prefixes.len() {
+            self.prefix(other.prefixes.get(at), &[]);
         }
         for ((fact, word), bits) in other.by_id.all() {
             self.word(fact, word, bits);
@@ -246,7 +248,11 @@ impl Footprint {
         }
         self.bounds.push(lower);
         self.bounds.push_joined(upper, rest);
-        if self.len() >= 2 * RANGES_MAX {
+        self.keep_small();
+    }
+
+    fn keep_small(&mut self) {
+        if self.len() + self.prefixes.len() >= 2 * RANGES_MAX {
             self.coalesce();
         }
     }
@@ -259,9 +265,9 @@ impl Footprint {
         (self.bounds.get(2 * at), self.bounds.get(2 * at + 1))
     }
 
-    /// Bytes of memory.
+    /// Bytes of memory, with prefixes counted as the ranges that they become.
     pub fn size(&self) -> usize {
-        self.bounds.size() + self.by_id.size()
+        self.bounds.size() + 2 * self.prefixes.size() + self.by_id.size()
     }
 
     /// Sorts the ranges, joins those that overlap, and if there are still too many joins
@@ -277,6 +283,9 @@ impl Footprint {
 
     fn coalesced(&self, ranges_max: usize) -> Self {
         let mut all = self.bounds.clone();
+        for prefix in (0..self.prefixes.len()).map(|at| self.prefixes.get(at)) {
+            all.extend([prefix, &prefix_end(prefix)]);
+        }
         self.by_id.ranges(|lower, upper| all.extend([lower, upper]));
         let order = order(all.len() / 2, |at| all.get(2 * at));
         let mut ranges: Vec<_> = order
@@ -460,8 +469,11 @@ mod tests {
     #[test]
     fn the_facts_that_start_with_a_key_are_noted_whatever_its_last_bytes() {
         for id in [1, 0xfe, 0xff, 0x100, 0xffff] {
-            let mut footprint = Footprint::default();
-            footprint.starting_with(&fact::node(NodeId(id)));
+            let (mut footprint, mut part) = (Footprint::default(), Footprint::default());
+            let key = fact::node(NodeId(id));
+            part.prefix(&key[..3], &key[3..]);
+            footprint.add(&part);
+            footprint.coalesce();
             for other in id - 1..=id + 1 {
                 let mut longer = KeyList::default();
                 longer.push_joined(&fact::node(NodeId(other)), &[u8::MAX]);

@@ -24,11 +24,13 @@ impl KeyList {
         }
     }
 
+    #[inline]
     pub fn push(&mut self, key: &[u8]) {
         self.push_joined(key, &[]);
     }
 
     /// Appends the key that two pieces make.
+    #[inline]
     pub fn push_joined(&mut self, start: &[u8], end: &[u8]) {
         if self.ends.capacity() == 0 {
             self.ends.reserve(FIRST_KEYS);

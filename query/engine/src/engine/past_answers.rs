@@ -88,7 +88,7 @@ pub(super) struct Answer {
     took: Duration,
     bytes: usize,
     /// What it read, if that was noted.
-    noted: Option<Noted>,
+    noted: Option<Box<Noted>>,
     /// How often the question had been run by then, since noting was last of use.
     runs: u64,
     /// Whether it was given for another version.
@@ -108,7 +108,7 @@ impl Answer {
         Self {
             bytes: self.bytes + noted.as_ref().map_or(0, Noted::bytes),
             took,
-            noted,
+            noted: noted.map(Box::new),
             ..self
         }
     }

@@ -82,9 +82,9 @@ impl GraphRead {
             keep_taken(out, &holding);
         }
         self.note(|footprint| {
-            let set = rule.set();
+            let index = fact::index(&rule.set().prefix);
             for key in (0..done).map(|at| keys.get(at)) {
-                footprint.starting_with(&fact::index_of(&set.prefix, key));
+                footprint.prefix(&index, key);
             }
         });
         Ok(done)
