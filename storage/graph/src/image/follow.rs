@@ -367,6 +367,9 @@ impl Shared {
 
 /// Visits the keys of the properties that a change adds, alters or removes.
 fn each_changed_key(change: &Change<'_>, mut visit: impl FnMut(KeyId)) {
+    if let Some(only) = change.before.as_ref().xor(change.after.as_ref()) {
+        return only.keys().for_each(visit);
+    }
     let [before, after] = [&change.before, &change.after]
         .map(|record| record.iter().flat_map(RecordRef::keys_and_bytes));
     let mut before = before.peekable();

@@ -160,6 +160,7 @@ impl WriteBatch {
         Self::default()
     }
 
+    #[inline]
     fn push(&mut self, family: Family, kind: OperationKind, first: &[u8], second: &[u8]) {
         if self.is_empty() {
             // What a small commit takes.
@@ -178,6 +179,7 @@ impl WriteBatch {
     }
 
     /// Writes a row.
+    #[inline]
     pub fn put(&mut self, family: Family, key: &[u8], value: &[u8]) {
         self.push(family, OperationKind::Put, key, value);
     }
