@@ -1,6 +1,7 @@
 //! Making nodes and relationships, for CREATE and MERGE.
 
 use std::borrow::Cow;
+use std::cell::Cell;
 
 use retrograph_graph::ids::{KeyId, NodeId, TypeId};
 use retrograph_graph::transaction::NewRelationship;
@@ -132,9 +133,17 @@ fn in_parts<New, Id>(
 /// The properties that a pattern gives an element, for the rows of a batch.
 enum Given<'a> {
     /// Of a map that is written out: the values of each key, by key. No map is made of them.
-    Columns(Vec<(&'a str, Cow<'a, Vector>)>),
+    Columns(Vec<Column<'a>>),
     /// Maps, or elements that stand for their properties.
     Maps(Cow<'a, Vector>),
+}
+
+/// The values of one key.
+struct Column<'a> {
+    key: &'a str,
+    /// From when a row has needed it: a key that has only nulls gets none.
+    id: Cell<Option<KeyId>>,
+    values: Cow<'a, Vector>,
 }
 
 impl<'a> Given<'a> {
@@ -148,13 +157,16 @@ impl<'a> Given<'a> {
             Some(Expression::Map(entries)) => entries,
             Some(maps) => return eval(maps, batch, context).map(Self::Maps),
         };
-        let mut columns = Vec::<(&str, _)>::with_capacity(entries.len());
+        let mut columns = Vec::<Column<'_>>::with_capacity(entries.len());
         for (key, value) in entries {
             let values = eval(value, batch, context)?;
-            match columns.binary_search_by_key(&&**key, |column| column.0) {
+            match columns.binary_search_by_key(&&**key, |column| column.key) {
                 // As in a map, the last value of a key counts.
-                Ok(at) => columns[at].1 = values,
-                Err(at) => columns.insert(at, (key, values)),
+                Ok(at) => columns[at].values = values,
+                Err(at) => {
+                    let id = Cell::new(None);
+                    columns.insert(at, Column { key, id, values });
+                }
             }
         }
         Ok(Self::Columns(columns))
@@ -170,12 +182,17 @@ impl<'a> Given<'a> {
     ) -> Result<Vec<(KeyId, Value)>, QueryError> {
         match self {
             Self::Columns(columns) => {
-                let given = columns.iter().map(|(key, values)| (*key, values.get(row)));
-                stored_properties(given, for_merge, transaction)
+                let given = columns.iter().map(|it| (it.key, it.values.get(row)));
+                stored_properties(given, for_merge, |at, key| {
+                    let known = &columns[at].id;
+                    let id = known.get().map_or_else(|| transaction.key_id(key), Ok)?;
+                    known.set(Some(id));
+                    Ok(id)
+                })
             }
             Self::Maps(maps) => {
                 let map = properties_of(&maps.get(row), context)?;
-                stored_properties(entries(&map), for_merge, transaction)
+                stored_properties(entries(&map), for_merge, |_, key| transaction.key_id(key))
             }
         }
     }

@@ -138,6 +138,9 @@ pub(crate) fn property(
                 read.relationship_properties(ids, key, out)
             })
         }
+        Vector::Any(values) if rows > 1 && values.iter().all(|it| matches!(it, Value::Map(_))) => {
+            Ok(entries(&values[..rows], &key.name))
+        }
         Vector::Any(values) => per_row(rows, |row| property_of(&values[row], key, context)),
         of => per_row(rows, |row| property_of(&of.get(row), key, context)),
     }
@@ -227,6 +230,20 @@ fn property_of(value: &Value, key: &KeyToken, context: &Context<'_>) -> Result<V
         Some(key) => Ok(context.read_in(view).property(element, key)?),
         None => Ok(Value::Null),
     }
+}
+
+/// The values of a key in some maps. All are found before any is copied, so that the processor waits for several maps at once.
+fn entries(maps: &[Value], key: &str) -> Vector {
+    let found = Vec::from_iter(maps.iter().map(|map| match map {
+        Value::Map(map) => entry(map, key),
+        _ => None,
+    }));
+    Vector::from_values(
+        found
+            .into_iter()
+            .map(|value| value.cloned().unwrap_or_default())
+            .collect(),
+    )
 }
 
 /// The value of a key. Most keys of a small map differ from it in their length, and are not read.

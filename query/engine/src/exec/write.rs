@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId};
 use retrograph_graph::value::{Map, NodeRef, RelationshipRef, Value, ViewNumber};
-use retrograph_graph::{ElementState, Transaction};
+use retrograph_graph::{ElementState, GraphError, Transaction};
 
 use super::batch::Batch;
 use super::context::Context;
@@ -74,16 +74,17 @@ pub(super) fn entries(map: &Map) -> impl ExactSizeIterator<Item = (&str, Value)>
 }
 
 /// Keys and values to be stored, without nulls; with `for_merge`, a null is an error.
+/// `key_id` is given the place of a key and its name.
 pub(super) fn stored_properties<'k>(
     given: impl ExactSizeIterator<Item = (&'k str, Value)>,
     for_merge: bool,
-    transaction: &Transaction,
+    key_id: impl Fn(usize, &str) -> Result<KeyId, GraphError>,
 ) -> Result<Vec<(KeyId, Value)>, QueryError> {
     let mut properties = Vec::with_capacity(given.len());
-    for (key, value) in given {
+    for (at, (key, value)) in given.enumerate() {
         let value = storable(key, value)?;
         if !value.is_null() {
-            properties.push((transaction.key_id(key)?, value));
+            properties.push((key_id(at, key)?, value));
         } else if for_merge {
             let message = format!(
                 "MERGE cannot look for property {key} = null, since null equals nothing; \
@@ -271,7 +272,8 @@ fn apply_update(
                 return Ok(());
             };
             let map = properties_of(&value, context)?;
-            let properties = stored_properties(entries(&map), false, transaction)?;
+            let properties =
+                stored_properties(entries(&map), false, |_, key| transaction.key_id(key))?;
             let kept = |key: &KeyId| properties.iter().any(|(other, _)| other == key);
             let removed = context
                 .read()
