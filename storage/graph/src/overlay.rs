@@ -6,10 +6,13 @@
 //! only grow: whether a candidate counts is decided by its element's state at the sequence, so there
 //! is one truth and rolling back a statement is popping states.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+mod deferred;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::sync::{Arc, OnceLock, Weak};
 
+use indexmap::IndexMap;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 
@@ -21,9 +24,17 @@ use crate::read::{ends_of, place};
 use crate::rows::{AdjacencyKey, Key};
 use crate::transaction::{Changed, Sequence, Writing};
 use crate::value::Value;
+use deferred::Deferred;
+pub(crate) use deferred::OverlayLock;
 
 /// About what an entry of a set of candidates takes beside its key.
 const CANDIDATE_MEMORY: usize = 24;
+
+/// About what the adjacency rows of a relationship take as candidates.
+const ADJACENCY_MEMORY: usize = 2 * (size_of::<AdjacencyKey>() + CANDIDATE_MEMORY);
+
+/// About what an effect takes beside its state.
+const EFFECT_BYTES: usize = 12;
 
 /// About what an element takes in the table of elements.
 const ELEMENT_MEMORY: usize = size_of::<ElementId>() + size_of::<Written>() + 16;
@@ -70,7 +81,7 @@ impl OwnState {
             .and_then(|(state, before)| state.since(before));
         let [bytes, known] = [state, before].map(|state| state.map_or(0, size_of_state));
         let provenance = provenance.map_or(0, Provenance::bytes);
-        self.bytes = 12 + bytes.saturating_sub(known) + provenance;
+        self.bytes = EFFECT_BYTES + bytes.saturating_sub(known) + provenance;
         self.memory =
             STATE_MEMORY + unshared.as_ref().or(state).map_or(0, memory_of_state) + provenance;
     }
@@ -148,7 +159,9 @@ pub(crate) type ElementWrites = Mutex<BTreeSet<(u64, ElementId)>>;
 /// The writes of a transaction.
 #[derive(Default)]
 pub(crate) struct Overlay {
-    elements: HashMap<ElementId, Written, foldhash::fast::RandomState>,
+    /// In the order in which they came, which is that of their memory too.
+    elements: IndexMap<ElementId, Written, foldhash::fast::RandomState>,
+    deferred: Deferred,
     /// The elements in the order of their states.
     journal: Vec<ElementId>,
     /// The length of the journal at the last mark: states before it must not be overwritten.
@@ -325,6 +338,7 @@ impl Overlay {
 
     /// All is checked up to now; what is overwritten after this is noted anew.
     pub fn all_checked(&mut self) {
+        self.deferred.all_checked();
         self.checked = self.journal.len();
         self.marked = self.journal.len();
     }
@@ -464,7 +478,7 @@ impl Overlay {
                 }
             }
         } else if self.elements.get(&element).is_none_or(is_absent) {
-            self.memory += 2 * (size_of::<AdjacencyKey>() + CANDIDATE_MEMORY);
+            self.memory += ADJACENCY_MEMORY;
             if let Some(adjacency) = self.adjacency.get_mut() {
                 adjacency.extend(adjacency_of(element, state).into_iter().flatten());
             }
@@ -521,7 +535,7 @@ impl Overlay {
                 self.memory = self.memory.saturating_sub(own.memory);
             }
             if written.states.is_empty()
-                && let Some(written) = self.elements.remove(&element)
+                && let Some(written) = self.elements.swap_remove(&element)
             {
                 self.memory = self.memory.saturating_sub(written.memory());
             }

@@ -86,7 +86,7 @@ impl Transaction {
                 )?;
             }
         }
-        let mut overlay = self.state.overlay.write();
+        let mut overlay = self.state.overlay.write_as_is();
         overlay.unfinished.extend(unfinished);
         overlay.all_checked();
         Ok(())
@@ -94,7 +94,11 @@ impl Transaction {
 
     /// The elements that are unchecked, without those of which nothing is demanded: they exist, have no rules, and hold when they did.
     fn to_be_checked(&self, is_end: bool, has_times: bool) -> Vec<ElementId> {
-        let (overlay, catalog) = (self.state.overlay.read(), self.state.replica.catalog.load());
+        let overlay = match has_times {
+            true => self.state.overlay.read(),
+            false => self.state.overlay.read_as_is(),
+        };
+        let catalog = self.state.replica.catalog.load();
         let mut elements = overlay.unchecked(is_end);
         elements.retain(|element| {
             let written = overlay.written(*element);

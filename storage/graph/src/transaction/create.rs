@@ -9,8 +9,9 @@ use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::GraphError;
 use crate::footprint::IdFact;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
-use crate::overlay::Seen;
+use crate::overlay::{Seen, size_of_state};
 use crate::provenance::set_provenance;
+use crate::rule::Target;
 use crate::value::Value;
 
 /// They need not be sorted; of several values of one key the last counts, and nulls are dropped.
@@ -90,14 +91,45 @@ impl Transaction {
         self.check_ends(all.iter().flat_map(|new| new.ends))?;
         let owners = all.iter().map(|new| std::slice::from_ref(&new.type_id.0));
         let ids = (self.leader()?).allocate_each(Space::Relationships, owners, RelationshipId)?;
+        let writing = writing.into();
+        let is_plain = writing.valid.is_none() && !self.has_rules_about(&all);
         let states = all.into_iter().map(|new| ElementState::Relationship {
             type_id: new.type_id,
             start: new.ends[0],
             end: new.ends[1],
             properties: new.properties,
         });
-        self.put_new(&writing.into(), &ids, states)?;
+        match is_plain {
+            true => self.defer(&writing, &ids, states)?,
+            false => self.put_new(&writing, &ids, states)?,
+        }
         Ok(ids)
+    }
+
+    /// A rule that comes later has the commit fail, as any change of the schema does.
+    fn has_rules_about(&self, all: &[NewRelationship]) -> bool {
+        let catalog = self.state.replica.catalog.load();
+        let mut runs = all.chunk_by(|one, next| one.type_id == next.type_id);
+        runs.any(|run| !catalog.rules_about(Target::Type(run[0].type_id)).is_empty())
+    }
+
+    fn defer(
+        &self,
+        writing: &Writing,
+        ids: &[RelationshipId],
+        states: impl Iterator<Item = ElementState>,
+    ) -> Result<()> {
+        let mut overlay = self.state.overlay.write_as_is();
+        for (id, mut state) in ids.iter().zip(states) {
+            set_provenance(&mut state, writing.provenance.as_deref());
+            if overlay.bytes.max(size_of_state(&state)) > TRANSACTION_BYTES_MAX {
+                return Err(too_large());
+            }
+            overlay.defer((*id).into(), writing.sequence, state);
+            self.state
+                .note_write(Space::Relationships, writing.sequence);
+        }
+        Ok(())
     }
 
     fn put_new(
@@ -131,7 +163,7 @@ impl Transaction {
     pub(super) fn check_ends(&self, nodes: impl Iterator<Item = NodeId>) -> Result<()> {
         let (replica, view) = (&self.state.replica, self.state.view);
         let pages = replica.images.record_pages(Space::Nodes, view);
-        let overlay = self.state.overlay.read();
+        let overlay = self.state.overlay.read_as_is();
         let mut shared = Vec::with_capacity(nodes.size_hint().0);
         let mut exists = |node: NodeId| {
             if let Seen::Own(state) = overlay.see(node.into(), u64::MAX) {

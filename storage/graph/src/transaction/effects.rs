@@ -16,7 +16,7 @@ use crate::graph::Graph;
 use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::key_list::KeyList;
 use crate::leader::Leader;
-use crate::overlay::both_ways;
+use crate::overlay::{Written, both_ways};
 use crate::read::ends_of;
 use crate::replicate::Pending;
 use crate::rows::meta::{DELETION_FORMAT, TokenKind};
@@ -158,20 +158,28 @@ impl Transaction {
     fn effects(&self) -> Result<(Vec<u8>, WriteKeys)> {
         let replica = &self.state.replica;
         let catalog = replica.catalog.load_full();
-        let overlay = self.state.overlay.read();
+        let overlay = self.state.overlay.read_as_is();
         let mut footprint = self.state.footprint.lock();
         let mut changed: Vec<_> = overlay
             .elements()
             .filter(|(_, written)| written.is_changed())
+            .map(|(element, written)| (element, Some(written), written.latest().map(Arc::as_ref)))
             .collect();
-        changed.sort_unstable_by_key(|(element, _)| *element);
+        changed.extend(
+            overlay
+                .deferred()
+                .map(|(element, state)| (element, None, Some(state))),
+        );
+        changed.sort_unstable_by_key(|(element, ..)| *element);
         let (mut keys, mut created) = (KeyList::default(), Vec::new());
         let mut used: BTreeSet<(TokenKind, u32)> = BTreeSet::new();
         let mut effects = Vec::with_capacity(64 * changed.len());
         let keeps_deletions = LazyCell::new(|| self.keeps_provenance_of_deletions());
-        for (element, written) in changed {
-            let before = written.before().map(|(_, state)| &**state);
-            let after = written.latest().map(|state| state.finished()).transpose()?;
+        let mut last = None;
+        for (element, written, latest) in changed {
+            let before = written.and_then(Written::before);
+            let (previous, before) = before.map(|(from, state)| (*from, &**state)).unzip();
+            let after = latest.map(ElementState::finished).transpose()?;
             let after = after.as_deref();
             if before.is_some() {
                 footprint.point(&fact::element(element));
@@ -184,29 +192,20 @@ impl Transaction {
                 }
                 _ => write_keys(&catalog, element, before, after, &mut keys),
             }
-            if let Some(after) = after {
-                used.extend(after.labels().iter().map(|id| (TokenKind::Label, id.0)));
-                let mut note_keys = |state: &ElementState| {
-                    let keys = shown(state.properties()).iter();
-                    used.extend(keys.map(|(id, _)| (TokenKind::Key, id.0)));
-                };
-                match after.has_timeline() {
-                    true => after.at_any_time().iter().for_each(|it| note_keys(it)),
-                    false => note_keys(after),
-                }
-                if let ElementState::Relationship { type_id, .. } = after {
-                    used.insert((TokenKind::Type, type_id.0));
-                }
+            if let Some(after) = after
+                && !last.is_some_and(|last| have_same_tokens(last, after))
+            {
+                note_tokens(after, &mut used);
+                last = latest;
             }
-            let provenance = written.provenance_of_deletion();
-            let provenance = provenance.filter(|_| *keeps_deletions).cloned();
-            let previous = written.before().map(|(from, _)| *from);
             match after {
                 Some(_) => encode_element(element, previous, after, &mut effects)?,
-                None => encode_effect(
-                    &Effect::on(element, previous, None, provenance),
-                    &mut effects,
-                )?,
+                None => {
+                    let provenance = written.and_then(Written::provenance_of_deletion);
+                    let provenance = provenance.filter(|_| *keeps_deletions).cloned();
+                    let deletion = Effect::on(element, previous, None, provenance);
+                    encode_effect(&deletion, &mut effects)?;
+                }
             }
             if effects.len() > TRANSACTION_BYTES_MAX {
                 return Err(too_large());
@@ -263,6 +262,30 @@ impl Transaction {
             false => Ok((effects, with_created(keys, created))),
         }
     }
+}
+
+/// Notes the labels, type and keys that a state has at any time.
+fn note_tokens(state: &ElementState, used: &mut BTreeSet<(TokenKind, u32)>) {
+    used.extend(state.labels().iter().map(|id| (TokenKind::Label, id.0)));
+    used.extend(ends_of(state).map(|(id, ..)| (TokenKind::Type, id.0)));
+    let mut note_keys = |state: &ElementState| {
+        let keys = shown(state.properties()).iter();
+        used.extend(keys.map(|(id, _)| (TokenKind::Key, id.0)));
+    };
+    match state.has_timeline() {
+        true => state.at_any_time().iter().for_each(|it| note_keys(it)),
+        false => note_keys(state),
+    }
+}
+
+/// Whether two states plainly have the same of these, as most of a batch do.
+fn have_same_tokens(one: &ElementState, other: &ElementState) -> bool {
+    let [keys, others] = [one, other].map(|state| state.properties().iter().map(|(key, _)| key));
+    let type_of = |state| ends_of(state).map(|ends| ends.0);
+    keys.eq(others)
+        && !one.has_timeline()
+        && one.labels().iter().eq(other.labels())
+        && type_of(one) == type_of(other)
 }
 
 /// The type, start and end of a relationship.

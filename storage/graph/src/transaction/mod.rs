@@ -19,7 +19,7 @@ use crate::footprint::{Footprint, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::leader::Leader;
-use crate::overlay::{ElementWrites, Overlay, Seen, size_of_state};
+use crate::overlay::{ElementWrites, Overlay, OverlayLock, Seen, size_of_state};
 use crate::own_tokens::OwnTokens;
 use crate::provenance::set_provenance;
 use crate::read::{GraphRead, place};
@@ -111,7 +111,7 @@ pub(crate) struct TransactionState {
     /// The leadership under which it was begun, if there was one.
     leader: Option<Arc<Leader>>,
     isolation: Isolation,
-    overlay: RwLock<Overlay>,
+    overlay: OverlayLock,
     /// The least sequence of a write to a node, and to a relationship; the greatest there is if there was none.
     first_writes: [AtomicU64; 2],
     footprint: Mutex<Footprint>,
@@ -139,7 +139,7 @@ impl TransactionState {
             view,
             leader,
             isolation,
-            overlay: RwLock::default(),
+            overlay: OverlayLock::default(),
             first_writes: [u64::MAX; 2].map(AtomicU64::new),
             footprint: Mutex::default(),
             tokens: RwLock::default(),
@@ -148,6 +148,13 @@ impl TransactionState {
             began: OnceLock::new(),
             states_times: AtomicBool::new(false),
         })
+    }
+
+    fn note_write(&self, space: Space, sequence: Sequence) {
+        let first = &self.first_writes[space as usize];
+        if sequence.0 < first.load(Ordering::Relaxed) {
+            first.fetch_min(sequence.0, Ordering::Relaxed);
+        }
     }
 
     /// Whether an element of a space may have been written with a sequence below one.
@@ -344,7 +351,7 @@ impl Transaction {
     /// About how much memory its writes take.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
-        self.state.overlay.read().memory
+        self.state.overlay.read_as_is().memory
     }
 
     /// The number of the leadership under which it was begun, and alone can commit.
@@ -407,7 +414,7 @@ impl Transaction {
         if !self.state.schema.lock().is_empty() {
             return Err(GraphError::SchemaAndData);
         }
-        if self.state.overlay.read().bytes > TRANSACTION_BYTES_MAX {
+        if self.state.overlay.read_as_is().bytes > TRANSACTION_BYTES_MAX {
             return Err(too_large());
         }
         Ok(())
@@ -475,10 +482,7 @@ impl Transaction {
             Self::note_values(catalog, overlay, element, &state.recent());
         }
         overlay.put(element, writing, changed, state);
-        let first = &self.state.first_writes[place(element).0 as usize];
-        if writing.sequence.0 < first.load(Ordering::Relaxed) {
-            first.fetch_min(writing.sequence.0, Ordering::Relaxed);
-        }
+        self.state.note_write(place(element).0, writing.sequence);
         Ok(())
     }
 

@@ -33,7 +33,7 @@ impl Transaction {
         if !rules.any(|rule| rule.is_kept() && rule.kind.is_fulltext()) {
             return Ok(());
         }
-        let overlay = self.state.overlay.read();
+        let overlay = self.state.overlay.read_as_is();
         let mut bytes = 0_usize;
         each_text(&catalog, &overlay, &mut |_, value| {
             bytes += texts(value).map(|text| text.len() + 1).sum::<usize>();
