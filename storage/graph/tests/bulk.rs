@@ -459,11 +459,14 @@ fn a_batch_is_applied_again_over_its_own_rows() {
     }
 }
 
-#[test]
-fn a_changed_file_is_noticed() {
-    let directory = tempfile::tempdir().unwrap();
-    struct Saboteur(Loopback, std::path::PathBuf);
-    impl Replicate for Saboteur {
+/// A graph whose members know the levels up to `known`. `visit` is given each file of a batch and its entry, before that is proposed.
+fn visiting_files(
+    directory: &Path,
+    known: u32,
+    visit: impl Fn(&Path, &[u8]) + Send + Sync + 'static,
+) -> Arc<Graph> {
+    struct Visiting<V>(Loopback, std::path::PathBuf, V);
+    impl<V: Fn(&Path, &[u8]) + Send + Sync + 'static> Replicate for Visiting<V> {
         fn reserve(&self, bytes: usize, is_over: IsOver<'_>) -> Result<Room, Refusal> {
             self.0.reserve(bytes, is_over)
         }
@@ -474,72 +477,55 @@ fn a_changed_file_is_noticed() {
             room: Option<Room>,
         ) -> Result<Box<dyn Pending>, Refusal> {
             for file in std::fs::read_dir(&self.1).into_iter().flatten() {
-                let path = file.unwrap().path();
-                let mut bytes = std::fs::read(&path).unwrap();
-                bytes[100] ^= 1;
-                std::fs::write(&path, bytes).unwrap();
+                self.2(&file.unwrap().path(), &payload);
             }
             self.0.propose(payload, room)
         }
     }
-    let log = Loopback::new();
-    let graph = Arc::new(Graph::open(on_disk(directory.path()), options()).unwrap());
-    log.attach(&graph).unwrap();
-    graph
-        .lead(Arc::new(Saboteur(log, directory.path().join("ingest"))))
-        .unwrap();
-    let mut loader = graph.bulk().unwrap();
-    let person = loader.label_id("Person");
-    for _ in 0..100 {
-        loader.create_node(&[person], vec![]).unwrap();
-    }
-    let refused = loader.commit(CommitInfo::default());
-    let Err(CommitError::OutcomeUnknown { reason }) = refused else {
-        panic!("the change went unnoticed: {refused:?}");
+    let options = GraphOptions {
+        can_apply: Some(Arc::new(move |level| level <= known)),
+        ..options()
     };
-    assert!(reason.contains("checksum"), "{reason}");
-    assert_eq!(graph.read_latest().count_nodes(None).unwrap(), 0);
+    let log = Loopback::new();
+    let graph = Arc::new(Graph::open(on_disk(directory), options).unwrap());
+    log.attach(&graph).unwrap();
+    let log = Visiting(log, directory.join("ingest"), visit);
+    graph.lead(Arc::new(log)).unwrap();
+    graph
+}
+
+#[test]
+fn a_changed_file_is_noticed() {
+    for known in [4, 5] {
+        let directory = tempfile::tempdir().unwrap();
+        let graph = visiting_files(directory.path(), known, |path, _| {
+            let mut bytes = std::fs::read(path).unwrap();
+            bytes[100] ^= 1;
+            std::fs::write(path, bytes).unwrap();
+        });
+        let mut loader = graph.bulk().unwrap();
+        let person = loader.label_id("Person");
+        for _ in 0..100 {
+            loader.create_node(&[person], vec![]).unwrap();
+        }
+        let refused = loader.commit(CommitInfo::default());
+        let Err(CommitError::OutcomeUnknown { reason }) = refused else {
+            panic!("the change went unnoticed: {refused:?}");
+        };
+        assert!(reason.contains("checksum"), "{reason}");
+        assert_eq!(graph.read_latest().count_nodes(None).unwrap(), 0);
+    }
 }
 
 #[test]
 fn files_have_a_sha_256_until_all_members_know_the_crc() {
-    /// Notes for each file whether its entry has its SHA-256.
-    struct Looking(Loopback, std::path::PathBuf, std::sync::mpsc::Sender<bool>);
-    impl Replicate for Looking {
-        fn reserve(&self, bytes: usize, is_over: IsOver<'_>) -> Result<Room, Refusal> {
-            self.0.reserve(bytes, is_over)
-        }
-
-        fn propose(
-            &self,
-            payload: Vec<u8>,
-            room: Option<Room>,
-        ) -> Result<Box<dyn Pending>, Refusal> {
-            for file in std::fs::read_dir(&self.1).into_iter().flatten() {
-                let hash = retrograph_ledger::sha256(&std::fs::read(file.unwrap().path()).unwrap());
-                self.2
-                    .send(payload.windows(32).any(|it| it == hash.0))
-                    .unwrap();
-            }
-            self.0.propose(payload, room)
-        }
-    }
     for known in [4, 5] {
-        let (directory, log) = (tempfile::tempdir().unwrap(), Loopback::new());
-        let options = GraphOptions {
-            can_apply: Some(Arc::new(move |level| level <= known)),
-            ..options()
-        };
-        let graph = Arc::new(Graph::open(on_disk(directory.path()), options).unwrap());
-        log.attach(&graph).unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let (tell, told) = std::sync::mpsc::channel();
-        graph
-            .lead(Arc::new(Looking(
-                log,
-                directory.path().join("ingest"),
-                tell,
-            )))
-            .unwrap();
+        let graph = visiting_files(directory.path(), known, move |path, entry| {
+            let hash = retrograph_ledger::sha256(&std::fs::read(path).unwrap());
+            tell.send(entry.windows(32).any(|it| it == hash.0)).unwrap();
+        });
         people(&graph);
         assert_eq!(Vec::from_iter(told.try_iter()), [known == 4; 6]);
         graph.verify().unwrap();
