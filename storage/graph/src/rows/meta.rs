@@ -26,7 +26,7 @@
 
 use std::sync::Arc;
 
-use retrograph_ledger::{Hash, TileId};
+use retrograph_ledger::TileId;
 
 use super::{Key, put_bytes, read_bytes, read_text, version_bytes};
 use crate::commit::JobStep;
@@ -542,11 +542,6 @@ pub fn tile_slot_key(tile: TileId, slot: u8) -> Key {
     let mut key = tile_slot_prefix(tile);
     key.push(slot);
     key
-}
-
-/// Reads a hash.
-pub fn read_hash(reader: &mut Reader<'_>) -> Result<Hash, DecodeError> {
-    Ok(Hash(reader.array("hash")?))
 }
 
 /// Reads bytes of unknown content with their length before them.
