@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Exchanges the program of three members one after the other, while clients write and read through the driver. No request may
-fail, beyond what the driver tries again by itself, and nothing acknowledged may be lost.
+fail, beyond what the driver tries again by itself, and nothing acknowledged may be lost. After each exchange a file is imported, and
+every member must have its rows.
 
     scripts/python.sh scripts/test_upgrade.py --old path/to/released/retrograph --new target/release/retrograph
 """
@@ -21,6 +22,9 @@ from neo4j import Address, Driver, GraphDatabase, RoutingControl
 CLIENTS = 6
 PATIENCE_SECONDS = 60
 
+# Enough for a bulk batch, whose files the members send to each other.
+IMPORTED_ROWS = 100_000
+
 
 def free_port() -> int:
     with socket.socket() as probe:
@@ -37,10 +41,11 @@ class Member:
         self.log = place / f"{number}.log"
         self.address = f"127.0.0.1:{free_port()}"
         self.port = free_port()
+        self.grpc = f"127.0.0.1:{free_port()}"
         self.process: subprocess.Popen[bytes] | None = None
 
     def start(self, program: str) -> None:
-        listen = ["--listen", f"127.0.0.1:{self.port}", "--grpc-listen", f"127.0.0.1:{free_port()}"]
+        listen = ["--listen", f"127.0.0.1:{self.port}", "--grpc-listen", self.grpc]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen([program, "serve", "--data", str(self.data), *listen], stdout=log, stderr=log)
 
@@ -87,10 +92,17 @@ class Cluster:
                     sys.exit(f"the members do not come together: {known}; {member.log.read_text()[-500:]}")
                 time.sleep(0.2)
 
-    def connect(self) -> Driver:
+    def leader(self, program: str) -> Member:
+        known = self.status(program, self.members[0])
+        return next(member for member in self.members if known[member.address]["role"] == "leader")
+
+    def auth(self) -> tuple[str, str]:
         name, password = self.credential.read_text().strip().split(":")
+        return name, password
+
+    def connect(self) -> Driver:
         addresses = [Address(("127.0.0.1", member.port)) for member in self.members]
-        return GraphDatabase.driver(f"neo4j://{addresses[0]}", auth=(name, password), resolver=lambda _: addresses)
+        return GraphDatabase.driver(f"neo4j://{addresses[0]}", auth=self.auth(), resolver=lambda _: addresses)
 
 
 class Client(threading.Thread):
@@ -112,6 +124,27 @@ class Client(threading.Thread):
                 self.failures.append(f"{type(failure).__name__}: {failure}")
 
 
+def check_import(cluster: Cluster, program: str, label: str) -> None:
+    """Imports nodes at the leader, and ends the program unless each member answers with all of them."""
+    leader = cluster.leader(program)
+    file = leader.data.parent / f"{label}.csv"
+    file.write_text("id:ID,number:int\n" + "".join(f"{label}{row},{row}\n" for row in range(IMPORTED_ROWS)))
+    with cluster.connect() as driver:
+        graph = str(driver.execute_query("RETURN 1").summary.database)
+    server = ["--server", f"http://{leader.grpc}", "--credential", str(cluster.credential)]
+    command = [program, "import", "csv", "--graph", graph, "--nodes", f"{label}={file}", *server]
+    imported = subprocess.run(command, check=False, capture_output=True, text=True)
+    if imported.returncode:
+        sys.exit(f"the import fails: {imported.stderr}")
+    expected = [IMPORTED_ROWS, sum(range(IMPORTED_ROWS))]
+    for member in cluster.members:
+        with GraphDatabase.driver(f"bolt://127.0.0.1:{member.port}", auth=cluster.auth()) as driver:
+            answer = driver.execute_query("MATCH (n:$($label)) RETURN count(n), sum(n.number)", label=label, routing_=RoutingControl.READ)
+        if (found := answer.records[0].values()) != expected:
+            sys.exit(f"member {member.data.name} has {found} as count and sum of the imported nodes, not {expected}")
+    print(f"all have what was imported at member {leader.data.name}")
+
+
 def upgrade(cluster: Cluster, new: str) -> None:
     """As docs/operations/cluster.md says."""
     for member in cluster.members:
@@ -124,6 +157,7 @@ def upgrade(cluster: Cluster, new: str) -> None:
         member.start(new)
         cluster.await_members(new, cluster.members)
         print(f"member {known[member.address]['id']} runs the new program")
+        check_import(cluster, new, f"Imported{member.data.name}")
 
 
 def main() -> None:
