@@ -22,7 +22,9 @@ use temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time};
 pub type Map = BTreeMap<Arc<str>, Value>;
 
 /// A value of the query language. 24 bytes, cheap to clone.
+// Behind a tag of one byte the rest is moved in pieces that overlap, and the processor stalls when it reads them back.
 #[derive(Clone, Debug, Default)]
+#[repr(u64)]
 pub enum Value {
     /// The absence of a value.
     #[default]
@@ -66,6 +68,8 @@ pub enum Value {
     /// A path. Not storable.
     Path(Arc<Path>),
 }
+
+const _: () = assert!(size_of::<Option<Value>>() <= 24);
 
 /// The number of a view within a query; 0 is the query's own.
 pub type ViewNumber = u32;
