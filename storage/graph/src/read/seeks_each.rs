@@ -54,6 +54,7 @@ impl GraphRead {
             found.page.fetch(&keys);
         }
         let (first, mut done) = (out.len(), 0);
+        out.reserve(keys.len());
         while done < keys.len() {
             let (key, before) = (keys.get(done), out.len());
             let mut find = |page: &IndexPage, version: Version, is_late| {
