@@ -6,14 +6,13 @@
 use std::sync::Arc;
 
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
-use retrograph_graph::value::{NodeRef, Path, RelationshipRef, Value};
+use retrograph_graph::value::{Map, NodeRef, Path, RelationshipRef, Value};
 use retrograph_graph::{Bitmap, Column, GraphError};
 
 use super::batch::Batch;
 use super::column::with_nulls;
 use super::context::{Context, deleted_access};
 use super::element_calls;
-use super::entries::{entries, entry};
 use super::expression::{map_rows, per_row};
 use super::shared_lists::{ROWS_PER_VALUE_MIN, rows_by_code};
 use super::vector::{NULL_ID, Nulls, Vector, are_short_texts};
@@ -21,6 +20,9 @@ use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::property;
 use crate::plan::Expression;
 use crate::plan::expression::{KeyToken, LabelToken, PathPart};
+
+/// A map with more entries is searched by the order of its keys.
+const SMALL_MAP_MAX: usize = 11;
 
 fn nulls_of(bitmap: Option<Bitmap>, rows: usize) -> Nulls {
     bitmap.map(|bitmap| (0..rows).map(|row| bitmap.contains(row)).collect())
@@ -228,6 +230,32 @@ fn property_of(value: &Value, key: &KeyToken, context: &Context<'_>) -> Result<V
         Some(key) => Ok(context.read_in(view).property(element, key)?),
         None => Ok(Value::Null),
     }
+}
+
+/// The values of a key in some maps. All are found before any is copied, so that the processor waits for several maps at once.
+fn entries(maps: &[Value], key: &str) -> Vector {
+    let found = Vec::from_iter(maps.iter().map(|map| match map {
+        Value::Map(map) => entry(map, key),
+        _ => None,
+    }));
+    Vector::from_values(
+        found
+            .into_iter()
+            .map(|value| value.cloned().unwrap_or_default())
+            .collect(),
+    )
+}
+
+/// The value of a key. Most keys of a small map differ from it in their length, and are not read.
+#[inline]
+fn entry<'m>(map: &'m Map, key: &str) -> Option<&'m Value> {
+    if map.len() > SMALL_MAP_MAX {
+        return map.get(key);
+    }
+    let is_key = |own: &str| {
+        own.len() == key.len() && own.bytes().zip(key.bytes()).all(|(own, byte)| own == byte)
+    };
+    Some(map.iter().find(|(own, _)| is_key(own))?.1)
 }
 
 /// `of:A:B`.

@@ -49,7 +49,6 @@ mod durations;
 mod element_calls;
 mod elements;
 mod end_labels;
-mod entries;
 mod epochs;
 mod expand;
 mod expression;
