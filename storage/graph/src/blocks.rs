@@ -6,6 +6,7 @@
 //! id that was ever used.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
 
 use smallvec::SmallVec;
 
@@ -266,6 +267,31 @@ impl Allocator {
         Ok(next)
     }
 
+    /// The same, and those that follow it if its block is the owner's own: no more than `most` in all.
+    pub fn allocate_run(
+        &mut self,
+        store: &dyn OrderedStore,
+        space: Space,
+        owner: &[u32],
+        most: u64,
+    ) -> Result<Range<u64>, GraphError> {
+        let first = self.allocate(store, space, owner)?;
+        let Some(Ids::Known { next, end }) = self.spaces[space as usize].open.get_mut(owner) else {
+            return Ok(first..first + 1);
+        };
+        *next = (first + most).clamp(*next, *end);
+        Ok(first..*next)
+    }
+
+    /// Takes back the end of a run, unless later ids have been given out.
+    pub fn take_back(&mut self, space: Space, owner: &[u32], ids: Range<u64>) {
+        if let Some(Ids::Known { next, .. }) = self.spaces[space as usize].open.get_mut(owner)
+            && *next == ids.end
+        {
+            *next = ids.start;
+        }
+    }
+
     /// The blocks that the next entry has to bring into use.
     pub fn take_ungranted(&mut self) -> Vec<Grant> {
         self.ungranted_bytes = 0;
@@ -376,6 +402,27 @@ mod tests {
         assert_eq!(next(Space::Nodes, &[1]), 8_192);
         assert_eq!(allocator.take_ungranted().len(), 4);
         assert!(allocator.take_ungranted().is_empty());
+    }
+
+    #[test]
+    fn runs_stay_in_their_blocks_and_no_id_is_given_twice() {
+        let (store, space) = (MemoryStore::new(), Space::Relationships);
+        let (mut allocator, mut used) = (Allocator::default(), BTreeSet::new());
+        for step in 0..1_000_u64 {
+            let mut run = allocator.allocate_run(&store, space, &[1], 128).unwrap();
+            assert!((1..=128).contains(&(run.end - run.start)));
+            assert_eq!(run.start / BLOCK_IDS, (run.end - 1) / BLOCK_IDS);
+            let mut taken = Vec::from_iter(run.by_ref().take(1 + step as usize * 7 % 150));
+            if step >= 500 && step % 3 == 0 {
+                taken.push(allocator.allocate(&store, space, &[1]).unwrap());
+            }
+            assert!(taken.into_iter().all(|id| used.insert(id)));
+            allocator.take_back(space, &[1], run);
+            // Without another writer there are no gaps.
+            assert!(step >= 500 || used.last() == Some(&(used.len() as u64 - 1)));
+        }
+        let blocks = used.last().unwrap() / BLOCK_IDS + 1;
+        assert_eq!(allocator.take_ungranted().len() as u64, blocks);
     }
 
     #[test]

@@ -34,6 +34,7 @@ mod ends;
 mod files;
 mod ingest;
 mod periods;
+mod reserved_ids;
 mod room;
 mod root;
 mod taken;
@@ -71,6 +72,7 @@ use conflicts::View;
 use draft::Draft;
 use ends::KnownEnds;
 use periods::EndPeriods;
+use reserved_ids::ReservedIds;
 use taken::TakenValues;
 
 /// The most bytes of records in one batch.
@@ -109,6 +111,7 @@ pub struct BulkLoader {
     /// Where times were stated as far as the view knows, and the instant that stands for the commit of the batch.
     stated: Option<Arc<Stated>>,
     now: SystemTime,
+    ids: ReservedIds,
     ends: KnownEnds,
     end_periods: EndPeriods,
     taken: TakenValues,
@@ -116,6 +119,7 @@ pub struct BulkLoader {
 
 impl Drop for BulkLoader {
     fn drop(&mut self) {
+        self.ids.give_back(&self.leader);
         // Whoever wants to know what became of it has asked.
         if self.settle().is_ok()
             && let Some(version) = self.committed
@@ -168,6 +172,7 @@ impl Graph {
             committed: None,
             done: Vec::new(),
             has_failed: false,
+            ids: ReservedIds::default(),
             ends: KnownEnds::default(),
             end_periods: EndPeriods::default(),
         })
@@ -435,8 +440,7 @@ impl BulkLoader {
             self.ends
                 .check(&self.leader.replica, self.view.version, node)?;
         }
-        let id = self.leader.allocate(Space::Relationships, &[type_id.0])?;
-        let id = RelationshipId(id);
+        let id = self.ids.next(&self.leader, type_id)?;
         if valid.is_some() || self.stated.is_some() {
             self.check_within(id, ends, valid)?;
         }
@@ -534,6 +538,7 @@ impl BulkLoader {
 
     /// Ends the batch, and waits for the one before. Meanwhile this one is hashed and, unless others write too, drafted.
     fn close(&mut self) -> Result<(Arc<Batch>, Option<Draft>), CommitError> {
+        self.ids.give_back(&self.leader);
         let (next, links) = (
             self.batch.empty_alike(Algorithm::for_graph(&self.graph)),
             room::empty_alike(&self.links),

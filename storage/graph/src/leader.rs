@@ -12,6 +12,7 @@
 //! **The end.** A leadership ends once, for the reason in [`End`], and with it every wait for a version that
 //! it gave: that version may never come, or be another commit's.
 
+use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::{Mutex, RwLock};
@@ -164,7 +165,23 @@ impl Leader {
         allocator.allocate(self.replica.store.as_ref(), space, owner)
     }
 
-    /// That of each of some owners.
+    /// The same, and those that follow it in its block: one at least, and no more than `most`.
+    pub fn allocate_run(
+        &self,
+        space: Space,
+        owner: &[u32],
+        most: u64,
+    ) -> Result<Range<u64>, GraphError> {
+        let mut allocator = self.allocator.lock();
+        allocator.allocate_run(self.replica.store.as_ref(), space, owner, most)
+    }
+
+    /// Takes back the end of a run, unless later ids have been given out.
+    pub fn take_back_ids(&self, space: Space, owner: &[u32], ids: Range<u64>) {
+        self.allocator.lock().take_back(space, owner, ids);
+    }
+
+    /// The id of each of some owners.
     pub fn allocate_each<'o, Id>(
         &self,
         space: Space,

@@ -379,3 +379,47 @@ fn a_very_large_batch_is_committed_at_once() {
     assert_eq!(commits.len(), 2);
     assert_eq!(commits[1].version, people.graph.latest());
 }
+
+#[test]
+fn relationships_get_ids_of_their_own_which_leave_no_gap_unless_others_write_meanwhile() {
+    let people = People::new();
+    let (knows, [start, end, ..]) = (people.knows, people.nodes);
+    let by_transaction = || {
+        let transaction = people.graph.begin(Isolation::Serializable);
+        let id = transaction.create_relationship(SEQ, knows, start, end, vec![]);
+        transaction.commit(CommitInfo::default()).unwrap();
+        id.unwrap().0
+    };
+    let in_bulk = |loader: &mut BulkLoader| {
+        let id = loader.create_relationship(knows, start, end, vec![]);
+        id.unwrap().0
+    };
+    // The first person knows the second already.
+    let mut ids = vec![0];
+    for (count, is_committed) in [(1, true), (5_000, true), (3, false)] {
+        let mut loader = people.graph.bulk().unwrap();
+        ids.extend((0..count).map(|_| in_bulk(&mut loader)));
+        if is_committed {
+            loader.commit(CommitInfo::default()).unwrap();
+            ids.push(by_transaction());
+        }
+    }
+    ids.push(by_transaction());
+    assert_eq!(ids, Vec::from_iter(0..ids.len() as u64));
+
+    let mut loader = people.graph.bulk().unwrap();
+    for _ in 0..20 {
+        for _ in 0..3 {
+            ids.extend((0..70).map(|_| in_bulk(&mut loader)));
+            ids.push(by_transaction());
+        }
+        loader.commit(CommitInfo::default()).unwrap();
+    }
+    ids.sort_unstable();
+    ids.dedup();
+    let expected = 1 + (1 + 1) + (5_000 + 1) + (3 + 1) + 20 * 3 * (70 + 1);
+    assert_eq!(ids.len(), expected);
+    let stored = people.graph.read_latest().count_relationships(None);
+    assert_eq!(stored.unwrap(), expected as u64 - 3);
+    people.graph.verify().unwrap();
+}
