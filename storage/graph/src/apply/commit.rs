@@ -1,6 +1,7 @@
 //! Applying the effects of one commit.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::closings::Closings;
@@ -30,6 +31,13 @@ use crate::timeline::Told;
 
 /// The records that so many effects replace are read together.
 const EFFECTS_AT_ONCE: usize = 512;
+
+/// The rows of a new relationship, and about what they take beside its effect. Other effects mostly need less.
+const ROWS_PER_EFFECT: usize = 3;
+const BYTES_PER_EFFECT: usize = 80;
+
+/// Room is made in advance for the rows of so many effects. Those of fewer fit into what any batch begins with.
+const RESERVED_EFFECTS: Range<u64> = 8..16_384;
 
 /// What a commit has changed, kept for observers.
 #[derive(Default)]
@@ -97,6 +105,12 @@ impl Replica {
             new: Vec::new(),
             machine,
         };
+        if RESERVED_EFFECTS.contains(&header.1.effect_count) {
+            // The commit has some rows of its own.
+            let count = header.1.effect_count as usize + 8;
+            let bytes = effects.len() + count * BYTES_PER_EFFECT;
+            application.batch.reserve(count * ROWS_PER_EFFECT, bytes);
+        }
         let mut reader = Reader::new(effects);
         let mut decoded = Vec::new();
         while reader.remaining() > 0 {

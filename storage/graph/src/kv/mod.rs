@@ -160,12 +160,17 @@ impl WriteBatch {
         Self::default()
     }
 
+    /// Makes room for so many more steps, and bytes of their keys and values.
+    pub(crate) fn reserve(&mut self, steps: usize, bytes: usize) {
+        self.operations.reserve(steps);
+        self.bytes.reserve(bytes);
+    }
+
     #[inline]
     fn push(&mut self, family: Family, kind: OperationKind, first: &[u8], second: &[u8]) {
         if self.is_empty() {
             // What a small commit takes.
-            self.operations.reserve(16);
-            self.bytes.reserve(1 << 10);
+            self.reserve(16, 1 << 10);
         }
         self.operations.push(Operation {
             family,
