@@ -12,6 +12,11 @@ mod delta;
 #[path = "../../src/image/sync.rs"]
 mod sync;
 
+/// The model has no caches.
+mod prefetch {
+    pub(crate) const fn prefetch<T>(_: &[T], _: usize) {}
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]

@@ -85,6 +85,9 @@ impl Page for ColumnPage {
 impl Absorb for ColumnPage {
     fn absorb(&self, version: u64, delta: Arc<Delta<Self::Change>>) -> Option<Self> {
         let (page, _) = self.at(version);
+        if let [Some(old), Some(new)] = [self, &page].map(|page| page.stages.at(version)) {
+            new.entries.sketch_like(old.entries);
+        }
         Some(Self { delta, ..page })
     }
 }
@@ -150,6 +153,7 @@ impl ColumnPage {
 
     /// The elements that meet a condition.
     pub fn meeting(&self, condition: &Condition, version: u64) -> Mask {
+        self.delta.prefetch();
         let mut mask = match self.stages.at(version) {
             Some(stage) => stage.mask(&stage.entries.meeting(condition)),
             None => Mask::default(),
@@ -376,7 +380,7 @@ fn same(a: &Value, b: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::NodeId;
+    use crate::ids::{KeyId, NodeId};
 
     fn text(text: &str) -> Value {
         Value::String(text.into())
@@ -518,6 +522,29 @@ mod tests {
             for (at, expected) in expected.iter().enumerate() {
                 assert!(column.get(at).equivalent(expected), "{version} {at}");
             }
+        }
+    }
+
+    #[test]
+    fn a_successor_has_a_sketch_as_long_as_pages_are_compared() {
+        let wide = |number: i64| Value::Int(number << 40);
+        let condition = Condition {
+            key: KeyId(0),
+            side: std::cmp::Ordering::Less,
+            or_equal: false,
+            value: wide(10),
+        };
+        let mut page = ColumnPage::new((0..100).map(wide).collect(), Arc::default());
+        let plain = page.bytes();
+        let steps = [(1, false), (2, true), (1, true), (0, false), (2, true)];
+        for (version, (comparisons, has_sketch)) in (1..).zip(steps) {
+            page.delta.append(50 + version, version, wide(-1));
+            for _ in 0..comparisons {
+                let found = page.meeting(&condition, version).into_locals();
+                assert!(found.eq((0..10).chain(51..=50 + version as usize)));
+            }
+            page = page.absorb(version, Arc::default()).unwrap();
+            assert_eq!(page.bytes() > plain, has_sketch, "{version}");
         }
     }
 

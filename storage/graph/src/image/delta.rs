@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
 
 use super::sync::{AtomicU32, OnceLock, Ordering};
+use crate::prefetch::prefetch;
 
 /// The least number of buckets; it is always a power of two.
 #[cfg(not(loom))]
@@ -29,6 +30,9 @@ const FIRST: u32 = 1;
 const CHUNKS: usize = 27;
 #[cfg(loom)]
 const CHUNKS: usize = 3;
+
+/// To set an entry waits until its memory is there, so that is asked for so many entries before.
+const ENTRIES_AHEAD: usize = 4;
 
 /// A page is built anew when it has more than one change for so many rows.
 const ROWS_PER_CHANGE: usize = 32;
@@ -162,6 +166,7 @@ impl<T> Delta<T> {
                 .map(|_| OnceLock::new())
                 .collect()
         });
+        prefetch(slots, at + ENTRIES_AHEAD);
         let head = inner.head(place);
         let before = head.load(Ordering::Relaxed);
         let is_free = slots[at]
@@ -184,6 +189,17 @@ impl<T> Delta<T> {
         if let Some(inner) = self.inner.get() {
             let heads = places.map(|place| inner.head(place).load(Ordering::Relaxed));
             std::hint::black_box(heads.max());
+        }
+    }
+
+    /// Prefetches what a pass over [all](Self::all) changes begins with.
+    pub fn prefetch(&self) {
+        let Some(inner) = self.inner.get() else {
+            return;
+        };
+        prefetch(std::slice::from_ref(&inner.passed), 0);
+        if let Some(slots) = inner.chunks[0].get() {
+            (0..self.len().min(FIRST)).for_each(|at| prefetch(slots, at as usize));
         }
     }
 

@@ -113,10 +113,25 @@ impl Entries {
         }
     }
 
+    /// Makes the sketch if readers have used that of the entries before, so that none of them has to.
+    pub fn sketch_like(&self, before: &Self) {
+        if before.sketch.get().is_some()
+            && before.was_compared.load(Ordering::Relaxed)
+            && let Values::Int64(numbers) | Values::Temporal(numbers, _) = &self.values
+        {
+            let nulls = self.nulls.as_deref().unwrap_or_default();
+            self.sketch.get_or_init(|| Sketch::new(nulls, numbers));
+        }
+    }
+
     /// A bit for each entry: whether it meets a condition.
     pub fn meeting(&self, condition: &Condition) -> Vec<u64> {
         let nulls = self.nulls.as_deref().unwrap_or_default();
-        let sketch = self.was_compared.swap(true, Ordering::Relaxed);
+        // Only the first reader writes.
+        let sketch = self.was_compared.load(Ordering::Relaxed) || {
+            self.was_compared.store(true, Ordering::Relaxed);
+            self.sketch.get().is_some()
+        };
         let numbers = self
             .values
             .numbers_meeting(condition, nulls, sketch.then_some(&self.sketch));
