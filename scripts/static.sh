@@ -62,6 +62,12 @@ if [ "${PGO:-}" = 1 ]; then
   fi
   # By default only what makes 99 % of the counts is hot, which is mostly scans, and much else may be compiled for size.
   llvm="-profile-summary-cutoff-hot=999000 -pgso=false"
+  if [[ $triple == x86_64-* ]]; then
+    # Intel's processors from Skylake to Cascade Lake decode a jump anew each time if it reaches such a boundary.
+    llvm+=" -x86-branches-within-32B-boundaries"
+    # With LTO the hashes would leave their kernel by slow gather instructions. rustc warns that it does not know this setting of LLVM.
+    static+=", '-Ctarget-feature=+prefer-no-gather'"
+  fi
   build "$static, '-Cprofile-use=$profile', '-Cllvm-args=$llvm'" "${guided[@]}" "${@/#/--bin=}"
 else
   programs=$place/release
