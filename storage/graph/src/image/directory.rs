@@ -584,3 +584,43 @@ fn put_past<P: Page>(slot: &Slot<P>, dated: Arc<Dated<P>>) -> bool {
     slot.past.store(Arc::new(past));
     counts[1] > PAST_MAX[1]
 }
+
+#[cfg(test)]
+mod tests {
+    use std::thread;
+    use std::time::Duration;
+
+    use super::*;
+    use crate::image::column::ColumnPage;
+
+    /// The memory of a replaced page goes to the next page of any slot. Before 1.9.5, `arc-swap` could give that one to a reader
+    /// that was interrupted on its way to the replaced one.
+    #[test]
+    fn an_interrupted_reader_never_gets_the_page_of_another_slot() {
+        const REPLACEMENTS: u64 = 1_000_000;
+        const INTERRUPTERS: usize = 2;
+
+        let page = |at| {
+            let page = ColumnPage::default();
+            Arc::new(Dated::new(Version(at), Version::MAX, false, page))
+        };
+        let slots = [0, 1].map(|at| Slot::new(&page(at)));
+        let is_done = AtomicBool::new(false);
+        let repeat = |step: &dyn Fn()| {
+            while !is_done.load(Ordering::Relaxed) {
+                step();
+            }
+        };
+        thread::scope(|scope| {
+            scope.spawn(|| repeat(&|| assert_eq!(slots[0].present.load().from, Version(0))));
+            for _ in 0..INTERRUPTERS {
+                // A thread that wakes takes the core from one that is busy.
+                scope.spawn(|| repeat(&|| thread::sleep(Duration::from_micros(1))));
+            }
+            for at in (0..REPLACEMENTS).map(|turn| turn % 2) {
+                slots[at as usize].present.store(page(at));
+            }
+            is_done.store(true, Ordering::Relaxed);
+        });
+    }
+}
