@@ -43,8 +43,8 @@ const DELETION_TRIGGER: usize = 512;
 /// A cursor that passes so many deleted rows of a write buffer in one step has it flushed with the next write, so that
 /// they can be compacted away. The crate has no setter for it.
 const FLUSH_ON_DELETIONS: &str = "memtable_op_scan_flush_trigger=4096";
-/// Each commit adds to several kinds of rows of entries and of the meta data, each time beside the last row of the kind. The write buffer
-/// remembers that place for the first bytes of a key, and does not search it. The crate has no setter for it.
+/// A write buffer remembers where it last put a key with the same first bytes, and searches from there: batches come sorted, and each
+/// commit adds to several kinds of rows beside the last of the kind. The crate has no setter for it.
 const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=capped:2";
 /// How many files that overlap are merged: as RocksDB has it, and during a bulk load, whose files would else be rewritten
 /// again and again.
@@ -193,15 +193,12 @@ fn family_options(family: Family, of: &RocksOptions) -> Result<Options, rocksdb:
     blocks.set_block_cache(&of.resources.cache);
     blocks.set_cache_index_and_filter_blocks(true);
     blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    let mut options = family_base_options();
+    let mut options = family_base_options().get_options_from_string(INSERT_HINTS)?;
     if matches!(family, Family::Element | Family::Adjacency | Family::Index) {
         options = options.get_options_from_string(FLUSH_ON_DELETIONS)?;
     }
     if !matches!(family, Family::Entry | Family::Meta) {
         options.add_compact_on_deletion_collector_factory(DELETION_WINDOW, DELETION_TRIGGER, 0.5);
-    }
-    if matches!(family, Family::Entry | Family::Meta) {
-        options = options.get_options_from_string(INSERT_HINTS)?;
     }
     let is_overlapping = OVERLAPPING.contains(&family);
     let of_load = if is_overlapping {

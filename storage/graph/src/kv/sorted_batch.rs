@@ -116,6 +116,11 @@ impl SortedBatch {
         &self.batch
     }
 
+    /// Whether its rows were asked for.
+    pub fn was_read(&self) -> bool {
+        self.steps.get().is_some()
+    }
+
     fn steps(&self) -> &[Operation] {
         self.steps.get_or_init(|| sorted_steps(&self.batch))
     }

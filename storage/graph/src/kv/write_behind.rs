@@ -5,9 +5,9 @@
 //! stays pending: reads go on, and each write or flush tries it first, and fails with it. RocksDB takes writes again once it has room.
 
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, RwLock};
 
@@ -18,6 +18,10 @@ use crate::background;
 /// Fewer steps wait for more, but no longer than this. A store gets no thread before it has written as many.
 const STEPS_MIN: usize = 256;
 const DELAY_MAX: Duration = Duration::from_millis(5);
+
+/// Large batches that nobody reads wait so long for more. The more rows are sorted together, the nearer each is to the one before it
+/// in its write buffer, and the sooner its place is found.
+const UNREAD_DELAY_MAX: Duration = Duration::from_millis(100);
 
 /// A write waits while so many batches or bytes are pending: a read looks into each batch.
 const BATCHES_MAX: usize = 64;
@@ -69,8 +73,19 @@ impl Pending {
         self.batches.iter().map(|sorted| of(sorted.batch())).sum()
     }
 
-    fn is_due(&self) -> bool {
-        self.sum(WriteBatch::len) >= STEPS_MIN
+    /// How long they wait for more.
+    fn delay(&self) -> Duration {
+        let (count, steps) = (self.batches.len(), self.sum(WriteBatch::len));
+        // As many again have room while these are written.
+        let may_grow = || count < BATCHES_MAX / 2 && self.sum(WriteBatch::size) < BYTES_MAX / 2;
+        let are_read = || self.batches.iter().any(|batch| batch.was_read());
+        if steps < STEPS_MIN {
+            DELAY_MAX
+        } else if steps >= count * STEPS_MIN && may_grow() && !are_read() {
+            UNREAD_DELAY_MAX
+        } else {
+            Duration::ZERO
+        }
     }
 
     fn takes_no_more(&self) -> bool {
@@ -110,7 +125,7 @@ impl<E: 'static> WriteBehind<E> {
         }
         let mut pending = shared.pending.write();
         pending.batches.push(Arc::new(sorted));
-        if pending.batches.len() == 1 || pending.is_due() {
+        if pending.batches.len() == 1 || pending.delay().is_zero() {
             drop(pending);
             // If it has been told already, once is enough.
             let _ = thread.wake.try_send(());
@@ -143,10 +158,19 @@ impl<E> Shared<E> {
         let has_work = |pending: &Pending| !pending.has_failed && !pending.batches.is_empty();
         for () in woken {
             while has_work(&self.pending.read()) {
-                if !self.pending.read().is_due() {
-                    let _ = woken.recv_timeout(DELAY_MAX);
-                }
+                self.wait_for_more(woken);
                 let _ = self.write_if(has_work);
+            }
+        }
+    }
+
+    /// Waits until the delay of the pending batches is over, or no more can come.
+    fn wait_for_more(&self, woken: &Receiver<()>) {
+        let begun = Instant::now();
+        loop {
+            let left = self.pending.read().delay().saturating_sub(begun.elapsed());
+            if left.is_zero() || woken.recv_timeout(left) == Err(RecvTimeoutError::Disconnected) {
+                return;
             }
         }
     }
@@ -182,6 +206,7 @@ mod tests {
 
     use super::*;
     use crate::kv::Family;
+    use crate::kv::sorted_batch::get;
 
     type Outcome = Result<(), &'static str>;
 
@@ -256,6 +281,29 @@ mod tests {
         }
         assert_eq!(pending(&behind), []);
         assert_eq!(Vec::from_iter(begun.try_iter()), [255, 2, 301]);
+    }
+
+    #[test]
+    fn large_batches_wait_for_more_until_they_are_many_or_read() {
+        let sorted = |rows| Arc::new(SortedBatch::new(batch(0..rows)).ok().unwrap());
+        let of = |count: usize, rows: usize| Pending {
+            batches: vec![sorted(rows); count],
+            has_failed: false,
+        };
+        let half = (BYTES_MAX / 2).div_ceil(batch(0..1).size());
+        for (count, rows, delay) in [
+            (3, 10, DELAY_MAX),
+            (26, 10, Duration::ZERO),
+            (BATCHES_MAX / 2 - 1, STEPS_MIN, UNREAD_DELAY_MAX),
+            (BATCHES_MAX / 2, STEPS_MIN, Duration::ZERO),
+            (1, half - 1, UNREAD_DELAY_MAX),
+            (1, half, Duration::ZERO),
+        ] {
+            assert_eq!(of(count, rows).delay(), delay, "{count} of {rows}");
+        }
+        let read = of(2, STEPS_MIN);
+        assert_eq!(get(&read.batches, Family::Index, b"absent"), None);
+        assert_eq!(read.delay(), Duration::ZERO);
     }
 
     #[test]
