@@ -32,13 +32,22 @@ impl KeyList {
     /// Appends the key that two pieces make.
     #[inline]
     pub fn push_joined(&mut self, start: &[u8], end: &[u8]) {
+        self.push_written(|bytes| {
+            bytes.extend_from_slice(start);
+            bytes.extend_from_slice(end);
+        });
+    }
+
+    /// Appends the key that `write` appends to some bytes.
+    #[inline]
+    pub fn push_written<T>(&mut self, write: impl FnOnce(&mut Vec<u8>) -> T) -> T {
         if self.ends.capacity() == 0 {
             self.ends.reserve(FIRST_KEYS);
             self.bytes.reserve(FIRST_BYTES);
         }
-        self.bytes.extend_from_slice(start);
-        self.bytes.extend_from_slice(end);
+        let written = write(&mut self.bytes);
         self.ends.push(self.bytes.len());
+        written
     }
 
     pub fn get(&self, at: usize) -> &[u8] {

@@ -11,6 +11,7 @@ use crate::build::Build;
 use crate::catalog::Catalog;
 use crate::commit::CommitHeader;
 use crate::effect::{EffectRef, decode_effect, record_at};
+use crate::encoding::DecodeError;
 use crate::encoding::record::RecordRef;
 use crate::encoding::varint::Reader;
 use crate::ids::{ElementId, IndexId, LabelId, NodeId, RelationshipId, SystemTime, Version};
@@ -39,12 +40,64 @@ const BYTES_PER_EFFECT: usize = 80;
 /// Room is made in advance for the rows of so many effects. Those of fewer fit into what any batch begins with.
 const RESERVED_EFFECTS: Range<u64> = 8..16_384;
 
-/// What a commit has changed, kept for observers.
+/// The elements that a commit changes.
 #[derive(Default)]
 struct Changed {
-    elements: Vec<ElementId>,
+    /// Each with the version of the record that it replaces.
+    elements: Vec<(ElementId, Option<Version>)>,
     /// Of each the record before and after; empty if there is none.
     records: KeyList,
+}
+
+impl Changed {
+    /// Adds an element; `old` is the record that it has, or empty, and `new` that of its effect in a version.
+    fn push(
+        &mut self,
+        (element, previous): (ElementId, Option<Version>),
+        old: &[u8],
+        new: Option<&[u8]>,
+        version: Version,
+    ) -> Result<(), DecodeError> {
+        self.elements.push((element, previous));
+        self.records.push(old);
+        self.records
+            .push_written(|bytes| new.map_or(Ok(()), |new| record_at(version, new, bytes)))
+    }
+
+    /// Fails unless each element has the record that its effect names.
+    fn changes(&self) -> Result<Vec<Change<'_>>, Stop> {
+        let mut changes = Vec::with_capacity(self.elements.len());
+        for (at, &(element, previous)) in self.elements.iter().enumerate() {
+            let before = match previous {
+                Some(previous) => Some(record_of(element, previous, self.records.get(2 * at))?),
+                None => None,
+            };
+            let after = match self.records.get(2 * at + 1) {
+                [] => None,
+                bytes => Some(RecordRef::parse(bytes)?),
+            };
+            changes.push(Change {
+                element,
+                before,
+                after,
+            });
+        }
+        Ok(changes)
+    }
+}
+
+/// The record that an element has, if it is of a version.
+fn record_of(element: ElementId, version: Version, bytes: &[u8]) -> Result<RecordRef<'_>, Stop> {
+    if bytes.is_empty() {
+        return Err(Stop::Diverged(format!("{element:?} does not exist")));
+    }
+    let record = RecordRef::parse(bytes)?;
+    match record.from() {
+        from if from == version => Ok(record),
+        from => Err(Stop::Diverged(format!(
+            "{element:?} is of version {from}, not {version}"
+        ))),
+    }
 }
 
 /// What a commit comes to beside the rows of its elements.
@@ -70,12 +123,11 @@ pub(super) struct Application<'a> {
     pub(super) closings: Closings,
     pub(super) touched: Touched,
     effects: u64,
-    observed: Option<Changed>,
+    changed: Changed,
     /// The time of the commit.
     time: SystemTime,
     /// Elements whose times it states.
     told: Vec<(Space, u64, Told)>,
-    new: Vec<u8>,
 }
 
 impl Replica {
@@ -87,7 +139,6 @@ impl Replica {
         header: (&[u8], &CommitHeader),
         effects: &[u8],
     ) -> Result<(), Stop> {
-        let observers = self.observers.load_full();
         let version = header.1.version;
         let mut application = Application {
             replica: self,
@@ -99,10 +150,9 @@ impl Replica {
             closings: Closings::default(),
             touched: Touched::default(),
             effects: 0,
-            observed: (!observers.is_empty()).then(Changed::default),
+            changed: Changed::default(),
             time: header.1.time,
             told: Vec::new(),
-            new: Vec::new(),
             machine,
         };
         if RESERVED_EFFECTS.contains(&header.1.effect_count) {
@@ -125,23 +175,14 @@ impl Replica {
                 application.effects, header.1.effect_count
             )));
         }
-        let observed = application.finish(kind, header)?;
-        if let Some(Changed { elements, records }) = observed {
-            let record = |at| match records.get(at) {
-                [] => Ok(None),
-                bytes => RecordRef::parse(bytes).map(Some),
-            };
-            let mut changes = Vec::with_capacity(elements.len());
-            for (at, element) in elements.into_iter().enumerate() {
-                changes.push(Change {
-                    element,
-                    before: record(2 * at)?,
-                    after: record(2 * at + 1)?,
-                });
-            }
-            for observer in observers.iter() {
-                observer.committed(version, &changes);
-            }
+        let changed = std::mem::take(&mut application.changed);
+        let changes = changed.changes()?;
+        for change in &changes {
+            application.element(change)?;
+        }
+        application.finish(kind, header)?;
+        for observer in self.observers.load_full().iter() {
+            observer.committed(version, &changes);
         }
         Ok(())
     }
@@ -252,7 +293,7 @@ impl Application<'_> {
         Ok(())
     }
 
-    /// Applies an effect; `old` is the record that it replaces, or empty.
+    /// Applies an effect, or notes the element that it changes; `old` is the record that it replaces, or empty.
     fn effect(&mut self, effect: EffectRef<'_>, old: &[u8]) -> Result<(), Stop> {
         self.effects += 1;
         match effect {
@@ -311,7 +352,7 @@ impl Application<'_> {
                 element,
                 previous,
                 record,
-            } => self.element(element, previous, old, record),
+            } => Ok((self.changed).push((element, previous), old, record, self.version)?),
             EffectRef::Deletion {
                 element,
                 previous,
@@ -322,77 +363,41 @@ impl Application<'_> {
                 let key = deletion_key(self.version, element);
                 self.batch.put(Family::Entry, &key, &row);
                 self.replica.raise_format(DELETION_FORMAT, &mut self.batch);
-                self.element(element, Some(previous), old, None)
+                Ok((self.changed).push((element, Some(previous)), old, None, self.version)?)
             }
         }
     }
 
-    fn element(
-        &mut self,
-        element: ElementId,
-        previous: Option<Version>,
-        old_bytes: &[u8],
-        record: Option<&[u8]>,
-    ) -> Result<(), Stop> {
-        let mut new_bytes = std::mem::take(&mut self.new);
-        new_bytes.clear();
+    fn element(&mut self, change: &Change<'_>) -> Result<(), Stop> {
+        let element = change.element;
+        let (old, new) = (change.before.as_ref(), change.after.as_ref());
+        if let Some(old) = old {
+            let key = closed_element_key(element, self.version);
+            self.batch.put(Family::Closed, &key, old.bytes());
+        }
         let key = element_key(element);
-        let old = match previous {
-            None => None,
-            Some(previous) => {
-                if old_bytes.is_empty() {
-                    return Err(Stop::Diverged(format!("{element:?} does not exist")));
+        match new {
+            None => self.batch.delete(Family::Element, &key),
+            Some(new) => {
+                self.batch.put(Family::Element, &key, new.bytes());
+                let told = Told::of(new, self.time)?;
+                if told != Told::default() {
+                    let (space, id) = place(element);
+                    self.told.push((space, id, told));
                 }
-                let old = RecordRef::parse(old_bytes)?;
-                if old.from() != previous {
-                    return Err(Stop::Diverged(format!(
-                        "{element:?} is of version {}, not {previous}",
-                        old.from()
-                    )));
-                }
-                self.batch.put(
-                    Family::Closed,
-                    &closed_element_key(element, self.version),
-                    old_bytes,
-                );
-                Some(old)
-            }
-        };
-        let new = match record {
-            None => {
-                self.batch.delete(Family::Element, &key);
-                None
-            }
-            Some(record) => {
-                record_at(self.version, record, &mut new_bytes)?;
-                self.batch.put(Family::Element, &key, &new_bytes);
-                Some(RecordRef::parse(&new_bytes)?)
-            }
-        };
-        if let Some(new) = &new {
-            let told = Told::of(new, self.time)?;
-            if told != Told::default() {
-                let (space, id) = place(element);
-                self.told.push((space, id, told));
             }
         }
-        self.rule_rows(element, old.as_ref(), new.as_ref())?;
+        self.rule_rows(element, old, new)?;
         match element {
             ElementId::Node(id) => {
                 self.touched.nodes.push(id);
-                self.node(id, old.as_ref(), new.as_ref())?;
+                self.node(id, old, new)
             }
             ElementId::Relationship(id) => {
                 self.touched.relationships.push(id);
-                self.relationship(id, old.as_ref(), new.as_ref())?;
+                self.relationship(id, old, new)
             }
         }
-        if let Some(observed) = &mut self.observed {
-            observed.elements.push(element);
-            observed.records.extend([old_bytes, &new_bytes]);
-        }
-        self.new = new_bytes;
-        Ok(())
     }
 
     fn node(
@@ -493,7 +498,7 @@ impl Application<'_> {
         Ok(())
     }
 
-    fn finish(mut self, kind: u8, header: (&[u8], &CommitHeader)) -> Result<Option<Changed>, Stop> {
+    fn finish(mut self, kind: u8, header: (&[u8], &CommitHeader)) -> Result<(), Stop> {
         let rows_min = self
             .machine
             .identity
@@ -515,7 +520,6 @@ impl Application<'_> {
                 counts: self.counts,
                 catalog: self.changed_catalog,
             },
-        )?;
-        Ok(self.observed)
+        )
     }
 }
