@@ -118,6 +118,111 @@ proptest! {
     }
 }
 
+/// Patterns, what ON CREATE sets, and further actions. In the later ones the values cannot be given when the elements are made.
+const SETTINGS: [(&str, &str, &str); 22] = [
+    (
+        "(e:N {id: row.a + 2})",
+        "e.at = row.at, e.b = [row.b, 1]",
+        "",
+    ),
+    ("(e:Bare)", "e.at = row.at", ""),
+    (
+        "(e:N {id: row.a + 2})",
+        "e.at = CASE row.b WHEN 1 THEN 1 END",
+        "",
+    ),
+    (
+        "(e:N {id: row.a + 2})",
+        "e.at = timestamp() * 0",
+        "ON MATCH SET e.at = e.at + 1",
+    ),
+    ("(e:N {id: row.a + 2})", "e.at = known.next", ""),
+    (
+        "(a)-[e:R {x: row.at % 2}]-(b)",
+        "e.at = row.at",
+        "ON MATCH SET e.seen = e.at",
+    ),
+    (
+        "(a)-[r:R]->(e:Leaf {id: row.b})",
+        "r.at = row.at, e.at = row.a, r.id = 1",
+        "",
+    ),
+    (
+        "(e:Leaf {id: row.a})-[:R]->(f:Leaf {id: row.b})",
+        "f.at = row.at, e.seen = 1",
+        "",
+    ),
+    ("(e:N {id: row.a + 2})", "e.at = 12 / (row.b - 5)", ""),
+    ("(e:N {id: row.a + 2})", "e.at = 1, e.at = null", ""),
+    ("(e:N {id: row.a + 2})", "e.at = row.at, e.seen = e.at", ""),
+    ("(e:N {id: row.a + 2})", "e.seen = size(keys(e))", ""),
+    ("(e:N {id: row.a + 2, at: 1})", "e.at = null", ""),
+    (
+        "(e:N {id: row.a + 2})",
+        "e.at = row.at, known.next = row.b",
+        "",
+    ),
+    (
+        "(e:N {id: row.a + 1})",
+        "e.at = known.next",
+        "ON MATCH SET e.next = row.at",
+    ),
+    (
+        "(e:N {id: row.a + 1})",
+        "e.at = properties(known).next",
+        "ON MATCH SET e.next = row.at",
+    ),
+    (
+        "(e:N {id: row.a + 1})",
+        "e.at = known:Met",
+        "ON MATCH SET e:Met",
+    ),
+    ("(e:N {id: row.a + 2})", "e.at = COUNT { (:N) }", ""),
+    ("(a)-[e:R]->(b)", "e.at = apoc.node.degree(a)", ""),
+    ("p = (a)-[e:R]->(b)", "e.at = length(p)", ""),
+    (
+        "(e:$(['N', 'M'][row.b % 2]) {id: row.a + 2})",
+        "e.at = row.at",
+        "",
+    ),
+    (
+        "(e:N {id: row.a + 2})",
+        "e.at = null",
+        "VALID FROM date('1990-01-01')",
+    ),
+];
+
+#[test]
+fn elements_are_made_with_what_on_create_would_set_afterwards() {
+    for last in [0, 4, 40] {
+        let given = format!(
+            "UNWIND range(0, {last}) AS at WITH {{at: at, a: at * 5 % 6, b: at % 7}} AS row
+             MATCH (a:End {{id: row.a}}), (b:End {{id: row.b}}), (known:N {{id: row.b % 3}})
+             WITH row, a, b, known ORDER BY row.at"
+        );
+        for (pattern, settings, more) in SETTINGS {
+            // A map that is added, be it empty, leaves all updates until the elements are made.
+            let [at_once, afterwards] = ["", ", e += {}"].map(|map| {
+                outcome(&format!(
+                    "{given} MERGE {pattern} ON CREATE SET {settings}{map} {more} RETURN row.at, id(e)"
+                ))
+            });
+            assert_eq!(at_once, afterwards, "{pattern} {settings} {more}");
+        }
+    }
+}
+
+#[test]
+fn a_null_is_refused_in_a_pattern_and_a_map_in_on_create() {
+    for (merge, message) in [
+        ("(e:N {id: null}) ON CREATE SET e.at = 1", "id = null"),
+        ("(e:N {id: i}) ON CREATE SET e.at = {}", "at cannot be"),
+    ] {
+        let error = run(&graph(), &format!("UNWIND [7, 8] AS i MERGE {merge}")).unwrap_err();
+        assert!(error.to_string().contains(message), "{error}");
+    }
+}
+
 #[test]
 fn the_values_of_a_batch_are_sought_together() {
     let graph = graph();

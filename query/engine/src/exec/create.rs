@@ -16,9 +16,9 @@ use super::vector::{Vector, value_bytes};
 use super::write::{entries, label_ids, past_element, properties_of, stored_properties};
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::internal::names_of;
-use crate::plan::Expression;
 use crate::plan::expression::TypeToken;
 use crate::plan::operator::{CreatedType, Creation};
+use crate::plan::{Expression, Slot};
 
 /// Elements are made together, and their memory is charged, once they are so many or their values take so much.
 const PART_ROWS_MAX: usize = 256;
@@ -35,17 +35,25 @@ pub(crate) fn create(
 }
 
 /// Which operator makes elements.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Maker {
+#[derive(Clone, Copy)]
+pub(super) enum Maker<'a> {
     Create,
-    Merge,
+    Merge(&'a [Preset<'a>]),
 }
 
-impl Maker {
+/// A property that MERGE gives an element beside those of its pattern, which are written out and have other keys.
+pub(super) struct Preset<'a> {
+    pub element: Slot,
+    pub key: &'a str,
+    /// For each row; null gives none.
+    pub values: Vector,
+}
+
+impl Maker<'_> {
     const fn name(self) -> &'static str {
         match self {
             Self::Create => "Create",
-            Self::Merge => "Merge",
+            Self::Merge(_) => "Merge",
         }
     }
 }
@@ -54,7 +62,7 @@ impl Maker {
 pub(super) fn make(
     creation: &Creation,
     clause: u16,
-    maker: Maker,
+    maker: Maker<'_>,
     batch: &mut Batch,
     context: &mut Context<'_>,
 ) -> Result<(), QueryError> {
@@ -66,7 +74,7 @@ pub(super) fn make(
         let labels = label_ids(&node.labels, transaction)?;
         let given = Given::of(node.properties.as_ref(), batch, context)?;
         let ids = in_parts(
-            (&given, batch.rows),
+            (given, node.slot, batch.rows),
             (maker, transaction),
             context,
             |_, properties| Ok(properties),
@@ -90,7 +98,7 @@ pub(super) fn make(
         };
         let create = |all| transaction.create_relationships(writing.clone(), all);
         let ids = in_parts(
-            (&given, batch.rows),
+            (given, relationship.slot, batch.rows),
             (maker, transaction),
             context,
             new,
@@ -103,19 +111,23 @@ pub(super) fn make(
 }
 
 /// Has `create` make an element for each of so many rows, some at a time, of what `new` makes of a row and its properties.
-fn in_parts<New, Id>(
-    (given, rows): (&Given<'_>, usize),
-    (maker, transaction): (Maker, &Transaction),
+fn in_parts<'a, New, Id>(
+    (mut given, element, rows): (Given<'a>, Slot, usize),
+    (maker, transaction): (Maker<'a>, &Transaction),
     context: &mut Context<'_>,
     new: impl Fn(usize, Vec<(KeyId, Value)>) -> Result<New, QueryError>,
     create: impl Fn(Vec<New>) -> Result<Vec<Id>, GraphError>,
 ) -> Result<Vec<Id>, QueryError> {
+    let sought = match maker {
+        Maker::Create => 0,
+        Maker::Merge(presets) => given.preset(presets.iter().filter(|it| it.element == element)),
+    };
     let mut ids = Vec::with_capacity(rows);
     while ids.len() < rows {
         let part = ids.len()..rows.min(ids.len() + PART_ROWS_MAX);
         let (mut all, mut bytes) = (Vec::with_capacity(part.len()), 0);
         for row in part {
-            let properties = given.stored(row, maker == Maker::Merge, transaction, context)?;
+            let properties = given.stored(row, sought, transaction, context)?;
             context.counters.properties_set += properties.len() as u64;
             bytes += (properties.iter().map(|(_, value)| value_bytes(value))).sum::<usize>();
             all.push(new(row, properties)?);
@@ -132,7 +144,7 @@ fn in_parts<New, Id>(
 
 /// The properties that a pattern gives an element, for the rows of a batch.
 enum Given<'a> {
-    /// Of a map that is written out: the values of each key, by key. No map is made of them.
+    /// Of a map that is written out: the values of each key, by key, and then the presets. No map is made of them.
     Columns(Vec<Column<'a>>),
     /// Maps, or elements that stand for their properties.
     Maps(Cow<'a, Vector>),
@@ -172,18 +184,32 @@ impl<'a> Given<'a> {
         Ok(Self::Columns(columns))
     }
 
-    /// What is stored for a row.
+    /// Appends some properties. Returns how many are before them.
+    fn preset(&mut self, presets: impl Iterator<Item = &'a Preset<'a>>) -> usize {
+        let Self::Columns(columns) = self else {
+            return usize::MAX;
+        };
+        let before = columns.len();
+        columns.extend(presets.map(|preset| Column {
+            key: preset.key,
+            id: Cell::new(None),
+            values: Cow::Borrowed(&preset.values),
+        }));
+        before
+    }
+
+    /// What is stored for a row. MERGE has looked for the first `sought` properties.
     fn stored(
         &self,
         row: usize,
-        for_merge: bool,
+        sought: usize,
         transaction: &Transaction,
         context: &Context<'_>,
     ) -> Result<Vec<(KeyId, Value)>, QueryError> {
         match self {
             Self::Columns(columns) => {
                 let given = columns.iter().map(|it| (it.key, it.values.get(row)));
-                stored_properties(given, for_merge, |at, key| {
+                stored_properties(given, sought, |at, key| {
                     let known = &columns[at].id;
                     let id = known.get().map_or_else(|| transaction.key_id(key), Ok)?;
                     known.set(Some(id));
@@ -192,7 +218,7 @@ impl<'a> Given<'a> {
             }
             Self::Maps(maps) => {
                 let map = properties_of(&maps.get(row), context)?;
-                stored_properties(entries(&map), for_merge, |_, key| transaction.key_id(key))
+                stored_properties(entries(&map), sought, |_, key| transaction.key_id(key))
             }
         }
     }

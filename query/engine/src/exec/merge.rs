@@ -4,6 +4,7 @@
 //! ask for the very same. The first rows of each kind are looked for, what is missing is made at once, and the updates follow in the
 //! order of the rows.
 
+mod presets;
 mod runs;
 
 use std::mem::{replace, take};
@@ -21,7 +22,8 @@ use super::vector::Vector;
 use super::write::update;
 use crate::base::error::QueryError;
 use crate::plan::operator::{Creation, Update};
-use crate::plan::{Operator, Pipeline, Slot};
+use crate::plan::purity::is_local;
+use crate::plan::{Expression, Operator, Pipeline, Slot};
 
 /// A MERGE.
 pub(crate) struct Merge<'p> {
@@ -41,6 +43,8 @@ struct Matches {
     /// The row that each is for, ascending.
     found: Rows,
     made: Rows,
+    /// Whether those that were made have the properties of ON CREATE.
+    are_preset: bool,
 }
 
 /// Rows that get the same updates, each with the place of a match.
@@ -62,7 +66,6 @@ pub(crate) fn merge(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let (runs, mut done) = (Runs::of(merge, batch, context), Batch::default());
-    let has_updates = !merge.on_match.is_empty() || !merge.on_create.is_empty();
     for run in runs.all() {
         let firsts = Rows::from_iter(run.clone().filter(|row| runs.first_like(*row) == *row));
         // What is made has the values that were looked for, also where a subquery computes them.
@@ -70,10 +73,15 @@ pub(crate) fn merge(
         let matches = merge.matches(&firsts, batch, states, clause, context);
         context.sees_own_clause = outer;
         let matches = matches?;
+        let on_create = match matches.are_preset {
+            true => &[],
+            false => merge.on_create,
+        };
+        let has_updates = !merge.on_match.is_empty() || !on_create.is_empty();
         let mut finish = |part: Part| {
             let mut rows = part.rows_of(batch, &matches.elements, merge);
             let updates = if part.is_made {
-                merge.on_create
+                on_create
             } else {
                 merge.on_match
             };
@@ -113,6 +121,25 @@ impl Merge<'_> {
         nodes.chain(self.create.relationships.iter().map(|it| it.slot))
     }
 
+    /// Whether a part of an expression has the same value before and after any rows are merged. An element that was found may be one
+    /// that a row reads its values from.
+    fn leaves_unchanged(&self, part: &Expression) -> bool {
+        match part {
+            Expression::Literal(_) | Expression::Parameter(_) => true,
+            Expression::Slot(slot) => self.slots().all(|own| own != *slot),
+            // It names its variables without an expression for each.
+            Expression::Path(_) => false,
+            Expression::Property(_, read) => !self.on_match.iter().any(
+                |update| matches!(update, Update::Property(_, key, _) if key.name == read.name),
+            ),
+            Expression::Call(function, _) if !function.is_deterministic => false,
+            Expression::Call(function, _) if converts(function.name) => true,
+            Expression::Call(_, arguments) if arguments.is_empty() => is_local(part),
+            Expression::Arithmetic(..) | Expression::Coalesce(_) => true,
+            _ => self.on_match.is_empty() && is_local(part),
+        }
+    }
+
     /// Finds or makes the pattern for some rows that cannot find each other's.
     fn matches(
         &self,
@@ -148,7 +175,10 @@ impl Merge<'_> {
         if !matches.made.is_empty() {
             let mut made = pick(batch, &matches.made);
             made.tags = None;
-            make(self.create, clause, Maker::Merge, &mut made, context)?;
+            let presets = self.presets(&made, context)?;
+            matches.are_preset = !presets.is_empty();
+            let maker = Maker::Merge(&presets);
+            make(self.create, clause, maker, &mut made, context)?;
             matches.add(made, self);
         }
         Ok(matches)
@@ -167,6 +197,14 @@ impl Merge<'_> {
             )
         })
     }
+}
+
+/// Whether a function makes a value of another without a look at the graph, as loaders do to the fields of a row.
+fn converts(function: &str) -> bool {
+    matches!(
+        function,
+        "toInteger" | "toFloat" | "toBoolean" | "toString" | "toLower" | "toUpper" | "trim"
+    )
 }
 
 impl Matches {

@@ -73,11 +73,11 @@ pub(super) fn entries(map: &Map) -> impl ExactSizeIterator<Item = (&str, Value)>
     map.iter().map(|(key, value)| (&**key, value.clone()))
 }
 
-/// Keys and values to be stored, without nulls; with `for_merge`, a null is an error.
+/// Keys and values to be stored, without nulls. MERGE has looked for the first `sought`, among which a null is an error.
 /// `key_id` is given the place of a key and its name.
 pub(super) fn stored_properties<'k>(
     given: impl ExactSizeIterator<Item = (&'k str, Value)>,
-    for_merge: bool,
+    sought: usize,
     key_id: impl Fn(usize, &str) -> Result<KeyId, GraphError>,
 ) -> Result<Vec<(KeyId, Value)>, QueryError> {
     let mut properties = Vec::with_capacity(given.len());
@@ -85,7 +85,7 @@ pub(super) fn stored_properties<'k>(
         let value = storable(key, value)?;
         if !value.is_null() {
             properties.push((key_id(at, key)?, value));
-        } else if for_merge {
+        } else if at < sought {
             let message = format!(
                 "MERGE cannot look for property {key} = null, since null equals nothing; \
                  leave it out or give it a value"
@@ -272,8 +272,7 @@ fn apply_update(
                 return Ok(());
             };
             let map = properties_of(&value, context)?;
-            let properties =
-                stored_properties(entries(&map), false, |_, key| transaction.key_id(key))?;
+            let properties = stored_properties(entries(&map), 0, |_, key| transaction.key_id(key))?;
             let kept = |key: &KeyId| properties.iter().any(|(other, _)| other == key);
             let removed = context
                 .read()

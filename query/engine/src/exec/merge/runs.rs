@@ -113,14 +113,6 @@ fn repeats(column: &Vector, first: u32, row: u32) -> bool {
     }
 }
 
-/// Whether a function makes a value of another without a look at the graph, as loaders do to the fields of a row.
-fn converts(function: &str) -> bool {
-    matches!(
-        function,
-        "toInteger" | "toFloat" | "toBoolean" | "toString" | "toLower" | "toUpper" | "trim"
-    )
-}
-
 impl<'p> Given<'p> {
     /// `None` unless the pattern has at most one new node and one relationship, with the keys of their properties written out.
     fn of(merge: &Merge<'p>) -> Option<Self> {
@@ -177,18 +169,7 @@ impl<'p> Given<'p> {
             }
             _ => false,
         };
-        // An element that was found may be one that a row reads its values from.
-        let is_unchanged = |part: &Expression| match part {
-            Expression::Literal(_) | Expression::Parameter(_) => true,
-            Expression::Slot(slot) => !is_own(slot),
-            Expression::Property(_, read) => !merge.on_match.iter().any(
-                |update| matches!(update, Update::Property(_, key, _) if key.name == read.name),
-            ),
-            Expression::Call(function, _) if !function.is_deterministic => false,
-            Expression::Call(function, _) if converts(function.name) => true,
-            Expression::Arithmetic(..) | Expression::Coalesce(_) => true,
-            _ => merge.on_match.is_empty() && is_local(part),
-        };
+        let is_unchanged = |part: &Expression| merge.leaves_unchanged(part);
         updates.all(is_harmless) && self.values().all(|value| all_parts(value, &is_unchanged))
     }
 
