@@ -7,8 +7,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use clap::Parser;
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
 use retrograph_engine::{Collected, Engine, EngineSettings, RunOptions};
-use retrograph_graph::kv::{Family, RocksOptions, RocksResources, RocksStore, StoreStatistics};
+use retrograph_graph::kv::{
+    Family, RocksOptions, RocksResources, RocksStore, StoreStatistics, WriteBatch,
+};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, GraphOptions, ImageMemory, ImageOptions};
 
@@ -71,7 +75,7 @@ pub const STORES: [(&str, &str); 14] = [
 ];
 
 /// What is measured: changes a second, kilobytes, and then microseconds.
-pub const FIGURES: [&str; 11] = [
+pub const FIGURES: [&str; 12] = [
     "changes/s",
     "disk, kB",
     "absent row",
@@ -83,6 +87,7 @@ pub const FIGURES: [&str; 11] = [
     "after deletions",
     "bulk batch",
     "commit beside it",
+    "scattered rows",
 ];
 
 /// How many people one commit is about.
@@ -93,6 +98,10 @@ const TURNS: usize = 16;
 
 /// How many batches a bulk load has. With the commits between them it makes twice as many files.
 const BULK_BATCHES: u32 = 16;
+
+/// The rows of adjacency of 1,000 relationships, and how often each store is given many batches of them.
+const SCATTERED_ROWS: usize = 2_000;
+const SCATTERED_TURNS: u64 = 3;
 
 /// Each is asked for all people, in commits.
 const CHANGES: [&str; 3] = [
@@ -189,6 +198,16 @@ pub fn measure(settings: &Settings) -> anyhow::Result<Vec<Vec<f64>>> {
     for (figures, times) in figures.iter_mut().zip(load(&stores)?) {
         figures.extend(times.map(|time| (time / BULK_BATCHES).as_secs_f64() * 1e6));
     }
+    // This comes last, as its rows are of no graph.
+    let mut best = vec![Duration::MAX; stores.len()];
+    for turn in 0..SCATTERED_TURNS {
+        for (store, best) in stores.iter().zip(&mut best) {
+            *best = store.scatter(turn, settings.hundreds)?.min(*best);
+        }
+    }
+    for (figures, best) in figures.iter_mut().zip(best) {
+        figures.push(best.as_secs_f64() * 1e6 / settings.hundreds as f64);
+    }
     Ok(figures)
 }
 
@@ -275,6 +294,26 @@ impl Store {
                 return;
             }
         }
+    }
+
+    /// Writes some batches of rows in no order, and gives the time until they are in a file.
+    fn scatter(&self, seed: u64, batches: i64) -> anyhow::Result<Duration> {
+        let (rows, mut rng) = (self.graph.store(), ChaCha8Rng::seed_from_u64(seed));
+        rows.flush()?;
+        self.wait_for_merges();
+        let begun = Instant::now();
+        for _ in 0..batches {
+            let mut batch = WriteBatch::new();
+            for _ in 0..SCATTERED_ROWS {
+                let key = [rng.random_range(0..self.people), rng.random()].map(i64::to_be_bytes);
+                batch.put(Family::Adjacency, key.as_flattened(), &[1]);
+            }
+            rows.write(batch)?;
+        }
+        rows.flush()?;
+        let time = begun.elapsed();
+        self.wait_for_merges();
+        Ok(time)
     }
 
     /// Runs a query, and gives how many elements and properties it made.
