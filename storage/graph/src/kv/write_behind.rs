@@ -20,7 +20,7 @@ const STEPS_MIN: usize = 256;
 const DELAY_MAX: Duration = Duration::from_millis(5);
 
 /// Large batches that nobody reads wait so long for more. The more rows are sorted together, the nearer each is to the one before it
-/// in its write buffer, and the sooner its place is found.
+/// in its write buffer, and the sooner its place is found. That one was read is noticed with the next write.
 const UNREAD_DELAY_MAX: Duration = Duration::from_millis(100);
 
 /// A write waits while so many batches or bytes are pending: a read looks into each batch.
