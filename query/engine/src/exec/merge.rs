@@ -122,7 +122,8 @@ impl Merge<'_> {
     }
 
     /// Whether a part of an expression has the same value before and after any rows are merged. An element that was found may be one
-    /// that a row reads its values from.
+    /// that a row reads its values from. Updates other than of single properties and labels are not looked at: with these, each row
+    /// is a [run](runs) by itself.
     fn leaves_unchanged(&self, part: &Expression) -> bool {
         match part {
             Expression::Literal(_) | Expression::Parameter(_) => true,
