@@ -4,7 +4,7 @@
 //! its entry here, and a thread that waits for this entry or a later one applies all that there are. For a lone proposer
 //! that is the thread that wrote the round. Only what nobody waits for is applied by whoever brings it.
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
@@ -34,11 +34,16 @@ struct State {
     last: LogIndex,
     /// Whether a thread applies entries that it has taken out.
     is_applying: bool,
-    /// The threads that wait, by their entries.
-    waiters: BTreeMap<LogIndex, Thread>,
+    /// The threads that wait, in the order of their entries. They mostly come and go in that order.
+    waiters: VecDeque<(LogIndex, Thread)>,
 }
 
 impl State {
+    /// How many threads wait for entries before one.
+    fn waiters_before(&self, index: LogIndex) -> usize {
+        self.waiters.partition_point(|(own, _)| *own < index)
+    }
+
     /// The first entry, if it may be applied now.
     fn due(&self) -> Option<LogIndex> {
         let (first, _) = self.entries.first()?;
@@ -57,7 +62,10 @@ impl Backlog {
 
     /// Waits for the outcome of an entry. Meanwhile it writes the log and applies entries, where no other thread does.
     pub fn wait<T>(&self, index: LogIndex, log: &Shared, outcome: impl Future<Output = T>) -> T {
-        self.state.lock().waiters.insert(index, thread::current());
+        let mut state = self.state.lock();
+        let at = state.waiters_before(index);
+        state.waiters.insert(at, (index, thread::current()));
+        drop(state);
         log.write_until(|| self.state.lock().last >= index);
         let waker = Waker::from(Arc::new(Unpark(thread::current())));
         let mut outcome = pin!(outcome);
@@ -65,7 +73,8 @@ impl Backlog {
             let polled = outcome.as_mut().poll(&mut Context::from_waker(&waker));
             let mut state = self.state.lock();
             if let Poll::Ready(outcome) = polled {
-                state.waiters.remove(&index);
+                let at = state.waiters_before(index);
+                state.waiters.remove(at);
                 self.hand_on(state);
                 return outcome;
             }
@@ -87,7 +96,7 @@ impl Backlog {
     /// Wakes a thread that waits for the entries that are due, or else applies them.
     fn hand_on(&self, mut state: MutexGuard<'_, State>) {
         while let Some(first) = state.due() {
-            if let Some((_, waiter)) = state.waiters.range(first..).next() {
+            if let Some((_, waiter)) = state.waiters.get(state.waiters_before(first)) {
                 let waiter = waiter.clone();
                 drop(state);
                 return waiter.unpark();

@@ -9,7 +9,7 @@
 //! would run ahead of the clock by more than half a second, writes are refused: a clock that jumped must not
 //! be followed for ever. Instants that reads were answered for are times of the log too ([`crate::marks`]).
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 use crate::clock::Clock;
@@ -52,8 +52,8 @@ pub(crate) struct Order {
     recent_bytes: usize,
     /// The versions of recent commits that have been forgotten.
     forgotten_to: Version,
-    /// How many transactions have each view.
-    views: BTreeMap<Version, usize>,
+    /// The view of each transaction, ascending.
+    views: VecDeque<Version>,
     /// The versions of the tokens of commits on their way.
     outcomes: HashMap<[u8; 16], Committed>,
 }
@@ -105,18 +105,16 @@ impl Leader {
     pub fn enter(&self) -> Version {
         let mut order = self.order.lock();
         let view = self.replica.latest();
-        *order.views.entry(view).or_default() += 1;
+        let at = order.views.partition_point(|other| *other <= view);
+        order.views.insert(at, view);
         view
     }
 
     /// Forgets a transaction.
     pub fn leave(&self, view: Version) {
         let mut order = self.order.lock();
-        if let Some(count) = order.views.get_mut(&view) {
-            *count -= 1;
-            if *count == 0 {
-                order.views.remove(&view);
-            }
+        if let Ok(at) = order.views.binary_search(&view) {
+            order.views.remove(at);
         }
     }
 
@@ -309,7 +307,7 @@ impl Order {
             recent_bytes: 0,
             // What was written before this leadership is not known by keys.
             forgotten_to: applied.version,
-            views: BTreeMap::new(),
+            views: VecDeque::new(),
             outcomes: HashMap::new(),
         }
     }
@@ -479,7 +477,7 @@ impl Order {
     /// Forgets recent commits that no transaction can conflict with any more, and the oldest ones
     /// if they take too much memory.
     fn forget(&mut self, applied: Version) {
-        let oldest_view = self.views.keys().next().copied().unwrap_or(applied);
+        let oldest_view = self.views.front().copied().unwrap_or(applied);
         let keep_after = oldest_view.min(applied);
         while let Some(recent) = self.recent.front() {
             let is_needed = recent.version > keep_after;
