@@ -5,7 +5,7 @@
 
 use retrograph_ledger::{Hash, Ledger, MemoryTiles, TreeReader};
 
-use crate::effect::root::{LEAVES_TOGETHER, Leaves};
+use crate::effect::root::{LEAVES_TOGETHER, Leaves, SaltKey};
 use crate::effect::{Effect, encode_effect};
 use crate::encoding::canonical::canonical;
 use crate::error::GraphError;
@@ -101,7 +101,7 @@ impl Replica {
         else {
             return Ok(None);
         };
-        let mut leaves = Leaves::new(&identity.salt_key);
+        let mut leaves = Leaves::new(SaltKey::new(&identity.salt_key));
         let (mut tree, mut tiles, mut wanted) = (Ledger::new(), MemoryTiles::new(), None);
         let mut bytes = Vec::new();
         for effects in self.effects(version)?.chunks(LEAVES_TOGETHER) {

@@ -617,7 +617,7 @@ mod tests {
             effects.extend((id % 50 == 0).then_some(Effect::DropIndex { id: IndexId(3) }));
         }
         let (mut leaves, mut tree) = (
-            root::Leaves::new(&[1; 32]),
+            root::Leaves::new(root::SaltKey::new(&[1; 32])),
             retrograph_ledger::Builder::new(),
         );
         for effect in &effects {

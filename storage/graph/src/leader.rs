@@ -19,6 +19,7 @@ use parking_lot::{Mutex, RwLock};
 
 use crate::blocks::{Allocator, Space};
 use crate::catalog::Catalog;
+use crate::effect::root::SaltKey;
 use crate::entry::{Entry, EntryId, Grant};
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
@@ -39,6 +40,7 @@ pub(crate) struct Leader {
     pub replica: Arc<Replica>,
     /// Who the graph is.
     pub identity: Arc<Identity>,
+    pub salt_key: SaltKey,
     pub log: Arc<dyn Replicate>,
     allocator: Mutex<Allocator>,
     names: Mutex<Names>,
@@ -289,6 +291,7 @@ impl Graph {
         let leader = Leader {
             number: first.leadership,
             replica,
+            salt_key: SaltKey::new(&identity.salt_key),
             identity,
             log,
             allocator: Mutex::new(allocator),

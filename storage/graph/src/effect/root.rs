@@ -45,6 +45,10 @@ impl EffectHasher {
     /// A hasher for a commit of the graph with this key.
     #[must_use]
     pub fn new(salt_key: &[u8; 32]) -> Self {
+        Self::with_key(SaltKey::new(salt_key))
+    }
+
+    pub(crate) fn with_key(salt_key: SaltKey) -> Self {
         Self {
             tree: Builder::new(),
             hashes: Vec::new(),
@@ -55,7 +59,7 @@ impl EffectHasher {
     /// A hasher for a subtree of later effects, in a commit that creates this element before any other.
     pub(crate) fn behind(salt_key: &[u8; 32], first: ElementId) -> Self {
         let mut hasher = Self::new(salt_key);
-        hasher.leaves.commit_salt = Some(commit_salt(salt_key, first, None));
+        hasher.leaves.commit_salt = Some(hasher.leaves.salt_key.commit_salt(first, None));
         hasher
     }
 
@@ -111,7 +115,7 @@ impl EffectHasher {
 /// The leaves of some effects that follow each other. They are laid out with gaps for what is to be hashed, so that all salts
 /// are hashed together, then all values, then all leaves.
 pub(crate) struct Leaves {
-    salt_key: [u8; 32],
+    salt_key: SaltKey,
     commit_salt: Option<[u8; 32]>,
     /// For each property: what its salt is the hash of.
     salts: Vec<u8>,
@@ -123,9 +127,9 @@ pub(crate) struct Leaves {
 
 impl Leaves {
     /// For a commit of the graph with this key.
-    pub fn new(salt_key: &[u8; 32]) -> Self {
+    pub fn new(salt_key: SaltKey) -> Self {
         Self {
-            salt_key: *salt_key,
+            salt_key,
             commit_salt: None,
             salts: Vec::new(),
             values: Messages::default(),
@@ -155,7 +159,7 @@ impl Leaves {
         previous: Option<Version>,
         record: Option<&[u8]>,
     ) -> Result<(), DecodeError> {
-        let first = || commit_salt(&self.salt_key, element, previous);
+        let first = || self.salt_key.commit_salt(element, previous);
         let commit_salt = self.commit_salt.get_or_insert_with(first);
         let leaf = self.leaves.begin_leaf();
         put_element_head(element, previous, record.is_some(), leaf);
@@ -263,14 +267,24 @@ impl Messages {
     }
 }
 
-fn commit_salt(key: &[u8; 32], first: ElementId, previous: Option<Version>) -> [u8; 32] {
-    let mut message = Vec::with_capacity(32);
-    message.extend_from_slice(&element_key(first));
-    put_u64(previous.map_or(0, |version| version.0), &mut message);
-    let code = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), &message);
-    let mut salt = [0; 32];
-    salt.copy_from_slice(code.as_ref());
-    salt
+/// The salt key of a graph, ready for use. To prepare it takes as long as to use it.
+#[derive(Clone)]
+pub(crate) struct SaltKey(hmac::Key);
+
+impl SaltKey {
+    pub fn new(key: &[u8; 32]) -> Self {
+        Self(hmac::Key::new(hmac::HMAC_SHA256, key))
+    }
+
+    fn commit_salt(&self, first: ElementId, previous: Option<Version>) -> [u8; 32] {
+        let mut message = Vec::with_capacity(32);
+        message.extend_from_slice(&element_key(first));
+        put_u64(previous.map_or(0, |version| version.0), &mut message);
+        let code = hmac::sign(&self.0, &message);
+        let mut salt = [0; 32];
+        salt.copy_from_slice(code.as_ref());
+        salt
+    }
 }
 
 /// Commit salt, element and key.

@@ -13,14 +13,14 @@ use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::{CommitError, GraphError};
 use crate::footprint::{ReadRanges, WriteKeys, fact};
 use crate::graph::Graph;
-use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{ElementId, NodeId, RelationshipId, TypeId};
 use crate::key_list::KeyList;
 use crate::leader::Leader;
 use crate::overlay::{Written, both_ways};
 use crate::read::ends_of;
 use crate::replicate::Pending;
+use crate::rows::label_key;
 use crate::rows::meta::{DELETION_FORMAT, TokenKind};
-use crate::rows::{Key, label_key};
 use crate::rule::Target;
 use crate::rule::fulltext::text_fact;
 use crate::sequencer::{Body, Proposal};
@@ -128,7 +128,7 @@ impl Transaction {
             return Ok(None);
         }
         let leader = self.state.leader.clone().ok_or(CommitError::NotLeading)?;
-        let mut hasher = EffectHasher::new(&leader.identity.salt_key);
+        let mut hasher = EffectHasher::with_key(leader.salt_key.clone());
         hasher.push_bytes(&effects).map_err(GraphError::from)?;
         let footprint = ReadRanges::new(std::mem::take(&mut *self.state.footprint.lock()));
         if leader.last_version() > self.state.view {
@@ -172,7 +172,13 @@ impl Transaction {
         );
         changed.sort_unstable_by_key(|(element, ..)| *element);
         let (mut keys, mut created) = (KeyList::default(), Vec::new());
-        let mut used: BTreeSet<(TokenKind, u32)> = BTreeSet::new();
+        // A number counts by being used, wherever the transaction has it from.
+        let mut new_tokens = BTreeSet::new();
+        let mut note_token = |kind: TokenKind, id: u32| {
+            if catalog.token_name(kind, id).is_none() {
+                new_tokens.insert((kind, id));
+            }
+        };
         let mut effects = Vec::with_capacity(64 * changed.len());
         let keeps_deletions = LazyCell::new(|| self.keeps_provenance_of_deletions());
         let mut last = None;
@@ -195,7 +201,7 @@ impl Transaction {
             if let Some(after) = after
                 && !last.is_some_and(|last| have_same_tokens(last, after))
             {
-                note_tokens(after, &mut used);
+                each_token(after, &mut note_token);
                 last = latest;
             }
             match after {
@@ -217,11 +223,15 @@ impl Transaction {
             keys.push(&fact::schema());
             match change {
                 SchemaChange::Create(rule) => {
-                    used.extend(rule.targets.iter().map(|target| match target {
-                        Target::Label(label) => (TokenKind::Label, label.0),
-                        Target::Type(type_id) => (TokenKind::Type, type_id.0),
-                    }));
-                    used.extend(rule.keys.iter().map(|key| (TokenKind::Key, key.0)));
+                    for target in &rule.targets {
+                        match target {
+                            Target::Label(label) => note_token(TokenKind::Label, label.0),
+                            Target::Type(type_id) => note_token(TokenKind::Type, type_id.0),
+                        }
+                    }
+                    for key in &rule.keys {
+                        note_token(TokenKind::Key, key.0);
+                    }
                     first.push(Effect::CreateRule(rule.clone()));
                 }
                 SchemaChange::Drop(rule) => first.push(Effect::DropIndex { id: rule.id }),
@@ -232,10 +242,8 @@ impl Transaction {
         if !(first.is_empty() && effects.is_empty()) {
             footprint.point(&fact::schema());
         }
-        // A number counts by being used, wherever the transaction has it from.
-        used.retain(|(kind, id)| catalog.token_name(*kind, *id).is_none());
         let mut ordered = Vec::new();
-        for (kind, id) in used {
+        for (kind, id) in new_tokens {
             let own = self.state.tokens.read().name(kind, id);
             let name = own
                 .or_else(|| self.state.leader.as_ref()?.token_name(kind, id))
@@ -264,17 +272,22 @@ impl Transaction {
     }
 }
 
-/// Notes the labels, type and keys that a state has at any time.
-fn note_tokens(state: &ElementState, used: &mut BTreeSet<(TokenKind, u32)>) {
-    used.extend(state.labels().iter().map(|id| (TokenKind::Label, id.0)));
-    used.extend(ends_of(state).map(|(id, ..)| (TokenKind::Type, id.0)));
-    let mut note_keys = |state: &ElementState| {
-        let keys = shown(state.properties()).iter();
-        used.extend(keys.map(|(id, _)| (TokenKind::Key, id.0)));
+/// Visits the labels, type and keys that a state has at any time.
+fn each_token(state: &ElementState, mut visit: impl FnMut(TokenKind, u32)) {
+    for label in state.labels() {
+        visit(TokenKind::Label, label.0);
+    }
+    if let Some((type_id, ..)) = ends_of(state) {
+        visit(TokenKind::Type, type_id.0);
+    }
+    let mut visit_keys = |state: &ElementState| {
+        for (key, _) in shown(state.properties()) {
+            visit(TokenKind::Key, key.0);
+        }
     };
     match state.has_timeline() {
-        true => state.at_any_time().iter().for_each(|it| note_keys(it)),
-        false => note_keys(state),
+        true => state.at_any_time().iter().for_each(|it| visit_keys(it)),
+        false => visit_keys(state),
     }
 }
 
@@ -320,34 +333,28 @@ pub(crate) fn write_keys(
         state.and_then(|state| state.property(TIMELINE_KEY).cloned())
     };
     let is_at_other_times = timeline(before) != timeline(after);
-    if !catalog.has_no_rule() {
-        let rows_of = |state: Option<&ElementState>| -> Vec<Key> {
-            let rules = state.into_iter().flat_map(|state| {
-                let rules = catalog.rules_of(state).into_iter();
-                let rules = rules.filter(|rule| {
-                    !rule.kind.is_fulltext()
-                        && (is_at_other_times || rule.values_differ(before, after))
-                });
-                rules.flat_map(|rule| rule.rows_of_state(element, state))
-            });
-            let mut rows: Vec<Key> = rules.collect();
-            rows.sort_unstable();
-            rows
-        };
-        let (old, new) = (rows_of(before), rows_of(after));
-        let differing = old
-            .iter()
-            .filter(|row| new.binary_search(row).is_err())
-            .chain(new.iter().filter(|row| old.binary_search(row).is_err()));
-        keys.extend(differing.map(|row| fact::index(row)));
-        if is_at_other_times {
-            keys.extend(new.iter().map(|row| fact::index(row)));
+    let mut rules = before
+        .map(|state| catalog.rules_of(state))
+        .unwrap_or_default();
+    for rule in after
+        .map(|state| catalog.rules_of(state))
+        .unwrap_or_default()
+    {
+        if !before.is_some_and(|before| rule.is_about(before)) {
+            rules.push(rule);
         }
-        let states = || before.into_iter().chain(after);
-        for rule in states().flat_map(|state| catalog.rules_of(state)) {
-            if rule.kind.is_fulltext() && rule.values_differ(before, after) {
-                keys.push(&fact::index(&text_fact(rule.id, element)));
-            }
+    }
+    for rule in rules {
+        let values_differ = rule.values_differ(before, after);
+        if rule.kind.is_fulltext() {
+            keys.extend(values_differ.then(|| fact::index(&text_fact(rule.id, element))));
+        } else if values_differ || is_at_other_times {
+            let rows = |state| rule.rows_of_state(element, state);
+            let [old, new] = [before, after].map(|state| state.map(rows).unwrap_or_default());
+            let gone = old.iter().filter(|row| new.binary_search(row).is_err());
+            let come =
+                (new.iter()).filter(|row| is_at_other_times || old.binary_search(row).is_err());
+            keys.extend(gone.chain(come).map(|row| fact::index(row)));
         }
     }
     let is_same_existence = before.is_some() == after.is_some();
@@ -356,10 +363,8 @@ pub(crate) fn write_keys(
             if !is_same_existence || is_at_other_times {
                 keys.push(&fact::node(id));
             }
-            let labels_of = |state: Option<&ElementState>| -> Vec<LabelId> {
-                state.map_or_else(Vec::new, |state| state.labels().to_vec())
-            };
-            let (old, new) = (labels_of(before), labels_of(after));
+            let [old, new] =
+                [before, after].map(|state| state.map_or(&[][..], ElementState::labels));
             let differing = old
                 .iter()
                 .filter(|label| is_at_other_times || !new.contains(label))
