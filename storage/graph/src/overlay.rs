@@ -202,6 +202,11 @@ impl Overlay {
         self.elements.is_empty()
     }
 
+    /// Whether more than one element is written.
+    pub fn has_several(&self) -> bool {
+        self.elements.len() > 1
+    }
+
     /// How an element looks to a read below a sequence.
     pub fn see(&self, element: ElementId, below: u64) -> Seen {
         let Some(written) = self.elements.get(&element) else {

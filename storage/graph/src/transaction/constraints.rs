@@ -5,6 +5,7 @@
 //! which gives an exact error; and by certification against what others commit meanwhile, for which
 //! the ranges that were looked at are noted.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 
 use super::holders::Holders;
@@ -44,7 +45,7 @@ impl Transaction {
             }
             checked => checked,
         };
-        let (read, has_times) = (self.read(), self.has_stated_times());
+        let (read, has_times) = (LazyCell::new(|| self.read()), self.has_stated_times());
         let mut holders = Holders::default();
         for element in self.to_be_checked(is_end, has_times) {
             let (state, before, is_once, changed) = {

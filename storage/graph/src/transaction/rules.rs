@@ -269,7 +269,11 @@ impl Transaction {
         // An element of the view that the transaction has written is judged by what it is now.
         let is_other = |other| other != element && !overlay.has_state(other);
         let mut existing = replica.having(rule, start, *view, is_other)?;
-        for candidate in overlay.values().range(Key::from_slice(start)..end) {
+        let values = overlay.has_several().then(|| overlay.values());
+        for candidate in values
+            .map(|all| all.range(Key::from_slice(start)..end))
+            .unwrap_or_default()
+        {
             let other = rule.element_of(candidate)?;
             let state = overlay.written(other).and_then(|written| written.latest());
             let has_row =
