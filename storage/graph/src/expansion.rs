@@ -120,12 +120,13 @@ fn fill<'p>(
     are_listed.then_some(others)
 }
 
-/// A bit for each of some nodes with their pages that passes a test.
-#[inline]
-fn bits<P>(nodes: &[NodeId], pages: &mut [P], test: impl Fn(NodeId, &mut P) -> bool) -> u64 {
-    let each = nodes.iter().zip(pages).enumerate();
-    each.fold(0, |bits, (at, (node, page))| {
-        bits | u64::from(test(*node, page)) << at
+/// A bit for each of some nodes that has no page or is not plain.
+#[inline(never)]
+fn not_plain(paged: Paged<'_, '_>) -> u64 {
+    let each = paged.nodes.iter().zip(paged.pages).rev();
+    each.fold(0, |bits, (node, page)| {
+        let is_plain = page.is_some_and(|page| page.is_plain(node.0 % BLOCK_IDS, true));
+        bits << 1 | u64::from(!is_plain)
     })
 }
 
@@ -265,22 +266,17 @@ impl GraphRead {
             let some = &nodes[done..nodes.len().min(done + FETCHED_TOGETHER)];
             let (ids, mut pages) = (some.iter().map(|node| node.0), [None; FETCHED_TOGETHER]);
             let pages = &mut pages[..some.len()];
-            let mut others = match is_sparse.then(|| fill(&listed, some, pages)).flatten() {
-                Some(others) => others,
-                None => {
-                    at_hand
-                        .get_or_insert_with(|| AtHand::new(all.clone()))
-                        .fill(ids, find, pages);
-                    bits(some, pages, |node, page| {
-                        !page.is_some_and(|page| page.is_plain(node.0 % BLOCK_IDS, true))
-                    })
-                }
-            };
+            let mut others = is_sparse.then(|| fill(&listed, some, pages)).flatten();
+            if others.is_none() {
+                let at_hand = at_hand.get_or_insert_with(|| AtHand::new(all.clone()));
+                at_hand.fill(ids, find, pages);
+            }
             if self.written_in(Space::Relationships).is_some() {
-                others |= bits(some, pages, |node, page| {
-                    page.take_if(|_| self.has_created_at(node, direction, wanted.types, None))
-                        .is_some()
-                });
+                for (node, page) in some.iter().zip(&mut *pages) {
+                    if self.has_created_at(*node, direction, wanted.types, None) {
+                        (*page, others) = (None, None);
+                    }
+                }
             }
             let paged = Paged {
                 first: done,
@@ -288,6 +284,8 @@ impl GraphRead {
                 pages,
             };
             let fetched = Fetched::new(paged, wanted.types, wanted.with_relationships);
+            // The deltas are asked while the lists are on their way from memory.
+            let others = others.unwrap_or_else(|| not_plain(paged));
             // Those that follow may have twice as many each, before the entries have to move.
             let (entries, rest) = (fetched.entries, nodes.len() - done - some.len());
             if out.rows.capacity() < out.len() + entries {

@@ -319,7 +319,7 @@ impl AdjacencyPage {
     /// Whether a node has no changes, and all that [`Fetched`] has of it is wanted.
     #[inline(always)]
     pub fn is_plain(&self, local: u64, may_have_changes: bool) -> bool {
-        self.lists.are_plain && !(may_have_changes && self.delta.touches(local))
+        self.lists.are_plain && !(may_have_changes && self.delta.touched().has(local))
     }
 
     /// Appends the neighbours of a node, and the relationships if there is a place

@@ -263,6 +263,7 @@ impl<T> Delta<T> {
     }
 
     /// For the page of a block: the elements that have a change.
+    #[inline]
     pub fn touched(&self) -> Touched<'_> {
         let inner = self.inner.get();
         inner.map_or_else(Touched::default, |inner| Touched(&inner.touched))
