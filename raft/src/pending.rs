@@ -7,7 +7,9 @@
 //!
 //! This module holds no lock and does no input or output; [`crate::store`] does.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
+
+use foldhash::HashMap;
 
 use crate::error::LogError;
 use crate::members::Members;

@@ -181,7 +181,12 @@ impl<'a> Entry<'a> {
     /// The bytes of the entry as this one of a leadership, or of none.
     #[must_use]
     pub fn encode(&self, id: Option<EntryId>) -> Vec<u8> {
-        let mut out = Vec::with_capacity(32);
+        let mut out = Vec::with_capacity(match self {
+            Self::Commit {
+                header, effects, ..
+            } => header.len() + effects.len() + 64,
+            _ => 32,
+        });
         match id {
             None => out.extend([FORMAT_UNNAMED, self.kind()]),
             Some(id) => {
@@ -198,7 +203,6 @@ impl<'a> Entry<'a> {
                 grants,
                 effects,
             } => {
-                out.reserve(header.len() + effects.len() + 64);
                 put_bytes(header, &mut out);
                 put_u64(u64::from(*parts), &mut out);
                 put_grants(grants, &mut out);

@@ -46,7 +46,7 @@ pub(crate) struct Replica {
     pub identity: ArcSwapOption<Identity>,
     pub catalog: Arc<ArcSwap<Catalog>>,
     pub blocks: RwLock<Blocks>,
-    pub counts: RwLock<HashMap<Statistic, u64>>,
+    pub counts: RwLock<foldhash::HashMap<Statistic, u64>>,
     pub distinct: Mutex<HashMap<(IndexId, usize), (u64, u64)>>,
     /// By index, once asked for: the elements that had other values before it than when it was complete.
     pub unindexed: Mutex<HashMap<IndexId, Arc<RoaringTreemap>>>,

@@ -204,20 +204,22 @@ impl Replica {
         } = outcome;
         let version = header.version;
         let mut now = self.counts.write();
-        for (statistic, change) in counts {
+        for (&statistic, &change) in &counts {
             if change != 0 {
-                let before = now.get(&statistic).copied().unwrap_or(0);
-                let count = before.checked_add_signed(change);
-                let count = count.ok_or_else(|| {
+                let count = now.entry(statistic).or_default();
+                *count = count.checked_add_signed(change).ok_or_else(|| {
                     Stop::Diverged(format!("{statistic:?} would be counted below zero"))
                 })?;
-                now.insert(statistic, count);
-                batch.put(Family::Meta, &statistic.key(version), &integer_value(count));
+                batch.put(
+                    Family::Meta,
+                    &statistic.key(version),
+                    &integer_value(*count),
+                );
             }
         }
         drop(now);
         let leaf = machine.append_leaves([header_bytes], &mut batch);
-        let mut touched_bytes = Vec::new();
+        let mut touched_bytes = Vec::with_capacity(32);
         touched.encode(&mut touched_bytes);
         let row = CommitRow {
             index: machine.applied.index,

@@ -20,10 +20,10 @@ mod rules;
 mod segments;
 mod tiles;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use foldhash::HashMap;
 use retrograph_ledger::{Hash, Ledger, leaf_hash};
 
 use crate::blocks::Blocks;
@@ -146,7 +146,7 @@ impl Machine {
         };
         let ledger = Ledger::open(Tiles(store), applied.leaves)
             .map_err(|error| GraphError::corrupt("ledger tiles", error))?;
-        let mut counts = HashMap::new();
+        let mut counts = HashMap::default();
         let prefix = statistic_prefix();
         let end = prefix_end(&prefix);
         // The last row of each statistic counts; the one before it in a backward walk is of the
@@ -219,8 +219,8 @@ impl Machine {
     }
 
     fn put_position(&self, kind: u8, batch: &mut WriteBatch) {
-        let mut value = vec![kind];
-        put_u64(self.applied.version.0, &mut value);
+        let mut value = integer_value(self.applied.version.0);
+        value.insert(0, kind);
         batch.put(Family::Entry, &log_index_key(self.applied.index), &value);
         batch.put(Family::Meta, &APPLIED_KEY, &self.applied.encode());
     }

@@ -530,16 +530,17 @@ impl<P: Page> Directory<P> {
 
     /// The numbers of slots that have a page or are getting one.
     pub fn live(&self) -> SmallVec<[u64; 8]> {
-        let writing = self.writing.lock();
-        let slots = self.slots.load();
-        let present =
-            numbered(&slots).filter(|(_, slot)| !Arc::ptr_eq(&slot.present.load(), &self.absent));
-        let mut live: SmallVec<[u64; 8]> = present
-            .map(|(at, _)| at)
-            .chain(writing.pending.keys().copied())
-            .collect();
-        live.sort_unstable();
-        live.dedup();
+        let (writing, mut live) = (self.writing.lock(), SmallVec::new());
+        for (at, slot) in numbered(&self.slots.load()) {
+            if !Arc::ptr_eq(&slot.present.load(), &self.absent) {
+                live.push(at);
+            }
+        }
+        for at in writing.pending.keys() {
+            if let Err(place) = live.binary_search(at) {
+                live.insert(place, *at);
+            }
+        }
         live
     }
 }

@@ -27,6 +27,7 @@
 use std::sync::Arc;
 
 use retrograph_ledger::TileId;
+use smallvec::SmallVec;
 
 use super::{Key, put_bytes, read_bytes, read_text, version_bytes};
 use crate::commit::JobStep;
@@ -147,7 +148,7 @@ impl AppliedRow {
     /// The bytes of the row.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = Vec::with_capacity(24);
+        let mut out = Vec::with_capacity(64);
         put_u64(self.index, &mut out);
         put_u64(self.version.0, &mut out);
         put_i64(self.time.0, &mut out);
@@ -378,10 +379,14 @@ pub fn statistic_prefix() -> Key {
 
 /// The value of a count, a version or another single integer.
 #[must_use]
-pub fn integer_value(n: u64) -> Vec<u8> {
-    let mut out = Vec::with_capacity(5);
-    put_u64(n, &mut out);
-    out
+pub fn integer_value(mut n: u64) -> SmallVec<[u8; 10]> {
+    let mut value = SmallVec::new();
+    while n >= 0x80 {
+        value.push(n as u8 | 0x80);
+        n >>= 7;
+    }
+    value.push(n as u8);
+    value
 }
 
 /// Reads [`integer_value`].

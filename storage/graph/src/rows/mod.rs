@@ -241,14 +241,7 @@ pub fn read_trailing_node(key: &[u8]) -> Result<NodeId, DecodeError> {
 /// What follows it is room for a valid interval, which nothing writes yet.
 #[must_use]
 pub fn from_value(from: Version) -> SmallVec<[u8; 10]> {
-    let mut value = SmallVec::new();
-    let mut n = from.0;
-    while n >= 0x80 {
-        value.push(n as u8 | 0x80);
-        n >>= 7;
-    }
-    value.push(n as u8);
-    value
+    meta::integer_value(from.0)
 }
 
 /// Reads [`from_value`].
