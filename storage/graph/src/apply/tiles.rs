@@ -43,9 +43,9 @@ pub(super) fn put(mut appended: Vec<Appended>, batch: &mut WriteBatch) {
         let (first, last) = (&of_tile[0], &of_tile[of_tile.len() - 1]);
         match &last.filled {
             Some(hashes) => {
-                if first.slot > 0 {
-                    let prefix = tile_slot_prefix(first.tile);
-                    batch.delete_range(Family::Meta, &prefix, &prefix_end(&prefix));
+                // One by one: a batch that deletes a range waits until the store has it, and all before it.
+                for slot in 0..first.slot {
+                    batch.delete(Family::Meta, &tile_slot_key(first.tile, slot as u8));
                 }
                 batch.put(Family::Meta, &tile_key(first.tile), hashes);
             }
@@ -78,6 +78,11 @@ mod tests {
             store.write(batch).unwrap();
             let opened = Ledger::open(Tiles(&store), ledger.size()).unwrap();
             assert_eq!(opened.root(), ledger.root(), "{count}");
+            for index in 0..ledger.size() / 256 {
+                let prefix = tile_slot_prefix(TileId { level: 0, index });
+                let slots = store.scan(Family::Meta, &prefix, &prefix_end(&prefix), false);
+                assert!(!slots.unwrap().valid(), "tile {index} has kept slots");
+            }
         }
     }
 }
