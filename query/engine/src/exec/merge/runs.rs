@@ -14,7 +14,7 @@ use super::{Merge, Rows};
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::expression::eval;
-use crate::exec::key_table::KeyTable;
+use crate::exec::key_table::{KeyTable, Numbered};
 use crate::exec::vector::Vector;
 use crate::plan::operator::{CreatedType, Update};
 use crate::plan::purity::{all_parts, is_local};
@@ -51,38 +51,22 @@ impl Runs {
                 firsts: (0..count).collect(),
             };
         };
-        let is_pair = given.ends.len() == 2;
-        let telling = &columns[..if is_pair {
-            2
-        } else {
-            given.ends.len() + given.properties.len()
-        }];
+        let keys = given.keys(&columns, batch.rows);
         // What is made for a time need not be found at its beginning.
         let may_repeat = context.stated.valid.is_none();
-        let (mut starts, mut firsts) = (Rows::from_slice(&[0]), Rows::new());
-        let (mut seen, mut of_keys, mut key) =
-            (KeyTable::new(telling.len()), Vec::new(), Vec::new());
-        for row in 0..count {
-            key.clear();
-            key.extend(telling.iter().map(|column| column.get(row as usize)));
-            // A relationship may be looked for in both directions.
-            if is_pair {
-                key.sort_by_key(|end| match end {
-                    Value::Node(node) => Some(node.id),
-                    _ => None,
-                });
-            }
-            if let Some(&first) = of_keys.get(seen.number(&key).0 as usize) {
+        let (mut starts, mut firsts) = (Rows::from_slice(&[0]), Rows::with_capacity(batch.rows));
+        let (mut start, mut of_keys) = (0, vec![None; keys.new.len()]);
+        for (row, key) in (0..).zip(keys.numbers) {
+            let of_key = &mut of_keys[key as usize];
+            if let Some(first) = of_key.filter(|first| *first >= start) {
                 if may_repeat && columns.iter().all(|column| repeats(column, first, row)) {
                     firsts.push(first);
                     continue;
                 }
-                seen.clear();
-                seen.number(&key);
-                of_keys.clear();
+                start = row;
                 starts.push(row);
             }
-            of_keys.push(row);
+            *of_key = Some(row);
             firsts.push(row);
         }
         starts.push(count);
@@ -185,5 +169,24 @@ impl<'p> Given<'p> {
             .map(|end| Some(Cow::Borrowed(batch.column(*end))));
         let values = self.values().map(|value| eval(value, batch, context).ok());
         ends.chain(values).collect()
+    }
+
+    /// Numbers the rows by those of their [columns](Self::columns) that tell patterns apart.
+    fn keys(&self, columns: &[Cow<'_, Vector>], rows: usize) -> Numbered {
+        if self.ends.len() < 2 {
+            let telling = &columns[..self.ends.len() + self.properties.len()];
+            let telling = Vec::from_iter(telling.iter().map(Cow::as_ref));
+            return KeyTable::new(telling.len()).numbers(&telling, rows);
+        }
+        // A relationship may be looked for in both directions.
+        let pairs = (0..rows).map(|row| {
+            let [one, other] = [0, 1].map(|end| match columns[end].node_at(row) {
+                Ok(Some(node)) => node.id.0.cast_signed(),
+                _ => -1,
+            });
+            (one.min(other), one.max(other))
+        });
+        let (lesser, greater) = pairs.unzip();
+        KeyTable::new(2).numbers(&[&Vector::ints(lesser), &Vector::ints(greater)], rows)
     }
 }
