@@ -12,6 +12,7 @@ use super::pipeline::{Flow, Rest};
 use super::trail_list::TrailBuilder;
 use super::vector::Vector;
 use crate::base::error::QueryError;
+use crate::plan::operator::Creation;
 use crate::plan::{Operator, Slot, Step};
 
 /// Rows whose paths have so many steps together are a full batch, however few they are.
@@ -74,6 +75,12 @@ impl Added {
     }
 }
 
+/// Whether a pattern has neither new nodes nor properties.
+fn only_connects(pattern: &Creation) -> bool {
+    let mut links = pattern.relationships.iter();
+    pattern.nodes.is_empty() && links.all(|link| link.properties.is_none())
+}
+
 /// Collects rows, each made of a row of the input batch and new columns, and pushes them on in
 /// batches that begin small and grow.
 pub(crate) struct RowExpander<'b> {
@@ -108,11 +115,13 @@ impl<'b> RowExpander<'b> {
         }
     }
 
-    /// The same with full batches from the first on, if the steps behind it take all rows before any leaves.
+    /// The same with full batches from the first on, if the steps behind it take all rows whatever follows.
     pub(crate) fn before(mut self, steps: &[Step]) -> Self {
-        let takes_all = steps.iter().find_map(|step| match step.operator {
+        let takes_all = steps.iter().find_map(|step| match &step.operator {
             Operator::Aggregate { ordered, .. } => Some(ordered.is_none_or(|own| !own.is_limited)),
             Operator::Sort { .. } => Some(true),
+            // Each later batch has to search what those before have made. Other patterns get tables for their hubs, best while these are small.
+            Operator::Merge { create, .. } if only_connects(create) => Some(true),
             Operator::Limit(_) => Some(false),
             _ => None,
         });

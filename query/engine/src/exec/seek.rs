@@ -249,6 +249,9 @@ fn seek_batch(
 ) -> Result<Flow, QueryError> {
     let node = sought.node;
     let mut expander = node_expander(node, batch, live, context);
+    if batch.rows > BATCH_ROWS_FIRST {
+        expander = expander.before(rest.steps());
+    }
     let is_same = |(_, column): &(Slot, Vector)| matches!(column, Vector::Constant(_));
     let shared = match (seek, &values) {
         (_, Some(Computed::All(Vector::Constant(value)))) => {
