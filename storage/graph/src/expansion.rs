@@ -16,6 +16,9 @@ use crate::read::{GraphRead, keep_taken};
 /// For how many relationships of a node there is room before any is read, where their number is not known.
 const DEGREE_EXPECTED: usize = 32;
 
+/// For fewer nodes it takes as long to prefetch their lists as to wait for each.
+const PREFETCHED_MIN: usize = 8;
+
 /// What [`GraphRead::expand_batch`] finds: one entry for each relationship.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Expansion {
@@ -131,6 +134,37 @@ fn not_plain(paged: Paged<'_, '_>) -> u64 {
 }
 
 impl GraphRead {
+    /// Has the processor fetch the lists of the first of some nodes, which are about to be read one by one. Returns for how many
+    /// nodes it need not be called again.
+    pub fn prefetch_lists(
+        &self,
+        nodes: &[NodeId],
+        direction: Option<Direction>,
+        types: &[TypeId],
+    ) -> usize {
+        let nodes = &nodes[..nodes.len().min(FETCHED_TOGETHER)];
+        let is_wanted = |own: &Direction| {
+            nodes.len() >= PREFETCHED_MIN && direction.is_none_or(|only| only == *own)
+        };
+        for direction in Direction::ALL.into_iter().filter(is_wanted) {
+            let (listed, mut pages) = (
+                self.images().adjacency_pages(direction, self.rows),
+                [None; FETCHED_TOGETHER],
+            );
+            for (node, page) in nodes.iter().zip(&mut pages) {
+                *page = listed.peek(node.0 / BLOCK_IDS);
+            }
+            let paged = Paged {
+                first: 0,
+                nodes,
+                pages: &pages,
+            };
+            Fetched::new(paged, types, false).prefetch_middles();
+            paged.prefetch_changes(not_plain(paged));
+        }
+        nodes.len()
+    }
+
     /// Appends the relationships of some nodes, node after node, each node's in the order of
     /// [`expand`](GraphRead::expand). Stops after the node with which `out` would have `limit` entries or
     /// more, if all that are stored counted; returns how many nodes were done. At least one is.

@@ -436,7 +436,7 @@ impl Step<'_> {
         let expected = starts.nodes.len().min(CONNECTED_EXPECTED);
         self.found.rows.reserve(expected);
         self.found.relationships.reserve(expected);
-        let (mut run_end, mut shared) = (0, Shared::Nothing);
+        let (mut run_end, mut shared, mut fetched) = (0, Shared::Nothing, 0);
         for (at, &node) in starts.nodes.iter().enumerate() {
             if at == run_end {
                 (run_end, shared) = self.run_from(at, starts, context)?;
@@ -469,6 +469,10 @@ impl Step<'_> {
                 (None, Shared::Start(start)) => start.ids_to(to).for_each(add),
                 (None, Shared::Nothing) => {
                     let read = context.read();
+                    if fetched <= at {
+                        fetched =
+                            at + read.prefetch_lists(&starts.nodes[at..], direction, self.types);
+                    }
                     read.expand_into(node, direction, self.types, to, |_, id, _| add(id))?;
                 }
             }

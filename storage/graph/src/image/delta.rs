@@ -203,6 +203,21 @@ impl<T> Delta<T> {
         }
     }
 
+    /// Prefetches what a pass over those [of a place](Self::of_place) begins with.
+    #[inline]
+    pub fn prefetch_newest(&self, place: u64) {
+        if let Some(inner) = self.inner.get()
+            && let Some((chunk, at)) = inner
+                .head(place)
+                .load(Ordering::Relaxed)
+                .checked_sub(1)
+                .map(locate)
+            && let Some(slots) = inner.chunks[chunk].get()
+        {
+            prefetch(slots, at);
+        }
+    }
+
     /// The number of changes.
     pub fn len(&self) -> u32 {
         self.length.load(Ordering::Acquire)

@@ -68,9 +68,9 @@ impl Ids {
         Self::new(&spliced(&ids, splices, Some).unwrap_or_default())
     }
 
-    /// Prefetches those at two places.
+    /// Prefetches those at some places.
     #[inline]
-    pub fn prefetch(&self, places: [usize; 2]) {
+    pub fn prefetch<const COUNT: usize>(&self, places: [usize; COUNT]) {
         match self {
             Self::Narrow { values, .. } => places.into_iter().for_each(|at| prefetch(values, at)),
             Self::Wide(values) => places.into_iter().for_each(|at| prefetch(values, at)),

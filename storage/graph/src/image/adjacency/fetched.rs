@@ -45,6 +45,19 @@ pub(crate) struct Paged<'n, 'p> {
     pub pages: &'n [Option<&'p AdjacencyPage>],
 }
 
+impl Paged<'_, '_> {
+    /// Prefetches the newest change of each of the nodes that have a bit.
+    #[inline]
+    pub fn prefetch_changes(self, mut bits: u64) {
+        while let Some(node) = self.nodes.get(bits.trailing_zeros() as usize) {
+            if let Some(page) = self.pages[bits.trailing_zeros() as usize] {
+                page.delta.prefetch_newest(node.0 % BLOCK_IDS);
+            }
+            bits &= bits - 1;
+        }
+    }
+}
+
 impl<'p> Fetched<'p> {
     /// Finds the lists of some nodes.
     pub fn new(paged: Paged<'_, 'p>, types: &[TypeId], with_relationships: bool) -> Self {
@@ -75,6 +88,16 @@ impl<'p> Fetched<'p> {
             lists,
             passed: 0,
             with_relationships,
+        }
+    }
+
+    /// Prefetches where a search of each list begins.
+    pub fn prefetch_middles(&self) {
+        for list in &self.lists {
+            let place = |quarters: usize| {
+                list.start as usize + (list.end - list.start) as usize * quarters / 4
+            };
+            list.lists.neighbours.prefetch([1, 2, 3].map(place));
         }
     }
 
