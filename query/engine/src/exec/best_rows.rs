@@ -2,7 +2,10 @@
 //!
 //! A row that comes behind another of its group changes neither the groups, nor their order, nor their first values. So the sort
 //! leaves out those that it knows of: each group competes for one place in a table, by its hash and the first key of the order.
-//! One that loses its place to another group keeps all its rows.
+//! One that loses its place to another group keeps all its rows. Where only the first groups are [wanted], no row is kept that comes behind
+//! the winners of as many places: its group is beyond the limit, or has a better row.
+
+mod wanted;
 
 use std::hint::select_unpredictable;
 
@@ -30,22 +33,24 @@ const LEFT_OUT_PART: usize = 4;
 pub(super) fn candidates(
     rows: &Batch,
     (key, values): (&SortKey, &Vector),
-    next: Option<&Step>,
-    context: &Context<'_>,
+    next: &[Step],
+    context: &mut Context<'_>,
 ) -> Option<Vec<u32>> {
-    let groups = group_columns(&next?.operator, rows, context)?;
+    let groups = group_columns(&next.first()?.operator, rows, context)?;
     let ranks = ranks(values, rows.rows, key.descending)?;
+    let wanted = wanted::groups(key, next, rows, context);
     let found = match &groups[..] {
         [Vector::Nodes { ids, .. }] => {
             // Ids that follow one another spread best as they are.
             let hashes = ids.iter().map(|id| (id.0 ^ id.0 >> 16) as usize);
-            compete(hashes, ranks, |one, other| ids[one] == ids[other])
+            compete(hashes, ranks, wanted, |one, other| ids[one] == ids[other])
         }
         _ => {
             let hashes = KeyHasher::default().of_rows(&groups, rows.rows);
             compete(
                 hashes.iter().map(|hash| *hash as usize),
                 ranks,
+                wanted,
                 |one, other| groups.iter().all(|column| are_alike(column, one, other)),
             )
         }
@@ -97,6 +102,7 @@ fn takes_first(call: &AggregateCall, rows: &Batch, context: &Context<'_>) -> boo
 fn compete(
     hashes: impl Iterator<Item = usize> + Clone,
     mut ranks: Vec<u64>,
+    wanted: Option<usize>,
     are_of_one_group: impl Fn(usize, usize) -> bool,
 ) -> Vec<u32> {
     let count = ranks.len();
@@ -108,11 +114,18 @@ fn compete(
         let best = &mut table[hash & mask];
         *best = select_unpredictable(*rank <= ranks[*best as usize], row as u32, *best);
     }
+    let last = wanted
+        .filter(|wanted| (1..count).contains(wanted))
+        .map_or(u64::MAX, |wanted| {
+            let mut best = Vec::from_iter(table.iter().map(|row| ranks[*row as usize]));
+            *best.select_nth_unstable(wanted - 1).1
+        });
     let (mut rows, mut kept) = (vec![0; count], 0);
     for (row, (hash, rank)) in hashes.zip(&ranks).enumerate() {
         let best = table[hash & mask] as usize;
         rows[kept] = row as u32;
-        kept += usize::from((ranks[best] == *rank) | !are_of_one_group(best, row));
+        let may_be_best = (ranks[best] == *rank) | !are_of_one_group(best, row);
+        kept += usize::from(may_be_best & (*rank <= last));
     }
     rows.truncate(kept);
     rows

@@ -318,13 +318,7 @@ pub(super) fn operate(
         Operator::Sort { keys, limit, .. } => {
             context.rows_kept += batch.rows as u64;
             if let Kind::Sort(state) = kind {
-                state.push(
-                    (keys, limit.as_ref()),
-                    rest.steps().first(),
-                    batch,
-                    live,
-                    context,
-                )?;
+                state.push((keys, limit.as_ref()), rest.steps(), batch, live, context)?;
             }
             Ok(Flow::More)
         }

@@ -78,11 +78,11 @@ impl SortState {
         self.rows.rows
     }
 
-    /// Takes the rows of a batch. `next` is the step that gets them in the end, if it is known.
+    /// Takes the rows of a batch. `next` are the steps that get them in the end, as far as they are known.
     pub(crate) fn push(
         &mut self,
         (keys, limit): (&[SortKey], Option<&Expression>),
-        next: Option<&Step>,
+        next: &[Step],
         mut batch: Batch,
         live: &Live,
         context: &mut Context<'_>,
@@ -114,7 +114,7 @@ impl SortState {
             None => candidates(&batch, (first, &first_values), next, context)
                 .map_or(Selected::All, Selected::Some),
         };
-        self.are_candidates = self.rows.rows == 0 && next.is_some();
+        self.are_candidates = self.rows.rows == 0 && !next.is_empty();
         match selected {
             Selected::All => {
                 values.push(first_values.into_owned());
@@ -342,7 +342,7 @@ impl SortState {
     ) -> Result<Flow, QueryError> {
         if let ([key, ..], [values, ..], None) = (keys, &self.keys[..], self.limit)
             && !self.are_candidates
-            && let Some(rows) = candidates(&self.rows, (key, values), rest.steps().first(), context)
+            && let Some(rows) = candidates(&self.rows, (key, values), rest.steps(), context)
         {
             self.keep(&rows, live);
         }

@@ -123,3 +123,62 @@ fn rows_are_left_out_in_a_transaction_too_unless_it_has_deleted_what_they_read()
     let error = run(&format!("{before} {deletion} {order}")).unwrap_err();
     assert!(error.to_string().contains("was deleted"), "{error}");
 }
+
+/// The best row of each group by one order, and some of the groups by another.
+fn best_groups([order, group, kept, again]: [&str; 4], count: usize, more: &str) -> String {
+    format!(
+        "MATCH (p:P)-[:WROTE]->(m:M) WHERE m.i < {count}
+         WITH p, m, m.n AS n, m.i % 301 AS k, [null, 1, 1.0, 'a'][m.i % 4] AS alike ORDER BY {order}
+         WITH {group} AS g, head(collect({{m: m, by: {kept}}}){more}) AS best
+         RETURN g, best.by AS by, best.m.i AS i ORDER BY {again}"
+    )
+}
+
+#[test]
+fn the_first_groups_by_their_best_rows_are_those_of_all_rows() {
+    let runner = messages();
+    let orders = [
+        ("n", "n", "by LIMIT 2"),
+        ("m.day DESC, m.i", "m.day", "by DESC, i DESC LIMIT 3"),
+        ("m.few", "m.few", "by SKIP 70 LIMIT 9"),
+        ("m.half", "m.half", "by, g SKIP 1 LIMIT 2"),
+        ("m.text", "m.text", "by LIMIT 5"),
+        ("m.some DESC", "m.some", "by DESC LIMIT 100"),
+        ("m.some", "m.some", "by LIMIT 0"),
+        ("m.n", "m.n", "by LIMIT 9223372036854775807"),
+        // These say nothing about the order of the rows.
+        ("m.n", "m.n", "by DESC LIMIT 2"),
+        ("m.n", "m.i", "by LIMIT 2"),
+        ("m.i", "p.i", "by LIMIT 2"),
+        ("m.n", "m.n", "i, by LIMIT 2"),
+        // Only the last groups fail.
+        ("m.i", "m.i", "by, 1 / (i - 299) LIMIT 2"),
+    ];
+    for (order, kept, again) in orders {
+        for group in ["p", "k", "m", "alike", "m.few"] {
+            for count in [300, 5_000] {
+                let text = |more| best_groups([order, group, kept, again], count, more);
+                let [found, expected] = ["", " + []"].map(|more| runner.outcome(&text(more)));
+                assert_eq!(
+                    format!("{found:?}"),
+                    format!("{expected:?}"),
+                    "{}",
+                    text("")
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn groups_beyond_the_limit_of_the_same_order_are_not_made() {
+    let runner = messages();
+    let groups = |again| {
+        let text = best_groups(["m.day DESC", "k", "m.day", again], 5_000, "");
+        let ran = runner.run(&format!("PROFILE {text}"), &RunOptions::default());
+        rows_of("Aggregate", &ran.unwrap().1)
+    };
+    // Each batch keeps about ten, as hashes fall, and a few rows are not looked at again.
+    assert!(groups("by DESC, i LIMIT 10") < 75);
+    assert_eq!(groups("by, i LIMIT 10"), 301);
+}
