@@ -6,6 +6,7 @@
 //! or an EXISTS that goes further, runs for [some together](super::together). Rows that give it the same arguments [share a run](memoize), and those that
 //! only differ in a limit [share an extreme](extremes).
 
+mod connections;
 pub(super) mod memoize;
 
 use retrograph_graph::value::Value;
@@ -43,6 +44,11 @@ pub(crate) fn eval(
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
+    if matches!(result, SubqueryResult::Exists)
+        && let Some(found) = connections::exist(pipeline, batch, context)?
+    {
+        return Ok(found);
+    }
     let live: Vec<Slot> = match result {
         SubqueryResult::Exists | SubqueryResult::Count => Vec::new(),
         SubqueryResult::Collect(of) => used(of),

@@ -11,6 +11,7 @@ mod blocks;
 mod calls;
 mod chains;
 mod conditions;
+mod connections;
 mod draws;
 mod early_ends;
 mod end_labels;

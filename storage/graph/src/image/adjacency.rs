@@ -322,6 +322,24 @@ impl AdjacencyPage {
         self.lists.are_plain && !(may_have_changes && self.delta.touched().has(local))
     }
 
+    /// Marks those of some nodes that are neighbours of one; none unless that is [plain](Self::is_plain).
+    pub fn mark_neighbours(
+        &self,
+        local: u64,
+        types: &[TypeId],
+        others: &[NodeId],
+        marks: &mut [bool],
+    ) -> Option<()> {
+        self.is_plain(local, true).then(|| {
+            for lists in self.lists.of(types) {
+                let list = lists.range((local - self.first) as usize);
+                for (other, mark) in others.iter().zip(&mut *marks) {
+                    *mark |= lists.neighbours.contains(list.clone(), other.0);
+                }
+            }
+        })
+    }
+
     /// Appends the neighbours of a node, and the relationships if there is a place
     /// for them. Returns how many.
     #[inline]

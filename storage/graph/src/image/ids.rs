@@ -40,6 +40,17 @@ impl Ids {
         }
     }
 
+    /// Whether an id is among some that ascend.
+    #[inline]
+    pub fn contains(&self, range: Range<usize>, id: u64) -> bool {
+        match self {
+            Self::Narrow { base, values } => values[range]
+                .binary_search_by_key(&id, |own| base + u64::from(*own))
+                .is_ok(),
+            Self::Wide(values) => values[range].binary_search(&id).is_ok(),
+        }
+    }
+
     pub fn len(&self) -> usize {
         match self {
             Self::Narrow { values, .. } => values.len(),

@@ -71,6 +71,35 @@ impl GraphRead {
         self.expand_with(node, direction, types, Some(other), f)
     }
 
+    /// For each of some nodes, whether [`expand_into`](GraphRead::expand_into) would find a relationship. None unless pages tell that
+    /// alone, and no read has to be noted.
+    #[must_use]
+    pub fn are_neighbours(
+        &self,
+        node: NodeId,
+        direction: Option<Direction>,
+        types: &[TypeId],
+        others: &[NodeId],
+    ) -> Option<Vec<bool>> {
+        if self.notes_reads()
+            || self.written_in(Space::Relationships).is_some()
+            || !self.hides_none_of(types)
+        {
+            return None;
+        }
+        let mut found = vec![false; others.len()];
+        for direction in direction
+            .as_ref()
+            .map_or(&Direction::ALL[..], std::slice::from_ref)
+        {
+            let dated = self.images().adjacency(node, *direction, self.rows)?;
+            dated
+                .page
+                .mark_neighbours(node.0 % BLOCK_IDS, types, others, &mut found)?;
+        }
+        Some(found)
+    }
+
     fn expand_with(
         &self,
         node: NodeId,
