@@ -95,6 +95,12 @@ fn merged(mut parts: Vec<Part>, rows: usize) -> Vector {
         None if parts.is_empty() => return Vector::Constant(Value::Null),
         None => {}
     }
+    if parts
+        .iter()
+        .any(|(_, values)| matches!(values, Vector::Any(_)))
+    {
+        return of_values(parts, rows);
+    }
     let all_are = |test: fn(&Vector) -> bool| parts.iter().all(|(_, values)| test(values));
     if let Some(dictionary) = coded(&parts, rows) {
         return dictionary;
@@ -111,10 +117,24 @@ fn merged(mut parts: Vec<Part>, rows: usize) -> Vector {
     if let Some((values, nulls)) = flat(&parts, rows, kernels::ints) {
         return Vector::Int { values, nulls };
     }
-    let mut all = vec![Value::Null; rows];
-    for (taken, values) in &parts {
-        for (at, row) in taken.iter().enumerate() {
-            all[*row as usize] = values.get(at);
+    of_values(parts, rows)
+}
+
+/// The same value by value. Those that a part has as they are, are moved.
+fn of_values(parts: Vec<Part>, rows: usize) -> Vector {
+    let mut parts = parts.into_iter().peekable();
+    let mut all = match parts
+        .next_if(|part| matches!(part, (taken, Vector::Any(_)) if taken.len() == rows))
+    {
+        Some((_, Vector::Any(values))) => values,
+        _ => vec![Value::Null; rows],
+    };
+    for (taken, mut values) in parts {
+        for (at, row) in taken.into_iter().enumerate() {
+            all[row as usize] = match &mut values {
+                Vector::Any(values) => std::mem::take(&mut values[at]),
+                values => values.get(at),
+            };
         }
     }
     Vector::from_values(all)
