@@ -56,7 +56,7 @@ pub(crate) fn degrees(
     };
     let starts = Starts::of_all(batch.column(walk.from), batch.rows)?;
     let mut degrees = Vec::with_capacity(starts.nodes.len());
-    if labels.is_empty() || are_implied(walk, &types, labels, batch.rows, context)? {
+    if labels.is_empty() || are_implied(walk, &types, labels, batch, context)? {
         let read = context.read();
         read.degrees(&starts.nodes, walk.direction, &types, &mut degrees)?;
     } else {

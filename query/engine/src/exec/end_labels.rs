@@ -6,6 +6,7 @@ use retrograph_graph::ids::{Direction, TypeId};
 use retrograph_graph::{EndCheck, EndLabel};
 use smallvec::SmallVec;
 
+use super::batch::Batch;
 use super::context::Context;
 use super::memo::{address, view_of};
 use crate::base::error::QueryError;
@@ -15,19 +16,25 @@ use crate::plan::operator::Walk;
 /// The ends of a smaller batch are tested.
 const ROWS_MIN: usize = 256;
 
-/// For each row the store may take as long as to test so many ends.
-const ENDS_PER_ROW: u64 = 32;
+/// So many rows of a batch tell how many ends all have.
+const SAMPLED_ROWS: usize = 8;
 
-/// Whether the labels are known to be there, for a batch of so many rows.
+/// A sample mostly misses the hubs, so all may have so many times more.
+const SKEW: u64 = 3;
+
+/// Those of a row are counted no further.
+const ENDS_PER_ROW_MAX: u64 = 256;
+
+/// Whether the labels are known to be there for the rows of a batch.
 #[inline]
 pub(super) fn are_implied(
     walk: &Walk,
     types: &[TypeId],
     labels: &[LabelToken],
-    rows: usize,
+    batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<bool, QueryError> {
-    let wanted = (rows >= ROWS_MIN).then(|| wanted(walk, labels, context));
+    let wanted = (batch.rows >= ROWS_MIN).then(|| wanted(walk, labels, context));
     let Some(wanted) = wanted.flatten() else {
         return Ok(false);
     };
@@ -36,10 +43,39 @@ pub(super) fn are_implied(
         Some((of, check)) if of == view => check,
         _ => EndCheck::default(),
     };
-    let (read, more) = (context.read(), rows as u64 * ENDS_PER_ROW);
-    let are_there = read.check_ends(&mut check, types, &wanted, more)?;
+    let more = match check.is_over() {
+        true => 0,
+        false => ends_expected(walk, types, batch, context)?,
+    };
+    let are_there = context
+        .read()
+        .check_ends(&mut check, types, &wanted, more)?;
     context.memo().end_checks.insert(key, (view, check));
     Ok(are_there)
+}
+
+/// About how many ends a batch has, and one more for each row, whose list is read for them.
+fn ends_expected(
+    walk: &Walk,
+    types: &[TypeId],
+    batch: &Batch,
+    context: &Context<'_>,
+) -> Result<u64, QueryError> {
+    let (starts, step, mut ends) = (
+        batch.column(walk.from),
+        batch.rows.div_ceil(SAMPLED_ROWS),
+        0,
+    );
+    for row in (0..batch.rows).step_by(step) {
+        if let Ok(Some(node)) = starts.node_at(row) {
+            let degree =
+                context
+                    .read()
+                    .degree_within(node.id, walk.direction, types, ENDS_PER_ROW_MAX)?;
+            ends += degree.unwrap_or(ENDS_PER_ROW_MAX);
+        }
+    }
+    Ok(SKEW * ends * step as u64 + batch.rows as u64)
 }
 
 /// None if the graph lacks one of the labels.

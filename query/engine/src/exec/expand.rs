@@ -163,7 +163,7 @@ pub(crate) fn expand(
         .first()
         .and_then(|next| next.operator.labels_of(walk.to));
     if let (false, Some(labels)) = (walk.into, labels)
-        && are_implied(walk, &types, labels, batch.rows, context)?
+        && are_implied(walk, &types, labels, batch, context)?
         && let Some(live) = rest.live_behind(1).cloned()
     {
         let found = (walk, &types[..], relationship);

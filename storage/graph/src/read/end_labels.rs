@@ -40,6 +40,14 @@ pub struct EndCheck {
     outcome: Option<bool>,
 }
 
+impl EndCheck {
+    /// Whether no more has to be tested.
+    #[must_use]
+    pub const fn is_over(&self) -> bool {
+        self.outcome.is_some()
+    }
+}
+
 impl GraphRead {
     /// Goes on to find out whether all relationships of some types, of all if none is given, have some labels at their ends, for about
     /// as long as it takes to test `more` ends. Returns whether that is known by now.
