@@ -37,14 +37,21 @@ pub(super) fn measure(
     for (name, query) in [("point queries", point::QUERY), ("2 hops", HOPS)] {
         let load = Load { query, ..load };
         let rate = point::closed(load, TURN)?.rate * OPEN_SHARE;
-        let closed = in_turns(database, turns, || point::closed(load, TURN))?;
-        let open = in_turns(database, turns, || point::open(load, rate, TURN))?;
-        for (how, [plain, stated]) in [("as fast as they go", closed), ("open load", open)] {
+        let closed = in_turns(database, graph, turns, || point::closed(load, TURN))?;
+        let open = in_turns(database, graph, turns, || point::open(load, rate, TURN))?;
+        for (how, ([plain, stated], receipts)) in
+            [("as fast as they go", closed), ("open load", open)]
+        {
             report.answered(&format!("{name}, {how}"), &plain);
             report.answered("  with receipts", &stated);
             let p99 = |of: &Answered| of.times_ns.value_at_quantile(0.99) as f64;
             let (rate, p99) = (stated.rate / plain.rate, p99(&stated) / p99(&plain));
             report.line("  ratio", format!("{rate:>11.3}{p99:>32.2}"));
+            let lost = stated.times_ns.len().saturating_sub(receipts);
+            report.line(
+                "  answers left without one",
+                format!("{lost:>9} of {}", stated.times_ns.len()),
+            );
         }
     }
     let bytes = compacted_bytes(graph)?.saturating_sub(bytes);
@@ -72,16 +79,30 @@ pub(super) fn measure(
     Ok(())
 }
 
-/// What a load came to without receipts, and with them.
+/// What a load came to without receipts, and with them; and how many of them have reached the ledger.
 fn in_turns(
     database: &Database,
+    graph: &Graph,
     turns: u32,
     load: impl Fn() -> anyhow::Result<Answered>,
-) -> anyhow::Result<[Answered; 2]> {
-    point::in_turns(turns, |side| {
+) -> anyhow::Result<([Answered; 2], u64)> {
+    let before = settled_receipts(graph);
+    let answered = point::in_turns(turns, |side| {
         state_answers(database, side.into())?;
         load()
-    })
+    })?;
+    Ok((answered, settled_receipts(graph) - before))
+}
+
+/// How many leaves of the ledger are no commits, once no more come.
+fn settled_receipts(graph: &Graph) -> u64 {
+    loop {
+        let leaves = graph.ledger_root().0;
+        std::thread::sleep(TURN);
+        if graph.ledger_root().0 == leaves {
+            return leaves.saturating_sub(graph.latest().0);
+        }
+    }
 }
 
 /// Has this share of the answers stated in the ledger.
