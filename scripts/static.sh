@@ -24,7 +24,7 @@ build() {
 train() {
   "$programs/retrograph-bench" --people 20000 --relationships 300000 --updates 50000 --seed 7 --family-seconds 0.1 --checks 2
   "$programs/retrograph-bench-bolt" --people 20000 --rate 2000 --seconds 1
-  "$programs/retrograph-bench-scale" --sizes 150000 --pressed 150000 --turns 1 --milliseconds 50
+  "$programs/retrograph-bench-scale" --sizes 150000 --pressed 150000 --written 150000 --turns 1 --milliseconds 50
   REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py --binary "$programs/retrograph" \
     --packages "$place" --only retrograph --people 1000 --seed 7 --seconds 0.3 --compared 1
   REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/reports.py --binary "$programs/retrograph" \

@@ -59,9 +59,12 @@ pub struct Settings {
     /// The sizes of the graph, in relationships.
     #[arg(long, value_delimiter = ',', default_value = "100000,1000000,10000000")]
     pub sizes: Vec<usize>,
-    /// That of them which is also given little memory, and written to.
+    /// That of them which is also given little memory.
     #[arg(long, default_value_t = 1_000_000)]
     pub pressed: usize,
+    /// The size of the graph that is read beside writes.
+    #[arg(long, default_value_t = 2_000_000)]
+    pub written: usize,
     /// Commits a second beside the reads.
     #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u32).range(1..))]
     pub rate: u32,
@@ -123,11 +126,11 @@ pub fn run(settings: &Settings, tell: &mut Tell<'_>) -> anyhow::Result<()> {
     for (made, image_bytes) in closed {
         if made.social.relationships.len() == settings.pressed {
             with_less_memory(&made.path(), image_bytes, (&made.draws, cap), tell)?;
-            beside_writes(settings, cap, None, tell)?;
-            if let Some(apart) = Apart::begin()? {
-                beside_writes(settings, cap, Some(&apart), tell)?;
-            }
         }
+    }
+    beside_writes(settings, cap, None, tell)?;
+    if let Some(apart) = Apart::begin()? {
+        beside_writes(settings, cap, Some(&apart), tell)?;
     }
     Ok(())
 }
@@ -146,7 +149,7 @@ fn beside_writes(
     apart: Option<&Apart>,
     tell: &mut Tell<'_>,
 ) -> anyhow::Result<()> {
-    let (made, again) = (Made::new(settings.pressed)?, Made::new(settings.pressed)?);
+    let (made, again) = (Made::new(settings.written)?, Made::new(settings.written)?);
     let twins = Twins {
         written: Asked::open(&made.path(), ample(), &made.draws, cap)?,
         twin: Asked::open(&again.path(), ample(), &made.draws, cap)?,

@@ -34,6 +34,7 @@ fn reads_are_measured_at_each_size_with_less_memory_and_beside_writes() {
     let settings = scale::Settings {
         sizes: vec![2_000, 4_000],
         pressed: 2_000,
+        written: 2_000,
         rate: 1_000,
         turns: 2,
         only: Vec::new(),
