@@ -514,6 +514,35 @@ fn warm_reads_do_not_touch_the_store() {
 }
 
 #[test]
+fn warming_makes_changed_pages_without_their_rows() {
+    let store = Arc::new(Counting::default());
+    let graph = eager(Arc::clone(&store), ImageMemory::default());
+    let write = |value: i64| {
+        let transaction = graph.begin(Isolation::Snapshot);
+        let label = transaction.label_id("Person").unwrap();
+        let knows = transaction.type_id("KNOWS").unwrap();
+        let properties = vec![(transaction.key_id("k").unwrap(), Value::Int(value))];
+        let node = transaction
+            .create_node(SEQ, &[label], properties.clone())
+            .unwrap();
+        transaction
+            .create_relationship(SEQ, knows, node, node, properties)
+            .unwrap();
+        transaction.commit(CommitInfo::default()).unwrap();
+    };
+    let asked_by_warming = || {
+        let before = store.asked.load(Ordering::Relaxed);
+        graph.warm().unwrap();
+        store.asked.load(Ordering::Relaxed) - before
+    };
+    write(1);
+    let (first, unchanged) = (asked_by_warming(), asked_by_warming());
+    assert!(first > unchanged);
+    write(2);
+    assert_eq!(asked_by_warming(), unchanged);
+}
+
+#[test]
 fn a_version_that_is_read_often_gets_pages_of_its_own() {
     let graph = eager(Arc::new(MemoryStore::new()), ImageMemory::default());
     let transaction = graph.begin(Isolation::Snapshot);

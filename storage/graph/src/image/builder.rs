@@ -399,7 +399,6 @@ impl Shared {
         }
         let directory = self.make_column_directory(space, key);
         match when {
-            When::Present if self.succeed_within_bounds(&directory, block) => Ok(()),
             When::Present => self.present_columns(space, block, &[key]),
             When::Interval => self.interval(
                 What::Column(space, key, block),
@@ -418,7 +417,7 @@ impl Shared {
         }
     }
 
-    /// Builds several columns of a block from one pass over its records.
+    /// Builds several columns of a block: from the pages there are, else from one pass over its records.
     pub(super) fn present_columns(&self, space: Space, block: u64, keys: &[KeyId]) -> Result<()> {
         let directories: Vec<_> = keys
             .iter()
@@ -428,8 +427,9 @@ impl Shared {
             .iter()
             .copied()
             .zip(directories.iter().map(Arc::as_ref));
+        let missing = wanted.filter(|(_, directory)| !self.succeed_within_bounds(directory, block));
         let what = |key| What::Column(space, key, block);
-        self.present_together(&wanted.collect::<Vec<_>>(), block, what, |deltas| {
+        self.present_together(&missing.collect::<Vec<_>>(), block, what, |deltas| {
             self.scanner().columns(space, block, deltas)
         })
     }
