@@ -15,6 +15,7 @@ mod list;
 mod outbox;
 mod policy;
 mod procedures;
+mod queue;
 mod records;
 mod releases;
 mod replay;

@@ -1,20 +1,21 @@
 //! Statements that can wait, on their way into the logs of their graphs.
 //!
 //! They are gathered for a moment, and those of a graph are put into its log together, by the member that leads it.
-//! Where that is not possible, they are kept and tried again, and those of other graphs pass them. What does not fit any
-//! more is lost; that shows, as statements are numbered.
+//! Where that is not possible, they are kept and tried again, and those of other graphs pass them. What the
+//! [queue](super::queue) loses meanwhile shows, as statements are numbered.
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 use retrograph_errors::chain;
 use retrograph_graph::entry::{Entry, Stated};
 use retrograph_graph::{Graph, STATED_BYTES_MAX, background};
 
 use super::answered::Numbered;
+use super::queue::{Queue, Queued};
 use crate::database::Database;
 use crate::trouble::report;
 
@@ -24,6 +25,9 @@ const GATHERED: Duration = Duration::from_millis(10);
 /// How long to wait after a failure.
 const PAUSE: Duration = Duration::from_secs(1);
 
+/// Answers stop waiting for statements before them once sending has not got on for so long, or for twice that at most.
+const PATIENCE: Duration = Duration::from_millis(500);
+
 /// So many failures in a row are reported. Fewer are usual while a member joins, or a leader is elected.
 const FAILURES_REPORTED: u32 = 5;
 
@@ -32,9 +36,6 @@ const DRAIN_TIME: Duration = Duration::from_secs(3);
 
 /// What is said to have failed.
 const SERVER: &str = "of this server";
-
-/// The most bytes of statements that are kept.
-const KEPT_BYTES_MAX: usize = 64 << 20;
 
 /// The most bytes of an answer that waits as it is. The statement of a larger one may be far smaller.
 const ANSWER_BYTES_MAX: usize = 8 << 10;
@@ -68,14 +69,16 @@ enum Item {
     Answer(Box<Numbered>),
 }
 
-impl Item {
+impl Queued for Item {
     fn bytes(&self) -> usize {
         match self {
             Self::Statement(unsent) => unsent.bytes(),
             Self::Answer(numbered) => numbered.bytes(),
         }
     }
+}
 
+impl Item {
     fn into_unsent(self) -> Unsent {
         match self {
             Self::Statement(unsent) => unsent,
@@ -87,20 +90,18 @@ impl Item {
 /// Hands a message to the member that leads a graph.
 type Forward = dyn Fn(&Arc<Graph>, Vec<u8>) -> Result<(), String> + Send + Sync;
 
-#[derive(Default)]
-struct Waiting {
-    statements: Vec<Item>,
-    /// Of these, and of those that are being sent.
-    bytes: usize,
-    lost: u64,
-    is_stopped: bool,
+struct Shared {
+    queue: Queue<Item>,
+    forward: OnceLock<Box<Forward>>,
 }
 
-#[derive(Default)]
-struct Shared {
-    waiting: Mutex<Waiting>,
-    changed: Condvar,
-    forward: OnceLock<Box<Forward>>,
+impl Default for Shared {
+    fn default() -> Self {
+        Self {
+            queue: Queue::new(PATIENCE),
+            forward: OnceLock::new(),
+        }
+    }
 }
 
 /// Sends statements in a thread of its own, which ends when this is dropped and nothing waits.
@@ -111,12 +112,12 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    /// Takes a statement; false if there is no room for it.
+    /// Takes a statement, which may have to [wait](Queue::push); false if there is no room for it.
     pub fn push(&self, statement: Unsent) -> std::io::Result<bool> {
         self.push_item(Item::Statement(statement))
     }
 
-    /// Takes an answer and makes its statement; false if there is no room for it.
+    /// The same for an answer, of which it makes the statement.
     pub fn push_answer(&self, answer: Numbered) -> std::io::Result<bool> {
         match answer.bytes() <= ANSWER_BYTES_MAX {
             true => self.push_item(Item::Answer(Box::new(answer))),
@@ -134,33 +135,18 @@ impl Outbox {
                 })?);
             }
         }
-        let mut waiting = self.shared.waiting.lock();
-        if waiting.bytes + statement.bytes() > KEPT_BYTES_MAX {
-            waiting.lost += 1;
-            return Ok(false);
-        }
-        waiting.bytes += statement.bytes();
-        waiting.statements.push(statement);
-        // One that others join does not wake the thread.
-        if waiting.statements.len() == 1 {
-            self.shared.changed.notify_all();
-        }
-        Ok(true)
+        Ok(self.shared.queue.push(statement))
     }
 
     /// Waits until all are sent, though not for ever.
     pub fn drain(&self) {
-        let Shared {
-            waiting, changed, ..
-        } = &*self.shared;
-        changed.wait_while_for(&mut waiting.lock(), |waiting| waiting.bytes > 0, DRAIN_TIME);
+        self.shared.queue.drain(DRAIN_TIME);
     }
 }
 
 impl Drop for Outbox {
     fn drop(&mut self) {
-        self.shared.waiting.lock().is_stopped = true;
-        self.shared.changed.notify_all();
+        self.shared.queue.stop();
         // While it asks another member, the thread itself may be the last that holds the database.
         let thread = self.thread.get_mut().take();
         if let Some(thread) = thread.filter(|it| it.thread().id() != std::thread::current().id()) {
@@ -173,11 +159,11 @@ impl Drop for Outbox {
 impl Shared {
     fn run(&self) {
         let mut failures = 0_u32;
-        while let Some(taken) = self.next(if failures > 0 { PAUSE } else { GATHERED }) {
-            let bytes = |statements: &[Item]| statements.iter().map(Item::bytes).sum::<usize>();
-            let taken_bytes = bytes(&taken);
+        let pause = |failures| if failures > 0 { PAUSE } else { GATHERED };
+        while let Some(taken) = self.queue.begin_round(pause(failures)) {
             let (mut left, mut failure) = (Vec::new(), None);
-            for mut statements in by_graph(taken) {
+            let made = taken.into_iter().map(Item::into_unsent);
+            for mut statements in by_graph(made.inspect(|_| self.queue.note_step())) {
                 if let Err(reason) = self.send(&mut statements) {
                     failure = Some(reason);
                     left.extend(statements.into_iter().map(Item::Statement));
@@ -187,31 +173,12 @@ impl Shared {
             if let Some(reason) = failure.filter(|_| failures == FAILURES_REPORTED) {
                 report(SERVER, "cannot state answers yet", &reason);
             }
-            let mut waiting = self.waiting.lock();
-            if waiting.is_stopped {
-                waiting.lost += left.len() as u64;
-                left.clear();
-            }
-            waiting.bytes = waiting.bytes + bytes(&left) - taken_bytes;
-            waiting.statements.splice(..0, left);
-            if waiting.lost > 0 && (failures == 0 || waiting.is_stopped) {
-                let what = format!("has {} answers without a receipt", waiting.lost);
+            let lost = self.queue.end_round(left);
+            if lost > 0 {
+                let what = format!("has {lost} answers without a receipt");
                 report(SERVER, &what, "they could not be stated in time");
-                waiting.lost = 0;
             }
-            self.changed.notify_all();
         }
-    }
-
-    /// All that wait, after a pause in which others may join them; none once all are sent and no more come.
-    fn next(&self, pause: Duration) -> Option<Vec<Item>> {
-        let mut waiting = self.waiting.lock();
-        self.changed.wait_while(&mut waiting, |waiting| {
-            waiting.statements.is_empty() && !waiting.is_stopped
-        });
-        self.changed
-            .wait_while_for(&mut waiting, |waiting| !waiting.is_stopped, pause);
-        Some(std::mem::take(&mut waiting.statements)).filter(|taken| !taken.is_empty())
     }
 
     /// Puts the statements of one graph into its log, and leaves those that are not there yet.
@@ -236,15 +203,16 @@ impl Shared {
                 sent?;
             }
             statements.drain(..count);
+            self.queue.note_step();
         }
         Ok(())
     }
 }
 
 /// The statements of each graph, in their order.
-fn by_graph(items: Vec<Item>) -> impl Iterator<Item = Vec<Unsent>> {
+fn by_graph(statements: impl Iterator<Item = Unsent>) -> impl Iterator<Item = Vec<Unsent>> {
     let mut graphs: HashMap<*const Graph, Vec<Unsent>> = HashMap::new();
-    for statement in items.into_iter().map(Item::into_unsent) {
+    for statement in statements {
         let of_graph = graphs.entry(Arc::as_ptr(&statement.graph)).or_default();
         of_graph.push(statement);
     }
