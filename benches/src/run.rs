@@ -129,18 +129,19 @@ pub fn run(settings: &Settings, progress: &mut dyn Write) -> anyhow::Result<Repo
         asking.disk(with_history, without, &churn);
 
         say("asking the present")?;
-        let present = Present::new(social.people.len(), &outcome);
+        // Each graph has arrays of its own: shared ones would be in the cache for the second, whose own data is not.
+        let [of_twin, present] = [(); 2].map(|()| Present::new(social.people.len(), &outcome));
         let mut of_present = Vec::new();
         for family in Family::ALL
             .into_iter()
             .filter(|it| settings.wants(it.name()))
         {
-            asking.ask(&twin, Mode::Twin, family, &present)?;
+            asking.ask(&twin, Mode::Twin, family, &of_twin)?;
             asking.ask(&loaded, Mode::Changed, family, &present)?;
             let ratio = asking.ratio(family, [(&twin, Mode::Twin), (&loaded, Mode::Changed)])?;
             of_present.push((family, ratio));
         }
-        drop((present, twin));
+        drop((present, of_twin, twin));
 
         say("asking the past")?;
         let past = Past::new(social.people.len(), &churn.intervals(&social));
