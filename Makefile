@@ -16,7 +16,17 @@ SEEDS ?= 1000
 SIZES ?= 100000,1000000,10000000
 TCK_DIR ?= ../shared/tck
 DATA_DIR ?= ../shared/data
-export TCK_DIR DATA_DIR
+COMPAT_DIR ?= ../shared/compat
+FAULTS_DIR ?= ../shared/faults
+# Tests run in the folders of their crates, where a relative path would name something else.
+absolute = $(if $(filter /%,$(firstword $1)),$1,$(CURDIR)/$1)
+override TCK_DIR := $(call absolute,$(TCK_DIR))
+override DATA_DIR := $(call absolute,$(DATA_DIR))
+override COMPAT_DIR := $(call absolute,$(COMPAT_DIR))
+override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
+export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
+# These are the parts of `make test`.
+CHECKS ?= test-rust tck compat faults drivers drivers-cluster tiles receipts manifests
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -48,7 +58,12 @@ demo: build ## Generate the demo case, load it and take the guided tour
 cluster: build ## Run a cluster of three members on this machine (CLUSTER_DATA and CLUSTER_PORT say where)
 	@scripts/cluster.sh $(TARGET)/release/retrograph $(CLUSTER_DATA) $(CLUSTER_PORT)
 
-test: setup network-tools test-rust tck drivers drivers-cluster tiles receipts manifests ## Run every test
+test: setup test-tools ## Run every test (or those of CHECKS), and list what was skipped; with CI=true a skip fails
+	@scripts/skips.sh run $(TARGET)/skipped-checks.tsv $(MAKE) --no-print-directory $(CHECKS)
+
+.PHONY: test-tools
+test-tools:
+	@scripts/test_tools.sh
 
 test-rust:
 	$(CARGO) test --workspace --no-fail-fast
@@ -60,7 +75,23 @@ test-programs: setup
 	$(CARGO) build --workspace --bins --examples
 
 tck: test-programs ## Run the openCypher TCK scenarios under TCK_DIR with the strict comparator
-	$(TARGET)/debug/retrograph-tck --dir "$(TCK_DIR)" --json $(TARGET)/tck.json
+	@if [ -d "$(TCK_DIR)" ]; then $(TARGET)/debug/retrograph-tck --dir "$(TCK_DIR)" --json $(TARGET)/tck.json; \
+	else scripts/skips.sh note tck "There is no folder $(TCK_DIR)." "Set TCK_DIR to a checkout of openCypher."; fi
+
+.PHONY: compat faults
+compat: test-programs ## Open the stores of released versions under COMPAT_DIR, and compare their answers
+	@if [ ! -f "$(COMPAT_DIR)/check.py" ] || ! compgen -G "$(COMPAT_DIR)/*/answers.jsonl" >/dev/null; then \
+		scripts/skips.sh note compat "$(COMPAT_DIR) lacks check.py or stores." \
+			"Set COMPAT_DIR to the folder with the stores of released versions."; \
+	elif ! command -v python3 >/dev/null; then scripts/skips.sh note compat "python3 is missing." "Install python3."; \
+	else python3 "$(COMPAT_DIR)/check.py" $(TARGET)/debug/retrograph; fi
+
+faults: test-programs ## Run the statements under FAULTS_DIR, which once gave wrong answers
+	@if [ ! -f "$(FAULTS_DIR)/check.py" ]; then \
+		scripts/skips.sh note faults "There is no $(FAULTS_DIR)/check.py." \
+			"Set FAULTS_DIR to the folder with the statements that once gave wrong answers."; \
+	elif ! command -v python3 >/dev/null; then scripts/skips.sh note faults "python3 is missing." "Install python3."; \
+	else python3 "$(FAULTS_DIR)/check.py" $(TARGET)/debug/retrograph; fi
 
 differential: setup ## Compare the engine with a naive evaluator on COUNT random queries from SEED
 	$(CARGO) run --release -p retrograph-differential -- --seed $(SEED) --count $(COUNT)
@@ -74,15 +105,16 @@ drivers-cluster: test-programs ## Run the drivers through a cluster whose leader
 
 .PHONY: tiles receipts
 tiles: test-programs ## Read a published ledger with tools of others
-	scripts/python.sh scripts/test_tiles.py --program $(TARGET)/debug/examples/publish_log
+	scripts/python.sh --or-skip tiles scripts/test_tiles.py --program $(TARGET)/debug/examples/publish_log
 
 receipts: test-programs ## Have tools of others check receipts
-	scripts/python.sh scripts/test_receipts.py $(TARGET)/debug/examples/receipt
-	scripts/python.sh scripts/test_tokens.py $(TARGET)/debug/retrograph
+	scripts/python.sh --or-skip receipts scripts/test_receipts.py $(TARGET)/debug/examples/receipt
+	scripts/python.sh --or-skip tokens scripts/test_tokens.py $(TARGET)/debug/retrograph
 
 .PHONY: manifests
 manifests: test-programs ## Have tools of others read what jobs say of themselves
-	REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh scripts/lineage/check.py $(TARGET)/debug/retrograph
+	REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh --or-skip manifests scripts/lineage/check.py \
+		$(TARGET)/debug/retrograph
 
 .PHONY: anchor
 anchor: ## Check and build retrograph-anchor, which is outside of the workspace
@@ -95,20 +127,16 @@ neo4j: build ## Copy a real Neo4j and compare every element (takes a JDK from 17
 upgrade: build ## Exchange OLD, a released program, for this one in a cluster that is used
 	scripts/python.sh scripts/test_upgrade.py --old $(OLD) --new $(TARGET)/release/retrograph
 
-crash: setup ## Long crash tests: kill, power cut and full disk (as root), bit rot
+crash: setup test-tools ## Long crash tests: kill, power cut and full disk (as root), bit rot
 	$(CARGO) run --release -p retrograph-jepsen
 
-.PHONY: jepsen jepsen-long network-tools
+.PHONY: jepsen jepsen-long
 
-jepsen: test-programs network-tools ## Three members of a cluster under faults drawn from SEED (as root on Linux)
+jepsen: test-programs test-tools ## Three members of a cluster under faults drawn from SEED (as root on Linux)
 	$(TARGET)/debug/retrograph-jepsen --seed $(SEED) cluster
 
-jepsen-long: test-programs network-tools ## The same for each fault by itself, and a table of what held
+jepsen-long: test-programs test-tools ## The same for each fault by itself, and a table of what held
 	$(TARGET)/debug/retrograph-jepsen --seed $(SEED) cluster --matrix --seconds 20
-
-# Where they cannot be installed, the tester says that it does not run.
-network-tools:
-	@command -v nft >/dev/null || { [ "$$(id -u)" = 0 ] && apt-get install -y -qq iproute2 nftables >/dev/null 2>&1; } || true
 
 .PHONY: simulate
 simulate: setup ## Groups of members under faults in simulated time, from each of SEEDS seeds
@@ -122,9 +150,9 @@ siege: setup ## Bad clients against a server, a hundred times as long as in the 
 	SIEGE=$${SIEGE:-100} $(CARGO) test --release -p retrograph-cli --test bounds -- --nocapture
 
 check-data: build ## Check answers on real data under DATA_DIR against scripts (GIT_REPO=path adds a history)
-	python3 scripts/check_real_data.py --binary $(TARGET)/release/retrograph --data $(DATA_DIR) \
+	python3 scripts/check_real_data.py --binary $(TARGET)/release/retrograph --data "$(DATA_DIR)" \
 		$(if $(GIT_REPO),--git $(GIT_REPO))
-	python3 scripts/check_algorithms.py --binary $(TARGET)/release/retrograph --data $(DATA_DIR)
+	python3 scripts/check_algorithms.py --binary $(TARGET)/release/retrograph --data "$(DATA_DIR)"
 
 bench: setup ## Micro-benchmarks, then the macro benchmark beside its limits
 	$(CARGO) bench --workspace

@@ -7,7 +7,7 @@ Messages get weights, people coordinates, drawn from a seed so that every weight
 line. Answers that are determined must be equal, scores up to rounding (PageRank is computed here); communities,
 which are not, must be connected and no worse than those of networkx by modularity, which networkx computes
 for both. Without the
-data or networkx (pip install networkx), it says that it was not run. Exit code 1 if an answer differs.
+data or networkx (pip install networkx), it says that it was skipped. Exit code 1 if an answer differs.
 """
 
 import argparse
@@ -19,6 +19,7 @@ import sys
 import tempfile
 
 import check_real_data as base
+from skips import skip
 
 try:
     import networkx as nx
@@ -267,10 +268,10 @@ def main():
     parser.add_argument("--seed", type=int, default=7)
     options = parser.parse_args()
     if nx is None:
-        print("algorithms: not run, networkx is not there (pip install networkx)")
+        skip("check-data/algorithms", "networkx is missing.", "Run `pip install networkx`.")
         return
     if not os.path.exists(os.path.join(options.data, "collegemsg")):
-        print(f"algorithms: not run, there is no collegemsg in {options.data}")
+        skip("check-data/algorithms", f"There is no collegemsg in {options.data}.", "Set DATA_DIR to a folder that has it.")
         return
     with tempfile.TemporaryDirectory() as work:
         messages = Messages(options.binary, options.data, work, options.seed)

@@ -5,7 +5,7 @@ independent computation over the input.
     scripts/check_real_data.py --binary target/release/retrograph --data ../shared/data [--git REPO]
 
 The data: LDBC SNB test data with its update streams, SNAP CollegeMsg, a history of TiKV, and any git
-repository. A set that is not there is reported as not run. Exit code 1 if an answer differs.
+repository. A set that is not there is reported as skipped. Exit code 1 if an answer differs.
 """
 
 import argparse
@@ -18,6 +18,8 @@ import random
 import subprocess
 import sys
 import tempfile
+
+from skips import skip
 
 checks = 0
 failures = []
@@ -391,7 +393,8 @@ def main():
     with tempfile.TemporaryDirectory() as work:
         for name, path, load in sets:
             if not os.path.exists(path):
-                print(f"{name}: not run, {path} is not there")
+                variable = "GIT_REPO" if name == "git" else "DATA_DIR"
+                skip(f"check-data/{name}", f"There is no {path}.", f"Set {variable} to a folder that has it.")
                 not_run += 1
                 continue
             before = checks

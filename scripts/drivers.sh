@@ -1,5 +1,5 @@
 # The drivers that the programs of examples/ take, installed under the target directory, and a summary of what ran.
-# Read by scripts/test_drivers.sh and scripts/test_drivers_cluster.sh in the folder of the project.
+# Read by scripts/test_drivers.sh and scripts/test_drivers_cluster.sh in the folder of the project; each sets `suite`.
 work=${DRIVERS_DIR:-${CARGO_TARGET_DIR:-target}/drivers}
 mkdir -p "$work"
 work=$(realpath "$work")
@@ -9,6 +9,11 @@ summary=()
 # No test and no silent network may keep the whole test command waiting.
 limited() { timeout --kill-after=10 300 "$@"; }
 result() { summary+=("$1: $2"); [ "$2" != failed ] || failed=1; }
+# skip NAME REASON REMEDY: notes a check that cannot run, under the name of the suite that reads this file.
+skip() {
+  result "$1" "skipped. $2"
+  scripts/skips.sh note "$suite/$1" "$2" "$3" || failed=1
+}
 
 # each_language LANGUAGE…: calls the function of each of these languages, or of all.
 each_language() {
@@ -23,12 +28,15 @@ each_language() {
   done
 }
 
+declare -A provider=([python3]="python3 and python3-venv" [npm]="Node.js 20 or newer, with npm" [go]=Go [mvn]=Maven
+  [javac]="a JDK, 17 or newer" [cargo]="Rust with rustup")
+
 # toolchain LANGUAGE COMMAND…: whether the machine has these commands.
 toolchain() {
   local language=$1 command
   shift
   for command; do
-    command -v "$command" >/dev/null || { result "$language" "not run: no $command"; return 1; }
+    command -v "$command" >/dev/null || { skip "$language" "$command is missing." "Install ${provider[$command]}."; return 1; }
   done
 }
 
@@ -41,7 +49,8 @@ environment() {
       limited "$work/$folder/bin/pip" install -q --require-hashes -r "$locked" &&
       cp "$locked" "$work/$folder/installed"
   } >"$work/$folder.log" 2>&1 || {
-    result "$folder" "not run: it cannot be installed (see $work/$folder.log)"
+    skip "$folder" "Its packages cannot be installed; see $work/$folder.log." \
+      "Install python3-venv, and let pip reach its registry."
     return 1
   }
 }
@@ -50,19 +59,19 @@ environment() {
 packages() {
   local folder=$1 place=$work/$1
   node -e "process.exit(process.versions.node.split('.')[0] < $2 ? 1 : 0)" ||
-    { result "$folder" "not run: node is older than $2"; return 1; }
+    { skip "$folder" "Node.js is older than $2." "Install Node.js $2 or newer."; return 1; }
   mkdir -p "$place"
   cp "examples/$folder"/*.* "$place"
   cmp -s "$place/package-lock.json" "$place/installed" && return
   limited npm ci --silent --prefix "$place" >"$work/$folder.log" 2>&1 ||
-    { result "$folder" "not run: it cannot be installed (see $work/$folder.log)"; return 1; }
+    { skip "$folder" "Its packages cannot be installed; see $work/$folder.log." "Let npm reach its registry."; return 1; }
   cp "$place/package-lock.json" "$place/installed"
 }
 
 # modules VERSION: what examples/go/VERSION needs.
 modules() {
-  limited go -C "examples/go/$1" mod download >"$work/go.log" 2>&1 ||
-    { result "go driver $1" "not run: it cannot be downloaded (see $work/go.log)"; return 1; }
+  limited go -C "examples/go/$1" mod download >"$work/go-$1.log" 2>&1 ||
+    { skip "go-$1" "Its modules cannot be downloaded; see $work/go-$1.log." "Let Go reach its module proxy."; return 1; }
 }
 
 # classes VERSION: the programs of examples/java with this version of the driver, in $work/java-VERSION/target.
@@ -71,8 +80,15 @@ classes() {
   ! diff -rq examples/java "$place/built" >/dev/null 2>&1 || return 0
   rm -rf "$place" && mkdir -p "$place" && cp -r examples/java/. "$place"
   limited mvn -q -B -f "$place/pom.xml" "-Ddriver.version=$1" compile \
-    dependency:copy-dependencies >"$work/java.log" 2>&1 ||
-    { result "java driver $1" "not run: it cannot be built (see $work/java.log)"; return 1; }
+    dependency:copy-dependencies >"$place.log" 2>&1 || {
+    if grep -q 'COMPILATION ERROR' "$place.log"; then
+      cat "$place.log" >&2
+      result "java driver $1" failed
+    else
+      skip "java-$1" "It cannot be built; see $place.log." "Install a JDK, 17 or newer, and let Maven reach its repository."
+    fi
+    return 1
+  }
   cp -r examples/java "$place/built"
 }
 
@@ -80,11 +96,11 @@ classes() {
 crate() {
   timeout --kill-after=10 1200 cargo build -q --locked --manifest-path examples/rust/Cargo.toml \
     --target-dir "$work/rust" >"$work/rust.log" 2>&1 && return
-  if grep -q 'could not compile' "$work/rust.log"; then
+  if grep -qE 'failed to (download|get|fetch|load source|query)' "$work/rust.log"; then
+    skip rust "Its crates cannot be downloaded; see $work/rust.log." "Let cargo reach its registry."
+  else
     cat "$work/rust.log" >&2
     result neo4rs failed
-  else
-    result neo4rs "not run: it cannot be downloaded (see $work/rust.log)"
   fi
   return 1
 }

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Runs the examples and driver tests of examples/ against `retrograph serve`, logged in as the first
 # administrator: over TLS as the programs are meant to be used, and the tests without it too. What cannot be
-# installed here is reported as not run, never as passed.
+# installed here is reported as skipped (scripts/skips.sh), never as passed.
 #
 #   scripts/test_drivers.sh path/to/retrograph [python javascript go java rust]
 set -euo pipefail
 binary=$(realpath "$1")
 shift
 cd "$(dirname "$0")/.."
+suite=drivers
 source scripts/drivers.sh
 export GRAPH=drivers BOLT_USER BOLT_PASSWORD BOLT_URI
 
@@ -69,7 +70,7 @@ against() {
   local server=$1 scheme=$2 name=$3 begin=$SECONDS
   shift 3
   if [ -z "${ports[$server]:-}" ]; then
-    result "$name, $scheme" "not run: no openssl to make a certificate"
+    result "$name, $scheme" "skipped. There is no certificate."
     return
   fi
   IFS=: read -r BOLT_USER BOLT_PASSWORD <"$data/$server/admin.credential"
@@ -165,7 +166,7 @@ java() {
   if ! cmp -s examples/cypher-shell/pom.xml "$place/installed"; then
     cp examples/cypher-shell/pom.xml "$place"
     limited mvn -q -B -f "$place/pom.xml" dependency:copy-dependencies >"$work/cypher-shell.log" 2>&1 || {
-      result cypher-shell "not run: it cannot be downloaded (see $work/cypher-shell.log)"
+      skip cypher-shell "It cannot be downloaded; see $work/cypher-shell.log." "Let Maven reach its repository."
       return
     }
     # As the command of that name does it.
@@ -185,10 +186,12 @@ rust() {
 }
 
 serve plain
-if command -v openssl >/dev/null && certify 2>"$work/certify.log"; then
+if certify 2>"$work/certify.log"; then
   encrypted=(--tls-certificate "$data/server.pem" --tls-key "$data/server.key")
   serve tls "${encrypted[@]}"
   serve compatible "${encrypted[@]}" --compatible-agent
+else
+  skip tls "openssl is missing or makes no certificate; see $work/certify.log." "Install openssl."
 fi
 each_language "$@"
 printf 'drivers: %s\n' "${summary[@]}"

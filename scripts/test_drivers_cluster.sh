@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the examples of the drivers through a cluster of three members on this machine, and kills the one that leads while
 # each of them runs. Meanwhile every driver makes payments: those that it was told are certain have to be at every member in
-# the end, once. What cannot be installed here is reported as not run, never as passed.
+# the end, once. What cannot be installed here is reported as skipped (scripts/skips.sh), never as passed.
 #
 #   scripts/test_drivers_cluster.sh path/to/retrograph [python javascript go java rust]
 #
@@ -10,6 +10,7 @@ set -euo pipefail
 binary=$(realpath "$1")
 shift
 cd "$(dirname "$0")/.."
+suite=drivers-cluster
 source scripts/drivers.sh
 
 port=${CLUSTER_PORT:-28000}

@@ -16,6 +16,7 @@ import scitt_cose
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from cwt import COSE, COSEKey, CWTError
+from skips import skip
 
 CLAIMS = 15
 TREE_SIZE = -65537
@@ -110,7 +111,7 @@ def main() -> int:
     if installed(place):
         tools["@auth0/cose"] = lambda parts, receipts: with_node(parts, receipts, place)
     else:
-        print("receipts: @auth0/cose: not run: npm cannot install it")
+        skip("receipts/node", "npm cannot install @auth0/cose.", "Install Node.js with npm, and let npm reach its registry.")
     assert with_cwt(parts, [parts["promise"]]) == [(parts["statement"],)], "cwt does not read the promise"
     failed = 0
     for name, check in tools.items():
