@@ -98,6 +98,9 @@ spec:
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
+        # By default the kubelet opens every file to the group at each mount, and a machine key that others can read locks
+        # the signing key.
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
@@ -109,7 +112,7 @@ spec:
                   matchLabels: {app: retrograph}
       initContainers:
         # Has an empty volume belong to a member: on 0 the first one, if it is handed over, else a new one. Each joins
-        # through the one before it, so that a new cluster grows member by member.
+        # through the one before it, so that a new cluster grows member by member. At every start it makes the keys private.
         - name: join
           image: retrograph:0.1.0
           command:
@@ -126,6 +129,10 @@ spec:
                   retrograph cluster join --data data --authority /etc/retrograph/authority/authority.pem \
                     --address "$POD.$MEMBERS:7690" "retrograph-$before.$MEMBERS:7690" || sleep 5
                 fi
+              done
+              # The kubelet, a storage driver or `kubectl cp` may have widened the modes of keys and passwords.
+              for secret in data/machine.key data/signing.keys data/admin.credential data/cluster/*.pem; do
+                [ ! -e "$secret" ] || chmod 600 "$secret"
               done
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}

@@ -2,12 +2,26 @@
 groups:
   - name: retrograph
     rules:
+      # The other rules need samples of the server, and Prometheus drops those when a scrape fails. A server is a target
+      # whose job has `retrograph` in its name, or one that has told metrics of Retrograph within the last day.
+      - alert: RetrographDown
+        expr: up{job=~".*retrograph.*"} == 0 or (up == 0 and on (job, instance) last_over_time(retrograph_ready[1d]))
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus; does the server run?"
       - alert: RetrographNotReady
         expr: retrograph_ready == 0
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot serve; /health/ready says why"
+      - alert: RetrographSigningKeyLocked
+        expr: retrograph_signing_key_locked == 1
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} signs no receipts or tree heads, as its signing key is locked; its log says why"
       - alert: RetrographNoLeader
         expr: retrograph_cluster_has_leader == 0
         for: 1m
