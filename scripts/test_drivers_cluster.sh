@@ -36,11 +36,13 @@ at() {
 # The member that leads, as this one knows.
 leader_by() { at "$1" cluster status 2>/dev/null | sed -nE 's/^([0-9]+),.*,leader,true,.*/\1/p' || true; }
 is_led_by_another() { [[ $(leader_by "$1") == [!$2] ]]; }
-# Whether this member knows who leads, and that all are up.
+# Whether this member knows who leads, and that the other two are up and vote about every graph: until then they are `joining`.
 is_complete() {
   local known
-  known=$(at "$1" cluster status 2>/dev/null) && [[ $known == *,leader,true,* && $known == *,true,*,true,*,true,* ]]
+  known=$(at "$1" cluster status 2>/dev/null) && [[ $known == *,leader,true,* && $known == *,follower,true,*,follower,true,* ]]
 }
+# Whether all members know that, so that the cluster can do without any one of them.
+is_settled() { is_complete 1 && is_complete 2 && is_complete 3; }
 
 # await COMMAND…: until it succeeds.
 await() {
@@ -55,9 +57,8 @@ await() {
   done
 }
 
-# replace_leader NUMBER: kills the member that leads, and starts it again once there is another leader.
+# replace_leader NUMBER: starts the leader that was killed again, once there is another one.
 replace_leader() {
-  kill -9 "$(<"$members/$1/LOCK")"
   await is_led_by_another $(($1 % 3 + 1)) "$1"
   kill -USR1 "$cluster"
   await is_complete "$1"
@@ -76,7 +77,7 @@ payments() {
 
 # How programs end of which a connection broke that was not theirs to make again, or a commit has an unknown outcome.
 promised='^neo4j\.exceptions\.(IncompleteCommit|ServiceUnavailable|SessionExpired)'
-promised+='|ConnectivityError: |^Error: (IOError|ConnectionError|Neo4j\(Neo4jError \{ kind: Transient)'
+promised+='|ConnectivityError: |^Error: (IOError|ConnectionError)'
 promised+='|TransactionCommitFailed'
 # The JavaScript driver takes a connection that breaks during the login for an error of the protocol, and does not try again.
 promised+='|^Neo4jError: (Failed to connect to server.*ECONNRESET|Connection was closed by server)'
@@ -84,30 +85,51 @@ promised+='|^Neo4jError: (Failed to connect to server.*ECONNRESET|Connection was
 # example NAME COMMAND…: is run by `survive`, when everybody makes payments.
 example() { examples+=("$(printf '%q ' "$@")"); }
 
-# survive NAME COMMAND…: runs it with the address of a follower, and kills the leader once it has said something.
-survive() {
-  local name=$1 begin=$SECONDS leader program
+# disturb NAME COMMAND…: runs it with the address of a follower, and kills the leader once it has said something. Sets `outcome`
+# to `passed`, to `failed`, to `interrupted` by an error that is promised, or to `early` if it was done before the kill.
+disturb() {
+  local name=$1 leader program before
   shift
-  await is_complete 1
+  await is_settled
   leader=$(leader_by 1)
   BOLT_URI=neo4j://127.0.0.1:$((port + leader % 3))
   echo "== $name, $BOLT_URI"
-  rm -f "$data/said"
+  : >"$data/said"
   limited "$@" >"$data/said" 2>"$data/complaint" &
   program=$!
-  await has_begun "$program"
+  until [ -s "$data/said" ] || ! kill -0 "$program" 2>/dev/null; do sleep 0.05; done
+  kill -9 "$(<"$members/$leader/LOCK")"
+  before=$(wc -l <"$data/said")
   replace_leader "$leader"
   if wait "$program"; then
-    result "$name" "passed ($((SECONDS - begin)) s)"
-  elif grep -E "$promised" "$data/complaint" && limited "$@" >"$data/said" 2>"$data/complaint"; then
-    result "$name" "passed when run again ($((SECONDS - begin)) s)"
+    (($(wc -l <"$data/said") > before)) && outcome=passed || outcome=early
+  elif grep -E "$promised" "$data/complaint"; then
+    outcome=interrupted
   else
-    cat "$data/complaint" >&2
-    result "$name" failed
+    outcome=failed
   fi
   cat "$data/said"
 }
-has_begun() { [ -s "$data/said" ] || ! kill -0 "$1" 2>/dev/null; }
+
+# survive NAME COMMAND…: passes if one run goes on to its end across the loss of the leader. A failover that is broken gives
+# the same errors as bad luck does, so every repetition loses a leader, too.
+survive() {
+  local name=$1 begin=$SECONDS outcome earlier=()
+  for _ in 1 2 3 4; do
+    disturb "$@"
+    case $outcome in
+      passed)
+        result "$name" "passed ($((SECONDS - begin)) s${earlier[*]:+; earlier runs: ${earlier[*]}})"
+        return
+        ;;
+      failed) break ;;
+      *) earlier+=("$outcome") ;;
+    esac
+  done
+  cat "$data/complaint" >&2
+  [ "$outcome" = failed ] || echo "drivers: no run of $name went on across the loss of the leader: ${earlier[*]}" >&2
+  result "$name" failed
+}
 
 python() {
   toolchain python python3 && environment python || return 0
@@ -174,8 +196,7 @@ scripts/cluster.sh "$binary" "$members" "$port" >"$data/cluster.log" 2>&1 &
 cluster=$!
 trap finish EXIT
 await grep -q 'Three members run' "$data/cluster.log"
-# Members that are up get their votes on a graph a little later, which nothing tells; the loss of one stops it before.
-sleep 5
+await is_settled
 IFS=: read -r BOLT_USER BOLT_PASSWORD <"$members/1/admin.credential"
 export BOLT_USER BOLT_PASSWORD BOLT_URI=neo4j://127.0.0.1:$port GRAPH=neo4j
 export MEMBERS="127.0.0.1:$port 127.0.0.1:$((port + 1)) 127.0.0.1:$((port + 2))"
