@@ -410,8 +410,10 @@ def judge(cluster: Cluster, clients: list[Client]) -> list[str]:
 
 def trial(cluster: Cluster, program: str) -> None:
     cluster.found()
-    with cluster.connect() as driver:
-        clients = [Client(driver, number) for number in range(CLIENTS)]
+    with contextlib.ExitStack() as drivers:
+        # After an error the driver gives a connection back to its pool, and then still looks at it. If another thread has taken
+        # it meanwhile, ResultFailedError replaces the error that it would have retried. So each client has a driver of its own.
+        clients = [Client(drivers.enter_context(cluster.connect()), number) for number in range(CLIENTS)]
         for client in clients:
             client.start()
         try:
