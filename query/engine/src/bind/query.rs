@@ -302,7 +302,7 @@ impl Binder<'_> {
         let mut pipelines: Vec<Pipeline> = Vec::new();
         let (mut columns, mut returns, mut rows) = (Vec::new(), false, 0.0f64);
         let outside = self.scope.clone();
-        let range = self.range;
+        let (range, own_clause) = (self.range, self.clause);
         for (number, query) in queries {
             self.scope = scope.clone();
             self.range = range;
@@ -313,8 +313,14 @@ impl Binder<'_> {
                 Box::new(Expression::Literal(Value::Int(number))),
             );
             branch.push(Operator::Filter(test), self.clause);
-            let mut bound = self.query(query, branch, place)?;
+            // A pipeline of its own runs only for the rows that pass. After the filter, an aggregation would make a row of none.
+            let inner = Steps::new(Operator::Argument, steps.rows);
+            let mut bound = self.query(query, inner, place)?;
             refuse_time(query)?;
+            branch.rows = bound.steps.rows;
+            let inner = bound.steps.finish();
+            branch.push(Operator::Apply { inner, view: None }, own_clause);
+            bound.steps = branch;
             if pipelines.is_empty() {
                 returns = bound.returns;
                 columns = self.union_columns(bound.columns.clone());
