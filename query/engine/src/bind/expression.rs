@@ -112,6 +112,16 @@ impl Binder<'_> {
         }
     }
 
+    /// Binds a whole sort key or predicate of a projection.
+    pub(super) fn after_projection(&mut self, written: &ast::Expression) -> Bound<Typed> {
+        let is_name = matches!(written.kind, ExpressionKind::Variable(_));
+        let mut shadowed = self.substitutions.iter().filter(|known| known.is_shadowed);
+        match shadowed.find(|known| !is_name && known.written == *written) {
+            Some(known) => Ok(Typed::new(Expression::Slot(known.slot), known.ty.clone())),
+            None => self.expression(written),
+        }
+    }
+
     /// The slot of an expression that is already computed.
     fn substituted(&self, written: &ast::Expression) -> Option<Typed> {
         if self.aggregates == super::Aggregates::Inside {
@@ -120,7 +130,7 @@ impl Binder<'_> {
         let known = self
             .substitutions
             .iter()
-            .find(|known| known.written == *written)?;
+            .find(|known| !known.is_shadowed && known.written == *written)?;
         // The item of a comprehension may have the name of a variable of the projection.
         let is_hidden = self
             .scope

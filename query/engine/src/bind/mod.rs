@@ -277,6 +277,9 @@ struct Substitution {
     written: ast::Expression,
     slot: Slot,
     ty: Type,
+    /// Whether it names a variable that the projection has redefined. Such a text stands for its column only as a whole
+    /// sort key or predicate; within a larger expression the name has its new meaning.
+    is_shadowed: bool,
 }
 
 struct Binder<'a> {

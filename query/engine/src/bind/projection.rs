@@ -13,8 +13,10 @@ use retrograph_cypher::{Detail, Diagnostic, Span};
 use retrograph_graph::value::Value;
 
 use super::scope::{Scope, Variable};
-use super::syntax::{contains_aggregate, is_simple, mentions, mentions_beside_aggregate};
-use super::typing::check;
+use super::syntax::{
+    contains_aggregate, is_simple, may_read_per_group, mentions, mentions_beside_aggregate,
+};
+use super::typing::{check, check_boolean};
 use super::{Aggregates, Binder, Bound, Steps, Substitution, Typed};
 use crate::base::answers::Edition;
 use crate::base::types::Type;
@@ -83,9 +85,13 @@ impl Binder<'_> {
         self.limits(projection, steps)?;
         if let Some(predicate) = predicate {
             self.out_of_scope = names_lost(&before, &after);
-            let bound = self.where_predicate(predicate);
+            let typed = self.after_projection(predicate);
             self.out_of_scope.clear();
-            let bound = bound?;
+            let Typed {
+                expression: bound,
+                ty,
+            } = typed?;
+            check_boolean(&ty, predicate.span, "WHERE")?;
             steps.rows *= cost::keeps(&bound);
             steps.push(Operator::Filter(bound), self.clause);
         }
@@ -196,7 +202,7 @@ impl Binder<'_> {
                 self.scope.push(variable(column));
             }
             self.out_of_scope = names_lost(&before, &self.scope);
-            self.substitutions = substitutions(items, &columns, |_| true);
+            self.substitutions = self.substitutions_of(items, &columns, &before);
         } else {
             for column in &columns {
                 self.scope.push(variable(column));
@@ -230,7 +236,7 @@ impl Binder<'_> {
                     "ORDER BY cannot aggregate rows that the projection does not group",
                 ));
             }
-            let expression = self.expression(&item.expression)?.expression;
+            let expression = self.after_projection(&item.expression)?.expression;
             keys.push(SortKey {
                 expression,
                 descending: item.descending,
@@ -385,17 +391,19 @@ impl Binder<'_> {
         self.out_of_scope = names_lost(before, &self.scope);
         let mut keys = Vec::with_capacity(projection.order_by.len());
         let calls_before = self.calls.len();
+        let all = self.substitutions_of(items, columns, before);
         for item in &projection.order_by {
             let written = &item.expression;
             let is_aggregating = contains_aggregate(written);
             // Beside an aggregate, a key must be a variable or a property to be recognised.
-            self.substitutions = substitutions(items, columns, |expression| {
-                !is_aggregating || is_simple(expression) || contains_aggregate(expression)
+            self.substitutions.clone_from(&all);
+            self.substitutions.retain(|known| {
+                !is_aggregating || is_simple(&known.written) || contains_aggregate(&known.written)
             });
             if is_aggregating {
                 check_sort_names(written, items, &self.scope, before)?;
             }
-            let expression = self.expression(written)?.expression;
+            let expression = self.after_projection(written)?.expression;
             keys.push(SortKey {
                 expression,
                 descending: item.descending,
@@ -403,8 +411,35 @@ impl Binder<'_> {
         }
         self.out_of_scope.clear();
         self.check_new_calls(calls_before, projection, before)?;
-        self.substitutions = substitutions(items, columns, |_| true);
+        self.substitutions = all;
         Ok(keys)
+    }
+
+    /// The texts of the items, which ORDER BY and WHERE may repeat in place of the names of the columns.
+    fn substitutions_of(
+        &self,
+        items: &[Item<'_>],
+        columns: &[Column],
+        before: &Scope,
+    ) -> Vec<Substitution> {
+        let is_redefined = |column: &&Column| {
+            let earlier = before.get(&column.name);
+            earlier.is_some_and(|earlier| earlier.slot != column.slot)
+        };
+        let redefined = Vec::from_iter(columns.iter().filter(is_redefined));
+        let substitution = |(item, column): (&Item<'_>, &Column)| {
+            let ItemSource::Written(written) = item.source else {
+                return None;
+            };
+            let mut names = redefined.iter().map(|column| &*column.name);
+            Some(Substitution {
+                written: written.clone(),
+                slot: column.slot,
+                ty: column.ty.clone(),
+                is_shadowed: names.any(|name| may_read_per_group(written, name, self.source)),
+            })
+        };
+        items.iter().zip(columns).filter_map(substitution).collect()
     }
 
     /// An aggregate that only ORDER BY names is computed with the others, before the columns exist.
@@ -532,26 +567,6 @@ fn names_lost(before: &Scope, after: &Scope) -> Vec<Arc<str>> {
     lost.map(|known| known.name.clone()).collect()
 }
 
-fn substitutions(
-    items: &[Item<'_>],
-    columns: &[Column],
-    wanted: impl Fn(&ast::Expression) -> bool,
-) -> Vec<Substitution> {
-    let mut known = Vec::new();
-    for (item, column) in items.iter().zip(columns) {
-        if let ItemSource::Written(written) = &item.source
-            && wanted(written)
-        {
-            known.push(Substitution {
-                written: (*written).clone(),
-                slot: column.slot,
-                ty: column.ty.clone(),
-            });
-        }
-    }
-    known
-}
-
 fn key_substitutions(
     items: &[Item<'_>],
     columns: &[Option<Column>],
@@ -566,6 +581,7 @@ fn key_substitutions(
                 written: (*written).clone(),
                 slot: column.slot,
                 ty: column.ty.clone(),
+                is_shadowed: false,
             });
         }
     }

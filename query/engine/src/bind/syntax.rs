@@ -38,6 +38,25 @@ pub fn mentions_beside_aggregate(expression: &Expression, name: &str) -> bool {
     occurs(expression, name, |part| !is_aggregate(part))
 }
 
+/// Whether an expression may read a variable outside its aggregates, including in patterns and subqueries. Those are judged
+/// by their text in `source`, so a key or label of the same name counts too.
+pub fn may_read_per_group(expression: &Expression, name: &str, source: &str) -> bool {
+    let mut found = mentions_beside_aggregate(expression, name);
+    walk(expression, &mut |part| {
+        if matches!(
+            part.kind,
+            ExpressionKind::Subquery { .. }
+                | ExpressionKind::Pattern(_)
+                | ExpressionKind::PatternComprehension(_)
+        ) {
+            let text = part.span.text(source);
+            let mut words = text.split(|it: char| !it.is_alphanumeric() && it != '_');
+            found |= words.any(|word| word == name) || text.contains(&format!("`{name}`"));
+        }
+        !found && !is_aggregate(part)
+    });
+    found
+}
 fn occurs(expression: &Expression, name: &str, enter: impl Fn(&Expression) -> bool) -> bool {
     let mut found = false;
     walk(expression, &mut |part| {
@@ -46,7 +65,10 @@ fn occurs(expression: &Expression, name: &str, enter: impl Fn(&Expression) -> bo
         }
         match &part.kind {
             ExpressionKind::Variable(variable) => found |= &*variable.name == name,
-            ExpressionKind::MapProjection { variable, .. } => found |= &*variable.name == name,
+            ExpressionKind::MapProjection { variable, items } => {
+                let is_it = |item: &MapProjectionItem| matches!(item, MapProjectionItem::Variable(own) if &*own.name == name);
+                found |= &*variable.name == name || items.iter().any(is_it);
+            }
             _ => {}
         }
         !found
