@@ -187,7 +187,7 @@ pub struct MapEntry {
 }
 
 /// A call of a function.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, Debug)]
 pub struct FunctionCall {
     /// Which function; functions are looked up without regard to case.
     pub name: QualifiedName,
@@ -195,6 +195,16 @@ pub struct FunctionCall {
     pub distinct: bool,
     /// In order.
     pub arguments: Vec<Expression>,
+}
+
+/// `count(x)` and `COUNT(x)` are the same call.
+impl PartialEq for FunctionCall {
+    fn eq(&self, other: &Self) -> bool {
+        let (own, others) = (self.name.to_string(), other.name.to_string());
+        own.eq_ignore_ascii_case(&others)
+            && self.distinct == other.distinct
+            && self.arguments == other.arguments
+    }
 }
 
 /// Operators with one operand before which they stand.
