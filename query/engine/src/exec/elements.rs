@@ -386,13 +386,17 @@ fn path(
 ) -> Result<Value, QueryError> {
     let mut nodes: Vec<NodeId> = Vec::new();
     let mut relationships: Vec<(RelationshipId, bool)> = Vec::new();
-    let mut view = 0;
+    // A path is read in the view of the clause that found it, even if an end was bound in another.
+    let mut view = context.view;
     // A relationship whose far end is not known yet; the next node tells.
     for part in parts {
         match part {
             PathPart::Node(slot) => match batch.get(*slot, row) {
                 Value::Node(node) => {
-                    view = node.view;
+                    // A path that is a single node has no other view than that node.
+                    if parts.len() == 1 {
+                        view = node.view;
+                    }
                     if nodes.len() == relationships.len() {
                         nodes.push(node.id);
                     }

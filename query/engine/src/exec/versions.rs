@@ -9,6 +9,8 @@ mod narrowing;
 mod periods;
 mod starts;
 
+use std::borrow::Cow;
+
 use retrograph_graph::GraphRead;
 use retrograph_graph::ids::{LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use retrograph_graph::value::{NodeRef, Path, RelationshipRef, Value, ViewNumber};
@@ -465,8 +467,10 @@ impl Search<'_, '_, '_, '_> {
         if !pattern.paths.is_empty() {
             context.move_probe(self.moment(period))?;
             for (slot, path) in &pattern.paths {
-                let path = eval(path, &self.known, context)?.into_owned();
-                self.known.set(*slot, path);
+                let around = std::mem::replace(&mut context.view, self.probe);
+                let path = eval(path, &self.known, context).map(Cow::into_owned);
+                context.view = around;
+                self.known.set(*slot, path?);
             }
         }
         if !self.holds(&pattern.tests, period, context)? {
