@@ -40,6 +40,7 @@ impl Binder<'_> {
             )
             .suggest(&name, all.iter().map(|procedure| procedure.name.as_str())));
         };
+        self.mixes_views = true;
         match running::may(&name) {
             running::May::Read => {}
             running::May::Write => self.refuse_in_expression(call, &procedure)?,

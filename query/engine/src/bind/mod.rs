@@ -334,6 +334,8 @@ struct Binder<'a> {
     expression_queries: u32,
     /// Whether a time clause names the state to read.
     reads_past: bool,
+    /// Whether a clause so far may have given elements of another view than that of the statement.
+    mixes_views: bool,
     /// The line and the file of the LOAD CSV that the rows come from.
     csv: Option<(Slot, Slot)>,
     /// The versions that the clauses read, if not those of one state.
@@ -379,6 +381,7 @@ impl<'a> Binder<'a> {
             reads_csv: false,
             expression_queries: 0,
             reads_past: false,
+            mixes_views: false,
             csv: None,
             range: None,
         }

@@ -77,6 +77,9 @@ pub(super) struct Pushdown<'q> {
     /// What is demanded of its columns, if it is a subquery.
     outside: &'q [Expression],
     taken: BTreeSet<Origin>,
+    /// Whether one element may come in several versions. A group keeps the first of them, so a condition on groups
+    /// cannot be asked of their rows.
+    pub mixes_views: bool,
 }
 
 impl<'q> Pushdown<'q> {
@@ -85,6 +88,7 @@ impl<'q> Pushdown<'q> {
             clauses,
             outside,
             taken: BTreeSet::new(),
+            mixes_views: false,
         }
     }
 
@@ -193,6 +197,9 @@ impl<'q> Pushdown<'q> {
                 Reach::Far => is_name_or_constant(value) || takes_distances && is_distance(value),
                 _ => matches!(&value.kind, ExpressionKind::Variable(own) if *own.name == *name),
             };
+            if self.mixes_views && groups_rows(clause) {
+                conditions.clear();
+            }
             conditions.retain_mut(|it| it.carry_over(clause, &may_stand_for).is_some());
         }
         conditions
@@ -273,6 +280,17 @@ impl Condition {
         let is_of_groups = is_computed && (is_grouping || projection.distinct);
         (!is_of_groups || narrows(&self.test)).then_some(())
     }
+}
+
+/// Whether a clause has DISTINCT or an aggregate.
+fn groups_rows(clause: &Clause) -> bool {
+    let projection = match clause {
+        Clause::With(with) => &with.projection,
+        Clause::Return(last) => &last.projection,
+        _ => return false,
+    };
+    let mut items = projection.items.iter();
+    projection.distinct || items.any(|item| contains_aggregate(&item.expression))
 }
 
 fn name_of(item: &ProjectionItem) -> Option<&str> {

@@ -206,6 +206,7 @@ impl Binder<'_> {
             if place != Place::Expression {
                 self.next_clause();
             }
+            pushdown.mixes_views = self.mixes_views;
             match clause {
                 Clause::Match(clause) => {
                     let taken = pushdown.take(number, clause, &self.scope, self.reach());

@@ -41,6 +41,7 @@ impl Binder<'_> {
         });
         self.scope = outside;
         self.csv = csv;
+        self.mixes_views |= call.query.time.is_some();
         self.leave_subquery(range, call.query.time.is_some() || call.optional);
         let (view, mut bound) = bound?;
         let clause = own_clause;
