@@ -310,7 +310,7 @@ impl<'g, 'b, 'a> Order<'g, 'b, 'a> {
         VersionsWalk {
             slot: part.slot,
             is_known: part.is_bound,
-            is_seen: self.seen.contains(&part.slot),
+            is_seen: self.seen.contains(&part.slot) || part.each.iter().any(|each| !each.is_node),
             from,
             to: self.node(to),
             into,
