@@ -299,7 +299,11 @@ impl Evaluator<'_> {
                             map.insert(key.name.clone(), value);
                         }
                         MapProjectionItem::AllProperties(_) => match self.properties(&of) {
-                            Some(properties) => map.extend(properties),
+                            Some(properties) => {
+                                for (key, value) in properties {
+                                    map.entry(key).or_insert(value);
+                                }
+                            }
                             None => return Ok(poison()),
                         },
                         MapProjectionItem::Variable(name) => {

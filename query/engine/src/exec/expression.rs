@@ -574,7 +574,10 @@ fn map_projection(
             for part in &parts {
                 let (name, value) = match part {
                     Part::All => {
-                        map.extend(property::properties_of(call, &of.get(row))?);
+                        // An entry that is written out wins, wherever `.*` stands.
+                        let written = map;
+                        map = property::properties_of(call, &of.get(row))?;
+                        map.extend(written);
                         continue;
                     }
                     Part::Property(name, values) => (name, values.get(row)),
