@@ -28,6 +28,15 @@ pub(super) enum Place {
     Expression,
 }
 
+/// How the parts of a UNION take the rows that come to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Parts {
+    /// They run once for each row.
+    EachRow,
+    /// Each part takes all rows as one table, as after NEXT.
+    AllRows,
+}
+
 /// A bound query.
 #[derive(Debug)]
 pub(super) struct BoundQuery {
@@ -77,22 +86,22 @@ impl Binder<'_> {
         steps: Steps,
         place: Place,
     ) -> Bound<BoundQuery> {
-        self.composed(query, steps, (place, &[]), Operator::Union)
+        self.composed(query, steps, (place, &[]), Parts::EachRow)
     }
 
-    /// The same where later clauses demand something of its columns; `unite` is what a UNION at its beginning becomes.
+    /// The same where later clauses demand something of its columns; `parts` applies to a UNION at its beginning.
     pub(super) fn composed(
         &mut self,
         query: &ast::Query,
         steps: Steps,
         (place, demanded): (Place, &[ast::Expression]),
-        unite: fn(Vec<Pipeline>) -> Operator,
+        parts: Parts,
     ) -> Bound<BoundQuery> {
         let Some(next) = &query.next else {
-            return self.union(query, steps, (place, demanded), unite);
+            return self.union(query, steps, (place, demanded), parts);
         };
         let imported = self.scope.imported();
-        let bound = self.union(query, steps, (place, &[]), unite)?;
+        let bound = self.union(query, steps, (place, &[]), parts)?;
         self.scope = imported;
         for column in &bound.columns {
             self.scope.push(variable(column));
@@ -102,7 +111,7 @@ impl Binder<'_> {
             steps.push(Operator::Barrier { live: Vec::new() }, self.clause);
         }
         // The rows that come are a table, and each part of a union takes up all of it.
-        self.composed(next, steps, (place, demanded), Operator::Fork)
+        self.composed(next, steps, (place, demanded), Parts::AllRows)
     }
 
     /// Binds a query without what stands behind NEXT.
@@ -111,23 +120,27 @@ impl Binder<'_> {
         query: &ast::Query,
         mut steps: Steps,
         (place, demanded): (Place, &[ast::Expression]),
-        unite: fn(Vec<Pipeline>) -> Operator,
+        parts: Parts,
     ) -> Bound<BoundQuery> {
         if query.unions.is_empty() {
-            return self.single_query(&query.first, steps, place, demanded);
+            return self.single_query(&query.first, steps, (place, demanded), parts);
         }
         let scope = self.scope.clone();
         let (csv, range) = (self.csv, self.range);
-        let parts =
+        let queries =
             std::iter::once(&query.first).chain(query.unions.iter().map(|union| &union.query));
+        let (entry, unite): (_, fn(_) -> _) = match parts {
+            Parts::EachRow => (Operator::Argument, Operator::Union),
+            Parts::AllRows => (Operator::Input, Operator::Fork),
+        };
         let mut branches: Vec<Pipeline> = Vec::new();
         let mut columns: Vec<Column> = Vec::new();
         let (mut rows, mut returns) = (0.0, false);
-        for part in parts {
+        for part in queries {
             self.scope = scope.clone();
             (self.csv, self.range) = (csv, range);
-            let argument = Steps::new(Operator::Argument, steps.rows);
-            let mut bound = self.single_query(part, argument, place, demanded)?;
+            let entry = Steps::new(entry.clone(), steps.rows);
+            let mut bound = self.single_query(part, entry, (place, demanded), parts)?;
             if branches.is_empty() {
                 returns = bound.returns;
                 columns = self.union_columns(bound.columns.clone());
@@ -177,14 +190,14 @@ impl Binder<'_> {
         &mut self,
         query: &SingleQuery,
         mut steps: Steps,
-        place: Place,
-        demanded: &[ast::Expression],
+        (place, demanded): (Place, &[ast::Expression]),
+        parts: Parts,
     ) -> Bound<BoundQuery> {
         if let [Clause::Braced(inner)] = &query.clauses[..] {
             if let Some(graph) = &query.graph {
                 self.use_graph(graph, &mut steps)?;
             }
-            return self.braced(inner, steps, place);
+            return self.braced(inner, steps, place, parts);
         }
         check_end(query, place)?;
         if let Some(graph) = &query.graph {
@@ -260,13 +273,19 @@ impl Binder<'_> {
     }
 
     /// A query in braces means what it means without them.
-    fn braced(&mut self, query: &ast::Query, steps: Steps, place: Place) -> Bound<BoundQuery> {
+    fn braced(
+        &mut self,
+        query: &ast::Query,
+        steps: Steps,
+        place: Place,
+        parts: Parts,
+    ) -> Bound<BoundQuery> {
         refuse_time(query)?;
         let place = match place {
             Place::Top => Place::Call,
             place => place,
         };
-        self.query(query, steps, place)
+        self.composed(query, steps, (place, &[]), parts)
     }
 
     /// WHEN … THEN … ELSE: each row goes to the first query whose predicate holds for it.

@@ -5,7 +5,7 @@ use retrograph_cypher::{Detail, Diagnostic};
 use retrograph_graph::value::Value;
 
 use super::projection::Column;
-use super::query::{BoundQuery, Place};
+use super::query::{BoundQuery, Parts, Place};
 use super::scope::{Scope, Variable};
 use super::{Binder, Bound, Steps, already_bound};
 use crate::base::types::Type;
@@ -36,7 +36,7 @@ impl Binder<'_> {
         let mut inner = Steps::new(Operator::Argument, 1.0);
         let view = self.begin_time(&call.query, &mut inner);
         let bound = view.and_then(|view| {
-            let bound = self.composed(&call.query, inner, (Place::Call, demanded), Operator::Union);
+            let bound = self.composed(&call.query, inner, (Place::Call, demanded), Parts::EachRow);
             Ok((view, bound?))
         });
         self.scope = outside;

@@ -61,7 +61,7 @@ pub(super) fn operate(
 ) -> Result<Flow, QueryError> {
     let State { live, kind, .. } = state;
     match &step.operator {
-        Operator::Unit | Operator::Argument => rest.push(context, batch),
+        Operator::Unit | Operator::Argument | Operator::Input => rest.push(context, batch),
         Operator::ScanNodes { node, label } => {
             scan::nodes(*node, label.as_ref(), &batch, live, context, rest)
         }

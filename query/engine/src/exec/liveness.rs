@@ -185,6 +185,7 @@ fn operator_slots(operator: &Operator, slots: &mut Slots) {
     match operator {
         Operator::Unit
         | Operator::Argument
+        | Operator::Input
         | Operator::ScanNodes { .. }
         | Operator::ScanRelationships { .. }
         | Operator::CountStore { .. }

@@ -198,6 +198,7 @@ impl Table<'_> {
             }
             Operator::Unit => ("Unit", String::new()),
             Operator::Argument => ("Argument", String::new()),
+            Operator::Input => ("Input", String::new()),
             Operator::ScanNodes { node, label } => ("ScanNodes", self.node(*node, label.as_ref())),
             Operator::SeekNodes {
                 node,

@@ -459,8 +459,10 @@ pub enum SchemaChange {
 pub enum Operator {
     /// One row with no variables.
     Unit,
-    /// The rows of the enclosing step.
+    /// The rows of the enclosing step. A pipeline that aggregates, sorts or limits is run for one of them at a time.
     Argument,
+    /// All rows of the enclosing [`Operator::Fork`] as one table.
+    Input,
 
     /// Every node, or every node with a label, for each row.
     ScanNodes {

@@ -119,7 +119,7 @@ impl Uses {
     /// Adds an operator.
     pub fn operator(&mut self, operator: &Operator) {
         match operator {
-            Operator::Unit | Operator::Argument | Operator::Schema(_) => {}
+            Operator::Unit | Operator::Argument | Operator::Input | Operator::Schema(_) => {}
             Operator::ScanNodes { node, .. } => self.fill(*node),
             Operator::SeekNodes { node, seek, .. } => {
                 self.fill(*node);
