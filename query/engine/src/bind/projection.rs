@@ -80,7 +80,11 @@ impl Binder<'_> {
         if is_grouping || projection.distinct {
             // A group has no line of its own.
             self.csv = None;
-            self.lose_period();
+            let is_key = |item: &Item<'_>| match item.source {
+                ItemSource::Written(expression) => !contains_aggregate(expression),
+                ItemSource::Passed(..) => true,
+            };
+            self.lose_period(items.iter().any(is_key));
         }
         self.limits(projection, steps)?;
         if let Some(predicate) = predicate {

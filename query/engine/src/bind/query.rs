@@ -11,6 +11,7 @@ use super::projection::{Column, variable};
 use super::pushdown::{Pushdown, Taken};
 use super::syntax::{clause_is_updating, is_updating};
 use super::typing::item_of;
+use super::versions::Range;
 use super::{Binder, Bound, Steps};
 use crate::base::types::Type;
 use crate::functions::apoc::running;
@@ -133,12 +134,15 @@ impl Binder<'_> {
             Parts::EachRow => (Operator::Argument, Operator::Union),
             Parts::AllRows => (Operator::Input, Operator::Fork),
         };
-        let mut branches: Vec<Pipeline> = Vec::new();
+        let mut branches = Vec::new();
         let mut columns: Vec<Column> = Vec::new();
         let (mut rows, mut returns) = (0.0, false);
         for part in queries {
             self.scope = scope.clone();
             (self.csv, self.range) = (csv, range);
+            if parts == Parts::EachRow {
+                self.enter_subquery(range);
+            }
             let entry = Steps::new(entry.clone(), steps.rows);
             let mut bound = self.single_query(part, entry, (place, demanded), parts)?;
             if branches.is_empty() {
@@ -153,12 +157,15 @@ impl Binder<'_> {
                 column.ty = super::typing::join(&column.ty, &other.ty);
             }
             rows += bound.steps.rows;
-            branches.push(bound.steps.finish());
+            if parts == Parts::EachRow {
+                self.leave_subquery(range);
+            }
+            branches.push((bound.steps, self.range));
         }
         steps.rows = rows;
-        steps.push(unite(branches), self.clause);
-        self.lose_period();
+        steps.push(unite(self.finish_branches(branches)), self.clause);
         if !query.unions[0].all {
+            self.lose_period(true);
             let slots = columns.iter().map(|column| column.slot).collect();
             steps.push(
                 Operator::Distinct {
@@ -173,6 +180,13 @@ impl Binder<'_> {
             columns,
             returns,
         })
+    }
+
+    /// The pipelines of a union, of which each is given with the range of time at its end.
+    fn finish_branches(&mut self, mut branches: Vec<(Steps, Option<Range>)>) -> Vec<Pipeline> {
+        self.unite_periods(&mut branches);
+        let branches = branches.into_iter();
+        branches.map(|(steps, _)| steps.finish()).collect()
     }
 
     /// The columns of a union: each branch copies its own there.
@@ -319,13 +333,13 @@ impl Binder<'_> {
         let queries = (0i64..)
             .zip(queries)
             .chain(clause.otherwise.iter().map(|query| (-1, &**query)));
-        let mut pipelines: Vec<Pipeline> = Vec::new();
+        let mut branches = Vec::new();
         let (mut columns, mut returns, mut rows) = (Vec::new(), false, 0.0f64);
         let outside = self.scope.clone();
         let (range, own_clause) = (self.range, self.clause);
         for (number, query) in queries {
             self.scope = scope.clone();
-            self.range = range;
+            self.enter_subquery(range);
             let mut branch = Steps::new(Operator::Argument, steps.rows);
             let test = Expression::Compare(
                 Comparison::Equal,
@@ -341,7 +355,7 @@ impl Binder<'_> {
             let inner = bound.steps.finish();
             branch.push(Operator::Apply { inner, view: None }, own_clause);
             bound.steps = branch;
-            if pipelines.is_empty() {
+            if branches.is_empty() {
                 returns = bound.returns;
                 columns = self.union_columns(bound.columns.clone());
             }
@@ -353,12 +367,12 @@ impl Binder<'_> {
                 column.ty = super::typing::join(&column.ty, &other.ty);
             }
             rows = rows.max(bound.steps.rows);
-            pipelines.push(bound.steps.finish());
+            self.leave_subquery(range);
+            branches.push((bound.steps, self.range));
         }
         self.scope = outside;
         steps.rows = rows;
-        steps.push(Operator::Union(pipelines), self.clause);
-        self.lose_period();
+        steps.push(Operator::Union(self.finish_branches(branches)), self.clause);
         Ok((columns, returns))
     }
 

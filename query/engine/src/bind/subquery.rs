@@ -33,6 +33,7 @@ impl Binder<'_> {
         let outside = std::mem::replace(&mut self.scope, inside);
         let own_clause = self.clause;
         let (csv, range) = (self.csv, self.range);
+        self.enter_subquery(range);
         let mut inner = Steps::new(Operator::Argument, 1.0);
         let view = self.begin_time(&call.query, &mut inner);
         let bound = view.and_then(|view| {
@@ -42,10 +43,15 @@ impl Binder<'_> {
         self.scope = outside;
         self.csv = csv;
         self.mixes_views |= call.query.time.is_some();
-        self.leave_subquery(range, call.query.time.is_some() || call.optional);
         let (view, mut bound) = bound?;
+        if call.query.time.is_some() {
+            self.enter_subquery(range);
+        }
+        let is_optional =
+            call.optional && !self.fill_gaps(range, &mut bound.columns, &mut bound.steps);
+        self.leave_subquery(range);
         let clause = own_clause;
-        if call.optional || call.transactions.is_some() {
+        if is_optional || call.transactions.is_some() {
             self.copy_imported(&mut bound, clause);
         }
         if let Some(transactions) = &call.transactions {
@@ -73,7 +79,7 @@ impl Binder<'_> {
             inner: bound.steps.finish(),
             view,
         };
-        if call.optional {
+        if is_optional {
             steps.rows *= inner_rows.max(1.0);
             let introduced = bound.columns.iter().map(|column| column.slot).collect();
             self.push_optional(apply, introduced, steps, clause);

@@ -5,6 +5,7 @@
 //! which were in force together; the rows carry since when and until when, which the next MATCH narrows down. What
 //! reads one state only (procedures, patterns within expressions) has no meaning there and is refused.
 
+mod periods;
 mod starts;
 
 use retrograph_cypher::ast::{FunctionCall, Match};
@@ -29,10 +30,12 @@ pub(super) struct Range {
     ends: [Slot; 2],
     /// Since when and until when the rows hold.
     rows: Period,
+    /// Whether a MATCH of the innermost subquery has narrowed the periods by which its rows differ.
+    is_narrowed: bool,
 }
 
 /// What is known of when the rows hold.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Period {
     /// No MATCH has been yet.
     Any,
@@ -64,23 +67,8 @@ impl Binder<'_> {
             axis,
             ends,
             rows: Period::Any,
+            is_narrowed: false,
         });
-    }
-
-    /// Rows are grouped: they hold at no one time any more.
-    pub(super) fn lose_period(&mut self) {
-        if let Some(range) = &mut self.range {
-            range.rows = Period::Lost;
-        }
-    }
-
-    /// Behind a subquery: its rows hold when it found them, or, if they were grouped or are optional, as long as the
-    /// row around it.
-    pub(super) fn leave_subquery(&mut self, around: Option<Range>, is_of_own_time: bool) {
-        let is_known = |range: &Range| matches!(range.rows, Period::Known(_));
-        if is_of_own_time || !self.range.as_ref().is_some_and(is_known) {
-            self.range = around;
-        }
     }
 
     /// Refuses what reads one state of the graph in a query over many.
@@ -168,6 +156,7 @@ impl Binder<'_> {
         steps.push(Operator::MatchVersions(Box::new(pattern)), self.clause);
         self.range = Some(Range {
             rows: Period::Known(period),
+            is_narrowed: true,
             ..range
         });
         Ok(())

@@ -26,6 +26,7 @@ use super::pipeline::{Flow, Rest};
 use super::row_expander::{Added, RowExpander};
 use super::vector::Vector;
 use crate::base::error::QueryError;
+use crate::functions::internal;
 use crate::plan::operator::Each;
 use crate::plan::versions::{Axis, Find, MatchVersions, VersionRange, VersionsNode, VersionsWalk};
 use crate::plan::{Expression, Slot};
@@ -511,26 +512,21 @@ impl Search<'_, '_, '_, '_> {
 
     /// The times at which an OPTIONAL MATCH found nothing, each as a row with nulls.
     fn gaps(&mut self, before: Period, context: &mut Context<'_>) -> Result<Flow, QueryError> {
-        let mut covered = std::mem::take(&mut self.covered);
+        let covered = std::mem::take(&mut self.covered);
         context.release(covered.len() * size_of::<Period>());
-        covered.sort_unstable();
+
         let Some(whole) = before.meet(self.window) else {
             return Ok(Flow::More);
         };
         for slot in self.pattern.optional.iter().flatten() {
             self.known.set(*slot, Vector::Constant(Value::Null));
         }
-        let end = Period {
-            from: whole.to,
-            to: whole.to,
-        };
-        let mut from = whole.from;
-        for period in covered.into_iter().chain([end]) {
-            let to = period.from.min(whole.to);
-            if from < to && self.push(Period { from, to }, 0, context)? == Flow::Stop {
+        let covered = covered.iter().map(|period| period.from..period.to);
+        for gap in internal::gaps(whole.from..whole.to, covered.collect()) {
+            let (from, to) = (gap.start, gap.end);
+            if self.push(Period { from, to }, 0, context)? == Flow::Stop {
                 return Ok(Flow::Stop);
             }
-            from = from.max(period.to);
         }
         Ok(Flow::More)
     }

@@ -1,5 +1,6 @@
 //! Functions that operators of the language stand for. No query can call them by name.
 
+use std::ops::Range;
 use std::sync::{Arc, LazyLock};
 
 use retrograph_errors::ErrorCode;
@@ -50,6 +51,67 @@ pub static VALID_TIME: LazyLock<Function> = LazyLock::new(|| {
         },
     )
 });
+
+/// The rows of an `OPTIONAL CALL` over a range of time. Each is a list that begins with its period. A list with nothing but
+/// a period is added for each part of the outer row's period, within the range, that no row covers.
+pub static WITH_GAPS: LazyLock<Function> = LazyLock::new(|| {
+    let point = |name| parameter(name, [Type::Integer]);
+    let rows = parameter("rows", [Type::list()]);
+    function(
+        "with gaps",
+        "Rows with periods, and the periods without a row.",
+        [
+            rows,
+            point("first"),
+            point("last"),
+            point("from"),
+            point("to"),
+        ],
+        Type::list(),
+        |_, arguments| {
+            let [
+                Value::List(rows),
+                Value::Int(first),
+                Value::Int(last),
+                Value::Int(from),
+                Value::Int(to),
+            ] = arguments
+            else {
+                return Ok(Value::Null);
+            };
+            let period_of = |row: &Value| match row {
+                Value::List(items) => match items[..] {
+                    [Value::Int(from), Value::Int(to), ..] => Some(from..to),
+                    _ => None,
+                },
+                _ => None,
+            };
+            let whole = *from.max(first)..last.saturating_add(1).min(*to);
+            let gaps = gaps(whole, rows.iter().filter_map(period_of).collect());
+            let gaps = gaps
+                .into_iter()
+                .map(|gap| Value::List([Value::Int(gap.start), Value::Int(gap.end)].into()));
+            Ok(Value::List(rows.iter().cloned().chain(gaps).collect()))
+        },
+    )
+});
+
+/// The parts of a period that none of some others covers, in order.
+pub(crate) fn gaps(whole: Range<i64>, mut covered: Vec<Range<i64>>) -> Vec<Range<i64>> {
+    covered.sort_unstable_by_key(|period| period.start);
+    let (mut gaps, mut from) = (Vec::new(), whole.start);
+    for period in covered
+        .into_iter()
+        .chain(std::iter::once(whole.end..whole.end))
+    {
+        let gap = from..period.start.min(whole.end);
+        if !gap.is_empty() {
+            gaps.push(gap);
+        }
+        from = from.max(period.end);
+    }
+    gaps
+}
 
 /// `left || right`.
 pub static CONCATENATE: LazyLock<Function> = LazyLock::new(|| {
