@@ -13,6 +13,7 @@
 mod administration;
 mod call;
 mod case;
+mod commits;
 mod consecutive;
 mod creation;
 mod draws;
@@ -328,6 +329,8 @@ struct Binder<'a> {
     forgotten: Vec<Arc<str>>,
     /// Whether a subquery commits as it goes.
     commits: bool,
+    /// The places of the statement after such subqueries.
+    after_commits: Vec<commits::AfterCommits>,
     /// Whether a CSV file is read.
     reads_csv: bool,
     /// How many queries in expressions are around what is bound.
@@ -378,6 +381,7 @@ impl<'a> Binder<'a> {
             out_of_scope: Vec::new(),
             forgotten: Vec::new(),
             commits: false,
+            after_commits: Vec::new(),
             reads_csv: false,
             expression_queries: 0,
             reads_past: false,

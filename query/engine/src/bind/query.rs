@@ -68,9 +68,11 @@ impl Binder<'_> {
             steps.push(Operator::Project(known), 0);
         }
         let view = self.begin_time(query, &mut steps)?;
-        let bound = self.query(query, steps, Place::Top)?;
+        let mut bound = self.query(query, steps, Place::Top)?;
         if self.commits {
             check_commits(query)?;
+            let columns = Vec::from_iter(bound.columns.iter().map(|column| column.slot));
+            self.await_commits(&mut bound.steps.steps, &columns);
         }
         let columns = bound
             .columns
@@ -227,7 +229,7 @@ impl Binder<'_> {
             if has_written {
                 steps.push(Operator::Barrier { live: Vec::new() }, self.clause);
             }
-            // Transactions on the way are done, and what follows reads the version they left.
+            // The barrier after a clause that commits is added once it is known what follows.
             has_written = clause_is_updating(clause) && commits(clause).is_none();
             // A subquery within an expression sees what the clause around it sees.
             if place != Place::Expression {
@@ -277,6 +279,9 @@ impl Binder<'_> {
                 // The rows are taken in, and nothing comes of them.
                 Clause::Finish(_) => {}
                 updating => self.updating_clause(updating, &mut steps)?,
+            }
+            if place == Place::Top && commits(clause).is_some() {
+                self.note_commits(&steps);
             }
         }
         Ok(BoundQuery {
