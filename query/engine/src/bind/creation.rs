@@ -29,6 +29,16 @@ struct Draft {
 }
 
 impl Draft {
+    /// Whether the relationship that was added last is read by itself, or by the node that was added last.
+    fn reads_unmade(&self, relationship: Slot) -> bool {
+        let creations = self.earlier.iter().chain([&self.creation]);
+        let node = creations.rev().find_map(|creation| creation.nodes.last());
+        let own = self.creation.relationships.last().into_iter();
+        own.flat_map(CreateRelationship::expressions)
+            .chain(node.and_then(|node| node.properties.as_ref()))
+            .any(|value| expression_reads(value).contains(&relationship))
+    }
+
     /// Elements whose properties read elements of the same clause must be made after those.
     fn settle(&mut self, properties: Option<&Expression>) {
         let Some(properties) = properties else { return };
@@ -158,6 +168,14 @@ impl Binder<'_> {
             let slot = self.created_relationship_variable(relationship, verb)?;
             let right = self.created_node(&step.node, false, draft)?;
             self.created_relationship(relationship, slot, left, right, draft)?;
+            if draft.reads_unmade(slot) {
+                return Err(Diagnostic::error(
+                    Detail::UndefinedVariable,
+                    relationship.span.to(step.node.span),
+                    "a relationship is made after its nodes, so neither it nor its end can read it yet",
+                )
+                .help("compute the value in a WITH before, or SET it afterwards"));
+            }
             parts.extend([PathPart::Relationship(slot), PathPart::Node(right)]);
             left = right;
         }
