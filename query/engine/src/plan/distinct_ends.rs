@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::expression::{Expression, Slot, SubqueryResult};
 use super::operator::{AggregateCall, Operator, Pipeline, Step, Walk};
-use super::purity::draws;
+use super::purity::{draws, is_volatile};
 use super::rewrite::each_pipeline;
 use super::slots::{SlotSet, Uses, expression_reads};
 use super::{Plan, visit};
@@ -237,7 +237,7 @@ pub fn treats_rows_alike(operator: &Operator) -> bool {
         | Operator::BindEnds { .. }
         | Operator::BindWalk { .. }
         | Operator::Optional { .. }
-        | Operator::Sort { limit: None, .. } => true,
+        | Operator::Sort { limit: None, .. } => !is_volatile(operator),
         _ => false,
     }
 }

@@ -1,7 +1,7 @@
 //! What the value of an expression depends on beside its row.
 
 use super::slots::{expression_reads, may_raise};
-use super::{Expression, visit};
+use super::{Expression, Operator, visit};
 
 /// Whether an expression has the same value whenever it is computed for the same row.
 pub fn is_steady(expression: &Expression) -> bool {
@@ -59,6 +59,24 @@ pub fn draws(expression: &Expression) -> bool {
         }
         !has_draw
     })
+}
+
+/// Whether a step, or one within it, draws random numbers or calls a procedure, so that equal rows may get different results.
+pub fn is_volatile(operator: &Operator) -> bool {
+    fn has_volatile(operator: &mut Operator) -> bool {
+        let mut found = matches!(operator, Operator::CallProcedure { .. });
+        visit::expressions(operator, &mut |part| {
+            found |= matches!(part, Expression::Call(..) | Expression::Subquery(..)) && draws(part);
+        });
+        visit::nested(operator, &mut |inner| {
+            found |= inner
+                .steps
+                .iter_mut()
+                .any(|step| has_volatile(&mut step.operator));
+        });
+        found
+    }
+    has_volatile(&mut operator.clone())
 }
 
 /// Whether it reads no elements but those that it is given, and their ends. Some functions of APOC follow relationships.
