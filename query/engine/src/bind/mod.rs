@@ -34,6 +34,7 @@ mod query;
 mod remarks;
 mod schema_command;
 mod scope;
+mod set_order;
 mod subquery;
 mod syntax;
 mod time;

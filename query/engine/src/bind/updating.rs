@@ -7,6 +7,7 @@ use retrograph_cypher::ast::{
 use retrograph_cypher::{Detail, Diagnostic, Span};
 use retrograph_graph::value::Value;
 
+use super::set_order::Written;
 use super::typing::{check, item_of};
 use super::{Binder, Bound, Steps};
 use crate::base::types::Type;
@@ -18,8 +19,13 @@ use crate::plan::{Expression, Operator, Slot};
 impl Binder<'_> {
     pub(super) fn set_items(&mut self, items: &[SetItem]) -> Bound<Vec<Update>> {
         let mut updates = Vec::with_capacity(items.len());
+        let mut written = Written::default();
         for item in items {
+            let before = updates.len();
             self.set_item(item, &mut updates)?;
+            for update in &updates[before..] {
+                self.check_set_order(item, update, &mut written);
+            }
         }
         Ok(updates)
     }

@@ -28,7 +28,7 @@ const WARNING: &str = "WARNING";
 const INFORMATION: &str = "INFORMATION";
 
 /// The first one also stands for those that are not listed.
-static KINDS: [Kind; 7] = [
+static KINDS: [Kind; 8] = [
     Kind {
         detail: Detail::UnknownLabel,
         code: "Neo.ClientNotification.Statement.UnknownLabelWarning",
@@ -91,6 +91,15 @@ static KINDS: [Kind; 7] = [
         class: "UNSUPPORTED",
         gql_status: "01N40",
         condition: "warn: unsupported runtime",
+    },
+    Kind {
+        detail: Detail::SetReadsOwnWrite,
+        code: "Neo.ClientNotification.Statement.SetReadsOwnWrite",
+        title: "An item of SET reads what an earlier item has written.",
+        severity: WARNING,
+        class: "GENERIC",
+        gql_status: "01000",
+        condition: "warn: SET reads its own write",
     },
 ];
 
