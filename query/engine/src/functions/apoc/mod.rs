@@ -18,6 +18,7 @@ mod numbers;
 mod path;
 mod pattern;
 pub(crate) mod running;
+mod similarity;
 mod text;
 mod tree;
 mod util;

@@ -528,7 +528,7 @@ pub(super) fn functions() -> Vec<Function> {
                 Ok(places(a)?.and_then(|places| places.first().copied()).map_or(Value::Int(-1), whole))
             }),
         of_two!("apoc.text.jaroWinklerDistance", "How unlike two texts are, from 0 to 1 (Jaro and Winkler).", Type::Float,
-            |left, right| Value::Float(1.0 - strsim::jaro_winkler(left, right))),
+            |left, right| Value::Float(1.0 - super::similarity::jaro_winkler(left, right))),
         entry("apoc.text.join", "The strings of a list with a text between them.",
             [list("texts"), string("delimiter")], 0, Type::String, |context, a| {
                 let (Some(items), Some(delimiter)) = (items(a, 0)?, str_at(a, 1)?) else { return Ok(Value::Null) };
@@ -583,7 +583,7 @@ pub(super) fn functions() -> Vec<Function> {
         entry("apoc.text.sorensenDiceSimilarity", "How alike two texts are, from 0 to 1, by their pairs of characters.",
             [string("text1"), string("text2"), string("languageTag")], 1, Type::Float, |_, a| {
                 let (Some(left), Some(right)) = (str_at(a, 0)?, str_at(a, 1)?) else { return Ok(Value::Null) };
-                Ok(Value::Float(strsim::sorensen_dice(&left.to_lowercase(), &right.to_lowercase())))
+                Ok(Value::Float(super::similarity::sorensen_dice(left, right)))
             }),
         entry("apoc.text.split", "The parts of a text between the matches of a regular expression, at most so many.",
             [text(), string("regex"), integer("limit")], 1, strings(), split),
