@@ -8,7 +8,7 @@ use std::sync::Arc;
 use retrograph_graph::value::{Map, Point, Value};
 
 use super::registry::{function, parameter};
-use super::{CallContext, Function, out_of_range, text, wrong_type};
+use super::{CallContext, Function, out_of_range, property, text, wrong_type};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::types::Type;
 
@@ -59,9 +59,12 @@ pub(super) fn functions() -> Vec<Function> {
     vec![
         function(
             "point",
-            "A point from a map of x and y, or longitude and latitude, with z or height in three \
-             dimensions, and crs or srid to name the reference system.",
-            [parameter("input", [Type::Map])],
+            "A point from a map, node or relationship with x and y, or longitude and latitude, with z or \
+             height in three dimensions, and crs or srid to name the reference system.",
+            [parameter(
+                "input",
+                [Type::Map, Type::Node, Type::Relationship],
+            )],
             Type::Point,
             make,
         ),
@@ -117,11 +120,30 @@ pub(super) fn component(point: &Point, name: &str) -> Outcome {
     })
 }
 
-fn make(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
-    let Value::Map(map) = &arguments[0] else {
-        return Err(wrong_type("point", "a map", &arguments[0]));
-    };
-    point_of(map)
+/// The keys that describe a point.
+const KEYS: [&str; 8] = [
+    "x",
+    "y",
+    "z",
+    "longitude",
+    "latitude",
+    "height",
+    "crs",
+    "srid",
+];
+
+/// `point()`, which ignores other keys.
+fn make(context: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
+    let is_known = |key: &Arc<str>| KEYS.contains(&&**key);
+    match &arguments[0] {
+        Value::Map(map) if map.keys().all(is_known) => point_of(map),
+        input @ (Value::Map(_) | Value::Node(_) | Value::Relationship(_)) => {
+            let mut map = property::properties_of(context, input)?;
+            map.retain(|key, _| is_known(key));
+            point_of(&map)
+        }
+        other => Err(wrong_type("point", "a map, node or relationship", other)),
+    }
 }
 
 /// The point that a map of coordinates describes; null if one of them is null.
@@ -129,16 +151,6 @@ fn make(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
 /// # Errors
 /// If the map describes none.
 pub fn point_of(map: &Map) -> Result<Value, QueryError> {
-    const KEYS: [&str; 8] = [
-        "x",
-        "y",
-        "z",
-        "longitude",
-        "latitude",
-        "height",
-        "crs",
-        "srid",
-    ];
     if let Some(unknown) = map.keys().find(|key| !KEYS.contains(&&***key)) {
         return Err(invalid(format!(
             "point() knows no component '{unknown}'; it takes {}",
@@ -453,7 +465,6 @@ mod tests {
         let kind = ("TypeError", "InvalidArgumentValue");
         let cases = [
             (vec![("x", Int(1))], argument),
-            (vec![("x", Int(1)), ("y", Int(1)), ("w", Int(1))], argument),
             (
                 vec![("x", Int(1)), ("y", Int(1)), ("crs", text("moon"))],
                 argument,
