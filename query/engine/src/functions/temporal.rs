@@ -336,7 +336,8 @@ fn construct(kind: TemporalType, context: &CallContext<'_>, arguments: &[Value])
     };
     if let Value::Map(map) = input
         && map.len() == 1
-        && let Some(zone) = map.get("timezone")
+        && let Some((name, zone)) = map.iter().next()
+        && name.eq_ignore_ascii_case("timezone")
     {
         return at_clock(kind, Clock::Statement, context, std::slice::from_ref(zone));
     }

@@ -5,9 +5,27 @@ use super::format::Offset;
 use super::{Date, DateTime, Duration, LocalTime, TemporalError};
 use crate::value::Value;
 
+/// The names of all components, as they are spelled in the code.
+#[rustfmt::skip]
+const NAMES: &[&str] = &[
+    "year", "quarter", "month", "week", "weekYear", "dayOfQuarter", "quarterDay", "day", "ordinalDay", "dayOfWeek", "weekDay",
+    "hour", "minute", "second", "millisecond", "microsecond", "nanosecond",
+    "timezone", "offset", "offsetMinutes", "offsetSeconds", "epochSeconds", "epochMillis", "date", "time", "datetime",
+    "years", "quarters", "months", "weeks", "days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds",
+    "quartersOfYear", "monthsOfQuarter", "monthsOfYear", "daysOfWeek", "minutesOfHour", "secondsOfMinute",
+    "millisecondsOfSecond", "microsecondsOfSecond", "nanosecondsOfSecond",
+];
+
+/// The usual spelling of the name of a component, which queries may write in any letter case.
+pub(super) fn spelled(name: &str) -> &str {
+    let known = NAMES.iter().find(|known| known.eq_ignore_ascii_case(name));
+    known.copied().unwrap_or(name)
+}
+
 /// The component `name` of a temporal value or duration; `None` if the type has none of that name
 /// (null in a query). Fails only for totals of a duration beyond 64 bits.
 pub fn component(value: &Value, name: &str) -> Result<Option<Value>, TemporalError> {
+    let name = spelled(name);
     Ok(match value {
         Value::Date(d) => date_component(*d, name).map(Value::Int),
         Value::LocalTime(t) => time_component(*t, name).map(Value::Int),

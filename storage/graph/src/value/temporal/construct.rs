@@ -8,6 +8,7 @@
 //! `timezone` converts the instant if the base has a zone of its own, and else only names the zone
 //! in which the local time is meant.
 
+use super::component::spelled;
 use super::decimal::{Amounts, Decimal};
 use super::{
     Date, DateTime, Duration, LocalDateTime, LocalTime, TemporalError, TemporalType, Time, Zone,
@@ -164,7 +165,7 @@ impl<'a> Fields<'a> {
         let mut fields = Self::default();
         for (name, value) in map {
             let (date, time) = (kind.has_date(), kind.has_time());
-            let (field, allowed) = match &**name {
+            let (field, allowed) = match spelled(name) {
                 "year" => (&mut fields.year, date),
                 "quarter" => (&mut fields.quarter, date),
                 "month" => (&mut fields.month, date),
@@ -528,7 +529,7 @@ impl Duration {
                     });
                 }
             };
-            let (part, factor) = match &**name {
+            let (part, factor) = match spelled(name) {
                 "years" => (&mut amounts.months, 12),
                 "quarters" => (&mut amounts.months, 3),
                 "months" => (&mut amounts.months, 1),

@@ -98,7 +98,10 @@ pub fn truncate(
     } else {
         return Err(mismatch());
     };
-    let mut fields = fields.clone();
+    let fields = fields.iter();
+    let mut fields = Map::from_iter(
+        fields.map(|(name, value)| (super::component::spelled(name).into(), value.clone())),
+    );
     let zone = match fields.remove("timezone") {
         Some(zone) if kind.has_zone() => zone_field(&zone)?,
         Some(_) => {
