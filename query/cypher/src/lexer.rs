@@ -66,6 +66,8 @@ pub enum TokenKind {
     PlusEqual,
     /// `-`
     Minus,
+    /// A typographic dash, which may stand for `-` in a pattern and nowhere else.
+    Dash,
     /// `*`
     Star,
     /// `/`
@@ -292,7 +294,15 @@ impl Lexer<'_> {
             Some(start) if is_identifier_start(start) => self.word(),
             Some(other) => {
                 self.position += other.len_utf8();
-                TokenKind::Unknown
+                match other {
+                    '\u{ad}'
+                    | '\u{2010}'..='\u{2015}'
+                    | '\u{2212}'
+                    | '\u{fe58}'
+                    | '\u{fe63}'
+                    | '\u{ff0d}' => TokenKind::Dash,
+                    _ => TokenKind::Unknown,
+                }
             }
             None => TokenKind::End,
         }
@@ -492,7 +502,7 @@ mod tests {
     #[test]
     fn names_may_be_in_any_script() {
         assert_eq!(texts("größe_2 数 _x"), ["größe_2", "数", "_x"]);
-        assert_eq!(kinds("—"), [TokenKind::Unknown]);
+        assert_eq!(kinds("—"), [TokenKind::Dash]);
     }
 
     #[test]

@@ -116,7 +116,7 @@ impl Parser<'_> {
                 "the comment is not closed",
             )
             .label("no `*/` follows"),
-            TokenKind::Unknown if !text.is_ascii() => {
+            TokenKind::Unknown | TokenKind::Dash if !text.is_ascii() => {
                 let character = text.chars().next().unwrap_or('\u{fffd}');
                 let error = Diagnostic::error(
                     Detail::InvalidUnicodeCharacter,

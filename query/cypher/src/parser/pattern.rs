@@ -110,7 +110,7 @@ impl Parser<'_> {
     fn is_relationship_at(&self, index: usize) -> bool {
         let kind = |at: usize| self.token_at(at).kind;
         let mut at = index + usize::from(kind(index) == TokenKind::Less);
-        if kind(at) != TokenKind::Minus {
+        if !matches!(kind(at), TokenKind::Minus | TokenKind::Dash) {
             return false;
         }
         at += 1;
@@ -121,7 +121,7 @@ impl Parser<'_> {
             }
             at = closing + 1;
         }
-        if kind(at) != TokenKind::Minus {
+        if !matches!(kind(at), TokenKind::Minus | TokenKind::Dash) {
             return false;
         }
         at += 1;
@@ -133,7 +133,10 @@ impl Parser<'_> {
     pub(super) fn continues_path(&self, purpose: Purpose) -> bool {
         match purpose {
             Purpose::Expression => self.is_relationship_at(self.position),
-            _ => matches!(self.kind(), TokenKind::Minus | TokenKind::Less),
+            _ => matches!(
+                self.kind(),
+                TokenKind::Minus | TokenKind::Dash | TokenKind::Less
+            ),
         }
     }
 
@@ -224,7 +227,7 @@ impl Parser<'_> {
     pub(super) fn relationship_pattern(&mut self, purpose: Purpose) -> Result<RelationshipPattern> {
         let start = self.span();
         let points_left = self.eat(TokenKind::Less);
-        if !self.eat(TokenKind::Minus) {
+        if !self.eat(TokenKind::Minus) && !self.eat(TokenKind::Dash) {
             return Err(self.malformed_arrow(start));
         }
         let mut relationship = RelationshipPattern {
@@ -254,7 +257,7 @@ impl Parser<'_> {
             let expected = if has_detail { "" } else { "`:`, `*`, `{`" };
             self.close(TokenKind::RightBracket, expected)?;
         }
-        if !self.eat(TokenKind::Minus) {
+        if !self.eat(TokenKind::Minus) && !self.eat(TokenKind::Dash) {
             return Err(self.malformed_arrow(start));
         }
         let points_right = self.eat(TokenKind::Greater);
