@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use retrograph_engine::functions::{CHANGE, CallContext, Procedure, compare, instant_utc};
 use retrograph_engine::types::Type;
-use retrograph_engine::{QueryError, Refusal, RuntimeError};
+use retrograph_engine::{Effect, Needs, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::value::{Value, temporal};
@@ -99,8 +99,8 @@ fn comparison(database: &Arc<Database>) -> Procedure {
         parameters: graphs.into(),
         required: 2,
         results: CHANGE.map(|(name, ty)| (name.to_owned(), ty)).into(),
-        body: Arc::new(move |context, arguments, _| {
-            author(NAME, context)?;
+        needs: Needs::INSPECT,
+body: Arc::new(move |context, arguments, _| {
             let names = [text(arguments, 0), text(arguments, 1)];
             let found = open(&database)?.related([&names[0], &names[1]]);
             let ([one, other], common) =
@@ -153,8 +153,8 @@ fn retention(database: &Arc<Database>) -> Procedure {
         parameters: Vec::new(),
         required: 0,
         results: results.map(|(name, ty)| (name.to_owned(), ty)).into(),
-        body: Arc::new(move |context, _, sink| {
-            author(NAME, context)?;
+        needs: Needs::INSPECT,
+body: Arc::new(move |_, _, sink| {
             let retentions = open(&database)?.retentions();
             let retentions = retentions.map_err(|error| RuntimeError::argument(chain(&error)))?;
             let mut rows = retentions.into_iter().map(|kept| {
@@ -191,8 +191,8 @@ fn backup(database: &Arc<Database>) -> Procedure {
         parameters: vec![("directory".to_owned(), Type::String)],
         required: 1,
         results: results.map(|(name, ty)| (name.to_owned(), ty)).into(),
-        body: Arc::new(move |context, arguments, sink| {
-            author(NAME, context)?;
+        needs: Needs::new(Right::Admin, Effect::Record),
+body: Arc::new(move |_, arguments, sink| {
             let directory = text(arguments, 0);
             if !Path::new(&*directory).is_absolute() {
                 let reason = "`directory` is a whole path, such as /var/backups/retrograph/monday";
@@ -246,6 +246,7 @@ pub(crate) fn open(database: &Weak<Database>) -> Result<Arc<Database>, RuntimeEr
 
 pub(crate) type Body = fn(&Database, CommitInfo, &[Value]) -> Result<(), DatabaseError>;
 
+/// A procedure for administrators that changes something and yields nothing.
 pub(crate) fn procedure(
     database: &Arc<Database>,
     name: &'static str,
@@ -265,26 +266,22 @@ pub(crate) fn procedure(
             .collect(),
         required,
         results: Vec::new(),
+        needs: Needs::ADMINISTER,
         body: Arc::new(move |context, arguments, _| {
-            let by = author(name, context)?;
+            let by = author(context);
             let done = body(&*open(&database)?, by, arguments);
             done.map_err(|error| RuntimeError::argument(chain(&error)).into())
         }),
     }
 }
 
-/// Who is recorded, if they may do it.
-fn author(name: &str, context: &CallContext<'_>) -> Result<CommitInfo, QueryError> {
-    let caller = context.caller;
-    if caller.is_confined {
-        let reason = format!("`{name}` needs the action `admin` on every graph");
-        return Err(Refusal::Forbidden(reason).into());
-    }
-    Ok(CommitInfo {
-        actor: Arc::clone(&caller.actor),
-        on_behalf_of: caller.on_behalf_of.clone(),
+/// Who is recorded.
+fn author(context: &CallContext<'_>) -> CommitInfo {
+    CommitInfo {
+        actor: Arc::clone(&context.caller.actor),
+        on_behalf_of: context.caller.on_behalf_of.clone(),
         ..CommitInfo::default()
-    })
+    }
 }
 
 /// An argument that the signature says is a text; nothing can have the empty name that stands for null.

@@ -29,6 +29,7 @@ pub use base::host_info::{
     Caller, DatabaseDescription, HostInfo, Origin, ServedDatabase, ServerDescription, Servers,
     Setting,
 };
+pub use base::needs::{Effect, Needs, Right};
 pub use base::output::{Collected, Control, Output, RowSink, Views};
 pub use base::repeats::Repeats;
 pub use base::schema_items::schema_statements;

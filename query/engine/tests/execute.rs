@@ -321,6 +321,7 @@ fn procedures() -> [Procedure; 3] {
         required: parameters.len(),
         parameters,
         results,
+        needs: retrograph_engine::Needs::READ,
         body,
     };
     let integer = |name: &str| (name.to_owned(), Type::Integer);

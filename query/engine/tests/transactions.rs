@@ -814,6 +814,7 @@ fn interfering(graph: &Arc<Graph>, times: usize) -> Procedure {
         parameters: Vec::new(),
         required: 0,
         results: vec![("left".to_owned(), Type::Integer)],
+        needs: retrograph_engine::Needs::READ,
         body: Arc::new(move |_, _, sink| {
             let is_due = left
                 .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
@@ -915,6 +916,7 @@ fn what_was_committed_before_an_error_of_any_kind_is_told() {
         parameters: Vec::new(),
         required: 0,
         results: vec![("done".to_owned(), Type::Boolean)],
+        needs: retrograph_engine::Needs::READ,
         body: Arc::new(move |_, _, sink| {
             canceller.cancel();
             sink(vec![Value::Bool(true)])

@@ -74,6 +74,7 @@ impl Subject for Database {
             parameters: fields(&signature.inputs)?,
             required,
             results: fields(&signature.outputs)?,
+            needs: retrograph_engine::Needs::READ,
             body: Arc::new(move |_, arguments, sink| {
                 let arguments: Vec<Value> = arguments.iter().map(from_engine).collect();
                 for row in procedure.answer(&arguments) {

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use retrograph_admission::Requester;
 use retrograph_bolt::Failure;
 use retrograph_cypher::ast::{SchemaCommand, StatementBody};
-use retrograph_engine::plan::Access as Needs;
+use retrograph_engine::Right;
+use retrograph_engine::plan::Access as Touches;
 use retrograph_engine::{Authorizer, Refusal, RequiredPrivileges, Rights, Shape};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::clock::{Clock, MachineClock};
@@ -18,20 +19,8 @@ use retrograph_identity::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::bolt::routing::PROCEDURES;
-
 /// The graph that describes the others.
 const SYSTEM: &str = "system";
-
-/// Procedures that tell callers about themselves and the server, or change their own password.
-const FOR_EVERYBODY: [&str; 6] = [
-    CHANGE_PASSWORD,
-    "user.current",
-    "user.grants",
-    "dbms.components",
-    "dbms.showCurrentUser",
-    "db.ping",
-];
 
 /// Who may connect.
 #[derive(Clone)]
@@ -257,6 +246,27 @@ impl Identity {
         }
     }
 
+    /// Refuses those who lack a right on a graph. The rights to audit and to administer are about no single graph.
+    pub(crate) fn require(&self, right: Right, graph: &str) -> Result<(), Failure> {
+        let Self::User {
+            principal,
+            directory,
+        } = self
+        else {
+            return Ok(());
+        };
+        let (actions, graph): (&[Action], _) = match right {
+            Right::Login => return Ok(()),
+            Right::Read => (&[Action::Read], graph),
+            Right::ReadPast => (&[Action::Read, Action::ReadPast], graph),
+            Right::Write => (&[Action::Read, Action::Write], graph),
+            Right::Audit => (&[Action::Audit], EVERY_GRAPH),
+            Right::Admin => (&[Action::Admin], EVERY_GRAPH),
+        };
+        let decided = UserAuthorizer::new(principal, directory, graph.into()).decide(actions);
+        decided.and_then(refusal_of).map_err(|it| of_refusal(&it))
+    }
+
     /// Whether a transaction may be opened on a graph. On the graph `system` everybody may: who they are, which
     /// graphs there are and their own password are asked about there, and each statement is decided on by itself.
     pub(crate) fn may_open(&self, graph: &Arc<str>) -> Result<(), Failure> {
@@ -400,15 +410,6 @@ impl UserAuthorizer {
         }
     }
 
-    /// Whether it is about the graph `system`, and a procedure that is for everybody and reads nothing of that graph.
-    fn is_for_everybody(&self, procedure: &str) -> bool {
-        let is_listing = procedure.starts_with("SHOW ");
-        let is_of_graph = ["SHOW INDEXES", "SHOW CONSTRAINTS"].contains(&procedure);
-        let mut known = FOR_EVERYBODY.iter().chain(&PROCEDURES);
-        let is_known = known.any(|known| known.eq_ignore_ascii_case(procedure));
-        &*self.graph == SYSTEM && (is_known || is_listing && !is_of_graph)
-    }
-
     /// The first decision against one of some actions.
     fn decide(&self, actions: &[Action]) -> Result<Decision, Refusal> {
         let undecided = |error: DirectoryError| Refusal::Undecided(error.to_string());
@@ -459,8 +460,8 @@ impl Authorizer for UserAuthorizer {
             {
                 Ok(())
             }
-            (Decision::Deny { .. }, Shape::Call(name)) if self.is_for_everybody(&name) => Ok(()),
-            // What it lists is decided on when it is known.
+            // What it calls or lists is decided on when it is known.
+            (Decision::Deny { .. }, Shape::Call(_)) if &*self.graph == SYSTEM => Ok(()),
             (Decision::Deny { .. }, Shape::Other) if &*self.graph == SYSTEM && is_show(text) => {
                 Ok(())
             }
@@ -471,10 +472,10 @@ impl Authorizer for UserAuthorizer {
 
     fn authorize(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
         let mut actions = match required.access {
-            Needs::Read => vec![Action::Read],
+            Touches::Read => vec![Action::Read],
             // What is written may hold what was read.
-            Needs::Write => vec![Action::Read, Action::Write],
-            Needs::Schema => vec![Action::Schema],
+            Touches::Write => vec![Action::Read, Action::Write],
+            Touches::Schema => vec![Action::Schema],
         };
         if required.reads_past {
             actions.push(Action::ReadPast);
@@ -484,13 +485,12 @@ impl Authorizer for UserAuthorizer {
             actions.push(Action::Write);
         }
         let decision = self.decide(&actions)?;
-        let call = required
-            .only_call
-            .filter(|_| actions == [Action::Read])
-            .unwrap_or_default();
+        let is_plain = actions == [Action::Read];
+        let changes_password = required.only_call == Some(CHANGE_PASSWORD);
+        let is_for_everybody = required.needs_only_login && &*self.graph == SYSTEM;
         match decision {
-            Decision::MustChangePassword if call == CHANGE_PASSWORD => Ok(()),
-            Decision::Deny { .. } if self.is_for_everybody(call) => Ok(()),
+            Decision::MustChangePassword if is_plain && changes_password => Ok(()),
+            Decision::Deny { .. } if is_plain && is_for_everybody => Ok(()),
             decision => refusal_of(decision),
         }
     }

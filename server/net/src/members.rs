@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::types::Type;
-use retrograph_engine::{QueryError, Refusal, RuntimeError};
+use retrograph_engine::{Needs, QueryError, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_raft::MemberId;
@@ -35,8 +35,9 @@ pub(crate) fn procedures(cluster: &Arc<Cluster>) -> Vec<Procedure> {
         parameters: Vec::new(),
         required: 0,
         results: columns.map(|(name, ty)| (name.to_owned(), ty)).into(),
-        body: Arc::new(move |context, _, sink| {
-            let cluster = found("cluster.members", &members, context)?;
+        needs: Needs::INSPECT,
+        body: Arc::new(move |_, _, sink| {
+            let cluster = found(&members)?;
             let leader = cluster.leading_member();
             let states = cluster.members().map_err(RuntimeError::argument)?;
             let latest = latest(&states);
@@ -134,8 +135,9 @@ fn comparison(cluster: &Arc<Cluster>) -> Procedure {
         parameters: vec![("graph".to_owned(), Type::String)],
         required: 1,
         results: columns.map(|(name, ty)| (name.to_owned(), ty)).into(),
-        body: Arc::new(move |context, arguments, sink| {
-            let cluster = found(NAME, &cluster, context)?;
+        needs: Needs::ADMINISTER,
+        body: Arc::new(move |_, arguments, sink| {
+            let cluster = found(&cluster)?;
             let Some(Value::String(graph)) = arguments.first() else {
                 return Err(RuntimeError::argument("a graph has a name").into());
             };
@@ -168,8 +170,9 @@ fn moving(cluster: &Arc<Cluster>) -> Procedure {
         ],
         required: 2,
         results: Vec::new(),
+        needs: Needs::ADMINISTER,
         body: Arc::new(move |context, arguments, _| {
-            let cluster = found(NAME, &cluster, context)?;
+            let cluster = found(&cluster)?;
             let [Value::String(graph), Value::List(members)] = arguments else {
                 return Err(RuntimeError::argument("a graph has a name, and members numbers").into());
             };
@@ -202,8 +205,9 @@ fn graphs(cluster: &Arc<Cluster>) -> Procedure {
         parameters: Vec::new(),
         required: 0,
         results: columns.map(|(name, ty)| (name.to_owned(), ty)).into(),
-        body: Arc::new(move |context, _, sink| {
-            let cluster = found(NAME, &cluster, context)?;
+        needs: Needs::INSPECT,
+        body: Arc::new(move |_, _, sink| {
+            let cluster = found(&cluster)?;
             let states = cluster.members().map_err(RuntimeError::argument)?;
             let holders = cluster.database().holders();
             let holders = holders.map_err(|error| RuntimeError::argument(chain(&error)))?;
@@ -244,8 +248,9 @@ fn on_member(cluster: &Arc<Cluster>, name: &'static str, description: &str, act:
         parameters: vec![("member".to_owned(), Type::Integer)],
         required: 1,
         results: Vec::new(),
+        needs: Needs::ADMINISTER,
         body: Arc::new(move |context, arguments, _| {
-            let cluster = found(name, &cluster, context)?;
+            let cluster = found(&cluster)?;
             let member = match arguments.first() {
                 Some(Value::Int(id)) => MemberId(id.cast_unsigned()),
                 _ => return Err(RuntimeError::argument("a member has a number").into()),
@@ -255,16 +260,8 @@ fn on_member(cluster: &Arc<Cluster>, name: &'static str, description: &str, act:
     }
 }
 
-/// The cluster, for those who administer everything.
-fn found(
-    name: &str,
-    cluster: &Weak<Cluster>,
-    context: &CallContext<'_>,
-) -> Result<Arc<Cluster>, QueryError> {
-    if context.caller.is_confined {
-        let reason = format!("`{name}` needs the action `admin` on every graph");
-        return Err(Refusal::Forbidden(reason).into());
-    }
+/// The cluster, unless this member is stopping.
+fn found(cluster: &Weak<Cluster>) -> Result<Arc<Cluster>, QueryError> {
     let cluster = cluster.upgrade();
     cluster.ok_or_else(|| RuntimeError::argument("this member is stopping").into())
 }

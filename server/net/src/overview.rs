@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use retrograph_admission::SlowQuery;
 use retrograph_engine::Caller;
+use retrograph_engine::Needs;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
@@ -40,6 +41,7 @@ pub(crate) fn procedures(turns: &Arc<AdmissionController>) -> Vec<Procedure> {
             ("database", Type::String),
             ("failure", Type::String),
         ]),
+        needs: Needs::READ,
         body: Arc::new(move |context, _, sink| {
             let caller = context.caller;
             let records = slow.slow.latest(|query| may_see(caller, query));
@@ -60,6 +62,7 @@ pub(crate) fn procedures(turns: &Arc<AdmissionController>) -> Vec<Procedure> {
             ("memoryBytes", Type::Integer),
             ("memoryBytesMax", Type::Integer),
         ]),
+        needs: Needs::READ,
         body: Arc::new(move |_, _, sink| {
             let (running, waiting) = load.admission.load();
             let memory = load.admission.memory();

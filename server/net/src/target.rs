@@ -217,7 +217,8 @@ impl Target {
             as_of,
             valid_at: terms.valid_at,
             catch_up: copy.map(|copy| copy as Arc<dyn CatchUp>),
-            is_read_only: terms.is_read_only || self.is_system,
+            is_read_only: terms.is_read_only,
+            is_graph_protected: self.is_system,
             timeout: terms.timeout,
             isolation: terms.isolation,
             commit: CommitInfo {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::output::element_of;
 use retrograph_engine::types::Type;
+use retrograph_engine::{Effect, Needs, Right};
 use retrograph_engine::{QueryError, Refusal, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
@@ -12,7 +13,7 @@ use retrograph_graph::{Graph, ProvenEffect};
 use retrograph_receipt::{Claim, EffectProof, Opening, PropertyProof, sd_jwt};
 
 use super::keys::NAME;
-use super::procedures::{Found, find, listing, may_audit, sees_all};
+use super::procedures::{Found, find, listing, sees_all};
 use super::releases::Release;
 use super::replay::ReplayError;
 use crate::database::Database;
@@ -44,7 +45,7 @@ fn opening<'f>(
 fn prove_row(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.proveRow",
+        ("graph.proveRow", Needs::READ),
         "The proof that a row was in the answer of a receipt, which shows this row alone. Rows are counted from 1, in the \
          order in which the query gives them. No row if there are fewer. For who asked, and those who may audit.",
         &[
@@ -76,7 +77,7 @@ fn token(database: &Arc<Database>) -> Procedure {
     const PROCEDURE: &str = "graph.receiptToken";
     listing(
         database,
-        PROCEDURE,
+        (PROCEDURE, Needs::new(Right::Read, Effect::Record)),
         "An SD-JWT (RFC 9901) that names a receipt and shows some `fields` of its opening: query, parameters, principal, \
          purpose, rows. Its holder can leave out more. For who asked, and those who may audit.",
         &[
@@ -109,10 +110,9 @@ fn token(database: &Arc<Database>) -> Procedure {
 }
 
 fn prove_property(database: &Arc<Database>) -> Procedure {
-    const PROCEDURE: &str = "graph.proveProperty";
     listing(
         database,
-        PROCEDURE,
+        ("graph.proveProperty", Needs::AUDIT),
         "The proof that the last commit that changed an `element`, named by its id, left it with a `property`. It shows the \
          header of that commit and nothing else that it wrote. No row if the element has no such property. For those who may \
          audit.",
@@ -120,7 +120,6 @@ fn prove_property(database: &Arc<Database>) -> Procedure {
         2,
         &[("proof", Type::Bytes)],
         Box::new(|database, context, arguments, sink| {
-            may_audit(context, PROCEDURE)?;
             let (read, id) = (context.read, text(arguments, 0));
             let Some(element) = element_of(&id) else {
                 let message = format!("{id:?} is no id of an element, such as n:7 or r:12");

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::Needs;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
 use retrograph_errors::chain;
@@ -15,7 +16,7 @@ use crate::procedures::{is_true, procedure, text};
 pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 4] {
     let key = listing(
         database,
-        "graph.receiptKey",
+        ("graph.receiptKey", Needs::READ),
         "The public key that signs receipts here. Who checks them should have it on another way, too.",
         &[],
         0,
@@ -28,7 +29,7 @@ pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 4] {
     );
     let notes = listing(
         database,
-        "graph.receiptKeyNotes",
+        ("graph.receiptKeyNotes", Needs::READ),
         "The signed notes that introduce the key that signs receipts here and those before it, the oldest first.",
         &[],
         0,

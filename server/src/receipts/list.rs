@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure, Rows, instant_named, instant_utc};
 use retrograph_engine::types::Type;
+use retrograph_engine::{Effect, Needs, Right};
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::ids::SystemTime;
@@ -27,7 +28,7 @@ const PORTION_BYTES: usize = 4 << 20;
 pub(super) fn procedure(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.receipts",
+        ("graph.receipts", Needs::new(Right::Read, Effect::Record)),
         "The receipts of this graph, oldest first: of all answers, or of those given from one instant up to another. Who \
          may not audit sees those of their own queries.",
         &[("from", Type::Any), ("to", Type::Any)],

@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 use retrograph_engine::functions::{CallContext, Procedure, version_named};
 use retrograph_engine::output::{NodeOutput, Output, RelationshipOutput, element_id};
 use retrograph_engine::types::Type;
+use retrograph_engine::{Effect, Needs, Right};
 use retrograph_engine::{QueryError, Refusal, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
@@ -76,7 +77,7 @@ type Body = dyn Fn(
 
 pub(super) fn listing(
     database: &Arc<Database>,
-    name: &str,
+    (name, needs): (&str, Needs),
     description: &str,
     parameters: &[(&str, Type)],
     required: usize,
@@ -96,6 +97,7 @@ pub(super) fn listing(
         parameters: owned(parameters),
         required,
         results: owned(results),
+        needs,
         body: Arc::new(move |context, arguments, sink| {
             body(&open(&database)?, context, arguments, sink)
         }),
@@ -105,7 +107,7 @@ pub(super) fn listing(
 fn policies(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.receiptPolicies",
+        ("graph.receiptPolicies", Needs::READ),
         "For what share of the answers of each graph receipts are kept, whether queries fail without, and for which roles all are.",
         &[],
         0,
@@ -115,9 +117,13 @@ fn policies(database: &Arc<Database>) -> Procedure {
             ("required", Type::Boolean),
             ("roles", Type::List(Box::new(Type::String))),
         ],
-        Box::new(|database, _, _, sink| {
+        Box::new(|database, context, _, sink| {
             let failed = |error: &dyn std::error::Error| RuntimeError::argument(chain(error));
-            for info in database.held_graphs().map_err(|error| failed(&error))? {
+            let mut graphs = database.held_graphs().map_err(|error| failed(&error))?;
+            if let Some(authorizer) = &context.caller.authorizer {
+                graphs.retain(|info| authorizer.may_see(&info.name));
+            }
+            for info in graphs {
                 let graph = database.graph(&info.name).map_err(|error| failed(&error))?;
                 let stating = database.stating(&graph).map_err(|error| failed(&error))?;
                 let policy = stating.as_ref().map(|of| of.policy).unwrap_or_default();
@@ -152,7 +158,7 @@ pub(super) fn int(number: u64) -> Value {
 fn fetch(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.receipt",
+        ("graph.receipt", Needs::new(Right::Read, Effect::Record)),
         "A receipt of this graph: the signed message with its proof, and the opening, which says who asked what. No row if \
          there is none for the caller.",
         &[("id", Type::String)],
@@ -188,7 +194,7 @@ fn fetch(database: &Arc<Database>) -> Procedure {
 fn fetch_of_commit(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.commitReceipt",
+        ("graph.commitReceipt", Needs::READ),
         "The receipt of the commit that made a `version` of this graph: who made it, when and as what, signed, with the proof \
          that the ledger holds it. Acts of administration are commits of `system`. No row if there is none for the caller: \
          who may not audit gets those of their own commits.",
@@ -217,7 +223,7 @@ fn fetch_of_commit(database: &Arc<Database>) -> Procedure {
 fn replay(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.replay",
+        ("graph.replay", Needs::AUDIT),
         "Runs the query of a receipt again over the version that it read, and says whether the answer is `identical`, \
          `differs`, is `not replayable` or `pruned`. With `against`, a moment, `changes` has the rows that were removed \
          and added by then. The `opening` is needed if the graph does not keep it. For those who may audit.",
@@ -230,7 +236,6 @@ fn replay(database: &Arc<Database>) -> Procedure {
             ("changes", Type::List(Box::new(Type::Map))),
         ],
         Box::new(|database, context, arguments, sink| {
-            may_audit(context, "graph.replay")?;
             let options = match arguments.get(1) {
                 Some(Value::Map(options)) => Arc::clone(options),
                 _ => Arc::default(),

@@ -24,15 +24,20 @@ pub struct RequiredPrivileges<'p> {
     pub reads_files: bool,
     /// The procedure it calls, if it does nothing else: its arguments are constants and parameters.
     pub only_call: Option<&'p str>,
+    /// Whether that procedure needs no more than a login.
+    pub needs_only_login: bool,
 }
 
 impl<'p> RequiredPrivileges<'p> {
-    pub(crate) const fn only(access: Access) -> Self {
+    /// What reads, writes or changes the schema of the present graph, and does nothing else.
+    #[must_use]
+    pub const fn only(access: Access) -> Self {
         Self {
             access,
             reads_past: false,
             reads_files: false,
             only_call: None,
+            needs_only_login: false,
         }
     }
 }

@@ -11,6 +11,7 @@ pub mod error;
 pub mod error_codes;
 pub(crate) mod host;
 pub mod host_info;
+pub mod needs;
 pub mod output;
 pub mod repeats;
 pub(crate) mod schema_items;

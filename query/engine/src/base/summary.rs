@@ -152,6 +152,8 @@ pub struct Summary {
     pub rows: u64,
     /// Whether the query could write.
     pub access: Access,
+    /// The most that it could change, procedures included.
+    pub effect: super::needs::Effect,
     /// The version that was read, or, for a write, the version that it made. `None` for a statement
     /// of a transaction that is still open and has written.
     pub version: Option<Version>,

@@ -8,6 +8,7 @@ use retrograph_cypher::{Detail, Diagnostic};
 use super::projection::Column;
 use super::typing::check;
 use super::{Binder, Bound, Steps};
+use crate::base::needs::Effect;
 use crate::functions::Procedure;
 use crate::functions::apoc::running;
 use crate::plan::{Expression, Operator};
@@ -112,6 +113,9 @@ impl Binder<'_> {
                 }
             }
         }
+        self.called.push(Arc::clone(procedure));
+        self.administers_in_past |=
+            self.is_past && procedure.needs.effect == Effect::Administration;
         let is_void = procedure.results.is_empty();
         if !is_void {
             steps.rows *= 10.0;

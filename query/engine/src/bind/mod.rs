@@ -56,7 +56,7 @@ use retrograph_graph::value::Map;
 
 use crate::base::repeats::Repeats;
 use crate::base::types::Type;
-use crate::functions::Procedures;
+use crate::functions::{Procedure, Procedures};
 use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
 use crate::plan::rewrite::{self, Rewrites};
 use crate::plan::schema::{NameKind, Schema};
@@ -194,6 +194,8 @@ fn compile_in(
         commits: binder.commits,
         reads_csv: binder.reads_csv,
         reads_past: binder.reads_past,
+        calls: binder.called,
+        administers_in_past: binder.administers_in_past,
         is_secret: Concealed::of(source).is_secret(),
         view,
         clauses: binder.clauses,
@@ -338,6 +340,12 @@ struct Binder<'a> {
     expression_queries: u32,
     /// Whether a time clause names the state to read.
     reads_past: bool,
+    /// The procedures that are called.
+    called: Vec<Arc<Procedure>>,
+    /// Whether what is bound now is within a query with a time clause.
+    is_past: bool,
+    /// Whether a procedure that administers was called there.
+    administers_in_past: bool,
     /// Whether a clause so far may have given elements of another view than that of the statement.
     mixes_views: bool,
     /// The line and the file of the LOAD CSV that the rows come from.
@@ -386,6 +394,9 @@ impl<'a> Binder<'a> {
             reads_csv: false,
             expression_queries: 0,
             reads_past: false,
+            called: Vec::new(),
+            is_past: false,
+            administers_in_past: false,
             mixes_views: false,
             csv: None,
             range: None,

@@ -32,7 +32,7 @@ impl Binder<'_> {
         let demanded = if inside.depth() == 0 { demanded } else { &[] };
         let outside = std::mem::replace(&mut self.scope, inside);
         let own_clause = self.clause;
-        let (csv, range) = (self.csv, self.range);
+        let (csv, range, is_past) = (self.csv, self.range, self.is_past);
         self.enter_subquery(range);
         let mut inner = Steps::new(Operator::Argument, 1.0);
         let view = self.begin_time(&call.query, &mut inner);
@@ -41,7 +41,7 @@ impl Binder<'_> {
             Ok((view, bound?))
         });
         self.scope = outside;
-        self.csv = csv;
+        (self.csv, self.is_past) = (csv, is_past);
         self.mixes_views |= call.query.time.is_some();
         let (view, mut bound) = bound?;
         if call.query.time.is_some() {

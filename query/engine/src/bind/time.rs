@@ -29,7 +29,7 @@ impl Binder<'_> {
             )
             .help("read the past in CALL { … } and write outside of it"));
         }
-        self.reads_past = true;
+        (self.reads_past, self.is_past) = (true, true);
         let accepted = [
             Type::DateTime,
             Type::LocalDateTime,

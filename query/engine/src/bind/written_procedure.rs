@@ -183,6 +183,8 @@ impl Binder<'_> {
 
     /// A function that gives the first column of a query, or only its first value.
     pub(super) fn first_column(&mut self, arguments: Vec<Expression>, only_first: bool) -> Typed {
+        self.called
+            .push(Arc::clone(&running::FIRST_COLUMN_PROCEDURE));
         self.mixes_views = true;
         let slot = self.slot(" value");
         let mut steps = Steps::new(Operator::Argument, 1.0);

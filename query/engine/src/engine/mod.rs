@@ -34,6 +34,7 @@ use std::time::{Duration, Instant};
 use parking_lot::{Mutex, RwLock};
 use retrograph_admission::Cores;
 use retrograph_admission::Reservation;
+use retrograph_cypher::ast::StatementMode;
 use retrograph_graph::ids::Version;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 
@@ -44,9 +45,10 @@ use crate::base::csv::CsvSource;
 use crate::base::error::QueryError;
 use crate::base::host::Host;
 use crate::base::host_info::{Caller, HostInfo, Servers};
+use crate::base::needs::Effect;
 use crate::base::output::RowSink;
 use crate::base::summary::Summary;
-use crate::exec::context::Limits;
+use crate::exec::context::{Limits, read_only};
 use crate::functions::{Procedure, Procedures};
 use crate::plan::Access;
 use cache::PlanCache;
@@ -369,9 +371,8 @@ impl Engine {
         if let Some(trace) = trace {
             trace.planned(&prepared, is_plan_cached, started);
         }
-        authorize(options, &prepared)?;
+        let caller = authorize(options, &prepared)?;
         let parameters = prepared.parameters(parameters)?;
-        let caller = caller_of(options);
         let now = options.now.unwrap_or_else(|| self.settings.clock.now()).0;
         let registration = self.host.activity.enter(address(graph), &caller, now);
         registration.begin_statement(&prepared.text, now);
@@ -476,7 +477,8 @@ impl Engine {
         if let Some(trace) = trace {
             trace.planned(&prepared, is_plan_cached, started);
         }
-        authorize(begun_with, &prepared)?;
+        // What the caller may do is asked anew for each statement.
+        let caller = authorize(begun_with, &prepared)?;
         let access = prepared.plan.access;
         let mut accesses = transaction.accesses.lock();
         if access != Access::Read && !accesses.contains(&access) {
@@ -489,8 +491,7 @@ impl Engine {
             parameters: parameters.clone(),
         });
         let parameters = prepared.parameters(parameters)?;
-        // What the caller may is asked anew for each statement.
-        let caller = caller_of(begun_with);
+
         scope.limits = self.limits(options, Some(&transaction.registration), compiled);
         let now = options.now.unwrap_or_else(|| self.settings.clock.now()).0;
         let registration = &transaction.registration;
@@ -615,7 +616,7 @@ fn open(graph: &Arc<Graph>, options: &RunOptions) -> Result<Inner, QueryError> {
     {
         copy.catch_up()?;
     }
-    Ok(if options.name_state() || options.is_read_only {
+    Ok(if options.protects_data() {
         Inner::Read(view_of(graph, options)?)
     } else {
         Inner::Write(RwLock::new(graph.begin(options.isolation)))
@@ -675,12 +676,25 @@ fn authorize_text(options: &RunOptions, text: &str) -> Result<(), QueryError> {
     Ok(())
 }
 
-/// Asks whether the caller may run a statement.
-fn authorize(options: &RunOptions, prepared: &Prepared) -> Result<(), QueryError> {
-    if let Some(authorizer) = &options.authorizer {
-        authorizer.authorize(&prepared.plan.required_privileges(options.name_state()))?;
+/// The caller, if they may run a statement and its mode allows what it changes.
+fn authorize(options: &RunOptions, prepared: &Prepared) -> Result<Caller, QueryError> {
+    let (caller, plan) = (caller_of(options), &prepared.plan);
+    plan.authorize(&caller, options.name_state())?;
+    let is_refused = match plan.effect() {
+        Effect::None | Effect::Record => false,
+        Effect::Data => options.protects_data(),
+        Effect::Administration => {
+            options.is_read_only
+                || options.name_state()
+                || plan.administers_in_past
+                || plan.access != Access::Read && options.protects_data()
+        }
+    };
+    // Tools ask in read mode what a statement would do.
+    match is_refused && prepared.mode != Some(StatementMode::Explain) {
+        true => Err(read_only()),
+        false => Ok(caller),
     }
-    Ok(())
 }
 
 fn view_of(graph: &Arc<Graph>, options: &RunOptions) -> Result<GraphRead, QueryError> {

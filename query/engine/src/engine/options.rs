@@ -74,8 +74,10 @@ pub struct RunOptions {
     /// Whether a row is dropped for which a condition fails; for repeating a query that has had an answer. Such a row was
     /// in none, but another plan may test it before it finds that out.
     pub drops_failing_rows: bool,
-    /// Whether writing is refused.
+    /// Whether every change is refused, of the graph and of administration.
     pub is_read_only: bool,
+    /// Whether the graph itself cannot be written, while administration is allowed.
+    pub is_graph_protected: bool,
     /// Has the graph here reach what others have; there are no others if absent.
     pub catch_up: Option<Arc<dyn CatchUp>>,
     /// How long the query may run; the engine's limit if absent.
@@ -106,6 +108,11 @@ impl RunOptions {
     /// Whether they name a state to read, so that nothing can be written.
     pub(super) const fn name_state(&self) -> bool {
         self.as_of.is_some() || self.valid_at.is_some()
+    }
+
+    /// Whether the graph cannot be written.
+    pub(super) const fn protects_data(&self) -> bool {
+        self.name_state() || self.is_read_only || self.is_graph_protected
     }
 
     /// What a transaction is committed with, if it may be.

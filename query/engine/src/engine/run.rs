@@ -101,9 +101,6 @@ impl Run<'_> {
         }
         prepared.announce(sink)?;
         if prepared.plan.commits {
-            if options.name_state() || options.is_read_only {
-                return Err(read_only());
-            }
             check_commit(&options.commit)?;
             let read = graph.read_latest();
             let read_at = prepared.moment(&read)?;
@@ -128,7 +125,7 @@ impl Run<'_> {
             let outcome = self.answer(read, [now, now], sink)?;
             return Ok(self.summary(Some(outcome), read_at));
         }
-        if options.name_state() || options.is_read_only || prepared.plan.view.is_some() {
+        if prepared.plan.view.is_some() {
             return Err(read_only());
         }
         let mut attempts = graph.attempts(HONOURED_MAX);
@@ -411,7 +408,8 @@ impl Run<'_> {
         if given > PARAMETER_BYTES_FREE {
             context.charge("Parameters", given)?;
         }
-        if plan.reads_csv {
+        // A procedure may run a query that reads files.
+        if plan.reads_csv || !plan.calls.is_empty() {
             context.csv.clone_from(&self.engine.csv.read());
         }
         self.limits.check()
@@ -602,6 +600,7 @@ impl Run<'_> {
             columns: Arc::clone(&prepared.columns),
             rows,
             access: prepared.plan.access,
+            effect: prepared.plan.effect(),
             version: at.map(|(version, _)| version),
             time: at.map(|(_, time)| time),
             consistency: match &self.options.catch_up {

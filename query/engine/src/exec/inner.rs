@@ -26,6 +26,9 @@ impl Runner for Inner<'_, '_> {
     fn run(&mut self, task: &Task<'_>, rows: Rows<'_>) -> Result<(), QueryError> {
         let Self(context, _) = self;
         let plan = (context.planner)(task, context.read(), context.limits)?;
+        if let Some(caller) = context.caller {
+            plan.authorize(caller, false)?;
+        }
         context.nests_deeply |= plan.nests_deeply;
         super::depth::check_given(task.given, context)?;
         let names: Vec<_> = plan.columns.iter().map(|(name, _)| name.clone()).collect();

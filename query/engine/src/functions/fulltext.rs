@@ -15,6 +15,7 @@ use retrograph_text::{Analyzer, Query};
 use super::procedures::{procedure, with_arguments};
 use super::{CallContext, Procedure, Rows, list, text, wrong_type};
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
+use crate::base::needs::Needs;
 use crate::base::types::Type;
 
 /// The procedures.
@@ -81,6 +82,7 @@ fn query(
             (result.0.to_owned(), result.1),
             ("score".to_owned(), Type::Float),
         ],
+        needs: Needs::READ,
         body: Arc::new(move |context, arguments, _| {
             let rows = found(name, context, arguments, is_relationship)?;
             context.later = Some(rows);

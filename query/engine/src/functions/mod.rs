@@ -57,6 +57,7 @@ use retrograph_graph::value::{Value, ViewNumber};
 
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
+use crate::base::needs::Needs;
 use crate::base::types::Type;
 
 /// What a function may use besides its arguments.
@@ -251,6 +252,8 @@ pub struct Procedure {
     pub results: Vec<(String, Type)>,
     /// How many of the parameters must be given; the body sees only the arguments that are.
     pub required: usize,
+    /// The right that it needs and what it changes.
+    pub needs: Needs,
     /// The body.
     pub body: ProcedureBody,
 }

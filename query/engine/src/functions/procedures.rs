@@ -8,8 +8,8 @@ use retrograph_graph::value::Value;
 use super::listing::Listed;
 use super::temporal::instant_utc;
 use super::{
-    CallContext, Procedure, algorithms, apoc, awaiting, fulltext, in_use, list, listing, merging,
-    meta, nearest, past, text, upkeep, vector,
+    CallContext, Needs, Procedure, algorithms, apoc, awaiting, fulltext, in_use, list, listing,
+    merging, meta, nearest, past, text, upkeep, vector,
 };
 use crate::base::error::QueryError;
 use crate::base::host::Host;
@@ -53,13 +53,13 @@ impl Procedures {
             .chain(apoc::procedures(&listed))
             .chain(awaiting::procedures())
             .chain(upkeep::procedures(&host))
-            .chain(merging::procedures())
+            .chain(writing(merging::procedures()))
             .chain(meta::procedures())
             .chain(algorithms::procedures())
             .chain(fulltext::procedures())
             .chain(nearest::procedures())
             .chain(past::procedures(&host))
-            .chain(vector::procedures());
+            .chain(writing(vector::procedures()));
         let mut procedures = Self {
             by_name: HashMap::new(),
             host: Arc::clone(&host),
@@ -99,20 +99,21 @@ impl Procedures {
 }
 
 impl Procedure {
-    /// `READ`, `WRITE` or `DBMS`, by what its name says.
+    /// `WRITE` if read mode refuses it, else `DBMS` if it is about the server and `READ` if it is about the graph.
     #[must_use]
     pub fn mode(&self) -> &'static str {
-        let name = self.name.as_str();
-        if name.starts_with("dbms.") {
-            "DBMS"
-        } else if name.starts_with("db.create.")
-            || merging::merges(name).is_some()
-            || apoc::writes(name)
-        {
+        if !self.needs.is_read() {
             "WRITE"
+        } else if self.name.starts_with("dbms.") {
+            "DBMS"
         } else {
             "READ"
         }
+    }
+
+    /// The same procedure with another declaration.
+    pub(super) fn needing(self, needs: Needs) -> Self {
+        Self { needs, ..self }
     }
 
     /// The signature as documentation shows it: `db.labels() :: (label :: STRING)`.
@@ -134,6 +135,11 @@ impl Procedure {
     }
 }
 
+/// Declares that some procedures write the graph.
+fn writing(procedures: Vec<Procedure>) -> impl Iterator<Item = Procedure> {
+    procedures.into_iter().map(|it| it.needing(Needs::WRITE))
+}
+
 /// A procedure without parameters.
 pub(super) fn procedure(
     name: &str,
@@ -151,7 +157,7 @@ pub(super) fn procedure(
     )
 }
 
-/// A procedure with parameters, the first `required` of which must be given.
+/// A procedure that reads the graph, with parameters of which the first `required` must be given. Its body has only a view.
 pub(super) fn with_arguments(
     name: &str,
     description: &str,
@@ -175,6 +181,7 @@ pub(super) fn with_arguments(
         parameters: columns(parameters),
         required,
         results: columns(results),
+        needs: Needs::READ,
         body: Arc::new(body),
     }
 }
@@ -299,6 +306,7 @@ pub fn components(name: &'static str, version: &'static str) -> Procedure {
                 })
         },
     )
+    .needing(Needs::LOGIN)
 }
 
 /// What the program says about itself.
@@ -310,7 +318,8 @@ fn server_procedures(host: &Arc<Host>) -> Vec<Procedure> {
             "Answers true: the database can be reached.",
             &[("success", Type::Boolean)],
             |_, sink| sink(vec![Value::Bool(true)]),
-        ),
+        )
+        .needing(Needs::LOGIN),
         procedure(
             "db.info",
             "The identity of the graph and when it was made.",
@@ -337,7 +346,8 @@ fn server_procedures(host: &Arc<Host>) -> Vec<Procedure> {
                 ("flags", Type::List(Box::new(Type::String))),
             ],
             |context, sink| sink(vec![text(&context.caller.user), list([]), list([])]),
-        ),
+        )
+        .needing(Needs::LOGIN),
         procedure(
             "dbms.licenseAgreementDetails",
             "The licence under which the program runs.",

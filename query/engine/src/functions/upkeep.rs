@@ -9,7 +9,7 @@ use retrograph_errors::ErrorCode;
 use retrograph_graph::value::{Map, Value};
 
 use super::procedures::{procedure, with_arguments};
-use super::{CallContext, Procedure, in_use, list, text};
+use super::{CallContext, Needs, Procedure, in_use, list, text};
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host::Host;
 use crate::base::schema_items::{LOOKUPS, index_items};
@@ -130,7 +130,7 @@ pub(super) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
             "dbms.routing.getRoutingTable",
             "dbms.cluster.routing.getRoutingTable",
         ]
-        .map(|name| routes(name, host)),
+        .map(|name| routes(name, host).needing(Needs::LOGIN)),
     );
     procedures
 }

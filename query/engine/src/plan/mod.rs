@@ -82,6 +82,10 @@ pub struct Plan {
     pub commits: bool,
     /// Whether a part of it names the state to read.
     pub reads_past: bool,
+    /// The procedures that it calls.
+    pub calls: Vec<Arc<crate::functions::Procedure>>,
+    /// Whether one that administers is called within a query about the past.
+    pub administers_in_past: bool,
     /// Whether it makes so many lists and maps that the depth of its variables has to be looked at.
     pub nests_deeply: bool,
     /// How far its steps give the same answer again.

@@ -1,21 +1,59 @@
-//! What a plan asks its caller to be allowed.
+//! The one place where a statement is checked against the rights of its caller and against read mode.
+//!
+//! It goes by what the plan does and by what the procedures in it [declare](crate::Needs), before anything runs.
 
-use super::{Expression, Operator, Plan};
-use crate::base::authorizer::RequiredPrivileges;
+use super::{Access, Expression, Operator, Plan};
+use crate::base::authorizer::{Refusal, RequiredPrivileges};
+use crate::base::host_info::Caller;
+use crate::base::needs::{Effect, Right};
+use crate::functions::Procedure;
 
 impl Plan {
-    /// What it is about to do; `is_as_of` if the caller names the state to read.
-    pub(crate) fn required_privileges(&self, is_as_of: bool) -> RequiredPrivileges<'_> {
-        RequiredPrivileges {
-            access: self.access,
-            reads_past: is_as_of || self.reads_past,
+    /// Refuses a caller who lacks a right. `is_as_of` is true if the caller names the state to read.
+    pub(crate) fn authorize(&self, caller: &Caller, is_as_of: bool) -> Result<(), Refusal> {
+        let Some(authorizer) = &caller.authorizer else {
+            return Ok(());
+        };
+        let needs = |right| self.calls.iter().any(|it| it.needs.right == right);
+        let only_call = self.only_call();
+        authorizer.authorize(&RequiredPrivileges {
+            access: match self.access {
+                Access::Read if needs(Right::Write) => Access::Write,
+                access => access,
+            },
+            reads_past: is_as_of || self.reads_past || needs(Right::ReadPast),
             reads_files: self.reads_csv,
-            only_call: self.only_call(),
+            only_call: only_call.map(|procedure| &*procedure.name),
+            needs_only_login: only_call.is_some_and(|it| it.needs.right == Right::Login),
+        })?;
+        for procedure in &self.calls {
+            let missing = match procedure.needs.right {
+                Right::Admin if caller.is_confined => {
+                    "`admin` on every graph of every tenant, which the built-in role `admin` has"
+                }
+                Right::Audit if !caller.is_auditor => "`audit` on every graph",
+                _ => continue,
+            };
+            let name = &procedure.name;
+            return Err(Refusal::Forbidden(format!(
+                "`{name}` needs the action {missing}"
+            )));
         }
+        Ok(())
+    }
+
+    /// The most that it changes.
+    pub(crate) fn effect(&self) -> Effect {
+        let own = match self.access {
+            Access::Read => Effect::None,
+            Access::Write | Access::Schema => Effect::Data,
+        };
+        let effects = self.calls.iter().map(|procedure| procedure.needs.effect);
+        effects.fold(own, Effect::max)
     }
 
     /// The procedure that it calls if it is one call and nothing else.
-    fn only_call(&self) -> Option<&str> {
+    fn only_call(&self) -> Option<&Procedure> {
         let [unit, call] = self.pipeline.steps.as_slice() else {
             return None;
         };
@@ -30,7 +68,7 @@ impl Plan {
                     arguments,
                     ..
                 },
-            ) if arguments.iter().all(is_given) => Some(&procedure.name),
+            ) if arguments.iter().all(is_given) => Some(procedure),
             _ => None,
         }
     }

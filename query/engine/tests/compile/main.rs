@@ -31,6 +31,7 @@ fn procedures() -> Procedures {
             column("node", Type::Node),
             column("distance", Type::Integer),
         ],
+        needs: retrograph_engine::Needs::READ,
         body: Arc::new(|_, _, _| Ok(())),
     });
     procedures.register(Procedure {
@@ -39,6 +40,7 @@ fn procedures() -> Procedures {
         parameters: Vec::new(),
         required: 0,
         results: Vec::new(),
+        needs: retrograph_engine::Needs::READ,
         body: Arc::new(|_, _, _| Ok(())),
     });
     procedures

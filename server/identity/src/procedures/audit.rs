@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
 use retrograph_engine::types::Type;
 use retrograph_graph::ids::SystemTime;
@@ -13,7 +14,7 @@ use crate::{AuditedChange, AuditedFailure, DEFAULT_TENANT};
 
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::auditors(
+        Entry::new(Needs::AUDIT,
             "audit.failedLogins",
             "Failed logins, the last first: of the users of the caller's tenant, or all.",
         )
@@ -26,7 +27,7 @@ pub(super) fn entries() -> Vec<Entry> {
         .gives("last", Type::DateTime)
         .gives("hasOlder", Type::Boolean)
         .rows(failed_logins),
-        Entry::auditors(
+        Entry::new(Needs::AUDIT,
             "audit.changes",
             "Who changed users, roles, keys and graphs, the last first: by users of the caller's tenant, or all.",
         )

@@ -2,22 +2,18 @@
 
 use std::sync::Arc;
 
-use retrograph_engine::Caller;
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::types::Type;
-use retrograph_engine::{QueryError, Refusal};
+use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::value::Value;
 
 use super::arguments::Arguments;
-use crate::{Action, Authenticator, Author, Directory};
+use crate::{Authenticator, Author, Directory};
 
 /// Rows of results.
 pub(super) type Rows = Vec<Vec<Value>>;
 
 type Body = dyn Fn(&Call<'_, '_>) -> Result<Rows, QueryError> + Send + Sync;
-
-/// Whom a procedure is for: the action that is missing if not for a caller.
-type Allows = fn(&Caller) -> Result<(), &'static str>;
 
 /// A call that is allowed.
 pub(super) struct Call<'a, 'c> {
@@ -38,7 +34,7 @@ impl Call<'_, '_> {
 pub(super) struct Entry {
     name: &'static str,
     description: &'static str,
-    allows: Allows,
+    needs: Needs,
     parameters: Vec<(String, Type)>,
     required: usize,
     results: Vec<(String, Type)>,
@@ -46,31 +42,16 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    fn new(name: &'static str, description: &'static str, allows: Allows) -> Self {
+    pub(super) fn new(needs: Needs, name: &'static str, description: &'static str) -> Self {
         Self {
             name,
             description,
-            allows,
+            needs,
             parameters: Vec::new(),
             required: 0,
             results: Vec::new(),
             body: Box::new(|_| Ok(Rows::new())),
         }
-    }
-
-    /// One for those who administer.
-    pub(super) fn administrators(name: &'static str, description: &'static str) -> Self {
-        Self::new(name, description, administrators)
-    }
-
-    /// One for those who audit.
-    pub(super) fn auditors(name: &'static str, description: &'static str) -> Self {
-        Self::new(name, description, auditors)
-    }
-
-    /// One for everybody.
-    pub(super) fn everybody(name: &'static str, description: &'static str) -> Self {
-        Self::new(name, description, |_| Ok(()))
     }
 
     /// With one more parameter.
@@ -113,7 +94,7 @@ impl Entry {
     pub(super) fn procedure(self, authenticator: &Arc<Authenticator>) -> Procedure {
         let authenticator = Arc::clone(authenticator);
         let Self {
-            name, allows, body, ..
+            name, needs, body, ..
         } = self;
         Procedure {
             name: name.to_owned(),
@@ -121,11 +102,8 @@ impl Entry {
             parameters: self.parameters,
             required: self.required,
             results: self.results,
+            needs,
             body: Arc::new(move |context, values, sink| {
-                if let Err(missing) = allows(context.caller) {
-                    let reason = format!("`{name}` needs the action `{missing}` on every graph");
-                    return Err(Refusal::Forbidden(reason).into());
-                }
                 let call = Call {
                     authenticator: &authenticator,
                     directory: authenticator.directory(),
@@ -141,19 +119,4 @@ impl Entry {
 /// A list of strings.
 pub(super) fn texts() -> Type {
     Type::List(Box::new(Type::String))
-}
-
-fn auditors(caller: &Caller) -> Result<(), &'static str> {
-    match caller.is_auditor {
-        true => Ok(()),
-        false => Err(Action::Audit.name()),
-    }
-}
-
-/// Whether somebody administers; if not, what is missing.
-pub(super) fn administrators(caller: &Caller) -> Result<(), &'static str> {
-    match caller.is_confined {
-        true => Err(Action::Admin.name()),
-        false => Ok(()),
-    }
 }

@@ -1,5 +1,6 @@
 //! API keys by procedure.
 
+use retrograph_engine::Needs;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
 
@@ -8,7 +9,7 @@ use crate::ApiKeyInfo;
 
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "apiKey.create",
             "Makes an API key for a user. It is told here and never again.",
         )
@@ -28,13 +29,13 @@ pub(super) fn entries() -> Vec<Entry> {
                 made.key.expose().into(),
             ]])
         }),
-        Entry::administrators("apiKey.drop", "Removes an API key.")
+        Entry::new(Needs::ADMINISTER, "apiKey.drop", "Removes an API key.")
             .takes("id", Type::String)
             .does(|call| {
                 let id = call.arguments.text(0)?;
                 Ok(call.directory.drop_api_key(call.actor(), &id)?)
             }),
-        Entry::administrators(
+        Entry::new(Needs::INSPECT,
             "apiKey.list",
             "The API keys, without their secrets. `expires` is in microseconds since the Unix epoch.",
         )

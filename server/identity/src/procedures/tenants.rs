@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_admission::Limits;
+use retrograph_engine::Needs;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
 
@@ -12,13 +13,13 @@ use crate::{Grant, TenantInfo};
 /// The procedures over tenants, and over what they and their users may take.
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::administrators("tenant.create", "Makes a tenant without users and graphs.")
+        Entry::new(Needs::ADMINISTER, "tenant.create", "Makes a tenant without users and graphs.")
             .takes("name", Type::String)
             .does(|call| {
                 let name = call.arguments.text(0)?;
                 Ok(call.directory.create_tenant(call.actor(), &name)?)
             }),
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "tenant.drop",
             "Removes a tenant that has no users and graphs.",
         )
@@ -27,7 +28,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let name = call.arguments.text(0)?;
             Ok(call.directory.drop_tenant(call.actor(), &name)?)
         }),
-        Entry::administrators(
+        Entry::new(Needs::INSPECT,
             "tenant.list",
             "The tenants with their limits, users, graphs, and what others let them do.",
         )
@@ -40,7 +41,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let tenants = call.directory.tenants()?;
             Ok(tenants.into_iter().map(row).collect())
         }),
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "tenant.setLimits",
             "Says what the users of a tenant may take together: weight, concurrent, queued, timeMs, memoryBytes, \
              rows, unitsPerSecond, unitsBurst. What is not named stays; null takes a limit away.",
@@ -53,7 +54,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let limits = call.arguments.limits(1, limits)?;
             Ok(call.directory.limit_tenant(call.actor(), &name, &limits)?)
         }),
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "user.setLimits",
             "Says what a user may take of what the tenant may, as tenant.setLimits does.",
         )
@@ -65,21 +66,21 @@ pub(super) fn entries() -> Vec<Entry> {
             let limits = call.arguments.limits(1, limits)?;
             Ok(call.directory.limit_user(call.actor(), &name, &limits)?)
         }),
-        Entry::administrators("tenant.assignUser", "Moves a user to a tenant.")
+        Entry::new(Needs::ADMINISTER, "tenant.assignUser", "Moves a user to a tenant.")
             .takes("tenant", Type::String)
             .takes("user", Type::String)
             .does(|call| {
                 let (tenant, user) = (call.arguments.text(0)?, call.arguments.text(1)?);
                 Ok(call.directory.assign_user(call.actor(), &tenant, &user)?)
             }),
-        Entry::administrators("tenant.assignGraph", "Gives a graph to a tenant.")
+        Entry::new(Needs::ADMINISTER, "tenant.assignGraph", "Gives a graph to a tenant.")
             .takes("tenant", Type::String)
             .takes("graph", Type::String)
             .does(|call| {
                 let (tenant, graph) = (call.arguments.text(0)?, call.arguments.text(1)?);
                 Ok(call.directory.assign_graph(call.actor(), &tenant, &graph)?)
             }),
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "tenant.grant",
             "Says what the users of a tenant may do with a graph of another one, as far as their roles allow it, \
              in place of what was said before.",

@@ -5,18 +5,19 @@ use std::sync::Arc;
 
 use retrograph_engine::Caller;
 use retrograph_engine::types::Type;
+use retrograph_engine::{Effect, Needs, Right};
 use retrograph_engine::{QueryError, Refusal};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
 
-use super::entry::{Call, Entry, administrators, texts};
+use super::entry::{Call, Entry, texts};
 use super::tenants::limits;
 use super::{CHANGE_PASSWORD, if_there};
 use crate::{DirectoryError, Secret, UserChanges, UserInfo};
 
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "user.create",
             "Makes a user; without a password they log in by API keys only. Of a user of the name it says what \
              happens: 'fail', 'keep' or 'replace'.",
@@ -39,7 +40,7 @@ pub(super) fn entries() -> Vec<Entry> {
                 .directory
                 .make_user(call.actor(), &name, &user, existing)?)
         }),
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "user.alter",
             "Changes what is given of a user: the password, whether it is to be changed at the next login, whether \
              the user is suspended.",
@@ -61,7 +62,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let altered = call.directory.alter_user(call.actor(), &name, &changes);
             if_there(altered, arguments.flag(4, false)?)
         }),
-        Entry::administrators("user.drop", "Removes a user with their API keys.")
+        Entry::new(Needs::ADMINISTER, "user.drop", "Removes a user with their API keys.")
             .takes("name", Type::String)
             .may_take("ifExists", Type::Boolean)
             .does(|call| {
@@ -69,7 +70,7 @@ pub(super) fn entries() -> Vec<Entry> {
                 let dropped = call.directory.drop_user(call.actor(), &name);
                 if_there(dropped, call.arguments.flag(1, false)?)
             }),
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "user.rename",
             "Gives a user another name. Who is logged in under the old one logs in again.",
         )
@@ -81,7 +82,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let renamed = call.directory.rename_user(call.actor(), &name, &to);
             if_there(renamed, call.arguments.flag(2, false)?)
         }),
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "user.setPassword",
             "Sets the password of a user, to be changed at the next login unless said otherwise.",
         )
@@ -95,11 +96,11 @@ pub(super) fn entries() -> Vec<Entry> {
                 .directory
                 .set_password(call.actor(), &name, &password, must_change)?)
         }),
-        Entry::everybody(CHANGE_PASSWORD, "Changes the caller's own password.")
+        Entry::new(Needs::new(Right::Login, Effect::Administration), CHANGE_PASSWORD, "Changes the caller's own password.")
             .takes("old", Type::String)
             .takes("new", Type::String)
             .does(change_password),
-        Entry::administrators(
+        Entry::new(Needs::ADMINISTER,
             "user.suspend",
             "Forbids a user to log in and to do anything, or allows it again.",
         )
@@ -110,7 +111,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let name = call.arguments.text(0)?;
             Ok(call.directory.suspend(call.actor(), &name, suspended)?)
         }),
-        with_columns(Entry::administrators(
+        with_columns(Entry::new(Needs::INSPECT,
             "user.list",
             "The users with their roles.",
         ))
@@ -118,7 +119,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let users = call.directory.users()?;
             Ok(users.into_iter().map(row).collect())
         }),
-        with_columns(Entry::everybody(
+        with_columns(Entry::new(Needs::LOGIN,
             "user.current",
             "The caller as user.list shows them; of somebody who is no user here, the name alone.",
         ))
@@ -136,7 +137,7 @@ pub(super) fn entries() -> Vec<Entry> {
             };
             Ok(vec![row])
         }),
-        Entry::everybody(
+        Entry::new(Needs::LOGIN,
             "user.grants",
             "What users are granted by their roles: the caller; for administrators, those that are named.",
         )
@@ -198,12 +199,10 @@ fn address_of(caller: &Caller) -> Option<IpAddr> {
 fn grants(call: &Call<'_, '_>) -> Result<Vec<Vec<Value>>, QueryError> {
     let caller = call.context.caller;
     let names = call.arguments.optional_names(0)?;
-    if names.is_some()
-        && let Err(missing) = administrators(caller)
-    {
-        let reason = format!(
-            "what others are granted is told to those who have the action `{missing}` on every graph"
-        );
+    if names.is_some() && caller.is_confined {
+        let reason =
+            "what others are granted is told to those who have the action `admin` on every graph"
+                .to_owned();
         return Err(Refusal::Forbidden(reason).into());
     }
     let users = call.directory.users()?;

@@ -8,6 +8,7 @@ use std::sync::{Arc, Weak};
 
 use retrograph_bolt::Value as Sent;
 use retrograph_bolt::value::{Map, map};
+use retrograph_engine::Needs;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
@@ -90,7 +91,7 @@ impl Servers {
 }
 
 /// The names by which clients call for the table.
-pub const PROCEDURES: [&str; 2] = [
+const PROCEDURES: [&str; 2] = [
     "dbms.routing.getRoutingTable",
     "dbms.cluster.routing.getRoutingTable",
 ];
@@ -138,6 +139,7 @@ pub fn procedures(
                     ("ttl", Type::Integer),
                     ("servers", Type::List(Box::new(Type::Map))),
                 ]),
+                needs: Needs::LOGIN,
                 body: Arc::new(move |_, arguments, sink| {
                     let found = match arguments.first() {
                         Some(Value::Map(context)) => match context.get("address") {

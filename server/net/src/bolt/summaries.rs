@@ -4,6 +4,7 @@ use retrograph_bolt::message::request::NotificationFilter;
 use retrograph_bolt::value::map;
 use retrograph_bolt::{Encoder, Metadata, Value, Version};
 use retrograph_cypher::ast::{Clause, Query, SchemaCommand, ShowSubject, StatementBody};
+use retrograph_engine::Effect;
 use retrograph_engine::plan::Access;
 use retrograph_engine::{Consistency, Summary};
 
@@ -40,7 +41,10 @@ pub fn of(
     is_autocommit: bool,
 ) -> Metadata {
     let subject = match summary.access {
-        Access::Read => Subject::of(query),
+        Access::Read => match Subject::of(query) {
+            Subject::Data if summary.effect == Effect::Administration => Subject::Server,
+            subject => subject,
+        },
         Access::Write | Access::Schema => Subject::Data,
     };
     let milliseconds = i64::try_from(summary.run_time.as_millis()).unwrap_or(i64::MAX);

@@ -202,8 +202,13 @@ impl Api {
             .map_err(refused)?;
         let found = call.session.targets.lock().find(named, &identity);
         let target = found.map_err(refused)?;
-        let tag = call.session.tag;
-        let terms = Terms { tag, ..terms };
+        let (tag, needs) = (call.session.tag, call.session.needs);
+        (identity.require(needs.right, target.graph_name())).map_err(refused)?;
+        let terms = Terms {
+            tag,
+            is_read_only: terms.is_read_only || needs.is_read(),
+            ..terms
+        };
         let mut options = target.options(terms, caller).map_err(refused)?;
         options.timeout = call.shorten(options.timeout);
         Ok((target, options, identity))

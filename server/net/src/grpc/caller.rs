@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use opentelemetry::trace::SpanContext;
 use parking_lot::Mutex;
 use retrograph_bolt::Failure;
+use retrograph_engine::Needs;
 use retrograph_errors::ErrorCode;
 use retrograph_identity::{Credentials, Secret};
 use sha2::{Digest, Sha256};
@@ -38,6 +39,8 @@ pub struct Session {
     pub span: Option<SpanContext>,
     /// The tag that the member gave the call which passed it on.
     pub tag: Option<Tag>,
+    /// What the method has declared.
+    pub needs: Needs,
 }
 
 /// A call.

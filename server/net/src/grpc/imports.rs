@@ -23,14 +23,14 @@ use retrograph_proto::v1::imports_server::Imports;
 use retrograph_server::DatabaseError;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::admin::{administers, author, database};
+use super::admin::{author, database};
 use super::api::Api;
 use super::caller::Call;
 use super::imported::ImportedSource;
 use super::query::may_manage_others;
 use super::responses::{RequestStream, ResponseSender, cancelled};
 use super::{status, terms};
-use crate::identity::of_refusal;
+
 use crate::target::{Target, Terms};
 
 /// The level of entries that members have to be able to apply for a load in bulk.
@@ -177,7 +177,7 @@ impl Api {
         }
         let base = &self.shared.database;
         if matches!(base.graph(name), Err(DatabaseError::NoSuchGraph { .. }))
-            && administers(&call.session.caller.identity).is_ok()
+            && may_manage_others(&call.session.caller.identity)
         {
             let made = base.create_graph_by(name, author(call));
             made.map_err(|error| database(&error))?;
@@ -231,19 +231,9 @@ impl Api {
         responses: &Responses,
     ) -> Result<(), Status> {
         let (target, options) = self.import_target(call, &sent.graph)?;
-        let may = |access| {
-            let required = RequiredPrivileges {
-                access,
-                reads_past: false,
-                reads_files: false,
-                only_call: None,
-            };
-            let authorizer = options.authorizer.as_ref();
-            authorizer.map_or(Ok(()), |authorizer| authorizer.authorize(&required))
-        };
-        may(Access::Write).map_err(|refusal| status::of(&of_refusal(&refusal)))?;
-
-        let may_change_schema = may(Access::Schema).is_ok();
+        let schema = RequiredPrivileges::only(Access::Schema);
+        let authorizer = options.authorizer.as_ref();
+        let may_change_schema = authorizer.is_none_or(|it| it.authorize(&schema).is_ok());
         let mut source = ImportedSource::new(sent, requests, responses, may_change_schema);
         let origin = Path::new(&sent.origin);
         let job = match &*sent.job {

@@ -6,6 +6,9 @@ use std::sync::Arc;
 use prost::Message as _;
 use prost_types::FileDescriptorSet;
 
+use retrograph_engine::Needs;
+
+use super::declarations;
 use crate::metrics::{Register, Requests};
 
 /// A method, or all that are none of ours.
@@ -15,6 +18,8 @@ pub struct Method {
     pub traced: Option<Arc<str>>,
     /// What is counted of it.
     pub requests: Arc<Requests>,
+    /// What it needs and changes; absent for a method of ours that has not declared that.
+    pub needs: Option<Needs>,
 }
 
 /// The methods by the paths of their calls.
@@ -29,9 +34,9 @@ impl Methods {
     pub fn new(register: &Register) -> Self {
         let count = |name: String| register.requests("grpc", name);
         let mut known = HashMap::new();
-        for (described, is_traced) in [
+        for (described, is_ours) in [
             (retrograph_proto::DESCRIPTORS, true),
-            // Probes ask every few seconds.
+            // Probes ask every few seconds, so they are not traced.
             (tonic_health::pb::FILE_DESCRIPTOR_SET, false),
         ] {
             // What the build made can be read.
@@ -46,8 +51,12 @@ impl Methods {
                         known.insert(
                             format!("/{name}"),
                             Method {
-                                traced: is_traced.then(|| name.into()),
+                                traced: is_ours.then(|| name.into()),
                                 requests: count(format!("{service}/{method}")),
+                                needs: match is_ours {
+                                    true => declarations::of(&format!("{service}/{method}")),
+                                    false => Some(Needs::LOGIN),
+                                },
                             },
                         );
                     }
@@ -59,6 +68,7 @@ impl Methods {
             other: Method {
                 traced: None,
                 requests: count("other".to_owned()),
+                needs: Some(Needs::LOGIN),
             },
         }
     }
@@ -72,6 +82,15 @@ impl Methods {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_method_declares_what_it_needs() {
+        let methods = Methods::new(&Register::default());
+        assert!(methods.known.len() > 40);
+        for (path, method) in &methods.known {
+            assert!(method.needs.is_some(), "{path} has no declaration");
+        }
+    }
 
     #[test]
     fn methods_are_known_by_their_paths_and_others_are_all_one() {

@@ -16,6 +16,7 @@ mod api;
 mod awaited;
 pub(crate) mod caller;
 mod changes;
+mod declarations;
 mod elements;
 mod feed_turns;
 mod imported;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use prost::Message as _;
+use retrograph_engine::Effect;
 use retrograph_engine::plan::Access;
 use retrograph_engine::{
     CancelToken, Consistency, Control, QueryError, Reservation, RowSink, Summary, Ticket, Views,
@@ -279,6 +280,7 @@ pub fn summary_of(summary: &Summary, wanted: Wanted, stated: Option<Receipt>) ->
     };
     let counters = &summary.counters;
     let access = match summary.access {
+        Access::Read if summary.effect == Effect::Administration => v1::Access::Schema,
         Access::Read => v1::Access::Read,
         Access::Write => v1::Access::Write,
         Access::Schema => v1::Access::Schema,

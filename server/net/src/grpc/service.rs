@@ -15,7 +15,9 @@ use hyper_util::rt::TokioIo;
 use opentelemetry::trace::SpanContext;
 use parking_lot::Mutex;
 use retrograph_bolt::Failure;
+use retrograph_engine::{Needs, Right};
 use retrograph_errors::ErrorCode;
+use retrograph_identity::EVERY_GRAPH;
 use retrograph_members::MemberStream;
 use retrograph_proto::v1::admin_server::AdminServer;
 use retrograph_proto::v1::imports_server::ImportsServer;
@@ -360,7 +362,10 @@ impl Connection {
             .into_http();
         };
         if *name != OPEN_TO_ALL {
-            match self.caller(request.headers()).await {
+            let Some(needs) = self.service.methods.of(path).needs else {
+                return Status::unimplemented("the method has not declared its rights").into_http();
+            };
+            match self.admitted_caller(request.headers(), needs).await {
                 Err(status) => return status.into_http(),
                 Ok(caller) => {
                     if let (Some(cluster), false) =
@@ -380,6 +385,7 @@ impl Connection {
                         caller,
                         targets,
                         span,
+                        needs,
                         tag: relay::tag_in(request.headers()).filter(|_| self.is_of_member),
                     });
                     request.extensions_mut().insert(session);
@@ -388,6 +394,23 @@ impl Connection {
         }
         self.is_used.store(true, Ordering::Relaxed);
         handler(request).await
+    }
+
+    /// Who calls, unless a method needs a right beyond single graphs that they lack.
+    async fn admitted_caller(
+        &self,
+        headers: &http::HeaderMap,
+        needs: Needs,
+    ) -> Result<Caller, Status> {
+        let caller = self.caller(headers).await?;
+        if matches!(needs.right, Right::Admin | Right::Audit) {
+            let identity = caller.identity.clone();
+            let decided =
+                tokio::task::spawn_blocking(move || identity.require(needs.right, EVERY_GRAPH));
+            let decided = decided.await.map_err(|_| super::responses::lost())?;
+            decided.map_err(|failure| status::of(&failure))?;
+        }
+        Ok(caller)
     }
 
     /// Who calls.

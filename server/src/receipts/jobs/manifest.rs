@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::Needs;
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::types::Type;
 use retrograph_engine::{QueryError, RuntimeError};
@@ -23,7 +24,7 @@ type Step = (u64, u64, Vec<u8>);
 pub(super) fn manifest(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        NAME,
+        (NAME, Needs::READ),
         "The steps of a `job` in their order, or those `from` one on: the number of the leaf in the ledger, what the leaf \
          hashes, the proof, and the signed tree head that it leads to. The `kind` tells jobs of one name apart: 'import', \
          'export', 'query', 'verification' or 'index'. For those who may audit, and but for imports for whose job it is.",

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure, instant_utc};
 use retrograph_engine::types::Type;
+use retrograph_engine::{Effect, Needs, Right};
 use retrograph_engine::{QueryError, Refusal, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
@@ -17,7 +18,7 @@ use super::step::{JobKind, JobState, JobStep, all_steps, last_step};
 use super::verification;
 use crate::database::Database;
 use crate::procedures::{is_true, text};
-use crate::receipts::procedures::{int, listing, may_audit, sees_all};
+use crate::receipts::procedures::{int, listing, sees_all};
 use crate::registry;
 
 /// For how long after a step a job counts as running, in microseconds. Those who run one take steps more often.
@@ -75,7 +76,7 @@ fn append(database: &Database, graph: &Graph, step: &mut JobStep) -> Result<(), 
 fn list(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.jobs",
+        ("graph.jobs", Needs::READ),
         "The exports, long queries, verifications and builds of indexes of this graph, and how far they have come. One that has \
          not ended is `running`, and `at rest` after a minute without a step. Who may not audit sees their own.",
         &[],
@@ -122,7 +123,7 @@ fn list(database: &Arc<Database>) -> Procedure {
 fn record(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.recordStep",
+        ("graph.recordStep", Needs::new(Right::Read, Effect::Record)),
         "States in the ledger that the caller has written so many `bytes` from a `version` of this graph, as the next `step` of \
          a `job` of the `kind` 'export' or 'query'. `retrograph export` and `retrograph query` call it for --job.",
         &[
@@ -169,10 +170,9 @@ fn record(database: &Arc<Database>) -> Procedure {
 }
 
 fn verify(database: &Arc<Database>) -> Procedure {
-    const NAME: &str = "graph.verify";
     listing(
         database,
-        NAME,
+        ("graph.verify", Needs::new(Right::Audit, Effect::Record)),
         "Takes the next step of a `job` that checks all that this graph stores, and begins it if there is none. It is to be \
          called until the `state` is no longer 'unfinished'; `retrograph job verify` does. For those who may audit.",
         &[("job", Type::String)],
@@ -184,7 +184,6 @@ fn verify(database: &Arc<Database>) -> Procedure {
             ("remark", Type::String),
         ],
         Box::new(|database, context, arguments, sink| {
-            may_audit(context, NAME)?;
             let (graph, job) = (context.read.graph(), text(arguments, 0));
             let mut step = match last_step(graph, (JobKind::Verification, &job), 1)? {
                 None => verification::first(context, &job),
@@ -212,7 +211,10 @@ fn verify(database: &Arc<Database>) -> Procedure {
 fn cancel(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        "graph.cancelJob",
+        (
+            "graph.cancelJob",
+            Needs::new(Right::Read, Effect::Administration),
+        ),
         "Ends a `job` of the `kind` 'export', 'query' or 'verification' for good: its next step is refused. No row if there \
          is none. For whoever began it, and those who administer.",
         &[("job", Type::String), ("kind", Type::String)],

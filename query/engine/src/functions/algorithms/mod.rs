@@ -27,6 +27,7 @@ use self::projection::Projection;
 use self::settings::Settings;
 use super::{CallContext, Procedure, Rows, wrong_type};
 use crate::base::error::QueryError;
+use crate::base::needs::Needs;
 use crate::base::types::Type;
 
 /// What computes the rows of an algorithm.
@@ -212,6 +213,7 @@ fn algorithm(
         parameters,
         required,
         results: owned(results),
+        needs: Needs::READ,
         body: Arc::new(move |context, arguments, _| {
             context.later = Some(body(context, arguments)?);
             Ok(())

@@ -17,6 +17,7 @@ use retrograph_graph::{ElementState, GraphRead, Holding};
 
 use super::{bool_at, entry, map_at, map_from, map_of, size_of_int, str_at, string, whole, wrong};
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
+use crate::base::needs::Needs;
 use crate::base::summary::Counters;
 use crate::base::types::Type;
 use crate::functions::past::undo;
@@ -247,6 +248,10 @@ pub(super) fn procedures() -> Vec<Procedure> {
                 entry.results,
                 move |_, _, _| Err(only_called(name)),
             )
+            .needing(match entry.may {
+                May::Read => Needs::READ,
+                May::Write | May::Commit => Needs::WRITE,
+            })
         })
         .collect()
 }

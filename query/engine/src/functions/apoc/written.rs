@@ -12,6 +12,7 @@ use retrograph_graph::value::{Map, Value};
 use super::path::nodes_of;
 use super::{any, convert, entry, items, list, list_of, map_at, map_from, map_of};
 use crate::base::error::{QueryError, RuntimeError};
+use crate::base::needs::Needs;
 use crate::base::output::element_named;
 use crate::base::types::Type;
 use crate::functions::procedures::with_arguments;
@@ -551,6 +552,11 @@ pub(super) fn procedures() -> Vec<Procedure> {
                     .into())
                 },
             )
+            .needing(if entry.writes {
+                Needs::WRITE
+            } else {
+                Needs::READ
+            })
         })
         .collect()
 }

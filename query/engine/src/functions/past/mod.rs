@@ -26,10 +26,10 @@ use retrograph_graph::{CommitHeader, GraphRead};
 
 use super::temporal::instant_utc;
 use super::{CallContext, Procedure, Rows, text};
-use crate::base::access::Access;
-use crate::base::authorizer::RequiredPrivileges;
+
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host::Host;
+use crate::base::needs::Needs;
 use crate::base::types::Type;
 
 /// What finds the rows of a procedure.
@@ -199,13 +199,8 @@ fn procedure(
         parameters: parameters.iter().map(named).collect(),
         required,
         results: results.iter().copied().flatten().map(named).collect(),
+        needs: Needs::READ_PAST,
         body: Arc::new(move |context, arguments, _| {
-            if let Some(authorizer) = &context.caller.authorizer {
-                authorizer.authorize(&RequiredPrivileges {
-                    reads_past: true,
-                    ..RequiredPrivileges::only(Access::Read)
-                })?;
-            }
             context.later = Some(body(&host, context, arguments)?);
             Ok(())
         }),

@@ -82,14 +82,20 @@ fn users_of(name: &str, source: Source) -> Listing {
         ("tenant", Type::String),
         ("hasPassword", Type::Boolean),
     ];
-    listing_of(name, &columns, 5, move |context, _| {
-        let mut rows = source.rows(context, &[])?;
-        for row in &mut rows {
-            // Users have no home database.
-            row.insert(4, Value::Null);
-        }
-        Ok(rows)
-    })
+    listing_of(
+        name,
+        source.procedure.needs,
+        &columns,
+        5,
+        move |context, _| {
+            let mut rows = source.rows(context, &[])?;
+            for row in &mut rows {
+                // Users have no home database.
+                row.insert(4, Value::Null);
+            }
+            Ok(rows)
+        },
+    )
 }
 
 /// `SHOW RECEIPTS`, where answers can be stated.
@@ -136,6 +142,7 @@ pub(super) fn roles(
     };
     Some(listing_of(
         "SHOW ROLES",
+        source.procedure.needs,
         &columns,
         shown,
         move |context, _| {
@@ -168,6 +175,7 @@ pub(super) fn privileges(
             Source::new(procedures, "role.list", &columns)?
         }
     };
+    let needs = source.procedure.needs;
     let mut columns = match shown_as {
         PrivilegesAs::Columns => vec![
             ("access", Type::String),
@@ -210,7 +218,7 @@ pub(super) fn privileges(
             .flat_map(|grant| granted(grant, shown_as))
             .collect())
     };
-    Some(listing_of("SHOW PRIVILEGES", &columns, shown, body))
+    Some(listing_of("SHOW PRIVILEGES", needs, &columns, shown, body))
 }
 
 /// The rows of a grant, one for each of its actions.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use retrograph_graph::value::{Map, Value};
 
 use super::{Listing, Row, listing_of, strings};
+use crate::base::needs::{Needs, Right};
 use crate::base::types::Type;
 use crate::functions::registry::category;
 use crate::functions::{Procedure, Procedures, aggregates, all, list, text};
@@ -74,7 +75,7 @@ pub(super) fn functions(is_built_in: Option<bool>) -> Listing {
         ("isDeprecated", Type::Boolean),
         ("deprecatedBy", Type::String),
     ];
-    listing_of("SHOW FUNCTIONS", &columns, 3, move |_, _| {
+    listing_of("SHOW FUNCTIONS", Needs::LOGIN, &columns, 3, move |_, _| {
         // All functions are built in.
         if is_built_in == Some(false) {
             return Ok(Vec::new());
@@ -122,7 +123,7 @@ pub(super) fn procedures(procedures: &Procedures) -> Listing {
     ];
     // A procedure registered later clears the plans, and so this list.
     let all: Vec<Arc<Procedure>> = procedures.all().into_iter().cloned().collect();
-    listing_of("SHOW PROCEDURES", &columns, 4, move |_, _| {
+    listing_of("SHOW PROCEDURES", Needs::LOGIN, &columns, 4, move |_, _| {
         let typed = |columns: &[(String, Type)]| {
             list(
                 columns
@@ -141,7 +142,7 @@ pub(super) fn procedures(procedures: &Procedures) -> Listing {
                     text(procedure.signature()),
                     typed(&procedure.parameters),
                     typed(&procedure.results),
-                    Value::Bool(false),
+                    Value::Bool(procedure.needs.right == Right::Admin),
                     Value::Null,
                     Value::Null,
                     Value::Bool(false),

@@ -17,7 +17,7 @@ use retrograph_graph::value::Value;
 
 use crate::base::error::QueryError;
 use crate::base::types::Type;
-use crate::functions::{CallContext, Procedure, Procedures};
+use crate::functions::{CallContext, Needs, Procedure, Procedures};
 
 /// Something that SHOW lists.
 pub(crate) struct Listing {
@@ -88,6 +88,7 @@ pub(crate) fn listing(subject: &ShowSubject, procedures: &Procedures) -> Option<
 /// A listing whose rows `rows` finds, given the arguments.
 fn listing_of(
     name: &str,
+    needs: Needs,
     columns: &[(&str, Type)],
     shown: usize,
     rows: impl Fn(&mut CallContext<'_>, &[Value]) -> Result<Vec<Row>, QueryError>
@@ -106,6 +107,7 @@ fn listing_of(
             parameters: Vec::new(),
             required: 0,
             results,
+            needs,
             body: Arc::new(move |context, arguments, sink| {
                 rows(context, arguments)?.into_iter().try_for_each(sink)
             }),

@@ -4,6 +4,7 @@ use retrograph_cypher::ast::{ConstraintFilter, ConstraintSort, IndexKind};
 use retrograph_graph::value::Value;
 
 use super::{Listing, Row, listing_of, strings};
+use crate::base::needs::Needs;
 use crate::base::schema_items::{IndexItem, constraint_items, index_items, lookup_items};
 use crate::base::types::Type;
 use crate::functions::{list, text};
@@ -29,14 +30,20 @@ pub(super) fn indexes(kind: Option<IndexKind>) -> Listing {
         ("createStatement", Type::String),
         ("coversFrom", Type::Integer),
     ];
-    listing_of("SHOW INDEXES", &columns, 12, move |context, _| {
-        let items = lookup_items().into_iter();
-        Ok(items
-            .chain(index_items(context.read))
-            .filter(|item| kind.is_none_or(|kind| kind == item.kind))
-            .map(index_row)
-            .collect())
-    })
+    listing_of(
+        "SHOW INDEXES",
+        Needs::READ,
+        &columns,
+        12,
+        move |context, _| {
+            let items = lookup_items().into_iter();
+            Ok(items
+                .chain(index_items(context.read))
+                .filter(|item| kind.is_none_or(|kind| kind == item.kind))
+                .map(index_row)
+                .collect())
+        },
+    )
 }
 
 fn index_row(item: IndexItem) -> Row {
@@ -85,34 +92,41 @@ pub(super) fn constraints(filter: ConstraintFilter) -> Listing {
         ("options", Type::Map),
         ("createStatement", Type::String),
     ];
-    listing_of("SHOW CONSTRAINTS", &columns, 8, move |context, _| {
-        let items = constraint_items(context.read);
-        Ok(items
-            .into_iter()
-            .filter(|item| {
-                filter
-                    .is_relationship
-                    .is_none_or(|wanted| wanted == item.is_relationship)
-                    && filter.sort.is_none_or(|sort| sort == item.sort)
-            })
-            .map(|item| {
-                let owns_index = matches!(item.sort, ConstraintSort::Unique | ConstraintSort::Key);
-                vec![
-                    Value::Int(item.id),
-                    Value::String(item.name.clone()),
-                    text(item.kind()),
-                    text(item.entity()),
-                    list([text(&item.target)]),
-                    list(item.properties.iter().map(text)),
-                    match owns_index {
-                        true => Value::String(item.name.clone()),
-                        false => Value::Null,
-                    },
-                    item.types.as_ref().map_or(Value::Null, text),
-                    item.options(),
-                    text(item.statement()),
-                ]
-            })
-            .collect())
-    })
+    listing_of(
+        "SHOW CONSTRAINTS",
+        Needs::READ,
+        &columns,
+        8,
+        move |context, _| {
+            let items = constraint_items(context.read);
+            Ok(items
+                .into_iter()
+                .filter(|item| {
+                    filter
+                        .is_relationship
+                        .is_none_or(|wanted| wanted == item.is_relationship)
+                        && filter.sort.is_none_or(|sort| sort == item.sort)
+                })
+                .map(|item| {
+                    let owns_index =
+                        matches!(item.sort, ConstraintSort::Unique | ConstraintSort::Key);
+                    vec![
+                        Value::Int(item.id),
+                        Value::String(item.name.clone()),
+                        text(item.kind()),
+                        text(item.entity()),
+                        list([text(&item.target)]),
+                        list(item.properties.iter().map(text)),
+                        match owns_index {
+                            true => Value::String(item.name.clone()),
+                            false => Value::Null,
+                        },
+                        item.types.as_ref().map_or(Value::Null, text),
+                        item.options(),
+                        text(item.statement()),
+                    ]
+                })
+                .collect())
+        },
+    )
 }

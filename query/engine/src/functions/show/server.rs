@@ -6,10 +6,10 @@ use retrograph_graph::GraphRead;
 use retrograph_graph::value::Value;
 
 use super::{Listing, Row, listing_of, named, optional, strings};
-use crate::base::authorizer::Refusal;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host::Host;
 use crate::base::host_info::{DatabaseDescription, ServedDatabase, ServerDescription, Setting};
+use crate::base::needs::Needs;
 use crate::base::types::Type;
 use crate::functions::temporal::instant_utc;
 use crate::functions::{CallContext, list, text};
@@ -94,6 +94,7 @@ pub(super) fn databases(
     let host = Arc::clone(host);
     listing_of(
         "SHOW DATABASES",
+        Needs::LOGIN,
         &columns,
         columns.len(),
         move |context, _| {
@@ -252,10 +253,6 @@ pub(super) fn servers(host: &Arc<Host>) -> Listing {
     ];
     let host = Arc::clone(host);
     let rows = move |context: &mut CallContext<'_>, _: &[Value]| {
-        if context.caller.is_confined {
-            let reason = "`SHOW SERVERS` needs the action `admin` on every graph".to_owned();
-            return Err(Refusal::Forbidden(reason).into());
-        }
         let mut servers = described_servers(&host)?;
         if servers.is_empty() {
             // The one that answers.
@@ -290,7 +287,14 @@ pub(super) fn servers(host: &Arc<Host>) -> Listing {
         "modeConstraint",
         "version",
     ];
-    listing_of("SHOW SERVERS", &columns, columns.len(), rows).hiding(hidden)
+    listing_of(
+        "SHOW SERVERS",
+        Needs::INSPECT,
+        &columns,
+        columns.len(),
+        rows,
+    )
+    .hiding(hidden)
 }
 
 fn server_row(server: &ServerDescription) -> Row {
@@ -338,15 +342,21 @@ pub(super) fn settings(host: &Arc<Host>) -> Listing {
         ("isDeprecated", Type::Boolean),
     ];
     let host = Arc::clone(host);
-    listing_of("SHOW SETTINGS", &columns, 5, move |_, arguments| {
-        let wanted = named(arguments, "a setting")?;
-        Ok(host
-            .all_settings()
-            .into_iter()
-            .filter(|setting| arguments.is_empty() || wanted.contains(&setting.name))
-            .map(setting_row)
-            .collect())
-    })
+    listing_of(
+        "SHOW SETTINGS",
+        Needs::LOGIN,
+        &columns,
+        5,
+        move |_, arguments| {
+            let wanted = named(arguments, "a setting")?;
+            Ok(host
+                .all_settings()
+                .into_iter()
+                .filter(|setting| arguments.is_empty() || wanted.contains(&setting.name))
+                .map(setting_row)
+                .collect())
+        },
+    )
 }
 
 fn setting_row(setting: Setting) -> Row {
@@ -376,18 +386,26 @@ fn user_columns() -> [(&'static str, Type); 5] {
 
 /// `SHOW USERS` where nobody keeps any.
 pub(super) fn no_users() -> Listing {
-    listing_of("SHOW USERS", &user_columns(), 5, |_, _| Ok(Vec::new()))
+    listing_of("SHOW USERS", Needs::LOGIN, &user_columns(), 5, |_, _| {
+        Ok(Vec::new())
+    })
 }
 
 /// `SHOW CURRENT USER` where nobody keeps users.
 pub(super) fn current_user() -> Listing {
-    listing_of("SHOW CURRENT USER", &user_columns(), 5, |context, _| {
-        Ok(vec![vec![
-            text(&context.caller.user),
-            Value::Null,
-            Value::Bool(false),
-            Value::Bool(false),
-            Value::Null,
-        ]])
-    })
+    listing_of(
+        "SHOW CURRENT USER",
+        Needs::LOGIN,
+        &user_columns(),
+        5,
+        |context, _| {
+            Ok(vec![vec![
+                text(&context.caller.user),
+                Value::Null,
+                Value::Bool(false),
+                Value::Bool(false),
+                Value::Null,
+            ]])
+        },
+    )
 }

@@ -10,6 +10,7 @@ use super::{Listing, Row, listing_of, named, optional};
 use crate::base::activity::RunningTransaction;
 use crate::base::host::Host;
 use crate::base::host_info::Caller;
+use crate::base::needs::{Effect, Needs, Right};
 use crate::base::types::Type;
 use crate::functions::temporal::instant_utc;
 use crate::functions::text;
@@ -39,6 +40,7 @@ pub(super) fn show(host: &Arc<Host>) -> Listing {
     let host = Arc::clone(host);
     listing_of(
         "SHOW TRANSACTIONS",
+        Needs::LOGIN,
         &columns,
         columns.len(),
         move |context, arguments| {
@@ -137,6 +139,7 @@ pub(super) fn terminate(host: &Arc<Host>) -> Listing {
     let host = Arc::clone(host);
     listing_of(
         "TERMINATE TRANSACTIONS",
+        Needs::new(Right::Login, Effect::Administration),
         &columns,
         3,
         move |context, arguments| {

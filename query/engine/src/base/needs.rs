@@ -1,0 +1,75 @@
+//! What a procedure, or a method of a service, declares about itself: the right that it needs, and what it changes.
+//!
+//! Bodies do not check either. The engine does, before anything of a statement runs, in [`Plan::authorize`](crate::plan::Plan).
+
+/// The right that a caller needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Right {
+    /// A login. The answer is about the caller or the server, and reads no graph.
+    Login,
+    /// The action `read` on the graph.
+    Read,
+    /// The actions `read` and `read-past` on the graph.
+    ReadPast,
+    /// The actions `read` and `write` on the graph.
+    Write,
+    /// The action `audit` on every graph of the tenant.
+    Audit,
+    /// The action `admin` on every graph of every tenant.
+    Admin,
+}
+
+/// What is changed, from the least to the most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Effect {
+    /// Nothing.
+    None,
+    /// A record of what was read is kept: a receipt, a step of a job, a backup. Read mode allows that.
+    Record,
+    /// Nodes, relationships or the schema of the graph.
+    Data,
+    /// Graphs as a whole, users, settings, members, or what others are running.
+    Administration,
+}
+
+/// A declaration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Needs {
+    /// The right that a caller needs.
+    pub right: Right,
+    /// What is changed.
+    pub effect: Effect,
+}
+
+impl Needs {
+    /// Tells callers about themselves or the server.
+    pub const LOGIN: Self = Self::reading(Right::Login);
+    /// Reads the graph.
+    pub const READ: Self = Self::reading(Right::Read);
+    /// Reads the history of the graph.
+    pub const READ_PAST: Self = Self::reading(Right::ReadPast);
+    /// Writes the graph.
+    pub const WRITE: Self = Self::new(Right::Write, Effect::Data);
+    /// Reads who did what.
+    pub const AUDIT: Self = Self::reading(Right::Audit);
+    /// Reads what concerns all tenants.
+    pub const INSPECT: Self = Self::reading(Right::Admin);
+    /// Changes what concerns all tenants.
+    pub const ADMINISTER: Self = Self::new(Right::Admin, Effect::Administration);
+
+    /// Any other combination.
+    #[must_use]
+    pub const fn new(right: Right, effect: Effect) -> Self {
+        Self { right, effect }
+    }
+
+    const fn reading(right: Right) -> Self {
+        Self::new(right, Effect::None)
+    }
+
+    /// Whether read mode and a state of the past allow it.
+    #[must_use]
+    pub const fn is_read(self) -> bool {
+        matches!(self.effect, Effect::None | Effect::Record)
+    }
+}
