@@ -49,10 +49,7 @@ pub(crate) fn load(
             }
         };
         let Some(source) = context.csv.clone() else {
-            return Err(failed(
-                "LOAD CSV reads files of an import folder only, and none is configured; name one with \
-                 --import-dir",
-            ));
+            return Err(no_folder());
         };
         let mut file = source.open(&url, load.terminator).map_err(failed)?;
         let mut rows = Rows::new(load, &url, &mut *file)?;
@@ -233,4 +230,12 @@ fn failed(message: impl Into<String>) -> QueryError {
     RuntimeError::new(RuntimeKind::ArgumentError, "LoadCsvFailed", message)
         .with_code(ErrorCode::FileNotRead)
         .into()
+}
+
+/// The error of `LOAD CSV` where no import folder is configured.
+pub(super) fn no_folder() -> QueryError {
+    failed(
+        "LOAD CSV reads files of an import folder only, and none is configured; name one with \
+         --import-dir",
+    )
 }

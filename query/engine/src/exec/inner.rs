@@ -29,6 +29,10 @@ impl Runner for Inner<'_, '_> {
         if let Some(caller) = context.caller {
             plan.authorize(caller, false)?;
         }
+        // Otherwise `apoc.periodic.iterate` would only count this among the errors of its batches.
+        if plan.reads_csv && context.csv.is_none() {
+            return Err(super::csv::no_folder());
+        }
         context.nests_deeply |= plan.nests_deeply;
         super::depth::check_given(task.given, context)?;
         let names: Vec<_> = plan.columns.iter().map(|(name, _)| name.clone()).collect();
