@@ -77,13 +77,13 @@ fn a_transaction_is_all_or_nothing() {
     assert!(none.contains("no transaction"), "{none}");
 }
 
-/// What was not committed when the input ends is given up.
 #[test]
-fn an_open_transaction_ends_with_the_shell() {
+fn a_script_that_ends_within_a_transaction_fails() {
     let retrograph = Retrograph::with_graph();
-    retrograph
-        .feed(&["shell", "g"], ":begin\nCREATE (:N);\n")
-        .success();
+    for script in [":begin\nCREATE (:N);\n", ":begin\nCREATE (:N);\n:quit\n"] {
+        let error = retrograph.feed(&["shell", "g"], script).failure(1);
+        assert!(error.contains("rolled back"), "{error}");
+    }
     assert_eq!(
         retrograph.query("MATCH (n) RETURN count(n) AS n").success(),
         "n\n0\n"

@@ -54,13 +54,13 @@ fn converse(mut session: Box<dyn Conversation>, arguments: &ShellArguments) -> R
     session.travel(arguments.moment.moment())?;
     let mut shell = Shell {
         session,
-        format: arguments.output,
+        format: arguments.output.with_spreadsheet(arguments.spreadsheet)?,
         has_timing: false,
     };
     let ran = if std::io::stdin().is_terminal() {
         shell.converse()
     } else {
-        shell.play()
+        shell.play().and_then(|()| shell.refuse_open_transaction())
     };
     let built = shell.session.finish_builds();
     ran.and(built)
@@ -178,6 +178,17 @@ impl Shell {
         taken.map_err(|failure| failure.of_line(begins))
     }
 
+    /// Fails a script that ends within a transaction, because it may have been cut off.
+    fn refuse_open_transaction(&mut self) -> Result<(), Failure> {
+        if !self.session.is_in_transaction() {
+            return Ok(());
+        }
+        self.session.rollback()?;
+        Err(Failure::new(
+            "the input ends within a transaction, which was rolled back; end it with `:commit` to keep \
+             its changes",
+        ))
+    }
     /// The prompt; another one for further lines of a statement.
     fn prompt(&self, is_open: bool) -> String {
         let prompt = self.first_prompt();
