@@ -77,7 +77,7 @@ pub fn run() -> ExitCode {
         Command::Key { action } => commands::key::run(&reachable, action),
         Command::Job { action } => commands::job::run(&reachable(action.server()), &action),
         Command::Witness(arguments) => commands::witness::witness(&arguments),
-        Command::Import { source } => commands::import::run(&place(source.server()), source),
+        Command::Import { source } => commands::import::run(&reachable(source.server()), source),
         Command::Export(arguments) => {
             commands::export::run(&reachable(&arguments.server), &arguments)
         }

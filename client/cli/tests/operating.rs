@@ -76,12 +76,13 @@ fn commands_on_a_data_directory_that_is_served_ask_its_server() {
         1
     );
     retrograph.run(&["graph", "create", "other"]).success();
-    // What a server does not do is told as before.
+
     let file = retrograph.file("x.jsonl", "{\"type\":\"node\",\"id\":\"1\"}\n");
-    let error = retrograph
+    retrograph
         .run(&["import", "jsonl", "--graph", "g", &file])
-        .failure(3);
-    assert!(error.contains("in use by process"), "{error}");
+        .success();
+    let nodes = retrograph.query("MATCH (n) RETURN count(n) AS n");
+    assert_eq!(nodes.success(), "n\n2\n");
     // A server that was killed leaves its address behind, and nobody asks there.
     drop(serving);
     assert_eq!(retrograph.run(&ONE).success(), "n\n1\n");
