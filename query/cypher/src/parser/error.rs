@@ -206,6 +206,8 @@ impl Parser<'_> {
         }
         match word.as_str() {
             "SELECT" => error.help("queries start with `MATCH` and end with `RETURN`"),
+            "USING" if self.is_word_at(1, "PERIODIC") => error
+                .help("write `LOAD CSV … AS row CALL (row) { … } IN TRANSACTIONS OF 1000 ROWS`"),
             "UPDATE" => error.help("`MATCH` what is to change, then `SET` its properties"),
             _ => error,
         }

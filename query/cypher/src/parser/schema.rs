@@ -115,8 +115,19 @@ impl Parser<'_> {
     fn create_constraint(&mut self) -> Result<CreateConstraint> {
         let start = self.expect_keyword(Keyword::Create)?;
         self.expect_keyword(Keyword::Constraint)?;
+        // `ON (` may follow a name and IF NOT EXISTS.
+        let is_old_form = (0..=4).any(|ahead| {
+            self.keyword_at(ahead) == Some(Keyword::On)
+                && self.peek(ahead + 1) == TokenKind::LeftParen
+        });
         let (name, if_not_exists) = self.schema_name()?;
-        let target = self.schema_target(IndexKind::Range)?;
+        let target = self.schema_target(IndexKind::Range).map_err(|error| match is_old_form {
+            true => error.help(
+                "`ON … ASSERT` is the form of Neo4j 4; write `CREATE CONSTRAINT FOR (n:Label) REQUIRE \
+                 n.property IS UNIQUE`",
+            ),
+            false => error,
+        })?;
         self.expect_keyword(Keyword::Require)?;
         let properties = if self.is(TokenKind::LeftParen) {
             self.schema_properties(&target.variable)?
