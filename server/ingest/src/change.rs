@@ -40,7 +40,31 @@ pub struct IdRef<'i> {
     pub id: &'i str,
 }
 
-impl IdRef<'_> {
+/// Stands before each of the two forms of an id that has two: first the exact one, then the written one.
+pub(crate) const ID_FORMS: &str = "\u{1E}";
+
+/// Stands between the columns in the exact form of an id.
+pub(crate) const ID_PARTS: &str = "\u{1F}";
+
+impl<'i> IdRef<'i> {
+    /// The exact and the written form, if they differ.
+    #[inline]
+    pub(crate) fn forms(self) -> Option<(&'i str, &'i str)> {
+        self.id.strip_prefix(ID_FORMS)?.split_once(ID_FORMS)
+    }
+
+    /// The form that tells the id from others: (1, 23) is not (12, 3), and the integer 007 is 7.
+    #[inline]
+    pub(crate) fn exact(self) -> &'i str {
+        self.forms().map_or(self.id, |forms| forms.0)
+    }
+
+    /// Its columns as the file has them, joined. A file with one column for the id names the node by this
+    /// form, as for `neo4j-admin`, and the checksums of jobs are made of it.
+    #[inline]
+    pub(crate) fn written(self) -> &'i str {
+        self.forms().map_or(self.id, |forms| forms.1)
+    }
     pub(crate) fn to_id(self) -> ExternalId {
         ExternalId {
             space: self.space.clone(),
@@ -51,10 +75,11 @@ impl IdRef<'_> {
 
 impl fmt::Display for IdRef<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let id = self.exact().replace(ID_PARTS, "', '");
         if self.space.is_empty() {
-            write!(f, "'{}'", self.id)
+            write!(f, "'{id}'")
         } else {
-            write!(f, "'{}' of {}", self.id, self.space)
+            write!(f, "'{id}' of {}", self.space)
         }
     }
 }

@@ -75,7 +75,7 @@ fn put_text(text: &str, bytes: &mut Vec<u8>) {
 #[inline]
 fn put_id(id: IdRef<'_>, bytes: &mut Vec<u8>) {
     put_text(id.space, bytes);
-    put_text(id.id, bytes);
+    put_text(id.written(), bytes);
 }
 
 fn put_change(item: ItemRef<'_>, bytes: &mut Vec<u8>) {

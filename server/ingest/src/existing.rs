@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_graph::{Graph, GraphError};
+use retrograph_graph::{Graph, GraphError, GraphRead};
 
 use crate::change::IdRef;
-use crate::ids::IdMap;
+use crate::loader::{KnownNodes, LoadOptions};
 
 /// An id space whose ids are a property of nodes that are in the graph already. Ids without a space are
 /// looked for in all of them.
@@ -43,6 +43,33 @@ impl ExistingSpace {
             key: key.into(),
         })
     }
+
+    /// Why the space has no node, if that looks like a mistake. The first run of a daily import into an
+    /// empty graph is none.
+    pub(crate) fn mistake(
+        &self,
+        read: &GraphRead,
+        options: &LoadOptions,
+    ) -> Result<Option<String>, GraphError> {
+        let (Self { label, key, .. }, catalog) = (self, read.catalog());
+        let is_named = |name: &Arc<str>| options.existing.iter().any(|of| of.label == *name);
+        let mut mistake = None;
+        for (id, name) in catalog.labels() {
+            let is_meant = name.eq_ignore_ascii_case(label)
+                || (options.create_ends.as_ref() == Some(&name) && !is_named(&name));
+            if !is_meant || read.count_nodes(Some(id))? == 0 {
+                continue;
+            }
+            if name == *label {
+                mistake = Some(format!("no {label} has `{key}` as a text or an integer"));
+                break;
+            }
+            mistake = Some(format!(
+                "no node has the label `{label}`; there is `{name}`"
+            ));
+        }
+        Ok(mistake.map(|mistake| format!("--existing {label}.{key}: {mistake}")))
+    }
 }
 
 /// Adds the nodes of a space to the map, as they were before a job began. Returns how many there are.
@@ -50,7 +77,7 @@ pub(crate) fn preload(
     graph: &Arc<Graph>,
     space: &ExistingSpace,
     first_version: Option<Version>,
-    ids: &mut IdMap,
+    ids: &mut KnownNodes,
 ) -> Result<u64, GraphError> {
     let read = match first_version {
         Some(version) => graph.read_at(Version(version.0.saturating_sub(1)))?,
@@ -69,7 +96,7 @@ pub(crate) fn preload(
         };
         count += 1;
         let space = &space.space;
-        ids.insert(IdRef { space, id: &id }, node);
+        ids.insert_existing(IdRef { space, id: &id }, node);
         Ok::<_, GraphError>(())
     })?;
     Ok(count)

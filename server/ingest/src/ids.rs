@@ -124,18 +124,18 @@ impl IdMap {
     #[inline]
     pub(crate) fn get(&self, key: IdRef<'_>) -> Option<NodeId> {
         let space = self.spaces.get(key.space)?;
-        match as_number(key.id) {
+        match as_number(key.exact()) {
             Some(number) => space.numbers.get(number),
-            None => space.texts.get(key.id).copied(),
+            None => space.texts.get(key.exact()).copied(),
         }
     }
 
     /// Adds an id; false if it has a node already, which it keeps.
     pub(crate) fn insert(&mut self, key: IdRef<'_>, node: NodeId) -> bool {
         let space = self.spaces.entry(key.space, Space::default);
-        match as_number(key.id) {
+        match as_number(key.exact()) {
             Some(number) => space.numbers.insert(number, node),
-            None => match space.texts.entry(key.id.into()) {
+            None => match space.texts.entry(key.exact().into()) {
                 Entry::Occupied(_) => false,
                 Entry::Vacant(entry) => {
                     entry.insert(node);
@@ -147,9 +147,9 @@ impl IdMap {
 
     pub(crate) fn remove(&mut self, key: IdRef<'_>) {
         if let Some(space) = self.spaces.get_mut(key.space) {
-            match as_number(key.id) {
+            match as_number(key.exact()) {
                 Some(number) => space.numbers.remove(number),
-                None => drop(space.texts.remove(key.id)),
+                None => drop(space.texts.remove(key.exact())),
             }
         }
     }

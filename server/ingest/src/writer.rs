@@ -435,9 +435,15 @@ fn set_properties(
     element: ElementId,
     item: ItemRef<'_>,
 ) -> Result<(), BatchError> {
+    // Nulls stay among the values, because they remove properties.
+    let mut values = Vec::with_capacity(item.properties().len());
     for (name, value) in item.properties() {
         let id = token(known, name, &mut |name| transaction.key_id(name))?;
-        transaction.set_property(writing.clone(), element, id, value.clone())?;
+        values.push((id, value.clone()));
     }
-    Ok(())
+    if values.is_empty() {
+        return Ok(());
+    }
+    values.sort_by_key(|&(id, _)| id);
+    Ok(transaction.set_properties(writing.clone(), element, &values)?)
 }

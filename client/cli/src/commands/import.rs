@@ -62,6 +62,8 @@ fn csv_options(arguments: &CsvArguments) -> CsvOptions {
         relationships: arguments.relationships.clone(),
         delimiter: arguments.delimiter,
         array_delimiter: arguments.array_delimiter,
+        brackets: arguments.brackets,
+        columns: arguments.columns.clone(),
         quote: arguments.quote.0,
         nulls: arguments
             .null

@@ -7,6 +7,7 @@
 //! The clause has no room for an option to pass over lines that are wrong, so the first of them ends the
 //! query with an error that names all of them.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use retrograph_errors::ErrorCode;
@@ -208,6 +209,7 @@ fn headers(
     line: u64,
 ) -> Result<Vec<Option<Arc<str>>>, QueryError> {
     let mut names: Vec<Option<Arc<str>>> = Vec::with_capacity(fields.len());
+    let mut seen = HashSet::new();
     for field in fields {
         let name = field
             .as_deref()
@@ -215,7 +217,7 @@ fn headers(
             .filter(|name| !name.is_empty());
         let name: Option<Arc<str>> = name.map(Arc::from);
         if let Some(name) = &name
-            && names.iter().flatten().any(|known| known == name)
+            && !seen.insert(Arc::clone(name))
         {
             return Err(failed(format!(
                 "{url}:{line}: the header names `{name}` twice"

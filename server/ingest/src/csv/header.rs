@@ -3,10 +3,12 @@
 //!
 //! A column may say more in braces: `at:datetime{timezone:Europe/Stockholm}`, `:ID(P){id-type:long}`.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use retrograph_graph::value::temporal::Zone;
 
+use super::Brackets;
 use crate::reading::pattern::Pattern;
 use crate::reading::time::Custom;
 
@@ -90,6 +92,10 @@ pub(crate) struct Column {
     pub(crate) is_single: bool,
     /// How many components vectors have, if the header says so.
     pub(crate) dimensions: Option<usize>,
+    /// What brackets around a list mean, if the header says so.
+    pub(crate) brackets: Option<Brackets>,
+    /// Whether an apostrophe stands before the texts that a spreadsheet would take for formulas.
+    pub(crate) is_marked: bool,
 }
 
 impl Column {
@@ -101,6 +107,8 @@ impl Column {
             system: None,
             is_single: false,
             dimensions: None,
+            brackets: None,
+            is_marked: false,
         }
     }
 
@@ -127,6 +135,8 @@ impl Column {
                 ("format", _) if is_temporal => {
                     self.custom.format = Some(Arc::new(Pattern::parse(value)?));
                 }
+                ("brackets", _) if self.is_list => self.brackets = Some(Brackets::parse(value)?),
+                ("spreadsheet", ColumnType::String) => self.is_marked = value == "true",
                 ("crs", ColumnType::Point) => self.system = Some(value.as_str().into()),
                 ("coordinatetype", ColumnType::Vector) => {
                     self.is_single = match value.to_ascii_lowercase().as_str() {
@@ -175,6 +185,7 @@ pub(crate) enum Field {
     Id {
         space: Arc<str>,
         property: Option<(Arc<str>, Column)>,
+        is_integer: bool,
     },
     Labels,
     Start {
@@ -202,6 +213,10 @@ pub(crate) struct Header {
     pub(crate) fields: Vec<Field>,
     /// The ids of a row, each with its space and the columns that make it together: those of a node, or start and end.
     pub(crate) ids: Vec<(Arc<str>, Vec<usize>)>,
+    /// For each column, whether it holds ids that are integers, so that `007` and `7` are the same.
+    pub(crate) is_integer_id: Vec<bool>,
+    /// How the times of rows are read: first without and then with the form of `--date-format`.
+    pub(crate) times: [Custom; 2],
     /// The line as it was read.
     pub(crate) text: String,
     /// Whether blanks stand behind its delimiters, and so behind those of the rows.
@@ -239,16 +254,10 @@ impl Header {
         columns: impl Iterator<Item = &'a str>,
         kind: FileKind,
     ) -> Result<Self, BadHeader> {
-        let mut fields = Vec::new();
+        let (mut fields, mut names) = (Vec::new(), HashSet::new());
         for (index, text) in columns.enumerate() {
             let field = parse_field(text.trim()).map_err(|message| BadHeader { index, message })?;
-            let misplaced = match (kind, &field) {
-                (FileKind::Nodes, Field::Start { .. } | Field::End { .. }) => Some(text),
-                (FileKind::Nodes, Field::RelationshipType) => Some(text),
-                (FileKind::Relationships, Field::Id { .. } | Field::Labels) => Some(text),
-                _ => None,
-            };
-            if let Some(text) = misplaced {
+            if is_misplaced(kind, &field) {
                 let (is, other) = match kind {
                     FileKind::Nodes => ("nodes", "relationships"),
                     FileKind::Relationships => ("relationships", "nodes"),
@@ -257,7 +266,7 @@ impl Header {
                     format!("column `{text}` belongs to a file of {other}, this is one of {is}");
                 return Err(BadHeader { index, message });
             }
-            if let Some(message) = repeated(&fields, &field) {
+            if let Some(message) = repeated(&fields, &mut names, &field) {
                 return Err(BadHeader { index, message });
             }
             fields.push(field);
@@ -265,24 +274,27 @@ impl Header {
         let has = |wanted: fn(&Field) -> bool| fields.iter().any(wanted);
         if kind == FileKind::Relationships {
             let missing = if !has(|f| matches!(f, Field::Start { .. })) {
-                Some(":START_ID")
+                Some(("starts", ":START_ID"))
             } else if !has(|f| matches!(f, Field::End { .. })) {
-                Some(":END_ID")
+                Some(("ends", ":END_ID"))
             } else {
                 None
             };
-            if let Some(missing) = missing {
+            if let Some((verb, missing)) = missing {
                 return Err(BadHeader {
                     index: 0,
                     message: format!(
-                        "a file of relationships needs a column `{missing}`; so the header names the one that \
-                         holds ids of nodes"
+                        "no column says where a relationship {verb} (`{missing}`). Name the columns that hold \
+                         the ids of its nodes, as in --column from:START_ID --column to:END_ID, or write \
+                         :START_ID and :END_ID in the header"
                     ),
                 });
             }
         }
         Ok(Self {
             ids: ids_of(&fields),
+            is_integer_id: vec![false; fields.len()],
+            times: Default::default(),
             fields,
             text: String::new(),
             is_spaced: false,
@@ -290,6 +302,38 @@ impl Header {
     }
 }
 
+/// Whether a column belongs to the other kind of file.
+fn is_misplaced(kind: FileKind, field: &Field) -> bool {
+    match field {
+        Field::Start { .. } | Field::End { .. } | Field::RelationshipType => {
+            kind == FileKind::Nodes
+        }
+        Field::Id { .. } | Field::Labels => kind == FileKind::Relationships,
+        _ => false,
+    }
+}
+
+/// What `--column` says of the column with this text, in a file of this kind.
+pub(super) fn told<'c>(text: &str, columns: &'c [String], kind: FileKind) -> Option<&'c str> {
+    columns.iter().map(String::as_str).find(|told| {
+        let rest = told.strip_prefix(text.trim());
+        rest.is_some_and(|rest| rest.starts_with(':'))
+            && !parse_field(told).is_ok_and(|field| is_misplaced(kind, &field))
+    })
+}
+
+/// The name of a column in lower case and without its type: `id` for `id:ID(P)` and for `:ID`.
+pub(super) fn title(text: &str) -> String {
+    let text = text.trim_matches(['\u{FEFF}', '"', ' ']);
+    match parse_field(text) {
+        Ok(Field::Property { name, .. }) => name.to_ascii_lowercase(),
+        Ok(_) => {
+            let mut parts = text.trim_start_matches(':').split([':', '(', '{']);
+            parts.next().unwrap_or_default().to_ascii_lowercase()
+        }
+        Err(_) => text.to_ascii_lowercase(),
+    }
+}
 /// See [`Header::ids`].
 fn ids_of(fields: &[Field]) -> Vec<(Arc<str>, Vec<usize>)> {
     let [mut ids, mut starts, mut ends] = [(); 3].map(|()| Vec::<(Arc<str>, Vec<usize>)>::new());
@@ -311,6 +355,7 @@ fn ids_of(fields: &[Field]) -> Vec<(Arc<str>, Vec<usize>)> {
 impl Header {
     /// Gives columns of dates that name no form of their own this one.
     pub(crate) fn set_date_format(&mut self, format: Option<&Arc<Pattern>>) {
+        self.times[1].format = format.cloned();
         for field in &mut self.fields {
             if let Field::Property { column, .. }
             | Field::Id {
@@ -326,16 +371,13 @@ impl Header {
 }
 
 /// A column that stands twice although only one can count.
-fn repeated(fields: &[Field], field: &Field) -> Option<String> {
-    let name_of = |field: &Field| match field {
-        Field::Property { name, .. } => Some(name.clone()),
-        Field::Id { property, .. } => property.as_ref().map(|(name, _)| name.clone()),
-        _ => None,
-    };
-    if let Some(name) = name_of(field)
-        && fields
-            .iter()
-            .any(|other| name_of(other).as_ref() == Some(&name))
+fn repeated(fields: &[Field], names: &mut HashSet<Arc<str>>, field: &Field) -> Option<String> {
+    if let Field::Property { name, .. }
+    | Field::Id {
+        property: Some((name, _)),
+        ..
+    } = field
+        && !names.insert(name.clone())
     {
         return Some(format!("property `{name}` has a column already"));
     }
@@ -502,6 +544,7 @@ fn of_role(
             }
             Field::Id {
                 space: space(),
+                is_integer: column.column_type == ColumnType::Integer,
                 property: (!name.is_empty()).then(|| (name.into(), column)),
             }
         }
@@ -608,7 +651,9 @@ mod tests {
         };
         match field {
             Field::Property { name, column: of } => format!("{name}: {}", column(of)),
-            Field::Id { space, property } => match property {
+            Field::Id {
+                space, property, ..
+            } => match property {
                 Some((name, of)) => format!("id {space} {name}: {}", column(of)),
                 None => format!("id {space}"),
             },

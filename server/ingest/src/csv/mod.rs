@@ -3,14 +3,23 @@
 //! With history, rows carry times (`:TIME`). They are then read into memory and sorted by time,
 //! because the files of a set are in no common order; rows without a time come first.
 
+mod brackets;
+mod delimiter;
+mod foreign;
 mod header;
 mod names;
+mod opening;
+mod options;
 mod plain_lines;
 pub(crate) mod reader;
+mod rewind;
 mod row;
 mod schema;
+mod titles;
 mod value;
 
+use std::cell::OnceCell;
+use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -22,99 +31,15 @@ use header::{FileKind, Header};
 use names::Names;
 use reader::{Outcome, Reader, Record};
 use row::Row;
+use titles::{Likeness, OTHER_HEADER, Titles};
 
 pub use crate::input::Encoding;
 pub use crate::reading::number::DecimalMark;
 pub use crate::reading::pattern::Pattern;
+pub use brackets::Brackets;
+pub(crate) use brackets::{in_brackets, is_list_of_labels};
 pub(crate) use header::names_property;
-
-/// What tables have between their columns.
-const USUAL_DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
-
-/// Some files of one kind that share a header.
-#[derive(Clone, Debug)]
-pub struct FileGroup {
-    /// Labels that every node of the files gets, or the type of their relationships.
-    pub names: Vec<Arc<str>>,
-    /// The first line of the first file is the header of all of them. A name may have `*` and `?`.
-    pub files: Vec<PathBuf>,
-}
-
-impl FileGroup {
-    /// Reads `[Label1:Label2=]header.csv,data.csv,…`.
-    ///
-    /// # Errors
-    /// If no file is named.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let (names, files) = text.split_once('=').unwrap_or(("", text));
-        let files: Vec<PathBuf> = files
-            .split(',')
-            .map(str::trim)
-            .filter(|f| !f.is_empty())
-            .map(PathBuf::from)
-            .collect();
-        if files.is_empty() {
-            return Err(format!(
-                "`{text}` names no file; write [Label=]file.csv[,file.csv…]"
-            ));
-        }
-        let names = names.split(':').map(str::trim).filter(|n| !n.is_empty());
-        Ok(Self {
-            names: names.map(Arc::from).collect(),
-            files,
-        })
-    }
-}
-
-/// How CSV files are read.
-#[derive(Clone, Debug)]
-pub struct CsvOptions {
-    /// A file of statements that make constraints and indexes.
-    pub schema: Option<PathBuf>,
-    /// Files of nodes.
-    pub nodes: Vec<FileGroup>,
-    /// Files of relationships.
-    pub relationships: Vec<FileGroup>,
-    /// Between fields; if none is named, what the header line has between its columns.
-    pub delimiter: Option<u8>,
-    /// Between the items of a list.
-    pub array_delimiter: char,
-    /// Around fields; none if quotes are characters like others.
-    pub quote: Option<u8>,
-    /// Texts that stand for no value. An unquoted `\N` always does.
-    pub nulls: Vec<Arc<str>>,
-    /// What stands before the decimals of numbers; if it is not said, a number in which a comma could
-    /// stand for either is refused.
-    pub decimal: Option<DecimalMark>,
-    /// How dates are written that do not begin with the year.
-    pub date_format: Option<Arc<Pattern>>,
-    /// The encoding of files that do not say it themselves; UTF-8 if it is not named.
-    pub encoding: Option<Encoding>,
-    /// Files after the first of a group begin with a header line of their own, to be skipped. One that
-    /// is the same as the first is skipped anyway.
-    pub ignore_data_headers: bool,
-    /// Rows are yielded in the order of their times.
-    pub sort_by_time: bool,
-}
-
-impl Default for CsvOptions {
-    fn default() -> Self {
-        Self {
-            schema: None,
-            nodes: Vec::new(),
-            relationships: Vec::new(),
-            delimiter: None,
-            array_delimiter: ';',
-            quote: Some(b'"'),
-            nulls: Vec::new(),
-            decimal: None,
-            date_format: None,
-            encoding: None,
-            ignore_data_headers: false,
-            sort_by_time: false,
-        }
-    }
-}
+pub use options::{CsvOptions, FileGroup};
 
 /// CSV files as a source.
 pub struct CsvSource {
@@ -127,6 +52,9 @@ pub struct CsvSource {
     group: usize,
     file: usize,
     header: Option<Header>,
+    titles: Option<Titles>,
+    /// For each id space and each part of its ids, whether all files of nodes say that it is an integer.
+    integer_ids: HashMap<(Arc<str>, usize), bool>,
     /// Whether the header of any group [has columns for what is stated](Header::has_stated).
     has_stated: bool,
     /// Between the fields of the group.
@@ -188,6 +116,8 @@ impl CsvSource {
             group: 0,
             file: 0,
             header: None,
+            titles: None,
+            integer_ids: HashMap::new(),
             has_stated: false,
             delimiter: None,
             reader: None,
@@ -206,20 +136,6 @@ impl CsvSource {
         Ok(source)
     }
 
-    fn check_headers(&mut self) -> Result<(), SourceError> {
-        for group in 0..self.groups.len() {
-            self.group = group;
-            self.file = 0;
-            self.delimiter = self.options.delimiter;
-            self.open_file()?;
-        }
-        self.group = 0;
-        self.delimiter = self.options.delimiter;
-        self.reader = None;
-        self.header = None;
-        Ok(())
-    }
-
     fn sort(&mut self) -> Result<(), SourceError> {
         let mut events = Vec::new();
         while let Some(event) = self.read_event()? {
@@ -231,46 +147,6 @@ impl CsvSource {
             Event::Reject(_) => None,
         });
         self.sorted = Some(events.into_iter());
-        Ok(())
-    }
-
-    /// Opens the current file; the first of a group yields the header.
-    fn open_file(&mut self) -> Result<(), SourceError> {
-        let (kind, group) = &self.groups[self.group];
-        let path = &group.files[self.file];
-        let read_error = |source| SourceError::Read {
-            path: path.clone(),
-            source,
-        };
-        self.file_name = path.display().to_string().into();
-        let open = |delimiter| -> Result<_, SourceError> {
-            let input = Input::open(path, self.options.encoding).map_err(read_error)?;
-            Ok(Reader::new(input, delimiter, self.options.quote))
-        };
-        let mut reader = open(self.delimiter.unwrap_or(b','))?;
-        let first = (self.file == 0 || self.options.ignore_data_headers)
-            .then(|| read_first(&mut reader, &mut self.record))
-            .transpose()
-            .map_err(read_error)?;
-        if let Some(mut outcome) = first.filter(|_| self.file == 0) {
-            let line = self.record.source().into_owned();
-            let usual = usual_delimiter(&line, reader.delimiter());
-            if self.delimiter.is_none() && outcome == Outcome::Record && usual != reader.delimiter()
-            {
-                reader = open(usual)?;
-                outcome = read_first(&mut reader, &mut self.record).map_err(read_error)?;
-            }
-            self.delimiter = Some(reader.delimiter());
-            let mut header = read_header(outcome, &self.record, *kind, &self.file_name)?;
-            header.set_date_format(self.options.date_format.as_ref());
-            header.text = line;
-            header.is_spaced = self.record.is_spaced();
-            self.has_stated |= header.has_stated();
-            self.header = Some(header);
-        }
-        self.row_number = 0;
-        self.names = None;
-        self.reader = Some(reader);
         Ok(())
     }
 
@@ -314,6 +190,31 @@ impl CsvSource {
                         && self.record.line == 1
                         && self.record.source() == header.text => {}
                 Outcome::Record => {
+                    let place = || Place {
+                        file: self.file_name.clone(),
+                        line: self.record.line,
+                        column: 1,
+                    };
+                    let titles = self.titles.as_ref();
+                    match titles.and_then(|titles| titles.likeness_of_row(&self.record)) {
+                        None => {}
+                        Some(Likeness::Same) if self.options.ignore_data_headers => continue,
+                        Some(Likeness::Same) => {
+                            events.push_reject(Reject {
+                                place: place(),
+                                reason: titles::REPEATED_HEADER.to_owned(),
+                                text: self.record.source().into_owned(),
+                            });
+                            return Ok(true);
+                        }
+                        // All rows after it would get the values of other columns.
+                        Some(Likeness::OtherOrder) => {
+                            return Err(SourceError::Header {
+                                place: place(),
+                                message: OTHER_HEADER.to_owned(),
+                            });
+                        }
+                    }
                     self.names.take_if(|names| !names.are_of(events));
                     let names = || Names::new(&self.file_name, &group.names, header, events);
                     let row = Row {
@@ -323,6 +224,7 @@ impl CsvSource {
                         options: &self.options,
                         delimiter: reader.delimiter(),
                         file: &self.file_name,
+                        is_all_quoted: OnceCell::new(),
                     };
                     row.append(*kind, &mut self.row_number, events);
                     return Ok(true);
@@ -370,87 +272,6 @@ fn size_of(path: &Path) -> Result<u64, SourceError> {
         )));
     }
     Ok(data.len())
-}
-
-/// The first record that holds something.
-fn read_first(reader: &mut Reader<Input>, record: &mut Record) -> std::io::Result<Outcome> {
-    loop {
-        match reader.read(record)? {
-            Outcome::Record if record.is_blank() => {}
-            outcome => return Ok(outcome),
-        }
-    }
-}
-
-/// What a header line has between its columns, if that is another character than `assumed`.
-fn usual_delimiter(line: &str, assumed: u8) -> u8 {
-    let count = |delimiter: u8| {
-        let mut is_within = false;
-        let outside = line.bytes().filter(|&byte| {
-            is_within = match byte {
-                b'"' => !is_within,
-                b'{' => true,
-                b'}' => false,
-                _ => is_within,
-            };
-            byte == delimiter && !is_within
-        });
-        outside.count()
-    };
-    let others = USUAL_DELIMITERS.into_iter().filter(|&d| d != assumed);
-    match others.map(|delimiter| (count(delimiter), delimiter)).max() {
-        Some((most, delimiter)) if most > count(assumed) => delimiter,
-        _ => assumed,
-    }
-}
-
-fn read_header(
-    outcome: Outcome,
-    record: &Record,
-    kind: FileKind,
-    file: &Arc<str>,
-) -> Result<Header, SourceError> {
-    let error = |line, column, message: String| SourceError::Header {
-        place: Place {
-            file: file.clone(),
-            line,
-            column,
-        },
-        message,
-    };
-    match outcome {
-        Outcome::Record => {
-            if let [only] = record.fields().collect::<Vec<_>>()[..]
-                && !record.is_quoted(0)
-                && let Some(other) = other_delimiter(only)
-            {
-                let message = format!(
-                    "the header is one column, `{only}`; if {other} stands between columns, say \
-                     --delimiter {other}"
-                );
-                return Err(error(record.line, 1, message));
-            }
-            Header::parse(record.fields(), kind).map_err(|bad| {
-                let (line, column) = record.place(bad.index);
-                error(line, column, bad.message)
-            })
-        }
-        Outcome::Malformed(bad) => Err(error(bad.line, bad.column, bad.reason)),
-        Outcome::End => Err(error(
-            1,
-            1,
-            "the file is empty; it needs a header line".to_owned(),
-        )),
-    }
-}
-
-/// A character in a text that usually stands between columns, as `--delimiter` takes it.
-fn other_delimiter(text: &str) -> Option<&'static str> {
-    let names = ["comma", "semicolon", "tab", "pipe"];
-    let mut named = USUAL_DELIMITERS.into_iter().zip(names);
-    named
-        .find(|&(delimiter, _)| text.bytes().any(|byte| byte == delimiter))
-        .map(|(_, name)| name)
 }
 
 impl Source for CsvSource {

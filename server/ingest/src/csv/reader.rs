@@ -1,7 +1,7 @@
 //! A reader of RFC 4180: what is malformed is reported with its place, never guessed at.
 //!
-//! A record that is malformed is skipped to the next line end, so that one bad line does not take the
-//! rest of the file with it. Fields may span lines inside quotes; a quote inside quotes is doubled;
+//! Of a malformed record only the first line is skipped, and its further lines are read again, so that a
+//! stray quote does not take the rest of the file with it. Fields may span lines inside quotes; a quote inside quotes is doubled;
 //! blanks around a quoted field do not count. A quote within a field that does not begin with one is a
 //! character like others: `5" pipe`. Lines end with LF, CR LF or CR. A first line `sep=;`, which
 //! spreadsheets write and read, names the delimiter.
@@ -11,6 +11,7 @@ use std::io::{self, BufRead};
 use std::ops::Range;
 
 use super::plain_lines::PlainLines;
+use super::rewind::Rewind;
 use crate::lines::{self, RECORD_BYTES_MAX, without_end};
 
 /// One record: its fields as ranges of a buffer that is reused.
@@ -24,6 +25,10 @@ pub(crate) struct Record {
     raw: Vec<u8>,
     /// The line on which the record begins.
     pub(crate) line: u64,
+    /// If its first line leaves a quote open: the offset of that quote, and the length of the line.
+    open: Option<(usize, usize)>,
+    /// The first byte of it that is no UTF-8.
+    undecodable: Option<Malformed>,
 }
 
 #[derive(Debug)]
@@ -108,28 +113,22 @@ impl Record {
         }
     }
 
-    /// Appends bytes of `raw` to the text of the current field.
-    fn push_text(
-        &mut self,
-        range: Range<usize>,
-        line: u64,
-        line_start: usize,
-    ) -> Result<(), Malformed> {
+    /// Appends bytes of `raw` to the text of the current field. Bytes that are no UTF-8 are noted, and the
+    /// record is read to its end all the same.
+    fn push_text(&mut self, range: Range<usize>, line: u64, line_start: usize) {
         match std::str::from_utf8(&self.raw[range.clone()]) {
-            Ok(text) => {
-                self.text.push_str(text);
-                Ok(())
-            }
+            Ok(text) => self.text.push_str(text),
+            Err(_) if self.undecodable.is_some() => {}
             Err(error) => {
                 let at = range.start + error.valid_up_to();
                 let reason = format!(
                     "invalid UTF-8: byte 0x{:02X}; convert the file to UTF-8",
                     self.raw[at]
                 );
-                Err(Malformed {
+                self.undecodable = Some(Malformed {
                     remedy: Some("another encoding can be named, such as --encoding windows-1252"),
                     ..self.malformed(line, line_start, at, reason)
-                })
+                });
             }
         }
     }
@@ -157,9 +156,10 @@ pub(crate) enum Outcome {
 
 /// Reads records from bytes.
 pub(crate) struct Reader<R> {
-    input: R,
+    input: Rewind<R>,
     plain: PlainLines,
     delimiter: u8,
+    is_delimiter_named: bool,
     /// None if quotes are characters like others.
     quote: Option<u8>,
     line: u64,
@@ -179,9 +179,10 @@ enum LineRead {
 impl<R: BufRead> Reader<R> {
     pub(crate) fn new(input: R, delimiter: u8, quote: Option<u8>) -> Self {
         Self {
-            input,
+            input: Rewind::new(input),
             plain: PlainLines::default(),
             delimiter,
+            is_delimiter_named: false,
             quote,
             line: 0,
             record_bytes_max: RECORD_BYTES_MAX,
@@ -190,7 +191,12 @@ impl<R: BufRead> Reader<R> {
 
     /// What is read from.
     pub(crate) fn input(&self) -> &R {
-        &self.input
+        self.input.inner()
+    }
+
+    /// Whether the file names its delimiter in a first line such as `sep=;`.
+    pub(crate) fn is_delimiter_named(&self) -> bool {
+        self.is_delimiter_named
     }
 
     /// Between fields: what it was told, or what the file says itself.
@@ -198,16 +204,20 @@ impl<R: BufRead> Reader<R> {
         self.delimiter
     }
 
-    /// Appends one physical line, with its end, to `raw`, as far as there is room in the record.
+    /// Appends one physical line, with its end, to `raw`. A line that makes the record too long is kept
+    /// whole, to be read again, unless it is too long by itself.
     fn read_line(&mut self, raw: &mut Vec<u8>) -> io::Result<LineRead> {
-        let before = raw.len();
-        let room = self.record_bytes_max.saturating_sub(before);
-        let line = lines::read_line(&mut self.input, raw, room)?;
+        let is_further = !raw.is_empty();
+        let line = lines::read_line(&mut self.input, raw, self.record_bytes_max)?;
         if line.count == 0 {
             return Ok(LineRead::End);
         }
         self.line += 1;
-        match line.is_cut {
+        if line.is_cut && is_further {
+            // This stands for the rest of the line, which is then too long again.
+            raw.extend_from_slice(b"?\n");
+        }
+        match line.is_cut || raw.len() > self.record_bytes_max {
             true => Ok(LineRead::Cut),
             false => Ok(LineRead::Whole),
         }
@@ -225,6 +235,52 @@ impl<R: BufRead> Reader<R> {
             return Ok(Outcome::Record);
         }
         self.plain.clear();
+        (record.open, record.undecodable) = (None, None);
+        let outcome = self.read_fields(record)?;
+        let open = record.open.filter(|_| self.line > record.line);
+        Ok(match (outcome, record.undecodable.take(), open) {
+            (Outcome::Malformed(bad), _, Some(open)) => {
+                Outcome::Malformed(self.keep_first_line(record, open, bad)?)
+            }
+            (_, Some(bad), Some(_)) => Outcome::Malformed(Malformed {
+                text: record.source().into_owned(),
+                ..bad
+            }),
+            (_, Some(bad), None) => Outcome::Malformed(bad),
+            (outcome, None, _) => outcome,
+        })
+    }
+
+    /// Blames the first line of a malformed record of several lines, and has the others read again.
+    fn keep_first_line(
+        &mut self,
+        record: &Record,
+        (quote, first_bytes): (usize, usize),
+        bad: Malformed,
+    ) -> io::Result<Malformed> {
+        self.input.give_back(&record.raw[first_bytes..]);
+        self.line = record.line;
+        if self.input.repetitions() > REPETITIONS_MAX {
+            let message = format!(
+                "line {} and many before it open a quote that is not closed; {QUOTE_NONE}",
+                record.line
+            );
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
+        if bad.line == record.line {
+            return Ok(bad);
+        }
+        let reason = format!(
+            "the quote opened here is never closed, or wrongly in line {}: {}",
+            bad.line, bad.reason
+        );
+        Ok(Malformed {
+            remedy: Some(QUOTE_NONE),
+            ..record.malformed(record.line, 0, quote, reason)
+        })
+    }
+
+    fn read_fields(&mut self, record: &mut Record) -> io::Result<Outcome> {
         loop {
             record.raw.clear();
             match self.read_line(&mut record.raw)? {
@@ -235,7 +291,7 @@ impl<R: BufRead> Reader<R> {
                 LineRead::Whole => {}
             }
             if let (1, Some(delimiter)) = (self.line, named_delimiter(&record.raw)) {
-                self.delimiter = delimiter;
+                (self.delimiter, self.is_delimiter_named) = (delimiter, true);
                 continue;
             }
             if !without_end(&record.raw).is_empty() {
@@ -255,14 +311,11 @@ impl<R: BufRead> Reader<R> {
             let is_quoted = self.quote.is_some() && record.raw.get(quote) == self.quote.as_ref();
             if is_quoted {
                 at = quote;
-            }
-            let field = if is_quoted {
-                self.read_quoted(record, &mut line_start, &mut at)?
+                if let Err(malformed) = self.read_quoted(record, &mut line_start, &mut at)? {
+                    return Ok(Outcome::Malformed(malformed));
+                }
             } else {
-                self.read_plain(record, line_start, &mut at)
-            };
-            if let Err(malformed) = field {
-                return Ok(Outcome::Malformed(malformed));
+                self.read_plain(record, line_start, &mut at);
             }
             record.fields.push(Field {
                 text: field_start..record.text.len(),
@@ -347,10 +400,7 @@ impl<R: BufRead> Reader<R> {
         loop {
             match memchr::memchr(quote, &record.raw[*at..]) {
                 Some(length) => {
-                    let text = *at..*at + length;
-                    if let Err(malformed) = record.push_text(text, self.line, *line_start) {
-                        return Ok(Err(malformed));
-                    }
+                    record.push_text(*at..*at + length, self.line, *line_start);
                     *at += length + 1;
                     if record.raw.get(*at) != Some(&quote) {
                         return Ok(Ok(()));
@@ -359,11 +409,9 @@ impl<R: BufRead> Reader<R> {
                     *at += 1;
                 }
                 None => {
-                    let text = *at..record.raw.len();
-                    if let Err(malformed) = record.push_text(text, self.line, *line_start) {
-                        return Ok(Err(malformed));
-                    }
+                    record.push_text(*at..record.raw.len(), self.line, *line_start);
                     *at = record.raw.len();
+                    record.open.get_or_insert((opened.2, *at));
                     *line_start = *at;
                     match self.read_line(&mut record.raw)? {
                         LineRead::Whole => {}
@@ -388,23 +436,21 @@ impl<R: BufRead> Reader<R> {
     }
 
     /// Reads a field without quotes; `at` ends at the delimiter or line end behind it.
-    fn read_plain(
-        &self,
-        record: &mut Record,
-        line_start: usize,
-        at: &mut usize,
-    ) -> Result<(), Malformed> {
+    fn read_plain(&self, record: &mut Record, line_start: usize, at: &mut usize) {
         let stop = |&b: &u8| b == self.delimiter || b == b'\n' || b == b'\r';
         let length = record.raw[*at..]
             .iter()
             .position(stop)
             .unwrap_or(record.raw.len() - *at);
         let end = *at + length;
-        record.push_text(*at..end, self.line, line_start)?;
+        record.push_text(*at..end, self.line, line_start);
         *at = end;
-        Ok(())
     }
 }
+
+/// How often the bytes of a file may be read again. Lines such as `x","y` each leave a quote open to the end of
+/// the file, so that the time would grow with the square of their number.
+const REPETITIONS_MAX: u64 = 16;
 
 /// What helps where quotes are characters like others.
 const QUOTE_NONE: &str = "if quotes are characters like others in this file, say --quote none";
@@ -491,8 +537,10 @@ mod tests {
         let second = malformed(reader.read(&mut record).unwrap());
         let reason = format!("{reason}; is the quote opened here never closed?");
         assert_eq!(second, (4, 3, reason));
-        assert_eq!(reader.read(&mut record).unwrap(), Outcome::Record);
-        assert_eq!((record.field(0), record.line), ("l", 7));
+        for wanted in [("g", 5), ("hijk", 6), ("l", 7)] {
+            assert_eq!(reader.read(&mut record).unwrap(), Outcome::Record);
+            assert_eq!((record.field(0), record.line), wanted);
+        }
     }
 
     #[test]

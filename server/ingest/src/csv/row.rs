@@ -1,5 +1,7 @@
 //! The change that a row makes.
 
+use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::sync::Arc;
 
 use retrograph_graph::ids::SystemTime;
@@ -8,9 +10,10 @@ use retrograph_graph::value::Value;
 use super::header::{Column, ColumnType, Field, FileKind, Header};
 use super::names::Names;
 use super::reader::Record;
-use super::{CsvOptions, other_delimiter, value};
-use crate::change::Mode;
-use crate::events::{Details, Events, Head, Kind};
+use super::{Brackets, CsvOptions, brackets, delimiter, value};
+use crate::change::{ID_FORMS, ID_PARTS, Mode};
+use crate::events::{Details, Events, Head, Kind, Name};
+use crate::reading::number;
 use crate::source::{Place, Reject};
 
 /// What databases write for "no value" where they write tables.
@@ -24,6 +27,7 @@ pub(super) struct Row<'a> {
     pub(super) options: &'a CsvOptions,
     pub(super) delimiter: u8,
     pub(super) file: &'a Arc<str>,
+    pub(super) is_all_quoted: OnceCell<bool>,
 }
 
 /// Which field is wrong, and why.
@@ -65,7 +69,11 @@ impl Row<'_> {
                 true => Err(wrong(format!("no {what}"))),
                 false => Ok(text),
             };
-            let time = |unit| value::parse_time(unit, text).map(SystemTime).map_err(wrong);
+            let time = |unit| {
+                value::parse_time(unit, text, &self.header.times)
+                    .map(SystemTime)
+                    .map_err(wrong)
+            };
             match field {
                 Field::Ignore => {}
                 Field::Nameless => self.check_nameless(index, row_number).map_err(wrong)?,
@@ -79,7 +87,7 @@ impl Row<'_> {
                 Field::Start { .. } => _ = required("start id")?,
                 Field::End { .. } => _ = required("end id")?,
                 Field::Labels | Field::Property { .. } if is_null => {}
-                Field::Labels => labels = Some(text),
+                Field::Labels => labels = Some(self.labels(text).map_err(wrong)?),
                 Field::RelationshipType => {
                     type_name = Some(events.name_of(required("relationship type")?));
                 }
@@ -107,11 +115,11 @@ impl Row<'_> {
             }
         }
         for ((_, columns), space) in self.header.ids.iter().zip(&self.names.spaces) {
-            events.push_id(*space, columns.iter().map(|index| self.text(*index)));
+            self.push_id(*space, columns, events);
         }
         let kind = match kind {
             FileKind::Nodes => {
-                self.push_labels(labels.unwrap_or_default(), events);
+                self.push_labels(labels.as_deref().unwrap_or_default(), events);
                 Kind::Node
             }
             FileKind::Relationships => {
@@ -133,6 +141,56 @@ impl Row<'_> {
         Ok(())
     }
 
+    /// Adds the id that these columns make; see [`IdRef::exact`](crate::change::IdRef::exact).
+    #[inline]
+    fn push_id(&self, space: Name, columns: &[usize], events: &mut Events) {
+        let written = columns.iter().map(|index| self.text(*index));
+        if matches!(columns, [only] if self.respelled(*only).is_none()) {
+            return events.push_id(space, written);
+        }
+        let exact = |&index: &usize| {
+            self.respelled(index)
+                .unwrap_or_else(|| self.text(index).into())
+        };
+        let exact = columns.iter().map(exact).collect::<Vec<_>>().join(ID_PARTS);
+        events.push_id(
+            space,
+            [ID_FORMS, &exact, ID_FORMS].into_iter().chain(written),
+        );
+    }
+
+    /// The usual spelling of an id that is an integer, if the field has another, such as `007`.
+    #[inline]
+    fn respelled(&self, index: usize) -> Option<String> {
+        if !self.header.is_integer_id[index] {
+            return None;
+        }
+        let text = self.text(index);
+        if !text.starts_with('0') && text.bytes().all(|byte| byte.is_ascii_digit()) {
+            return None;
+        }
+        let number = number::integer(text.trim(), self.options.decimal).ok()?;
+        Some(number.to_string()).filter(|usual| usual != text)
+    }
+
+    /// The labels of a field, with the delimiter of lists between them.
+    fn labels<'t>(&self, text: &'t str) -> Result<Cow<'t, str>, String> {
+        if !brackets::is_list_of_labels(text) {
+            return Ok(Cow::Borrowed(text));
+        }
+        let delimiter = self.options.item_delimiter();
+        match self.options.brackets {
+            Some(Brackets::Text) => Ok(Cow::Borrowed(text)),
+            Some(Brackets::Lists) => brackets::in_brackets(text, delimiter)
+                .and_then(brackets::items_of)
+                .map(|labels| Cow::Owned(labels.join(&delimiter.to_string())))
+                .ok_or_else(|| format!("`{text}` is no list of labels between commas")),
+            None => Err(format!(
+                "`{text}` stands in brackets; say --brackets lists if they hold the labels, or \
+                 --brackets text if they belong to a label"
+            )),
+        }
+    }
     /// Fields beyond the header may only be the empty ones that a delimiter at the end of a line makes.
     fn check_count(&self) -> Result<(), Wrong> {
         let (count, columns) = (self.record.len(), self.header.fields.len());
@@ -148,9 +206,12 @@ impl Row<'_> {
             };
             reason += &format!("; quote a field that holds {delimiter}");
         } else if count == 1
-            && let Some(other) = other_delimiter(self.record.field(0))
+            && let Some(other) = delimiter::name_within(self.record.field(0))
         {
             reason += &format!("; if {other} stands between columns, say --delimiter {other}");
+        }
+        if self.record.source().contains(['\n', '\r']) {
+            reason += "; it spans several lines, so a quote may be astray";
         }
         Err((columns, reason))
     }
@@ -182,7 +243,7 @@ impl Row<'_> {
         }
         let delimiter = match text.trim_start().starts_with(':') {
             true => ':',
-            false => self.options.array_delimiter,
+            false => self.options.item_delimiter(),
         };
         let names = text.split(delimiter).map(str::trim);
         for name in names.filter(|name| !name.is_empty()) {
@@ -196,16 +257,25 @@ impl Row<'_> {
     fn value(&self, index: usize, text: &str, column: &Column) -> Result<Option<Value>, String> {
         let is_text = column.column_type == ColumnType::String;
         let is_absent = match text.is_empty() {
-            true if column.is_list => !self.record.is_quoted(index) || self.record.is_all_quoted(),
+            true if column.is_list => {
+                !self.record.is_quoted(index)
+                    || *self
+                        .is_all_quoted
+                        .get_or_init(|| self.record.is_all_quoted())
+            }
             true => !self.record.is_quoted(index) || !is_text,
             false => !is_text && text.chars().all(char::is_whitespace),
         };
         if is_absent {
             return Ok(None);
         }
-        let (delimiter, decimal) = (self.options.array_delimiter, self.options.decimal);
+        let text = match column.is_marked {
+            true => text.strip_prefix('\'').unwrap_or(text),
+            false => text,
+        };
+        let (delimiter, decimal) = (self.options.item_delimiter(), self.options.decimal);
         let value = match column {
-            Column { is_list: true, .. } => value::parse_list(column, text, delimiter, decimal),
+            Column { is_list: true, .. } => value::parse_list(column, text, self.options),
             Column {
                 column_type: ColumnType::Vector,
                 ..

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use retrograph_graph::value::temporal::Duration;
 use retrograph_graph::value::{Value, Vector};
 
+use super::CsvOptions;
+use super::brackets::{Brackets, in_brackets, items_of};
 use super::header::{Column, ColumnType, TimeUnit};
 use crate::reading::number::{self, DecimalMark};
 use crate::reading::time::{self, Custom};
@@ -63,11 +65,42 @@ fn refusal(column_type: ColumnType, text: &str, hint: Unreadable) -> String {
 pub(crate) fn parse_list(
     column: &Column,
     text: &str,
-    delimiter: char,
-    decimal: Option<DecimalMark>,
+    options: &CsvOptions,
 ) -> Result<Value, String> {
     if text.is_empty() {
         return Ok(Value::List(Arc::default()));
+    }
+    let (delimiter, decimal) = (options.item_delimiter(), options.decimal);
+    if column.column_type != ColumnType::Point
+        && let Some(inner) = in_brackets(text, delimiter)
+    {
+        match column.brackets.or(options.brackets) {
+            Some(Brackets::Text) => {}
+            Some(Brackets::Lists) => {
+                let items = items_of(inner)
+                    .ok_or_else(|| format!("`{text}` is no list of values between commas"))?;
+                let items = items.iter();
+                let items = items.map(|item| parse(column, item, Some(DecimalMark::Point)));
+                return Ok(Value::List(items.collect::<Result<_, _>>()?));
+            }
+            None => {
+                return Err(format!(
+                    "`{text}` stands in brackets; say --brackets lists if they hold the items, or \
+                     --brackets text if they belong to an item"
+                ));
+            }
+        }
+    }
+    let may_part = |c: char| c == ' ' || (c == ',' && decimal != Some(DecimalMark::Comma));
+    if matches!(column.column_type, ColumnType::Integer | ColumnType::Float)
+        && options.array_delimiter.is_none()
+        && !text.contains(delimiter)
+        && text.trim().contains(may_part)
+    {
+        return Err(format!(
+            "`{text}` may be one number or several; say what stands between items: \
+             --array-delimiter comma, space or semicolon"
+        ));
     }
     let items = text.split(delimiter).enumerate().map(|(place, item)| {
         let place = place + 1;
@@ -122,11 +155,19 @@ pub(crate) fn parse_vector(column: &Column, text: &str, delimiter: char) -> Resu
 }
 
 /// A system time in microseconds since the Unix epoch.
-pub(crate) fn parse_time(unit: TimeUnit, text: &str) -> Result<i64, String> {
+pub(crate) fn parse_time(
+    unit: TimeUnit,
+    text: &str,
+    [plain, told]: &[Custom; 2],
+) -> Result<i64, String> {
     let text = text.trim();
     let factor = match unit {
         TimeUnit::Text => {
-            let time = time::date_time(text, &Custom::default())
+            let time = time::date_time(text, plain)
+                .or_else(|hint| match told.format {
+                    Some(_) => time::date_time(text, told),
+                    None => Err(hint),
+                })
                 .map_err(|hint| refusal(ColumnType::DateTime, text, hint))?;
             return time::microseconds(&time)
                 .ok_or_else(|| format!("`{text}` lies outside the times that can be recorded"));

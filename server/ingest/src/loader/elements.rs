@@ -60,12 +60,8 @@ impl Loader<'_> {
     }
 
     fn change_node(&mut self, batch: &mut Batch<'_>, item: ItemRef<'_>) -> Result<(), BatchError> {
-        let known = item.ids().find_map(|key| Some((key, self.ids.get(key)?)));
-        match (item.mode(), known) {
-            (Mode::Create, Some((key, _))) => {
-                Err(BatchError::Rejected(format!("node {key} exists already")))
-            }
-            (Mode::Create | Mode::Merge, None) => {
+        match (item.mode(), self.node_to_change(item)?) {
+            (Mode::Create, _) | (Mode::Merge, None) => {
                 let node = batch.create_node(item.labels(), item.properties())?;
                 self.report.nodes_created += 1;
                 for key in item.ids() {
@@ -73,19 +69,21 @@ impl Loader<'_> {
                 }
                 Ok(())
             }
-            (Mode::Merge | Mode::Update, Some((_, node))) => {
+            (Mode::Merge | Mode::Update, Some(node)) => {
                 self.report.updated += 1;
                 batch.update_node(node, item)
             }
-            (Mode::Replace, Some((_, node))) => {
+            (Mode::Replace, Some(node)) => {
                 self.report.updated += 1;
                 batch.replace_node(node, item)
             }
-            (Mode::Delete, Some((_, node))) => {
+            (Mode::Delete, Some(node)) => {
                 self.report.deleted += 1;
                 // What ends at a stated time is known before it.
                 if batch.writing.valid.is_none() {
-                    item.ids().for_each(|key| self.ids.remove(key));
+                    for key in item.ids() {
+                        self.ids.remove(key, node, &self.options.existing);
+                    }
                 }
                 batch.delete_node(node)
             }
@@ -96,6 +94,48 @@ impl Loader<'_> {
         }
     }
 
+    /// The node that an item is about, if there is one. An item that makes a node is rejected if there is.
+    #[inline]
+    fn node_to_change(&self, item: ItemRef<'_>) -> Result<Option<NodeId>, BatchError> {
+        for key in item.ids() {
+            if item.mode() == Mode::Create {
+                if self.ids.is_taken(key) {
+                    return Err(BatchError::Rejected(format!("node {key} exists already")));
+                }
+            } else if let Some(node) = self.find(key)? {
+                self.check_merged(item, key, node)?;
+                return Ok(Some(node));
+            }
+        }
+        Ok(None)
+    }
+
+    /// With `--existing Person.id`, a `merge` of the Company 7 without a space must not change the Person 7.
+    fn check_merged(
+        &self,
+        item: ItemRef<'_>,
+        key: IdRef<'_>,
+        node: NodeId,
+    ) -> Result<(), BatchError> {
+        if item.mode() != Mode::Merge || self.ids.get(key).is_some() || item.labels().len() == 0 {
+            return Ok(());
+        }
+        let mut spaces = self.options.existing.iter();
+        match spaces.find(|of| {
+            self.ids.get(IdRef {
+                space: &of.space,
+                ..key
+            }) == Some(node)
+        }) {
+            Some(of) if !item.labels().any(|label| *label == of.label) => {
+                Err(BatchError::Rejected(format!(
+                    "{key} is also the id of a {} of --existing; say which is meant by \"space\"",
+                    of.label
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
     fn change_relationship(
         &mut self,
         batch: &mut Batch<'_>,
@@ -187,41 +227,23 @@ impl Loader<'_> {
             Some(_) => "Node".into(),
             None => return Err(BatchError::Rejected(self.dangling(key))),
         };
-        let (name, id) = ("id".into(), Value::string(key.id));
+        let (name, id) = ("id".into(), Value::string(key.written()));
         let node = batch.create_node(once(&label), once((&name, &id)))?;
         self.report.nodes_created += 1;
         self.ids.insert(key, node);
         Ok(node)
     }
 
-    /// The node of an id. One without an id space may be of any that the graph's own nodes have.
     fn find(&self, key: IdRef<'_>) -> Result<Option<NodeId>, BatchError> {
-        if let Some(node) = self.ids.get(key) {
-            return Ok(Some(node));
-        }
-        if !key.space.is_empty() {
-            return Ok(None);
-        }
-        let spaces = self.options.existing.iter().map(|of| &of.space);
-        let found = spaces.filter_map(|space| self.ids.get(IdRef { space, ..key }));
-        let mut found: Vec<NodeId> = found.collect();
-        found.sort_unstable();
-        found.dedup();
-        match found[..] {
-            [] => Ok(None),
-            [node] => Ok(Some(node)),
-            _ => Err(BatchError::Rejected(format!(
-                "{key} is the id of several nodes; say which by a space, as in :START_ID(Person)"
-            ))),
-        }
+        self.ids.find(key, &self.options.existing)
     }
 
     /// Why a relationship lacks an end, and what may help.
     fn dangling(&self, key: IdRef<'_>) -> String {
         let plain = format!("dangling relationship: there is no node {key}");
-        let id = key.id.trim().trim_end_matches(".0");
+        let id = key.exact().trim().trim_end_matches(".0");
         let other = IdRef { id, ..key };
-        if other != key && matches!(self.find(other), Ok(Some(_))) {
+        if id != key.exact() && matches!(self.find(other), Ok(Some(_))) {
             return format!("{plain}, but there is {other}");
         }
         let found = self.options.existing.iter().zip(&self.existing_found);
@@ -233,7 +255,8 @@ impl Loader<'_> {
         }
         if self.ids.is_empty() && self.report.nodes_created > 0 {
             return format!(
-                "{plain}, as no row of nodes has an id; name the column that holds it, such as `id:ID`"
+                "{plain}, as no row of nodes has an id; name the column that holds it, such as `id:ID`, in the header or \
+                 with --column id:ID"
             );
         }
         let (space, label) = match key.space.is_empty() {

@@ -30,6 +30,9 @@ pub enum LoadError {
         #[source]
         source: std::io::Error,
     },
+    /// A space of existing nodes has none, apparently because a name is misspelt.
+    #[error("{0}")]
+    NoExisting(String),
     /// More rejects than are allowed.
     #[error(
         "{}: {}{}", reject.place, reject.reason,
@@ -73,7 +76,8 @@ pub enum LoadError {
     },
     /// What the job had consumed is not what the source yields now.
     #[error(
-        "the input has changed {between}, and job `{job}` has loaded that part already ({loaded}). Bring it \
+        "the input has changed {between} (or an earlier release read it wrongly there), and job `{job}` has \
+         loaded that part already ({loaded}). Bring it \
          back as it was to go on, --restart to remove what was loaded and begin anew (a history needs another \
          graph for that), or name another --job to load everything beside it"
     )]

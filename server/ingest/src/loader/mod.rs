@@ -23,6 +23,7 @@
 mod batches;
 mod elements;
 mod error;
+mod known_nodes;
 mod late;
 mod removal;
 mod resume;
@@ -43,12 +44,12 @@ use crate::change::ExternalId;
 use crate::digest::Digest;
 use crate::events::{Events, ItemRef, Kind};
 use crate::existing::{ExistingSpace, preload};
-use crate::ids::IdMap;
 use crate::jobs::{self, Job, is_cancelled};
 use crate::source::{Progress, Reject, Source};
 use crate::watermark::{Runs, State, Watermark};
 use crate::writer::{Batch, BatchError, Writer};
 use batches::{Batches, Size};
+pub(crate) use known_nodes::KnownNodes;
 use late::{Late, SecondPass};
 
 pub use error::LoadError;
@@ -200,7 +201,7 @@ pub fn load(
             .unwrap_or_else(|| source.describe().into()),
         fingerprint: source.fingerprint(),
         is_first: job.steps.is_empty() || options.restart,
-        ids: IdMap::default(),
+        ids: KnownNodes::default(),
         existing_found: Vec::new(),
         relationships: HashMap::new(),
         digest: Digest::default(),
@@ -225,6 +226,13 @@ pub fn load(
     let first_version = job.steps.first().map(|step| step.version);
     for space in &options.existing {
         let found = preload(graph, space, first_version, &mut loader.ids)?;
+        // A job that has begun goes on, whatever has become of the nodes.
+        if found == 0
+            && job.steps.is_empty()
+            && let Some(mistake) = space.mistake(&graph.read_latest(), options)?
+        {
+            return Err(LoadError::NoExisting(mistake));
+        }
         loader.existing_found.push(found);
     }
     let second = loader.replay(source, &job)?;
@@ -246,7 +254,7 @@ struct Loader<'a> {
     fingerprint: String,
     /// Whether the next commit is the first of the job.
     is_first: bool,
-    ids: IdMap,
+    ids: KnownNodes,
     /// How many nodes there were for each of the existing spaces.
     existing_found: Vec<u64>,
     /// Relationships that later events may name.

@@ -32,8 +32,20 @@ pub(crate) fn integer(text: &str, mark: Option<DecimalMark>) -> Result<i64, Unre
     if let Ok(number) = text.parse() {
         return Ok(number);
     }
+    if mark.is_none() && may_have_thousands_point(text) {
+        return Err(Some(
+            "if the point stands between thousands, say --decimal ','; if it stands before \
+             decimals, say --decimal '.'"
+                .to_owned(),
+        ));
+    }
     let plain = plain(text, mark)?;
     match whole(&plain) {
+        Some(digits) if is_cut(&plain, &digits) => Err(Some(
+            "its last digits are cut off, as a spreadsheet does with long numbers; save the column \
+             as text there, or give it the type double"
+                .to_owned(),
+        )),
         Some(digits) => digits
             .parse()
             .map_err(|_| Some("it does not fit into 64 bits".to_owned())),
@@ -44,6 +56,30 @@ pub(crate) fn integer(text: &str, mark: Option<DecimalMark>) -> Result<i64, Unre
     }
 }
 
+/// Whether a text such as `12.000` may mean twelve thousand.
+fn may_have_thousands_point(text: &str) -> bool {
+    let parts = text.trim_start_matches(['-', '+']).split_once('.');
+    parts.is_some_and(|(before, after)| {
+        (1..=3).contains(&before.len())
+            && !before.starts_with('0')
+            && after.len() == 3
+            && before
+                .bytes()
+                .chain(after.bytes())
+                .all(|byte| byte.is_ascii_digit())
+    })
+}
+
+/// Whether a text such as `1.23457E+15` lacks some of its digits. Spreadsheets write numbers of 12 or more
+/// digits that way.
+fn is_cut(text: &str, digits: &str) -> bool {
+    let count = |text: &str| text.bytes().filter(u8::is_ascii_digit).count();
+    text.split_once(['e', 'E']).is_some_and(|(mantissa, _)| {
+        (12..=19).contains(&count(digits))
+            && count(digits) > count(mantissa)
+            && (mantissa.contains('.') || text.contains("E+"))
+    })
+}
 /// A floating-point number, the nearest to what is written.
 pub(crate) fn float(text: &str, mark: Option<DecimalMark>) -> Result<f64, Unreadable> {
     let plain = plain(text, mark)?;
@@ -164,7 +200,11 @@ mod tests {
             ("42", 42),
             ("+7", 7),
             ("42.0", 42),
-            ("-42.000", -42),
+            ("-42.00", -42),
+            ("0.000", 0),
+            ("1234.000", 1_234),
+            ("1e12", 1_000_000_000_000),
+            ("1.234567890123457E+15", 1_234_567_890_123_457),
             ("1e3", 1_000),
             ("1.5E2", 150),
             ("1200e-2", 12),

@@ -1,5 +1,6 @@
 //! Dates and times: ISO 8601, and the forms that databases, spreadsheets and people write instead.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use retrograph_graph::value::temporal::{Date, DateTime, LocalDateTime, LocalTime, Time, Zone};
@@ -17,6 +18,8 @@ pub(crate) struct Custom {
     pub(crate) zone: Option<Zone>,
     /// How dates are written.
     pub(crate) format: Option<Arc<Pattern>>,
+    /// Whether the dates of the column have had the day before the month, once one has shown its order.
+    pub(crate) is_day_first: Cell<Option<bool>>,
 }
 
 /// A time of day as written.
@@ -168,13 +171,13 @@ fn moment(text: &str, custom: &Custom) -> Result<(Date, Option<Clock>), Unreadab
                 .next()
                 .is_some_and(|year| year.len() == 4) =>
             {
-                let (date, rest) = calendar(text)?;
+                let (date, rest) = calendar(text, custom)?;
                 (date, None, rest)
             }
             None => return Err(Some(format!("dates are of the form {format}, it was said"))),
         },
         None => {
-            let (date, rest) = calendar(text)?;
+            let (date, rest) = calendar(text, custom)?;
             (date, None, rest)
         }
     };
@@ -245,7 +248,7 @@ impl<'t> Scan<'t> {
 }
 
 /// A date whose parts can be told from each other, and what follows it.
-fn calendar(text: &str) -> Result<(Date, &str), Unreadable> {
+fn calendar<'t>(text: &'t str, custom: &Custom) -> Result<(Date, &'t str), Unreadable> {
     let mut scan = Scan(text);
     let number = |digits: &str| digits.parse::<i64>().map_err(|_| None);
     let year = |digits: Option<&str>| match digits {
@@ -290,8 +293,23 @@ fn calendar(text: &str) -> Result<(Date, &str), Unreadable> {
     let year = year(Some(third))?;
     let (first, second) = (number(first)?, number(second)?);
     match (first > 12, second > 12) {
-        (true, false) => made(year, second, first, scan.0),
-        (false, true) => made(year, first, second, scan.0),
+        (is_day_first, is_month_first) if is_day_first != is_month_first => {
+            let (month, day) = if is_day_first {
+                (second, first)
+            } else {
+                (first, second)
+            };
+            let date = made(year, month, day, scan.0)?;
+            if custom.is_day_first.get() == Some(is_month_first) {
+                return Err(Some(
+                    "earlier rows have day and month in the other order; say how dates are \
+                     written, such as --date-format dd/MM/yyyy"
+                        .to_owned(),
+                ));
+            }
+            custom.is_day_first.set(Some(is_day_first));
+            Ok(date)
+        }
         _ if first == second => made(year, first, second, scan.0),
         _ => Err(Some(
             "day and month cannot be told from each other; say how dates are written, such as \
@@ -394,6 +412,7 @@ mod tests {
         Custom {
             zone: zone.map(|zone| Zone::parse(zone).unwrap()),
             format: format.map(|format| Arc::new(Pattern::parse(format).unwrap())),
+            ..Custom::default()
         }
     }
 

@@ -8,8 +8,12 @@
 
 mod bulk;
 mod constraints;
+mod damaged;
 mod exports;
 mod forms;
+mod headers;
+mod ids;
+mod readings;
 mod resuming;
 mod schema;
 mod support;

@@ -147,3 +147,70 @@ pub fn load_text(text: &[u8], options: &CsvOptions) -> (Arc<Graph>, Vec<Reject>)
     watch.load(&graph, &mut source, &options).unwrap();
     (graph, watch.rejects)
 }
+
+/// What an import of some files gave.
+pub struct Imported {
+    pub graph: Arc<Graph>,
+    pub report: LoadReport,
+    pub rejects: Vec<Reject>,
+}
+
+impl Imported {
+    /// The rows of a query, with blanks between their values.
+    pub fn rows(&self, text: &str) -> Vec<String> {
+        let rows = query(&self.graph, text, None);
+        rows.iter().map(|row| row.join(" ")).collect()
+    }
+}
+
+/// Writes the files of a group of nodes `P` and of a group of relationships `K`, and names them in the options.
+pub fn with_files(
+    folder: &Path,
+    nodes: &[&[u8]],
+    relationships: &[&[u8]],
+    options: &CsvOptions,
+) -> CsvOptions {
+    let group = |name: &str, texts: &[&[u8]]| {
+        let files = (1..).zip(texts);
+        let files = files.map(|(at, text)| write(folder, &format!("{name}{at}.csv"), text));
+        let group = FileGroup {
+            names: vec![name.into()],
+            files: files.collect(),
+        };
+        Vec::from_iter((!texts.is_empty()).then_some(group))
+    };
+    CsvOptions {
+        nodes: group("P", nodes),
+        relationships: group("K", relationships),
+        ..options.clone()
+    }
+}
+
+/// Options that allow any number of rejects.
+pub fn lenient() -> LoadOptions {
+    LoadOptions {
+        rejects_max: None,
+        ..LoadOptions::new("j", "t")
+    }
+}
+
+/// Imports such files into a new graph; the message if that fails.
+pub fn import(
+    nodes: &[&str],
+    relationships: &[&str],
+    options: &CsvOptions,
+) -> Result<Imported, String> {
+    let folder = tempfile::tempdir().unwrap();
+    let nodes: Vec<_> = nodes.iter().map(|text| text.as_bytes()).collect();
+    let relationships: Vec<_> = relationships.iter().map(|text| text.as_bytes()).collect();
+    let options = with_files(folder.path(), &nodes, &relationships, options);
+    let with_cause = |error: &dyn std::error::Error| format!("{error}: {:?}", error.source());
+    let mut source = CsvSource::open(options).map_err(|error| with_cause(&error))?;
+    let (graph, mut watch) = (Graph::in_memory().unwrap(), Watch::default());
+    let report = watch.load(&graph, &mut source, &lenient());
+    Ok(Imported {
+        report: report.map_err(|error| with_cause(&error))?,
+        graph,
+        rejects: watch.rejects,
+    })
+}
