@@ -483,6 +483,9 @@ pub struct QueryArguments {
     /// How results are printed
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub output: Format,
+    /// Print CSV with an apostrophe before texts that a spreadsheet would take for formulas, such as =1+1
+    #[arg(long)]
+    pub spreadsheet: bool,
     /// Give up after a time such as 500ms, 10s or 2m
     #[arg(long, value_name = "TIME", value_parser = retrograph_config::parse_duration)]
     pub timeout: Option<Duration>,
@@ -630,6 +633,9 @@ pub struct ShellArguments {
     /// How results are printed
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub output: Format,
+    /// Print CSV with an apostrophe before texts that a spreadsheet would take for formulas, such as =1+1
+    #[arg(long)]
+    pub spreadsheet: bool,
     /// Who runs the queries, as recorded with commits [default: the user of the system; at a server, who
     /// logged in]
     #[arg(long, value_name = "NAME")]

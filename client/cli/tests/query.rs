@@ -313,6 +313,60 @@ fn explain_prints_a_plan_and_runs_nothing() {
 }
 
 #[test]
+fn csv_tells_null_from_empty_and_keeps_formulas_as_text_if_asked() {
+    let retrograph = Retrograph::with_graph();
+    let nothing = retrograph.query("RETURN null AS a, '' AS b, '\\\\N' AS c");
+    assert_eq!(nothing.success(), "a,b,c\n,\"\",\"\\N\"\n");
+    let text =
+        "UNWIND ['=1+1', '+1', '-1+1', '@SUM(1)', ' =a,b', 'a'] AS t RETURN t AS `=t`, -1 AS n";
+    let marked = retrograph.run(&["query", "g", text, "--spreadsheet"]);
+    assert!(!marked.err.contains("warning"), "{}", marked.err);
+    assert_eq!(
+        marked.success(),
+        "'=t,n\n'=1+1,-1\n'+1,-1\n'-1+1,-1\n'@SUM(1),-1\n\"' =a,b\",-1\na,-1\n"
+    );
+    let bare = retrograph.query(text);
+    assert!(bare.err.contains("6 cells"), "{}", bare.err);
+    assert!(bare.success().starts_with("=t,n\n=1+1,-1\n"));
+    let json = ["query", "g", text, "--spreadsheet", "--output", "json"];
+    retrograph.run(&json).failure(2);
+}
+
+#[test]
+fn load_csv_within_a_procedure_reads_the_import_folder() {
+    let retrograph = Retrograph::with_graph();
+    let folder = tempfile::tempdir().expect("a directory can be made");
+    std::fs::write(folder.path().join("p.csv"), "a\nb\n").expect("a file can be written");
+    let directory = folder.path().to_str().expect("the path is UTF-8");
+    let load = "LOAD CSV FROM \"file:///p.csv\" AS row";
+    for text in [
+        format!("CALL apoc.cypher.run('{load} RETURN row', {{}}) YIELD value RETURN count(*) AS n"),
+        format!("CALL apoc.when(true, '{load} RETURN row', '') YIELD value RETURN count(*) AS n"),
+        format!("RETURN size(apoc.cypher.runFirstColumnMany('{load} RETURN row', {{}})) AS n"),
+        format!(
+            "CALL apoc.periodic.iterate('{load} RETURN row', 'CREATE (:P)', {{}}) \
+             YIELD committedOperations RETURN committedOperations AS n"
+        ),
+        format!(
+            "CALL apoc.periodic.iterate('RETURN 1 AS one', '{load} CREATE (:Q)', {{}}) YIELD total \
+             RETURN COUNT {{ (:Q) }} AS n"
+        ),
+    ] {
+        let arguments = [
+            "query",
+            "g",
+            &text,
+            "--output",
+            "csv",
+            "--import-dir",
+            directory,
+        ];
+        let error = retrograph.run(&arguments[..5]).failure(1);
+        assert!(error.contains("none is configured"), "{text}: {error}");
+        assert_eq!(retrograph.run(&arguments).success(), "n\n2\n", "{text}");
+    }
+}
+#[test]
 fn load_csv_reads_the_import_folder_and_nothing_else() {
     let retrograph = Retrograph::with_graph();
     let folder = tempfile::tempdir().expect("a directory can be made");

@@ -88,7 +88,7 @@ impl ImportSource {
 /// `retrograph import csv`
 #[derive(Debug, Args)]
 #[command(after_help = "Example: retrograph import csv --graph shop --nodes \
-    Person=people.csv --relationships KNOWS=knows.csv")]
+    Person=people.csv --relationships KNOWS=knows.csv --column id:ID --column from:START_ID --column to:END_ID")]
 pub struct CsvArguments {
     /// Files of nodes with labels that all of them get; names may have * and ?. Can be given many times
     #[arg(long, value_name = "[LABEL:LABEL=]FILE,FILE…",
@@ -98,6 +98,10 @@ pub struct CsvArguments {
     #[arg(long, value_name = "[TYPE=]FILE,FILE…", required_unless_present = "nodes",
         value_parser = retrograph_ingest::csv::FileGroup::parse)]
     pub relationships: Vec<retrograph_ingest::csv::FileGroup>,
+    /// What a column holds, without editing the file: id:ID, from:START_ID, to:END_ID, since:int. Can be
+    /// given many times
+    #[arg(long = "column", value_name = "NAME:WHAT")]
+    pub columns: Vec<String>,
     /// A file of CREATE CONSTRAINT and CREATE INDEX statements between semicolons. They run first, so
     /// that a row which breaks a constraint is a reject
     #[arg(long, value_name = "FILE", conflicts_with = "history")]
@@ -106,9 +110,13 @@ pub struct CsvArguments {
     /// line has between its columns]
     #[arg(long, value_name = "CHARACTER", value_parser = parse_byte)]
     pub delimiter: Option<u8>,
-    /// Between the items of a list
-    #[arg(long, value_name = "CHARACTER", default_value_t = ';', value_parser = parse_character)]
-    pub array_delimiter: char,
+    /// Between the items of a list [default: ;]
+    #[arg(long, value_name = "CHARACTER", value_parser = parse_character)]
+    pub array_delimiter: Option<char>,
+    /// What brackets around a list such as `['a', 'b']` mean: `lists` if they hold its items, `text` if they
+    /// belong to an item
+    #[arg(long, value_name = "MEANING", value_parser = retrograph_ingest::csv::Brackets::parse)]
+    pub brackets: Option<retrograph_ingest::csv::Brackets>,
     /// Around fields that hold a delimiter; `none` if quotes are characters like others
     #[arg(long, value_name = "CHARACTER", default_value = "\"", value_parser = parse_quote)]
     pub quote: Quote,
@@ -125,8 +133,7 @@ pub struct CsvArguments {
     /// The encoding of files that do not say it themselves: utf-8, utf-16, windows-1252 [default: utf-8]
     #[arg(long, value_name = "NAME", value_parser = retrograph_ingest::csv::Encoding::parse)]
     pub encoding: Option<retrograph_ingest::csv::Encoding>,
-    /// Files after the first of a group begin with a header line of their own (one that is the same as the
-    /// first is passed over anyway)
+    /// Skip the first line of each file after the first of a group, and lines that repeat the header
     #[arg(long)]
     pub ignore_data_headers: bool,
     #[command(flatten)]
@@ -194,6 +201,10 @@ pub struct ExportArguments {
     /// JSON Lines, or two CSV files with typed headers
     #[arg(long, value_enum, default_value_t = ExportFormat::Jsonl)]
     pub format: ExportFormat,
+    /// With --format csv: put an apostrophe before texts that a spreadsheet would take for formulas, such as
+    /// =1+1; `import csv` takes it off again
+    #[arg(long)]
+    pub spreadsheet: bool,
     /// Write every version with its time, for `import jsonl --history`
     #[arg(long)]
     pub history: bool,

@@ -9,7 +9,8 @@ use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_ingest::export::{
-    ExportError, ExportReport, Line, export_csv, export_history, export_jsonl, export_times,
+    ExportError, ExportReport, Formulas, Line, export_csv, export_history, export_jsonl,
+    export_times,
 };
 use retrograph_ingest::schema;
 use retrograph_server::JobKind;
@@ -17,8 +18,9 @@ use retrograph_server::JobKind;
 use super::job_file::{JobFile, Order};
 use crate::args::{ExportArguments, ExportFormat};
 use crate::conversation::Conversation;
-use crate::failure::{Failure, chain};
+use crate::failure::{Failure, Kind, chain};
 use crate::moment::Moment;
+use crate::output::warn_of_formulas;
 use crate::remote::{self, Connection, Place, Remote, Server};
 use crate::session::{Session, actor, open};
 use crate::terminal;
@@ -32,6 +34,9 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
         return Err(Failure::new(
             "a job writes one file: export JSON Lines (--format jsonl)",
         ));
+    }
+    if arguments.spreadsheet && arguments.format != ExportFormat::Csv {
+        return Err(Failure::of(Kind::Usage, "--spreadsheet needs --format csv"));
     }
     let data = match place {
         Place::Here(data) => data,
@@ -56,7 +61,12 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
                 "CSV cannot hold a history or times; export them to JSON Lines (--format jsonl)",
             ));
         }
-        let report = export_csv(&read, directory);
+        let formulas = match arguments.spreadsheet {
+            true => Formulas::Marked,
+            false => Formulas::Counted,
+        };
+        let report = export_csv(&read, directory, formulas);
+        warn_of_formulas(report.as_ref().map_or(0, |report| report.formulas));
         let left_out = report.as_ref().map_or(0, |report| report.schema);
         say(report)?;
         if left_out > 0 {

@@ -19,7 +19,8 @@ use crate::terminal;
 
 /// Runs the statements one after the other, up to the first that fails.
 pub fn run(place: &Place, arguments: QueryArguments) -> Result<(), Failure> {
-    let arguments = without_graph(arguments)?;
+    let mut arguments = without_graph(arguments)?;
+    arguments.output = arguments.output.with_spreadsheet(arguments.spreadsheet)?;
     let (script, name) = script(&arguments)?;
     let statements = split_statements(&script);
     if statements.is_empty() {

@@ -1,5 +1,6 @@
 //! Results on standard output: tables, JSON Lines, CSV.
 
+mod csv;
 mod table;
 mod text;
 
@@ -10,10 +11,14 @@ use clap::ValueEnum;
 use retrograph_engine::QueryError;
 use retrograph_engine::output::{Control, Output, RowSink, Views};
 use retrograph_graph::value::Value;
+use retrograph_ingest::export::Formulas;
 
+use self::csv::Csv;
+pub use self::csv::warn_of_formulas;
 pub use table::Table;
 
-use crate::json::{self, Json};
+use crate::failure::{Failure, Kind};
+use crate::json;
 
 /// How results are printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -25,6 +30,22 @@ pub enum Format {
     Json,
     /// RFC 4180 with a header; lists, maps and elements as JSON
     Csv,
+    /// CSV with an apostrophe before texts that a spreadsheet would take for formulas, such as =1+1
+    Spreadsheet,
+}
+
+impl Format {
+    /// The format that `--output` and `--spreadsheet` ask for together.
+    pub fn with_spreadsheet(self, is_asked: bool) -> Result<Self, Failure> {
+        match (self, is_asked) {
+            (_, false) => Ok(self),
+            (Self::Json, true) => Err(Failure::of(
+                Kind::Usage,
+                "--spreadsheet writes CSV, so it does not go with --output json",
+            )),
+            (_, true) => Ok(Self::Spreadsheet),
+        }
+    }
 }
 
 /// Prints the rows of one result as they come.
@@ -33,7 +54,7 @@ pub enum Format {
 pub struct Printer<'w> {
     columns: Vec<Arc<str>>,
     sheet: Sheet<'w>,
-    /// A line or a field while it is made.
+    /// A line of JSON while it is made.
     buffer: Vec<u8>,
     rows: u64,
     has_begun: bool,
@@ -43,7 +64,7 @@ pub struct Printer<'w> {
 enum Sheet<'w> {
     Table(Table<'w>),
     Json(&'w mut dyn Write),
-    Csv(Box<csv::Writer<&'w mut dyn Write>>),
+    Csv(Csv<'w>),
 }
 
 impl<'w> Printer<'w> {
@@ -52,7 +73,8 @@ impl<'w> Printer<'w> {
         let sheet = match format {
             Format::Table => Sheet::Table(Table::new(out, width_max)),
             Format::Json => Sheet::Json(out),
-            Format::Csv => Sheet::Csv(Box::new(csv::Writer::from_writer(out))),
+            Format::Csv => Sheet::Csv(Csv::new(out, Formulas::Counted)),
+            Format::Spreadsheet => Sheet::Csv(Csv::new(out, Formulas::Marked)),
         };
         Self {
             columns: Vec::new(),
@@ -88,8 +110,8 @@ impl<'w> Printer<'w> {
             && !std::mem::replace(&mut self.has_begun, true)
             && !self.columns.is_empty()
         {
-            let header = csv.write_record(self.columns.iter().map(|column| column.as_bytes()));
-            self.note(header.map_err(io_error));
+            let header = csv.head(&self.columns);
+            self.note(header);
         }
     }
 
@@ -103,7 +125,7 @@ impl<'w> Printer<'w> {
         let printed = match &mut self.sheet {
             Sheet::Table(table) => table.row(row),
             Sheet::Json(out) => write_json(&json::Row(&self.columns, row), &mut self.buffer, out),
-            Sheet::Csv(csv) => write_csv(row, &mut self.buffer, csv),
+            Sheet::Csv(csv) => csv.row(row),
         };
         self.note(printed);
     }
@@ -135,7 +157,7 @@ impl<'w> Printer<'w> {
         let flushed = match &mut self.sheet {
             Sheet::Table(table) => table.finish(),
             Sheet::Json(out) => out.flush(),
-            Sheet::Csv(csv) => csv.flush(),
+            Sheet::Csv(csv) => csv.finish(),
         };
         match self.failed.take().map_or(flushed, Err) {
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
@@ -164,39 +186,11 @@ impl RowSink for Printer<'_> {
     }
 }
 
-fn io_error(error: csv::Error) -> io::Error {
-    match error.into_kind() {
-        csv::ErrorKind::Io(error) => error,
-        other => io::Error::other(format!("{other:?}")),
-    }
-}
-
 fn write_json(row: &json::Row<'_>, line: &mut Vec<u8>, out: &mut dyn Write) -> io::Result<()> {
     line.clear();
     serde_json::to_writer(&mut *line, row)?;
     line.push(b'\n');
     out.write_all(line)
-}
-
-/// A row of CSV: null is empty, strings and numbers are plain, what has parts is JSON.
-fn write_csv(
-    row: &[Output],
-    field: &mut Vec<u8>,
-    csv: &mut csv::Writer<&mut dyn Write>,
-) -> io::Result<()> {
-    for output in row {
-        field.clear();
-        match output {
-            Output::Value(Value::Null) => {}
-            Output::Value(Value::String(text)) => field.extend_from_slice(text.as_bytes()),
-            Output::Value(value) if !matches!(value, Value::Point(_) | Value::Vector(_)) => {
-                write!(field, "{value}")?
-            }
-            composite => serde_json::to_writer(&mut *field, &Json(composite))?,
-        }
-        csv.write_field(&field).map_err(io_error)?;
-    }
-    csv.write_record(None::<&[u8]>).map_err(io_error)
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! There is one column for each property key, so a key whose values have several types cannot be
 //! exported, nor can what would be read back as something else. Nothing is written before that is known.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -16,7 +16,25 @@ use retrograph_graph::value::text::to_text;
 use retrograph_graph::value::{Value, Vector};
 
 use super::{ExportError, ExportReport, Names};
-use crate::csv::names_property;
+use crate::csv::{in_brackets, is_list_of_labels, names_property};
+
+/// What is done with texts that a spreadsheet would take for formulas.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Formulas {
+    /// They are written as they are, and counted.
+    Counted,
+    /// They get an apostrophe in front, which the header tells the import to take off again.
+    Marked,
+}
+
+/// Whether a spreadsheet would take a cell of this text for a formula.
+pub fn is_formula(text: &str) -> bool {
+    text.starts_with(['\t', '\r']) || text.trim_start().starts_with(['=', '+', '-', '@'])
+}
+
+/// The options of a column that make the import read its cells as they were meant.
+const BRACKETS_ARE_TEXT: &str = "brackets:text";
+const FORMULAS_ARE_MARKED: &str = "spreadsheet:true";
 
 /// Between the items of lists, and between labels.
 const ARRAY_DELIMITER: &str = ";";
@@ -27,11 +45,36 @@ const NULL: &str = "\\N";
 /// The type of a column, and whether it holds lists. None for the items of lists that are all empty.
 type Kind = (Option<&'static str>, bool);
 
-/// The columns of a CSV file: for each key the type of its values.
-#[derive(Default)]
-struct Columns(BTreeMap<KeyId, Kind>);
+/// The columns of a CSV file.
+struct Columns {
+    /// For each key the type of its values, and the options of its column.
+    by_key: BTreeMap<KeyId, (Kind, BTreeSet<&'static str>)>,
+    formulas: Formulas,
+    /// The cells that are formulas and are not marked.
+    formula_count: u64,
+}
 
 impl Columns {
+    const fn new(formulas: Formulas) -> Self {
+        Self {
+            by_key: BTreeMap::new(),
+            formulas,
+            formula_count: 0,
+        }
+    }
+
+    /// Notes a cell that holds a name, which cannot be marked.
+    fn add_name(&mut self, what: &'static str, name: &str) -> Result<(), ExportError> {
+        if is_formula(name) && self.formulas == Formulas::Marked {
+            return Err(ExportError::NotCsv {
+                what,
+                name: name.into(),
+                problem: "would be a formula in a spreadsheet".to_owned(),
+            });
+        }
+        self.formula_count += u64::from(is_formula(name));
+        Ok(())
+    }
     fn add(&mut self, names: &Names, properties: &[(KeyId, Value)]) -> Result<(), ExportError> {
         for (key, value) in properties {
             let not_csv = |problem: String| ExportError::NotCsv {
@@ -40,7 +83,22 @@ impl Columns {
                 problem,
             };
             let kind = kind_of(value).map_err(not_csv)?;
-            let known = self.0.entry(*key).or_insert(kind);
+            if !self.by_key.contains_key(key) {
+                self.add_name("property", &names.key(*key))?;
+            }
+            let (known, options) = self.by_key.entry(*key).or_insert((kind, BTreeSet::new()));
+            if let (Some("string"), is_list) = kind {
+                let text = text_of(value);
+                if is_list && in_brackets(&text, ';').is_some() {
+                    options.insert(BRACKETS_ARE_TEXT);
+                }
+                if is_formula(&text) {
+                    match self.formulas {
+                        Formulas::Counted => self.formula_count += 1,
+                        Formulas::Marked => _ = options.insert(FORMULAS_ARE_MARKED),
+                    }
+                }
+            }
             match (*known, kind) {
                 (known, kind) if known == kind => {}
                 // An empty list is one of any type.
@@ -54,10 +112,13 @@ impl Columns {
 
     /// The columns of the header; an error if one would be read as something else.
     fn header(&self, names: &Names) -> Result<Vec<String>, ExportError> {
-        let columns = self.0.iter().map(|(key, (name, is_list))| {
+        let columns = self.by_key.iter().map(|(key, ((name, is_list), options))| {
             let key = names.key(*key);
             let list = if *is_list { "[]" } else { "" };
-            let text = format!("{key}:{}{list}", name.unwrap_or("string"));
+            let mut text = format!("{key}:{}{list}", name.unwrap_or("string"));
+            if !options.is_empty() {
+                text += &format!("{{{}}}", Vec::from_iter(options.iter().copied()).join(","));
+            }
             match names_property(&text, &key) {
                 true => Ok(text),
                 false => Err(ExportError::NotCsv {
@@ -73,9 +134,15 @@ impl Columns {
     fn fields(&self, properties: &[(KeyId, Value)]) -> impl Iterator<Item = Option<String>> {
         // Both ascend by key, and each property has a column.
         let mut properties = properties.iter().peekable();
-        self.0.keys().map(move |key| {
+        self.by_key.iter().map(move |(key, (_, options))| {
             let (_, value) = properties.next_if(|(other, _)| other == key)?;
-            Some(text_of(value))
+            let mut text = text_of(value);
+            if options.contains(FORMULAS_ARE_MARKED)
+                && (is_formula(&text) || text.starts_with('\''))
+            {
+                text.insert(0, '\'');
+            }
+            Some(text)
         })
     }
 }
@@ -152,13 +219,15 @@ fn check_label(label: &Arc<str>) -> Result<(), ExportError> {
         && label.trim() == &**label
         && !label.contains(ARRAY_DELIMITER)
         && !label.starts_with(':')
+        && !is_list_of_labels(label)
         && &**label != NULL;
     match is_kept {
         true => Ok(()),
         false => Err(ExportError::NotCsv {
             what: "label",
             name: label.clone(),
-            problem: "has a semicolon, a colon or blanks around it, or nothing else".to_owned(),
+            problem: "is empty, has a semicolon, or begins with a colon, a bracket or a blank"
+                .to_owned(),
         }),
     }
 }
@@ -168,15 +237,26 @@ fn check_label(label: &Arc<str>) -> Result<(), ExportError> {
 ///
 /// # Errors
 /// If it cannot be read or written, or holds what CSV cannot give back the same.
-pub fn export_csv(read: &GraphRead, directory: &Path) -> Result<ExportReport, ExportError> {
+pub fn export_csv(
+    read: &GraphRead,
+    directory: &Path,
+    formulas: Formulas,
+) -> Result<ExportReport, ExportError> {
     let names = Names::of(read);
-    let (mut node_columns, mut relationship_columns) = (Columns::default(), Columns::default());
+    let (mut node_columns, mut relationship_columns) =
+        (Columns::new(formulas), Columns::new(formulas));
     read.pass_nodes(|_, data| {
-        names.labels(&data).iter().try_for_each(check_label)?;
+        let labels = names.labels(&data);
+        labels.iter().try_for_each(check_label)?;
+        if let Some(first) = labels.first() {
+            node_columns.add_name("label", first)?;
+        }
         node_columns.add(&names, &data.properties()?)
     })?;
     read.pass_relationships(|data| {
-        if names.relationship_type(data.type_id()).is_empty() {
+        let type_name = names.relationship_type(data.type_id());
+        relationship_columns.add_name("relationship type", &type_name)?;
+        if type_name.is_empty() {
             return Err(ExportError::NotCsv {
                 what: "relationship type",
                 name: "".into(),
@@ -190,6 +270,7 @@ pub fn export_csv(read: &GraphRead, directory: &Path) -> Result<ExportReport, Ex
 
     let mut report = ExportReport {
         schema: schema_statements(read).len() as u64,
+        formulas: node_columns.formula_count + relationship_columns.formula_count,
         ..ExportReport::default()
     };
     std::fs::create_dir_all(directory).map_err(|source| ExportError::Write {

@@ -19,7 +19,7 @@ use retrograph_graph::ids::{KeyId, TypeId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphError, GraphRead, NodeData, ReadCatalog};
 
-pub use csv::export_csv;
+pub use csv::{Formulas, export_csv, is_formula};
 pub use history::export_history;
 pub use line::Line;
 pub use times::export_times;
@@ -35,6 +35,8 @@ pub struct ExportReport {
     pub schema: u64,
     /// Versions written, if the history was.
     pub versions: u64,
+    /// Cells of CSV that a spreadsheet would take for formulas.
+    pub formulas: u64,
 }
 
 /// A graph was not exported.

@@ -33,10 +33,14 @@ fn from_lines(graph: &Arc<Graph>, history: bool) -> Arc<Graph> {
     copy
 }
 
-fn from_csv(graph: &Arc<Graph>) -> Result<Arc<Graph>, String> {
+fn from_csv(graph: &Arc<Graph>, formulas: export::Formulas) -> Result<Arc<Graph>, String> {
     let folder = tempfile::tempdir().unwrap();
     let read = graph.read_latest();
-    export::export_csv(&read, folder.path()).map_err(|error| error.to_string())?;
+    let report =
+        export::export_csv(&read, folder.path(), formulas).map_err(|error| error.to_string())?;
+    let written = fs::read_to_string(folder.path().join("nodes.csv")).unwrap();
+    assert_eq!(written.contains(",="), report.formulas > 0, "{written}");
+    assert!(report.formulas == 0 || formulas == export::Formulas::Counted);
     let (nodes, relationships) = (
         folder.path().join("nodes.csv"),
         folder.path().join("relationships.csv"),
@@ -88,6 +92,11 @@ fn a_csv_export_comes_back_the_same_or_is_refused() {
             true,
         ),
         ("(:P {l: [1, 2]}), (:P {l: []})", true),
+        ("(:P {l: ['[a]']}), (:P {l: ['{a', 'b}']})", true),
+        (
+            "(:P {s: '=1+1', l: ['-a', 'b']}), (:P {s: \"'x\", l: ['[a]']}), (:P {s: \"'=1\"})",
+            true,
+        ),
         (
             "(:P {s: '\\\\N'}), (:P {s: ' \"a\" '}), (:P {s: ' '}), (:P {s: 'a\r'}), (:P {l: ['\\\\N']})",
             true,
@@ -119,20 +128,22 @@ fn a_csv_export_comes_back_the_same_or_is_refused() {
     ] {
         let graph = Graph::in_memory().unwrap();
         run(&graph, &format!("CREATE {create}"));
-        match from_csv(&graph) {
-            Ok(copy) => {
-                assert!(is_held, "{create}");
-                assert_eq!(
-                    everything(&copy, None),
-                    everything(&graph, None),
-                    "{create}"
-                );
-            }
-            Err(error) => {
-                assert!(
-                    !is_held && error.contains("CSV cannot hold"),
-                    "{create}: {error}"
-                );
+        for formulas in [export::Formulas::Counted, export::Formulas::Marked] {
+            match from_csv(&graph, formulas) {
+                Ok(copy) => {
+                    assert!(is_held, "{create}");
+                    assert_eq!(
+                        everything(&copy, None),
+                        everything(&graph, None),
+                        "{create}"
+                    );
+                }
+                Err(error) => {
+                    assert!(
+                        !is_held && error.contains("CSV cannot hold"),
+                        "{create}: {error}"
+                    );
+                }
             }
         }
     }
@@ -151,7 +162,7 @@ fn a_list_of_several_types_comes_back_from_json_lines_and_is_refused_by_csv() {
             .unwrap();
         let copy = from_lines(&graph, false);
         assert_eq!(everything(&copy, None), everything(&graph, None), "{list}");
-        let error = from_csv(&graph).err().unwrap();
+        let error = from_csv(&graph, export::Formulas::Counted).err().unwrap();
         assert!(
             error.contains("`l`") && error.contains("several types"),
             "{error}"
