@@ -31,6 +31,7 @@ mod recent;
 mod sleep;
 #[cfg(test)]
 mod tests;
+mod transfer;
 mod types;
 
 use std::collections::BTreeMap;
@@ -50,6 +51,7 @@ use tokio::task::JoinHandle;
 
 pub use self::membership::{ChangeError, FoundError};
 pub use self::reads::ReadError;
+pub use self::transfer::{Pause, TransferError};
 
 use self::confirmation::Confirmation;
 use self::failure::Failure;
@@ -131,18 +133,6 @@ impl GroupOptions {
     }
 }
 
-/// How often a leader asks another member to take over before it goes on itself.
-const TRANSFERS_MAX: usize = 20;
-
-/// Nobody writes to a group as long as it is held.
-pub struct Pause(Arc<Proposals>);
-
-impl Drop for Pause {
-    fn drop(&mut self) {
-        self.0.hold(false);
-    }
-}
-
 /// The replication of a group on this member.
 ///
 /// It is to be [closed](Self::close) before the log store is.
@@ -215,6 +205,8 @@ impl ReplicatedGroup {
             member,
             awaited: Arc::default(),
             patience: options.patience,
+            beat_patience: options.election_min,
+            closed: Arc::default(),
             chunk_bytes: options.chunk_bytes,
             moved: Arc::default(),
             sleep: Arc::default(),
@@ -227,7 +219,7 @@ impl ReplicatedGroup {
                 reason: fatal.to_string(),
             }),
         })?;
-        network.sleep.connect(raft.clone());
+        network.sleep.connect(raft.clone(), options.election_min);
         tokio::spawn(proposals::hand_on(
             Arc::downgrade(&proposals),
             queued,
@@ -352,43 +344,17 @@ impl ReplicatedGroup {
         Some(lacking.collect())
     }
 
-    /// Has whoever wants to write wait until the answer is dropped. What is under way is done then, unless it takes long.
-    pub async fn pause(&self) -> Pause {
-        self.network.sleep.rouse(&self.raft).await;
-        self.proposals.hold(true);
-        let pause = Pause(Arc::clone(&self.proposals));
-        let deadline = tokio::time::Instant::now() + self.options.heartbeat;
-        while self.proposals.waiting() > 0 && tokio::time::Instant::now() < deadline {
-            tokio::time::sleep(Duration::from_millis(1)).await;
+    /// Whether this member leads, and no other can have been elected yet: a majority has answered it so lately that
+    /// they give no votes.
+    pub fn is_unrivalled(&self) -> bool {
+        // During a transfer the others vote at once.
+        if self.leadership().is_none() || self.proposals.is_held() {
+            return false;
         }
-        pause
-    }
-
-    /// Has another member lead, if this one does and the other has answered lately. Takes as long as the other needs
-    /// to have all entries; nothing is written meanwhile.
-    pub async fn transfer_leadership(&self, to: MemberId) {
-        let is_there = self
-            .lacking()
-            .is_some_and(|others| others.contains_key(&to));
-        if !is_there || to == self.member {
-            return;
-        }
-        // What is under way is known before the other leads; later nobody could say what became of it.
-        let _pause = self.pause().await;
-        self.transfer_to(to).await;
-    }
-
-    async fn transfer_to(&self, to: MemberId) {
-        for _ in 0..TRANSFERS_MAX {
-            // If it has stopped, it does not lead.
-            let _ = self.raft.trigger().transfer_leader(to.0).await;
-            tokio::time::sleep(self.options.heartbeat).await;
-            if self.leader() != Some(self.member) {
-                return;
-            }
-        }
-        // Whoever hands over takes no entries until there is a new election.
-        let _ = self.raft.trigger().elect(false).await;
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let answered = metrics.last_quorum_acked;
+        answered.is_some_and(|at| at.elapsed() < self.options.election_min)
     }
 
     /// The last entry that the log has let go.
@@ -454,7 +420,7 @@ impl ReplicatedGroup {
         while self.proposals.waiting() > 0 && tokio::time::Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        self.network.sleep.disconnect();
+        self.network.close();
         // Either only fails if its task panicked, and then it has ended too.
         let _ = self.raft.shutdown().await;
         let leading = self.leading.lock().take();
@@ -468,7 +434,7 @@ impl Drop for ReplicatedGroup {
     fn drop(&mut self) {
         if self.leading.lock().is_some() {
             self.failure.set(StopCause::Closed);
-            self.network.sleep.disconnect();
+            self.network.close();
             let raft = self.raft.clone();
             self.runtime.spawn(async move { raft.shutdown().await });
         }

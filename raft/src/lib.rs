@@ -36,7 +36,9 @@ mod watch;
 
 pub use driver::{DriverOptions, OpenError, SingleMember};
 pub use error::{LogError, explain};
-pub use group::{ChangeError, FoundError, GroupOptions, Pause, ReadError, ReplicatedGroup};
+pub use group::{
+    ChangeError, FoundError, GroupOptions, Pause, ReadError, ReplicatedGroup, TransferError,
+};
 pub use members::Members;
 pub use port::GroupLog;
 pub use recovery::{begin_after, take_over};

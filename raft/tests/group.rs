@@ -18,7 +18,7 @@ use retrograph_graph::{
 use retrograph_raft::{
     ApplyError, ChangeError, DriverOptions, EntryPayload, FoundError, GroupId, GroupLog,
     GroupOptions, LogIndex, LogOptions, LogStore, MemberId, Members, MemoryDisk, MemoryNetwork,
-    OpenError, ReplicatedGroup, ReplicatedMachine, SingleMember, StateMachine, Term,
+    OpenError, ReplicatedGroup, ReplicatedMachine, SingleMember, StateMachine, Term, TransferError,
 };
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -596,6 +596,61 @@ fn who_takes_over_a_group_that_slept_does_not_count_on_the_leader_before() {
 }
 
 #[test]
+fn neither_a_long_sleep_nor_a_read_after_it_causes_an_election() {
+    let cluster = Cluster::new(GroupOptions::default());
+    cluster.commit();
+    let leader = &cluster.running[&cluster.leader()];
+    let leadership = leader.leadership();
+    let followers = cluster.running.values();
+    for follower in followers.filter(|group| group.leadership().is_none()) {
+        eventually("all sleep", || {
+            leader.rest(&BTreeSet::new());
+            cluster
+                .running
+                .values()
+                .all(|group| group.is_asleep())
+                .then_some(())
+        });
+        thread::sleep(3 * cluster.options.election_max);
+        assert!(cluster.running.values().all(|group| group.is_asleep()));
+        cluster
+            .runtime
+            .block_on(follower.catch_up())
+            .expect("it is read");
+        cluster.commit();
+        assert_eq!(
+            leader.leadership().map(|it| it.term),
+            leadership.map(|it| it.term)
+        );
+    }
+}
+
+#[test]
+fn a_transfer_that_cannot_succeed_says_so_and_writes_go_on() {
+    let mut cluster = Cluster::new(GroupOptions::default());
+    let mut acknowledged = vec![cluster.commit()];
+    let leader = cluster.leader();
+    let other = ALL
+        .into_iter()
+        .find(|member| *member != leader)
+        .expect("there are three");
+    let transfer = |cluster: &Cluster, to| {
+        let transferred = cluster.running[&cluster.leader()].transfer_leadership(to);
+        cluster.runtime.block_on(transferred)
+    };
+    assert_eq!(transfer(&cluster, MemberId(9)), Err(TransferError::NoVote));
+    // The member has all entries when it goes, so it is asked; later it lacks some, and is not.
+    cluster.check(&acknowledged);
+    cluster.kill(other);
+    for _ in 0..2 {
+        transfer(&cluster, other).expect_err("it is gone");
+        acknowledged.push(cluster.commit());
+    }
+    cluster.start(other);
+    eventually("it takes over", || transfer(&cluster, other).ok());
+    cluster.check(&acknowledged);
+}
+#[test]
 fn a_member_far_behind_gets_an_image() {
     for (kept_entries_max, kept_bytes_max) in [(0, u64::MAX), (u64::MAX, 0)] {
         install_an_image(GroupOptions {
@@ -644,8 +699,7 @@ fn install_an_image(options: GroupOptions) {
     eventually("it leads", || {
         let leader = cluster.leading()?;
         let transferred = cluster.running[&leader].transfer_leadership(behind);
-        cluster.runtime.block_on(transferred);
-        thread::sleep(Duration::from_millis(50));
+        cluster.runtime.block_on(transferred).ok()?;
         (cluster.leading()? == behind).then_some(())
     });
     cluster.check(&acknowledged);
@@ -665,7 +719,7 @@ fn an_older_copy_of_a_member_is_refused_before_it_votes() {
     for next in [copied, leader] {
         eventually("it leads", || {
             let transferred = cluster.running[&cluster.leading()?].transfer_leadership(next);
-            cluster.runtime.block_on(transferred);
+            cluster.runtime.block_on(transferred).ok()?;
             (cluster.leading()? == next).then_some(())
         });
         cluster.check(&acknowledged);

@@ -11,7 +11,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_raft::{
     Answering, GroupId, GroupOptions, LogError, LogOptions, LogStore, MemberId, Peer, ReadError,
-    Request, Response, Stamp, Transport, TransportError, take_over,
+    Request, Response, Stamp, TransferError, Transport, TransportError, take_over,
 };
 use tokio::runtime::Handle;
 
@@ -589,11 +589,24 @@ impl Database {
         Ok(())
     }
 
-    /// Has another member lead all graphs, if it has all entries.
+    /// Has another member lead all graphs, if it can.
     pub fn transfer_leadership(&self, to: MemberId) {
-        if let Some(shared) = self.system.replication().among_members() {
-            let _ = shared.ask(|group| async move { group.transfer_leadership(to).await });
-        }
+        // Callers that need not know the outcome try again by themselves.
+        let _ = self.try_transfer_leadership(to);
+    }
+
+    /// Has another member lead all graphs.
+    ///
+    /// # Errors
+    /// If that member does not lead afterwards.
+    pub fn try_transfer_leadership(&self, to: MemberId) -> Result<(), TransferError> {
+        let shared = self.system.replication().among_members();
+        let transfer = |shared: &Shared| {
+            shared.ask(|group| async move { group.transfer_leadership(to).await })
+        };
+        shared
+            .and_then(transfer)
+            .unwrap_or(Err(TransferError::NotLeading))
     }
 }
 

@@ -200,6 +200,7 @@ impl Database {
         };
         let transfers = transfers
             .into_iter()
+            // What fails is tried again in the next round.
             .map(|(group, next)| async move { group.transfer_leadership(next).await });
         wait(&member.runtime, async {
             JoinSet::from_iter(transfers).join_all().await

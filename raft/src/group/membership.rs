@@ -31,11 +31,11 @@ impl ReplicatedGroup {
         {
             Ok(()) => Ok(()),
             Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Err(FoundError::Exists),
-            Err(RaftError::APIError(InitializeError::NotInMembers(_))) => {
-                Err(FoundError::NotAMember {
-                    member: self.member,
-                })
-            }
+            Err(RaftError::APIError(
+                InitializeError::NotInMembers(_) | InitializeError::InvalidMembership(_),
+            )) => Err(FoundError::NotAMember {
+                member: self.member,
+            }),
             Err(RaftError::Fatal(fatal)) => Err(FoundError::Stopped {
                 reason: fatal.to_string(),
             }),
@@ -97,7 +97,7 @@ impl ReplicatedGroup {
         };
         let matched = |member: &&u64| replication.get(member).copied().flatten();
         if let Some(next) = voters.iter().max_by_key(matched) {
-            self.transfer_leadership(MemberId(*next)).await;
+            let _ = self.transfer_leadership(MemberId(*next)).await;
         }
     }
 

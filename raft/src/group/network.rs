@@ -6,16 +6,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::Stream;
+use openraft::async_runtime::watch::WatchReceiver;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderError,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{BasicNode, Raft, RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
 use super::confirmation::Confirmation;
 use super::image::{Image, ImageFiles, Incoming};
@@ -47,6 +49,10 @@ pub(crate) struct Network {
     pub(crate) awaited: Arc<Awaited>,
     /// How long an answer may take.
     pub(crate) patience: Duration,
+    /// How long the answer to a heartbeat may take. No other heartbeat is sent to that member meanwhile.
+    pub(crate) beat_patience: Duration,
+    /// Ends the requests that are under way when the group is closed; openraft would wait for their answers.
+    pub(crate) closed: Arc<watch::Sender<bool>>,
     /// How much of an image is sent at once.
     pub(crate) chunk_bytes: usize,
     /// Where members are reached that have moved since the way to them was made.
@@ -75,6 +81,12 @@ impl RaftNetworkFactory<Types> for Network {
             pace: Pace::new(self.rows.clone(), Arc::clone(&self.awaited)),
         }
     }
+
+    async fn new_heartbeat_client(&mut self, member: u64, node: &BasicNode) -> Way {
+        let mut way = self.new_client(member, node).await;
+        way.network.patience = self.beat_patience;
+        way
+    }
 }
 
 /// An answer that does not belong to the request, or none that is of use.
@@ -93,7 +105,29 @@ impl Network {
         self.call_within(self.patience, to, request).await
     }
 
+    /// Sends nothing more, and ends what is under way.
+    pub(crate) fn close(&self) {
+        self.closed.send_replace(true);
+        self.sleep.disconnect();
+    }
+
     async fn call_within(
+        &self,
+        patience: Duration,
+        to: Peer,
+        request: Request,
+    ) -> RpcResult<Response> {
+        let mut closed = self.closed.subscribe();
+        tokio::select! {
+            biased;
+            _ = closed.wait_for(|is_closed| *is_closed) => {
+                Err(RPCError::Unreachable(Unreachable::from_string("the group is closed")))
+            }
+            answer = self.exchange(patience, to, request) => answer,
+        }
+    }
+
+    async fn exchange(
         &self,
         patience: Duration,
         to: Peer,
@@ -219,29 +253,29 @@ impl RaftNetworkV2<Types> for Way {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _option: RPCOption,
-    ) -> RpcResult<AppendEntriesResponse<Types>> {
-        let previous = types::position(request.prev_log_id);
+    ) -> RpcResult<AppendResult<Types>> {
+        let (before, last) = (request.prev_log_id, request.last_log_id());
         let entries: Vec<_> = request.entries.into_iter().map(types::entry).collect();
         let last_of_few = Pace::last_of_few(&entries);
         let request = Request::Append(Append {
             vote: types::vote(&request.vote),
-            previous,
+            previous: types::position(before),
             entries,
             committed: types::position(request.leader_commit),
         });
-        match self.call(request).await? {
-            Response::Appended(appended) => Ok(match appended {
-                Appended::All => {
-                    self.pace.note(last_of_few);
-                    AppendEntriesResponse::Success
-                }
-                Appended::UpTo(last) => AppendEntriesResponse::PartialSuccess(types::log_id(last)),
-                Appended::Conflict => AppendEntriesResponse::Conflict,
-                Appended::HigherVote(vote) => {
-                    AppendEntriesResponse::HigherVote(types::raft_vote(vote))
-                }
-            }),
-            response => Err(useless(response)),
+        match (self.call(request).await?, before) {
+            (Response::Appended(Appended::All), _) => {
+                self.pace.note(last_of_few);
+                Ok(Ok(last))
+            }
+            (Response::Appended(Appended::UpTo(last)), _) => Ok(Ok(types::log_id(last))),
+            (Response::Appended(Appended::Conflict), Some(log_id)) => {
+                Ok(Err(AppendError::Conflict { log_id, hint: None }))
+            }
+            (Response::Appended(Appended::HigherVote(vote)), _) => {
+                Ok(Err(AppendError::HigherVote(types::raft_vote(vote))))
+            }
+            (response, _) => Err(useless(response)),
         }
     }
 
@@ -249,7 +283,7 @@ impl RaftNetworkV2<Types> for Way {
         &'s mut self,
         requests: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<StreamAppendResult<Types>>>>>
+    ) -> BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<AppendResult<Types>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
     {
@@ -320,15 +354,20 @@ fn candidacy(request: &VoteRequest<Types>) -> Candidacy {
     Candidacy {
         vote: types::vote(&request.vote),
         last: types::position(request.last_log_id),
-        is_transfer: request.leadership_transfer,
+        is_transfer: request.leadership_transfer_from.is_some(),
     }
 }
 
-fn vote_request(candidacy: Candidacy) -> VoteRequest<Types> {
+/// The message does not say which leader handed over. A member that takes over stands in the term after that
+/// leader's, and a term has one leader, so it is the one that this member follows if the terms fit.
+fn vote_request(raft: &Raft<Types, Machine>, candidacy: Candidacy) -> VoteRequest<Types> {
+    let own = raft.server_metrics().borrow_watched().vote;
+    let is_asked =
+        candidacy.is_transfer && own.committed && own.leader_id.term + 1 == candidacy.vote.term.0;
     VoteRequest {
         vote: types::raft_vote(candidacy.vote),
         last_log_id: types::log_id(candidacy.last),
-        leadership_transfer: candidacy.is_transfer,
+        leadership_transfer_from: is_asked.then_some(own),
     }
 }
 
@@ -384,26 +423,23 @@ impl Receiver {
                         .ok_or("an entry has no place in a log")?,
                     leader_commit: types::log_id(append.committed),
                 };
+                let last = request.last_log_id();
                 let appended = raft.append_entries(request).await;
                 Response::Appended(match appended.map_err(|error| stopped(&error))? {
-                    AppendEntriesResponse::Success => Appended::All,
-                    AppendEntriesResponse::PartialSuccess(last) => {
-                        Appended::UpTo(types::position(last))
-                    }
-                    AppendEntriesResponse::Conflict => Appended::Conflict,
-                    AppendEntriesResponse::HigherVote(vote) => {
-                        Appended::HigherVote(types::vote(&vote))
-                    }
+                    Ok(matched) if matched == last => Appended::All,
+                    Ok(matched) => Appended::UpTo(types::position(matched)),
+                    Err(AppendError::Conflict { .. }) => Appended::Conflict,
+                    Err(AppendError::HigherVote(vote)) => Appended::HigherVote(types::vote(&vote)),
                 })
             }
             Request::Vote(candidacy) => {
-                let response = raft.vote(vote_request(candidacy)).await;
+                let response = raft.vote(vote_request(raft, candidacy)).await;
                 voted(response.map_err(|error| stopped(&error))?)
             }
             // A member that has just started misses a leader who sleeps, and hears of it now.
             Request::PreVote(_) if has_slept => return Err("the group slept".to_owned()),
             Request::PreVote(candidacy) => {
-                let response = raft.pre_vote(vote_request(candidacy)).await;
+                let response = raft.pre_vote(vote_request(raft, candidacy)).await;
                 voted(response.map_err(|error| stopped(&error))?)
             }
             Request::Transfer(Transfer { vote, to, last }) => {

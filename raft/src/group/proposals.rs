@@ -139,6 +139,10 @@ impl Proposals {
         self.state.lock().is_held = is_held;
     }
 
+    pub(crate) fn is_held(&self) -> bool {
+        self.state.lock().is_held
+    }
+
     /// How many proposals have no answer yet.
     pub(crate) fn waiting(&self) -> usize {
         self.state.lock().waiting.len()

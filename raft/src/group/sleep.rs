@@ -75,15 +75,31 @@ impl Default for Sleep {
 }
 
 impl Sleep {
-    /// Gives it the clock of the group.
-    pub(crate) fn connect(&self, raft: Raft<Types, Machine>) {
-        let runtime = Handle::current();
+    /// Gives it the clock of the group, which times heartbeats and elections.
+    ///
+    /// The time for an election passes during any sleep. So elections start again only `grace` after waking;
+    /// otherwise a follower that wakes would stand before it can have heard its leader.
+    pub(crate) fn connect(&self, raft: Raft<Types, Machine>, grace: Duration) {
+        let (runtime, switches) = (Handle::current(), Arc::new(Mutex::new(0_u64)));
         self.state.lock().clock = Some(Box::new(move |runs| {
+            let switch = {
+                let mut switches = switches.lock();
+                *switches += 1;
+                raft.runtime_config().elect(false);
+                *switches
+            };
             raft.runtime_config().tick(runs);
             if runs {
-                let raft = raft.clone();
-                // Of no effect but on the leader, whom the others have not heard for long.
-                runtime.spawn(async move { raft.trigger().heartbeat().await });
+                let (raft, switches) = (raft.clone(), Arc::clone(&switches));
+                runtime.spawn(async move {
+                    // Of no effect but on the leader, whom the others have not heard for long.
+                    let _ = raft.trigger().heartbeat().await;
+                    tokio::time::sleep(grace).await;
+                    let switches = switches.lock();
+                    if *switches == switch {
+                        raft.runtime_config().elect(true);
+                    }
+                });
             }
         }));
     }

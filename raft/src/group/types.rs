@@ -13,7 +13,7 @@ use openraft::type_config::alias::{
     CommittedLeaderIdOf, EntryOf, LogIdOf, SnapshotMetaOf, StoredMembershipOf, VoteOf,
 };
 use openraft::vote::RaftLeaderId;
-use openraft::{BasicNode, EntryPayload, Membership, OptionalSend, RaftTypeConfig};
+use openraft::{BasicNode, ChangeMembers, EntryPayload, Membership, OptionalSend, RaftTypeConfig};
 use retrograph_graph::apply::Verdict;
 
 use crate::members::Members;
@@ -32,7 +32,9 @@ impl RaftTypeConfig for Types {
     type Term = u64;
     type LeaderId = leader_id_std::LeaderId<u64, u64>;
     type Vote = openraft::Vote<Self::LeaderId>;
-    type Payload = EntryPayload<Proposed, u64, BasicNode>;
+    type Membership = Membership<u64, BasicNode>;
+    type MembershipEdit = ChangeMembers<u64, BasicNode>;
+    type Payload = EntryPayload<Proposed, Self::Membership>;
     type Entry = openraft::Entry<<Self::LeaderId as RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = Runtime;
     type Responder<T>

@@ -44,7 +44,8 @@ pub async fn strike<M: Machine>(
             _ => {
                 if let Some((_, leader)) = cluster.leader() {
                     cluster.note(|| format!("{other} is to lead"));
-                    leader.transfer_leadership(ALL[other]).await;
+                    // Amid faults it may well fail.
+                    let _ = leader.transfer_leadership(ALL[other]).await;
                 }
             }
         }

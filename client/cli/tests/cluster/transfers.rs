@@ -69,14 +69,33 @@ async fn a_query_that_has_committed_a_part_is_not_run_again() {
 fn a_driver_at_a_follower_is_answered_by_the_old_leader() {
     let cluster = Cluster::of_three();
     let next = (cluster.leader(0) + 1) % 3;
-    let mut client = cluster.connect(next);
     // This statement surely runs there while the lead is handed on.
     let transfer = format!("CALL cluster.transferLeader({})", next + 1);
     eventually("the next one leads", || {
+        let mut client = cluster.connect(next);
         let mut statement = run(&transfer, Mode::Write);
         statement.extra.database = Some("system".to_owned());
         client.ask(statement).expect("sent");
-        client.answer().expect("it is answered");
-        (cluster.leader(next) == next).then_some(())
+        client.answer().ok()
+    });
+    assert_eq!(cluster.leader(next), next);
+}
+
+#[test]
+fn a_transfer_to_a_member_that_is_down_fails_and_writes_go_on() {
+    let mut cluster = Cluster::of_three();
+    let leader = cluster.leader(0);
+    let down = (leader + 1) % 3;
+    cluster.members[down].kill();
+    let id = (down + 1).to_string();
+    let refused = cluster.run(leader, &["cluster", "transfer-leader", &id]);
+    assert_ne!(refused.code, 0, "{}", refused.err);
+    assert!(
+        refused.err.contains(&format!("member {id}")),
+        "{}",
+        refused.err
+    );
+    eventually("a write is taken", || {
+        (cluster.query(leader, "CREATE (:N)").code == 0).then_some(())
     });
 }

@@ -170,7 +170,9 @@ impl Cluster {
             }
             topic::MOVE_GRAPH => return self.order_move(question).map(|()| String::new()),
             topic::TRANSFER => {
-                self.database.transfer_leadership(member(question)?);
+                let to = member(question)?;
+                let transferred = self.database.try_transfer_leadership(to);
+                transferred.map_err(|error| format!("member {to} does not lead: {error}"))?;
                 Ok(())
             }
             topic => return Err(format!("this member knows nothing of `{topic}`")),

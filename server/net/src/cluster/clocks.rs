@@ -67,9 +67,9 @@ impl Cluster {
             return;
         }
         let own = clock.start_by(clock.now().0);
-        let right = heard
-            .iter()
-            .find(|(_, start)| (start - own).abs() <= MemberClock::OFFSET_MAX);
+        let right = heard.iter().find(|(id, start)| {
+            self.database.votes(*id) && (start - own).abs() <= MemberClock::OFFSET_MAX
+        });
         if let Some((next, _)) = right {
             warn!(member = %next, "the clock of this member differs from those of the others, so another one leads");
             self.database.transfer_leadership(*next);
