@@ -11,7 +11,8 @@
 //! ```
 //!
 //! A disk writes a sector whole or not at all, and a new file is filled with generation 0. So a power cut leaves every checksum
-//! right, and some sectors of the last record in an older generation. Anything else is damage.
+//! right, and some sectors of the last record in an older generation. Anything else is damage. Damage after a
+//! whole sector of an older generation does no harm, because no acknowledged record can lie there.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, Write};
@@ -200,13 +201,18 @@ fn decode(file: &[u8], generation: u64) -> Result<Vec<u8>, Damage> {
     let mut records = Vec::new();
     // Where the record behind the last whole one begins, and its sectors so far.
     let (mut first, mut found) = (0, Vec::<&[u8]>::new());
+    let mut is_past_end = false;
     for (number, sector) in file.as_chunks().0.iter().enumerate() {
         let header = Header::of(sector);
         if sector[CHECKSUM_AT..] != checksum(number, sector) {
+            if is_past_end {
+                continue;
+            }
             return Err((number, "the checksum of a sector is wrong"));
         } else if header.generation > generation {
             return Err((number, "it is newer than the rest of the log"));
         } else if header.generation < generation {
+            is_past_end = true;
             continue;
         } else if header.first != first {
             return Err((first, "a torn record is followed by another"));
@@ -276,22 +282,32 @@ mod tests {
     }
 
     #[test]
-    fn a_flipped_bit_and_a_blank_or_misplaced_sector_are_noticed() {
-        let (file, _) = states().pop().unwrap();
-        let damaged_at = |damage: &dyn Fn(&mut [u8])| {
+    fn damage_is_noticed_wherever_a_record_may_lie_and_only_there() {
+        let (file, records) = states().pop().unwrap();
+        let mut sectors = file.as_chunks().0.iter();
+        let end = sectors
+            .position(|sector| Header::of(sector).generation < 2)
+            .unwrap();
+        let check = |sector: usize, damage: &dyn Fn(&mut [u8])| {
             let mut file = file.clone();
             damage(&mut file);
-            decode(&file, 2).unwrap_err().0
+            let wanted = if sector <= end {
+                Err(sector)
+            } else {
+                Ok(records.clone())
+            };
+            assert_eq!(decode(&file, 2).map_err(|damage| damage.0), wanted);
         };
+        assert!(end + 1 < file.len() / SECTOR_BYTES);
         for bit in (0..file.len() * 8).step_by(29) {
-            let sector = damaged_at(&|file| file[bit / 8] ^= 1 << (bit % 8));
-            assert_eq!(sector, bit / 8 / SECTOR_BYTES);
+            check(bit / 8 / SECTOR_BYTES, &|file| {
+                file[bit / 8] ^= 1 << (bit % 8)
+            });
         }
         for sector in 1..file.len() / SECTOR_BYTES {
             let at = sector * SECTOR_BYTES;
-            let blank = damaged_at(&|file| file[at..][..SECTOR_BYTES].fill(0));
-            let misplaced = damaged_at(&|file| file.copy_within(at - SECTOR_BYTES..at, at));
-            assert_eq!([blank, misplaced], [sector; 2]);
+            check(sector, &|file| file[at..][..SECTOR_BYTES].fill(0));
+            check(sector, &|file| file.copy_within(at - SECTOR_BYTES..at, at));
         }
     }
 
