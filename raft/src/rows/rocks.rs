@@ -380,7 +380,7 @@ fn lock(directory: &Path) -> Result<File, LogError> {
         path: path.clone(),
         source: Arc::new(source),
     };
-    fs::create_dir_all(directory).map_err(failed)?;
+    retrograph_graph::kv::create_durably(directory).map_err(failed)?;
     let file = File::options()
         .create(true)
         .truncate(false)

@@ -79,6 +79,11 @@ impl Batch {
         let (elements, [adjacency, index]) = side_by_side(Builder::new(), elements, sets);
         let elements = elements.map_err(|_| panicked())??;
         let files = [Some(elements), adjacency?, index?];
+        // The log will name the files, so their names have to survive a power cut, too.
+        if replica.store.directory().is_some() {
+            crate::kv::sync_directory(&directory)
+                .map_err(|error| super::ingest::io_error(&directory, &error))?;
+        }
         Ok(files.into_iter().flatten().collect())
     }
 

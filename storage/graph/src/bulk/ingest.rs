@@ -33,11 +33,11 @@ pub(super) fn ingest_directory(replica: &Replica) -> Result<PathBuf, GraphError>
         return Ok(PathBuf::from(INGEST_DIRECTORY));
     };
     let directory = directory.join(INGEST_DIRECTORY);
-    fs::create_dir_all(&directory).map_err(|error| io_error(&directory, &error))?;
+    crate::kv::create_durably(&directory).map_err(|error| io_error(&directory, &error))?;
     Ok(directory)
 }
 
-fn io_error(path: &Path, error: &std::io::Error) -> GraphError {
+pub(super) fn io_error(path: &Path, error: &std::io::Error) -> GraphError {
     let (path, detail) = (path.to_owned(), error.to_string());
     GraphError::Store(if error.kind() == ErrorKind::StorageFull {
         StoreError::NoSpace { path, detail }

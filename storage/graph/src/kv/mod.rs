@@ -14,6 +14,7 @@
 //! * rows read back wrong are an error naming the file, never an answer.
 
 pub mod conformance;
+mod directories;
 mod memory;
 #[cfg(feature = "rocks")]
 mod rocks;
@@ -24,6 +25,7 @@ mod table;
 #[cfg(feature = "rocks")]
 mod write_behind;
 
+pub use directories::{create_durably, sync_directory};
 pub use memory::MemoryStore;
 #[cfg(feature = "rocks")]
 pub use rocks::{RocksOptions, RocksResources, RocksStore};

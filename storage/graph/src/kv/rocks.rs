@@ -109,7 +109,7 @@ pub struct RocksStore {
 impl RocksStore {
     /// Opens the store in a directory, creating both if absent.
     pub fn open(path: &Path, options: &RocksOptions) -> Result<Self, StoreError> {
-        std::fs::create_dir_all(path).map_err(|error| StoreError::Failed {
+        super::create_durably(path).map_err(|error| StoreError::Failed {
             path: path.to_owned(),
             detail: error.to_string(),
         })?;
