@@ -286,6 +286,49 @@ fn store_error(path: &Path, error: rocksdb::Error) -> StoreError {
     }
 }
 
+impl RocksStore {
+    /// Takes in sorted files, which stay where they are until the caller knows the ingest to be durable.
+    ///
+    /// RocksDB unlinks a file that it moves, so it gets hard links of its own. Some file systems have none, and
+    /// there it copies the files.
+    fn ingest_by(
+        &self,
+        files: &[SortedFile],
+        hard_link: impl Fn(&Path, &Path) -> std::io::Result<()>,
+    ) -> Result<(), StoreError> {
+        self.finish_writes()?;
+        let remove = |link: &PathBuf| match std::fs::remove_file(link) {
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                Err(self.io_error(link, &error))
+            }
+            _ => Ok(()),
+        };
+        for family in Family::ALL {
+            let of_family = files.iter().filter(|file| file.family == family);
+            let paths: Vec<PathBuf> = of_family.map(|file| file.path.clone()).collect();
+            if paths.is_empty() {
+                continue;
+            }
+            let links: Vec<_> = paths
+                .iter()
+                .map(|path| path.with_extension("taken"))
+                .collect();
+            links.iter().try_for_each(remove)?;
+            let mut pairs = paths.iter().zip(&links);
+            let is_linked = pairs.all(|(path, link)| hard_link(path, link).is_ok());
+            if !is_linked {
+                links.iter().try_for_each(remove)?;
+            }
+            let mut options = IngestExternalFileOptions::default();
+            options.set_move_files(is_linked);
+            let taken = if is_linked { links } else { paths };
+            self.db
+                .ingest_external_file_cf_opts(self.family(family), &options, taken)
+                .map_err(|error| self.error(error))?;
+        }
+        Ok(())
+    }
+}
 impl OrderedStore for RocksStore {
     fn get_with(
         &self,
@@ -370,30 +413,7 @@ impl OrderedStore for RocksStore {
     }
 
     fn ingest(&self, files: &[SortedFile]) -> Result<(), StoreError> {
-        self.finish_writes()?;
-        let mut options = IngestExternalFileOptions::default();
-        options.set_move_files(true);
-        for family in Family::ALL {
-            let mut links = Vec::new();
-            for file in files.iter().filter(|file| file.family == family) {
-                // RocksDB takes a moved file for its own and unlinks it, so it gets a link of its
-                // own and the caller's file stays until the ingest is durable.
-                let link = file.path.with_extension("taken");
-                std::fs::remove_file(&link).or_else(|error| match error.kind() {
-                    std::io::ErrorKind::NotFound => Ok(()),
-                    _ => Err(self.io_error(&link, &error)),
-                })?;
-                std::fs::hard_link(&file.path, &link)
-                    .map_err(|error| self.io_error(&file.path, &error))?;
-                links.push(link);
-            }
-            if !links.is_empty() {
-                self.db
-                    .ingest_external_file_cf_opts(self.family(family), &options, links)
-                    .map_err(|error| self.error(error))?;
-            }
-        }
-        Ok(())
+        self.ingest_by(files, |file, link| std::fs::hard_link(file, link))
     }
 
     fn set_loading(&self, is_loading: bool) -> Result<(), StoreError> {
@@ -590,5 +610,32 @@ impl SortedFileWriter for RocksFileWriter<'_> {
         let finished = self.writer.finish();
         finished.map_err(|error| self.store.io_error(&self.file.path, &error))?;
         Ok(self.file)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sorted_files_are_taken_in_where_there_are_no_hard_links() {
+        let folder = tempfile::tempdir().unwrap();
+        let store =
+            RocksStore::open(&folder.path().join("store"), &RocksOptions::default()).unwrap();
+        let (family, path) = (Family::Index, folder.path().join("rows.sst"));
+        let mut writer = store.write_sorted(family, &path).unwrap();
+        writer.put(b"key", b"value").unwrap();
+        writer.finish().unwrap();
+        let refused = |_: &Path, _: &Path| Err(std::io::ErrorKind::PermissionDenied.into());
+        let file = SortedFile {
+            family,
+            path: path.clone(),
+        };
+        store.ingest_by(&[file], refused).unwrap();
+        assert_eq!(
+            store.get(family, b"key").unwrap().as_deref(),
+            Some(&b"value"[..])
+        );
+        assert!(path.exists() && !path.with_extension("taken").exists());
     }
 }
