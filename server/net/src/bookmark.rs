@@ -8,6 +8,7 @@
 use std::fmt::Write;
 
 use retrograph_bolt::Failure;
+use retrograph_engine::{Consistency, RunOptions};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
@@ -24,16 +25,66 @@ pub fn of(graph: &Graph, version: Version) -> Option<String> {
     Some(text)
 }
 
-/// Whether some bookmark is about the graph, and it has got as far as they all say.
-pub fn is_reached(graph: &Graph, bookmarks: &[String]) -> bool {
-    let Some(identity) = graph.identity() else {
-        return false;
-    };
+/// The version below which the bookmark of a transaction must not fall.
+///
+/// Drivers replace their bookmarks by the one that they get. A bookmark of the version that a read of the past
+/// was about would let the next read miss the client's own writes.
+#[derive(Clone, Copy)]
+pub struct Floor {
+    /// The latest version that the client's bookmarks name.
+    sent: Option<Version>,
+    /// The latest version when the transaction began. A repeated commit names an earlier one.
+    begun: Version,
+}
+
+impl Floor {
+    /// The floor of a transaction that is about to begin.
+    pub fn of(graph: &Graph, bookmarks: &[String]) -> Self {
+        Self {
+            sent: sent(graph, bookmarks),
+            begun: graph.latest(),
+        }
+    }
+
+    /// The bookmark after a statement about a version. An old state gives none unless the client sent one of this
+    /// graph, so that the next read asks the majority.
+    pub fn bookmark(
+        self,
+        graph: &Graph,
+        version: Version,
+        consistency: Consistency,
+    ) -> Option<String> {
+        let least = match consistency {
+            Consistency::AsOf | Consistency::Local => self.sent?,
+            Consistency::Linearizable | Consistency::Bookmark => {
+                self.begun.max(self.sent.unwrap_or(self.begun))
+            }
+        };
+        of(graph, version.max(least))
+    }
+}
+
+/// What the state of a transaction with these options was sure to include.
+pub fn consistency_of(options: &RunOptions) -> Consistency {
+    match (options.as_of, &options.catch_up) {
+        (Some(_), _) => Consistency::AsOf,
+        (None, Some(copy)) => copy.consistency(),
+        (None, None) => Consistency::Linearizable,
+    }
+}
+
+/// The latest version of the graph that the bookmarks name.
+fn sent(graph: &Graph, bookmarks: &[String]) -> Option<Version> {
+    let identity = graph.identity()?;
     let own = (u128::from_be_bytes(identity.graph), identity.incarnation);
     let parsed = bookmarks.iter().filter_map(|bookmark| parse(bookmark));
     let concerned = parsed.filter(|(id, incarnation, _)| (*id, *incarnation) == own);
-    let version = concerned.map(|(_, _, version)| version).max();
-    version.is_some_and(|version| version <= graph.latest())
+    concerned.map(|(_, _, version)| version).max()
+}
+
+/// Whether some bookmark is about the graph, and it has got as far as they all say.
+pub fn is_reached(graph: &Graph, bookmarks: &[String]) -> bool {
+    sent(graph, bookmarks).is_some_and(|version| version <= graph.latest())
 }
 
 /// Whether all of them are bookmarks.

@@ -126,9 +126,15 @@ impl CatchUp for Copy {
     /// Waits for what the bookmarks say, or else for all that was acknowledged anywhere. What is about the cluster can
     /// be asked without the others.
     fn catch_up(&self) -> Result<(), QueryError> {
-        let consistency = if bookmark::is_reached(&self.graph, &self.bookmarks) {
-            Consistency::Bookmark
-        } else if self.is_system && self.cluster.leading_member().is_none() {
+        if !bookmark::is_reached(&self.graph, &self.bookmarks) {
+            return self.catch_up_fully();
+        }
+        *self.consistency.lock() = Consistency::Bookmark;
+        Ok(())
+    }
+
+    fn catch_up_fully(&self) -> Result<(), QueryError> {
+        let consistency = if self.is_system && self.cluster.leading_member().is_none() {
             Consistency::Local
         } else {
             let caught_up = self.cluster.catch_up(&self.graph);
@@ -187,7 +193,7 @@ impl Target {
         match (&copy, as_of) {
             (None, _) => bookmark::check(&self.graph, &terms.bookmarks)?,
             (Some(copy), Some(AsOf::Version(version))) if version > self.graph.latest() => {
-                let caught_up = copy.catch_up();
+                let caught_up = copy.catch_up_fully();
                 caught_up.map_err(|error| failures::of_query(&error, ""))?;
             }
             (Some(_), _) => bookmark::check_spelling(&terms.bookmarks)?,

@@ -57,6 +57,52 @@ fn a_member_that_is_behind_gets_what_a_read_is_to_see() {
         metadata.insert("as_of".to_owned(), version.clone());
         read
     });
+    // A bookmark that the member has reached does not keep it from fetching a later version.
+    check("as_of", &|version, bookmark| {
+        let mut read = run(&format!("AS OF VERSION $v {COUNT}"), Mode::Read);
+        read.parameters.insert("v".to_owned(), version.clone());
+        let (graph, _) = bookmark.rsplit_once(':').expect("it ends with a version");
+        read.extra.bookmarks = vec![format!("{graph}:1")];
+        read
+    });
+}
+
+#[test]
+fn a_read_of_the_past_never_takes_a_bookmark_back() {
+    let cluster = Cluster::of_three();
+    let mut client = cluster.connect((cluster.leader(0) + 1) % 3);
+    let mut ask = |text: &str, mode, metadata: &[(&str, Value)], sent: Option<&Value>| {
+        let mut statement = run(text, mode);
+        let metadata = metadata
+            .iter()
+            .map(|(key, value)| ((*key).to_owned(), value.clone()));
+        statement.extra.metadata.extend(metadata);
+        if let Some(Value::String(bookmark)) = sent {
+            statement.extra.bookmarks = vec![bookmark.clone()];
+        }
+        client.ask(statement).expect("sent");
+        client
+            .answer()
+            .expect("it is answered")
+            .1
+            .get("bookmark")
+            .cloned()
+    };
+    let token = [("token", "first".into())];
+    ask("CREATE (:N)", Mode::Write, &token, None);
+    let latest = ask("CREATE (:N)", Mode::Write, &[], None);
+    assert!(latest.is_some());
+    let in_text = format!("AS OF VERSION 1 {COUNT}");
+    for sent in [latest.as_ref(), None] {
+        for mode in [Mode::Read, Mode::Write] {
+            assert_eq!(ask(&in_text, mode, &[], sent).as_ref(), sent);
+            assert_eq!(
+                ask(COUNT, mode, &[("as_of", Value::Int(1))], sent).as_ref(),
+                sent
+            );
+        }
+    }
+    assert_eq!(ask("CREATE (:N)", Mode::Write, &token, None), latest);
 }
 
 #[tokio::test(flavor = "multi_thread")]

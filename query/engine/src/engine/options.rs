@@ -40,6 +40,15 @@ pub trait CatchUp: Debug + Send + Sync {
     /// It is not known what that is.
     fn catch_up(&self) -> Result<(), QueryError>;
 
+    /// Waits until the copy has everything that was acknowledged anywhere, even if less would do for the caller.
+    /// Asked when a query names a moment that the copy has not reached.
+    ///
+    /// # Errors
+    /// It is not known what that is.
+    fn catch_up_fully(&self) -> Result<(), QueryError> {
+        self.catch_up()
+    }
+
     /// What the copy was sure to have when it had caught up last.
     fn consistency(&self) -> Consistency {
         Consistency::Linearizable

@@ -116,7 +116,7 @@ impl Run<'_> {
                 (Err(QueryError::Compile(wrong)), Some(copy))
                     if wrong.detail == Detail::TimeInFuture =>
                 {
-                    self.limits.wait(|| copy.catch_up())??;
+                    self.limits.wait(|| copy.catch_up_fully())??;
                     view()?
                 }
                 (read, _) => read?,

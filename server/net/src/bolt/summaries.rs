@@ -10,7 +10,7 @@ use retrograph_engine::{Consistency, Summary};
 
 use super::notifications::{DIAGNOSTIC_RECORD, Notification};
 use super::plans;
-use crate::bookmark;
+use crate::bookmark::Floor;
 use crate::target::Target;
 
 /// How far into a statement a word is looked for that says what it is about.
@@ -31,14 +31,14 @@ const WORDS: [&str; 11] = [
     "TERMINATE",
 ];
 
-/// The metadata of a result's end.
+/// The metadata of a result's end. A statement that is its own transaction has a floor, and gets a bookmark.
 pub fn of(
     summary: &Summary,
     query: &str,
     target: &Target,
     version: Version,
     filter: &NotificationFilter,
-    is_autocommit: bool,
+    floor: Option<Floor>,
 ) -> Metadata {
     let subject = match summary.access {
         Access::Read => match Subject::of(query) {
@@ -52,10 +52,8 @@ pub fn of(
     metadata.add("db").string(&target.name);
     metadata.add("type").string(kind(summary, subject));
     metadata.add("t_last").int(milliseconds);
-    if is_autocommit
-        && let Some(bookmark) = summary
-            .version
-            .and_then(|version| bookmark::of(&target.graph, version))
+    if let (Some(floor), Some(version)) = (floor, summary.version)
+        && let Some(bookmark) = floor.bookmark(&target.graph, version, summary.consistency)
     {
         metadata.add("bookmark").string(&bookmark);
     }

@@ -20,13 +20,14 @@ use super::relay::Relay;
 use super::routing::Servers;
 use super::stream::{self, Ended, Finished, Stream};
 use super::{extra, parameters, routing, summaries};
+use crate::bookmark::{self, Floor};
+use crate::failures;
 use crate::identity::Identity;
 use crate::metrics::{End, Register, Requests};
 use crate::server::Shared;
 use crate::shared_task::SharedTask;
 use crate::target::{Caller, Found, Target, Targets};
 use crate::traces::{self, About};
-use crate::{bookmark, failures};
 
 /// What the client wants done.
 pub enum Command {
@@ -275,6 +276,7 @@ pub struct Client {
 struct Transaction {
     open: OpenTransaction,
     target: Target,
+    floor: Floor,
     /// When it ends at the latest, and how long it may take.
     deadline: Option<(Instant, Duration)>,
     notifications: NotificationFilter,
@@ -497,6 +499,7 @@ impl Worker {
             .timeout
             .and_then(|limit| Some((Instant::now().checked_add(limit)?, limit)));
         let origin = options.origin.clone();
+        let floor = Floor::of(&target.graph, &extra.bookmarks);
         let open = self
             .shared
             .database
@@ -510,6 +513,7 @@ impl Worker {
         self.transaction = Some(Transaction {
             open,
             target,
+            floor,
             deadline,
             notifications: extra.notifications.or(&self.client.notifications),
             origin,
@@ -528,9 +532,11 @@ impl Worker {
         let Some(transaction) = self.transaction.take() else {
             return Err(Failure::invalid("no transaction is open"));
         };
+        let consistency = bookmark::consistency_of(transaction.open.options());
         let committed = transaction.open.commit();
         let committed = committed.map_err(|error| failures::of_query(&error, ""))?;
-        let bookmark = bookmark::of(&transaction.target.graph, committed.version);
+        let (floor, graph) = (transaction.floor, &transaction.target.graph);
+        let bookmark = floor.bookmark(graph, committed.version, consistency);
         Ok(summaries::of_commit(committed.version.0, bookmark))
     }
 
@@ -651,6 +657,9 @@ impl Worker {
         };
         options.cancel = Some(cancel);
         follow(&mut options);
+        let floor = autocommit
+            .is_some()
+            .then(|| Floor::of(&target.graph, &run.extra.bookmarks));
         let ran = self.shared.database.run_for(
             wanted,
             scope,
@@ -667,7 +676,7 @@ impl Worker {
                     target,
                     self.client.version,
                     &filter,
-                    autocommit.is_some(),
+                    floor,
                 );
                 if let Some(stated) = receipt {
                     let key = match wanted {

@@ -251,7 +251,11 @@ impl Cluster {
             Ok(CommitOutcome::Committed(committed)) => Outcome::Committed {
                 version: committed.version.0,
                 time: committed.time.0,
-                bookmark: bookmark::of(&graph, committed.version),
+                // The client's own token may name a commit before those that it has seen since.
+                bookmark: match committed.time < at {
+                    true => bookmark::of(&graph, graph.latest()),
+                    false => bookmark::of(&graph, committed.version),
+                },
             },
             Ok(CommitOutcome::Never) => Outcome::Never,
             // A store that cannot be read says so to whoever uses it next.

@@ -135,7 +135,7 @@ impl Cluster {
     pub(crate) fn other_that_is_up(&self) -> Option<MemberId> {
         let members = self.members().ok()?.into_iter();
         let mut others = members.filter(|member| member.id != self.member);
-        let found = others.find(|member| member.is_up && !member.is_drained);
+        let found = others.find(|member| member.is_up && member.votes && !member.is_drained);
         found.map(|member| member.id)
     }
 }

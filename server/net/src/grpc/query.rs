@@ -21,7 +21,7 @@ use super::caller::Call;
 use super::responses::{RequestStream, ResponseSender};
 use super::values::Weight;
 use super::{status, terms, values};
-use crate::bookmark;
+use crate::bookmark::Floor;
 use crate::failures::Source;
 use crate::identity::Identity;
 use crate::target::Target;
@@ -48,7 +48,9 @@ impl Query for Api {
         let (graph, terms) = terms::read(request.options)?;
         let called = call.clone();
         self.stream(&called, CancelToken::new(), move |api, responses| {
+            let bookmarks = terms.bookmarks.clone();
             let (target, mut options, identity) = api.target_of(&call, &graph, terms)?;
+            let floor = Floor::of(&target.graph, &bookmarks);
             options.cancel = Some(responses.cancel().clone());
             if let Some(span) = api.span(&call, &target, &identity) {
                 span.follow(&mut options);
@@ -67,7 +69,7 @@ impl Query for Api {
             let mut told = summary_of(&summary, wanted, receipt);
             told.bookmark = summary
                 .version
-                .and_then(|version| bookmark::of(&target.graph, version));
+                .and_then(|version| floor.bookmark(&target.graph, version, summary.consistency));
             responses.send_last(part(Part::Summary(told)));
             Ok(())
         })

@@ -41,7 +41,12 @@ pub fn read(options: Option<v1::TransactionOptions>) -> Result<(String, Terms), 
         is_read_only: options.read_only,
         timeout: duration("options.timeout", options.timeout)?,
         isolation,
-        bookmarks: options.bookmarks,
+        // A transaction about the past may have ended without a bookmark.
+        bookmarks: options
+            .bookmarks
+            .into_iter()
+            .filter(|it| !it.is_empty())
+            .collect(),
         source: text(options.source),
         activity: text(options.activity),
         purpose: text(options.purpose),

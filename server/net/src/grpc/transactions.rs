@@ -21,7 +21,7 @@ use super::caller::Call;
 use super::query::{Rows, Text, part, summary_of};
 use super::responses::RequestStream;
 use super::{status, terms, values};
-use crate::bookmark;
+use crate::bookmark::{self, Floor};
 use crate::identity::Identity;
 use crate::target::Target;
 
@@ -39,6 +39,7 @@ struct Entry {
     /// Who began it.
     owner: Arc<str>,
     target: Target,
+    floor: Floor,
     /// Whose rights count.
     identity: Identity,
     /// What its queries give beside their rows.
@@ -229,7 +230,9 @@ impl Transactions for Api {
         let longest = self.options.transaction_idle;
         let idle = wanted.map_or(longest, |wanted| wanted.min(longest));
         let begun = self.work(move |api| {
+            let bookmarks = terms.bookmarks.clone();
             let (target, options, identity) = api.target_of(&call, &graph, terms)?;
+            let floor = Floor::of(&target.graph, &bookmarks);
             let now = Instant::now();
             let deadline = options.timeout.and_then(|limit| now.checked_add(limit));
             let origin = options.origin.clone();
@@ -254,6 +257,7 @@ impl Transactions for Api {
             let entry = Arc::new(Entry {
                 owner: call.session.caller.identity.actor(),
                 target,
+                floor,
                 identity,
                 wanted: proofs,
                 origin,
@@ -337,14 +341,16 @@ impl Transactions for Api {
             let Some(open) = taken.open.take() else {
                 return Err(over(&id));
             };
+            let consistency = bookmark::consistency_of(open.options());
             let committed = open
                 .commit()
                 .map_err(|error| status::of_query(&error, ""))?;
-            let graph = &taken.entry.target.graph;
+            let (floor, graph) = (taken.entry.floor, &taken.entry.target.graph);
+            let bookmark = floor.bookmark(graph, committed.version, consistency);
             Ok(v1::CommitResponse {
                 version: committed.version.0,
                 time: Some(terms::timestamp(committed.time)),
-                bookmark: bookmark::of(graph, committed.version).unwrap_or_default(),
+                bookmark: bookmark.unwrap_or_default(),
             })
         });
         Ok(Response::new(committed.await?))
