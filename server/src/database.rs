@@ -274,6 +274,7 @@ pub struct Database {
     clock: Arc<MemberClock>,
     pub(crate) closer: SharedCloser,
     pub(crate) levels: Levels,
+    pub(crate) clearance: crate::clearance::Clearance,
     pub(crate) others: Others,
     pub(crate) leaving: Leaving,
     list: Latest<GraphList>,
@@ -402,6 +403,7 @@ impl Database {
         }));
         let database = Arc::new(Self {
             placement: OnceLock::new(),
+            clearance: Default::default(),
             keeper,
             _index_builder: index_builder,
             _maintenance: maintenance,

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use parking_lot::Mutex;
 use retrograph_errors::chain;
 use retrograph_graph::apply::Verdict;
+use retrograph_graph::ids::Version;
 use retrograph_graph::replicate::{LeadError, Replicate};
 use retrograph_graph::{Graph, GraphError};
 use retrograph_raft::{
@@ -97,9 +98,18 @@ pub(crate) struct Group {
     replication: Replication,
     /// Why its state could not be made durable the last time.
     flush_failure: Mutex<Option<String>>,
+    /// The latest version that is [cleared](crate::clearance) for users.
+    cleared: AtomicU64,
 }
 
 impl Group {
+    pub(crate) fn cleared(&self) -> Version {
+        Version(self.cleared.load(Ordering::Acquire))
+    }
+
+    pub(crate) fn clear(&self, version: Version) {
+        self.cleared.fetch_max(version.0, Ordering::AcqRel);
+    }
     /// Connects an open graph with its log: `open` starts the replication on the state machine.
     pub(crate) fn connect<E>(
         name: &str,
@@ -118,6 +128,7 @@ impl Group {
             replication: open(machine.clone())?,
             machine,
             flush_failure: Mutex::default(),
+            cleared: AtomicU64::new(0),
         })
     }
 

@@ -17,6 +17,7 @@
 
 mod backup;
 mod caches;
+mod clearance;
 mod clock;
 mod cluster;
 mod copies;

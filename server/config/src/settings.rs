@@ -30,6 +30,9 @@ settings! {
         token_issuers: Option<PathBuf>, flag "token-issuers";
         /// Let other machines connect without TLS, passwords crossing the network as they are.
         plaintext: bool = "false", flag "allow-plaintext";
+        /// In a cluster: let users read at this member however long ago it last reached a majority, although their
+        /// rights may have been revoked since. Otherwise they may for one minute, and not after a restart.
+        trust_stale_users: bool = "false", flag "trust-stale-users";
     }
 
     /// The certificate with which connections of clients are encrypted. New files are noticed within

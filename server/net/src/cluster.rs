@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
@@ -27,12 +26,14 @@ use tracing::{error, info, warn};
 use crate::{bolt, comparison, grpc};
 
 mod answers;
+mod clearing;
 mod clocks;
 mod leaders;
 mod orders;
 mod outcomes;
 mod states;
 
+pub(crate) use clearing::STALE_USERS;
 pub(crate) use leaders::Located;
 pub(crate) use outcomes::{Leadership, Outcome, Sent, Tag, commits_once};
 pub(crate) use states::MemberState;
@@ -148,8 +149,6 @@ pub struct Cluster {
     /// Those that did not answer the last time, whether or not they ever have.
     silent: Mutex<BTreeSet<MemberId>>,
     leaderships: outcomes::Leaderships,
-    /// Whether the leader does not know this member any more.
-    is_removed: AtomicBool,
 }
 
 impl std::fmt::Debug for Cluster {
@@ -182,7 +181,6 @@ impl Cluster {
             heard: Mutex::default(),
             silent: Mutex::default(),
             leaderships: outcomes::Leaderships::default(),
-            is_removed: AtomicBool::new(false),
         });
         cluster
             .network
@@ -222,6 +220,9 @@ impl Cluster {
         cluster
             .runtime
             .spawn(listen_around(Arc::downgrade(&cluster)));
+        cluster
+            .runtime
+            .spawn(clearing::keep_clearing(Arc::downgrade(&cluster)));
         comparison::start(&cluster.this);
         let listed = Weak::clone(&cluster.this);
         let engine = cluster.database.engine();
@@ -422,11 +423,9 @@ impl Cluster {
         if !self.accepts_stamp(peer.member, &status) {
             return None;
         }
-        if status.leads {
-            let is_removed = !status.members.contains(&self.member.0);
-            if is_removed && !self.is_removed.swap(is_removed, Ordering::Relaxed) {
-                error!("{REMOVED}");
-            }
+        if status.leads && !status.members.contains(&self.member.0) && self.database.note_removed()
+        {
+            error!("{REMOVED}");
         }
         let taken = asked.elapsed();
         let before = self
@@ -471,14 +470,19 @@ impl Cluster {
     /// Has this member's copy of a graph reach all that was acknowledged anywhere. While nobody leads it waits, though
     /// not for ever.
     pub(crate) fn catch_up(&self, graph: &Arc<Graph>) -> Result<(), String> {
+        self.with_majority(|| self.database.catch_up(graph).map_err(|error| chain(&error)))
+    }
+
+    /// Repeats what needs a majority for as long as an election may take.
+    fn with_majority(&self, attempt: impl Fn() -> Result<(), String>) -> Result<(), String> {
         let begun = Instant::now();
         loop {
-            if self.is_removed.load(Ordering::Relaxed) {
+            if self.database.is_removed() {
                 return Err(REMOVED.to_owned());
             }
-            match self.database.catch_up(graph) {
+            match attempt() {
                 Ok(()) => return Ok(()),
-                Err(error) if begun.elapsed() > ELECTION_TIME => return Err(chain(&error)),
+                Err(error) if begun.elapsed() > ELECTION_TIME => return Err(error),
                 Err(_) => std::thread::sleep(PAUSE),
             }
         }
@@ -490,16 +494,16 @@ impl Cluster {
 }
 
 /// What keeps a server from serving at the moment, one line for each reason.
-pub(crate) fn troubles(database: &Database, cluster: Option<&Cluster>) -> Vec<String> {
+pub(crate) fn troubles(database: &Database) -> Vec<String> {
     let mut troubles = database.troubles();
-    if cluster.is_some_and(|cluster| cluster.is_removed.load(Ordering::Relaxed)) {
+    if database.is_removed() {
         troubles.push(REMOVED.to_owned());
     }
     troubles
 }
 
 /// What a member says that does not belong to the cluster any more.
-const REMOVED: &str = "this member was removed from the cluster: stop it, and let it join anew with an empty directory";
+pub(crate) const REMOVED: &str = "this member was removed from the cluster: stop it, and let it join anew with an empty directory";
 
 /// The graph that describes the others.
 const SYSTEM: &str = "system";

@@ -199,7 +199,7 @@ impl Service {
 
     async fn ready(&self) -> Response<Full<Bytes>> {
         let shared = Arc::clone(&self.shared);
-        let look = move || troubles(&shared.database, shared.cluster.as_deref());
+        let look = move || troubles(&shared.database);
         let troubles = tokio::task::spawn_blocking(look).await;
         match troubles {
             Ok(troubles) if troubles.is_empty() => text(StatusCode::OK, TEXT, "ready\n"),

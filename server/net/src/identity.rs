@@ -19,6 +19,8 @@ use retrograph_identity::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::{REMOVED, STALE_USERS};
+
 /// The graph that describes the others.
 const SYSTEM: &str = "system";
 
@@ -159,7 +161,12 @@ impl Identity {
                     must_change_password,
                     expires: expires.map(SystemTime),
                 };
-                let now = directory.refresh(&known, MachineClock.now());
+                let find = || directory.refresh(&known, MachineClock.now());
+                let now = match find() {
+                    // The member that recognised the user may be ahead of this one.
+                    Ok(None) if directory.database().refresh_users(None) => find(),
+                    now => now,
+                };
                 match now.map_err(|error| undecided(&error))? {
                     Some(principal) => Ok(Self::User {
                         principal,
@@ -182,9 +189,21 @@ impl Identity {
             Access::Open { actor } => return Ok(Self::Owner(Arc::clone(actor))),
             Access::Users(authenticator) => authenticator,
         };
+        let (database, credentials) = (authenticator.directory().database(), credentials()?);
+        if database.is_removed() {
+            return Err(Failure::new(ErrorCode::Unavailable, REMOVED));
+        }
+        // A password or key that was changed at another member holds here at once.
+        let is_current = database.refresh_users(None);
         let principal = authenticator
-            .authenticate(&credentials()?, Some(address), MachineClock.now())
-            .map_err(|error| of_login(&error))?;
+            .authenticate(&credentials, Some(address), MachineClock.now())
+            .map_err(|error| match error {
+                LoginError::Refused if !is_current => Failure::new(
+                    ErrorCode::Unavailable,
+                    format!("{error}, as far as this member knows; it reaches no majority"),
+                ),
+                error => of_login(&error),
+            })?;
         Ok(Self::User {
             principal,
             directory: Arc::clone(authenticator.directory()),
@@ -199,6 +218,20 @@ impl Identity {
         }
     }
 
+    /// Decides something, and once more after a refusal if a grant may not have reached this member yet.
+    pub(crate) fn surely<T>(&self, decide: impl Fn() -> Result<T, Failure>) -> Result<T, Failure> {
+        match (decide(), self) {
+            (Err(failure), Self::User { directory, .. })
+                if failure.code == ErrorCode::Forbidden =>
+            {
+                match has_news(directory).map_err(|refusal| of_refusal(&refusal))? {
+                    true => decide(),
+                    false => Err(failure),
+                }
+            }
+            (decided, _) => decided,
+        }
+    }
     /// The name by which others see it.
     pub(crate) fn name(&self) -> Arc<str> {
         match self {
@@ -209,6 +242,10 @@ impl Identity {
 
     /// Acts as another user, with the rights of that one.
     pub(crate) fn impersonate(&self, name: &str) -> Result<Self, Failure> {
+        self.surely(|| self.impersonate_as_known(name))
+    }
+
+    fn impersonate_as_known(&self, name: &str) -> Result<Self, Failure> {
         let forbidden = |reason: String| Failure::new(ErrorCode::Forbidden, reason);
         let (principal, directory) = match self {
             Self::Owner(_) => {
@@ -263,17 +300,18 @@ impl Identity {
             Right::Audit => (&[Action::Audit], EVERY_GRAPH),
             Right::Admin => (&[Action::Admin], EVERY_GRAPH),
         };
-        let decided = UserAuthorizer::new(principal, directory, graph.into()).decide(actions);
-        decided.and_then(refusal_of).map_err(|it| of_refusal(&it))
+        let authorizer = UserAuthorizer::new(principal, directory, graph.into());
+        let decided = authorizer.surely(|| refusal_of(authorizer.decide(actions)?));
+        decided.map_err(|it| of_refusal(&it))
     }
 
     /// Whether a transaction may be opened on a graph. On the graph `system` everybody may: who they are, which
     /// graphs there are and their own password are asked about there, and each statement is decided on by itself.
     pub(crate) fn may_open(&self, graph: &Arc<str>) -> Result<(), Failure> {
-        match self.may_use(graph) {
+        self.surely(|| match self.may_use(graph) {
             Err(failure) if &**graph == SYSTEM && failure.code == ErrorCode::Forbidden => Ok(()),
             result => result,
-        }
+        })
     }
 
     /// Whether anything may be done with a graph, so that its name may be told.
@@ -347,6 +385,16 @@ impl Identity {
     }
 }
 
+/// Fetches the changes of users that other members have acknowledged. False if there can be none, or none can be had,
+/// and an error if the users known here are then too old to decide by.
+fn has_news(directory: &Directory) -> Result<bool, Refusal> {
+    let database = directory.database();
+    let has_news = database.is_member() && database.refresh_users(None);
+    match database.are_users_recent() {
+        true => Ok(has_news),
+        false => Err(Refusal::Undecided(STALE_USERS.to_owned())),
+    }
+}
 fn of_login(error: &LoginError) -> Failure {
     let code = match error {
         LoginError::Refused => ErrorCode::Unauthenticated,
@@ -384,6 +432,8 @@ fn refusal_of(decision: Decision) -> Result<(), Refusal> {
     }
 }
 
+/// The procedures that a member runs however long ago it last reached a majority.
+const WITHOUT_MAJORITY: [&str; 3] = ["cluster.members", "cluster.graphs", "backup.create"];
 /// Decides for one user on one graph, each time by what they may do then.
 #[derive(Clone)]
 struct UserAuthorizer {
@@ -443,10 +493,20 @@ impl UserAuthorizer {
             .find(|decision| !decision.is_allowed());
         Ok(against.unwrap_or(Decision::Allow))
     }
-}
 
-impl Authorizer for UserAuthorizer {
-    fn authorize_text(&self, text: &str) -> Result<(), Refusal> {
+    /// See [`Identity::surely`].
+    fn surely(&self, decide: impl Fn() -> Result<(), Refusal>) -> Result<(), Refusal> {
+        match decide() {
+            Err(Refusal::Forbidden(_) | Refusal::ChangeCredentials(_))
+                if has_news(&self.directory)? =>
+            {
+                decide()
+            }
+            decided => decided,
+        }
+    }
+
+    fn decide_text(&self, text: &str) -> Result<(), Refusal> {
         let decision = self.decide(&[Action::Read])?;
         let shape = match &decision {
             Decision::Allow => return Ok(()),
@@ -470,7 +530,7 @@ impl Authorizer for UserAuthorizer {
         }
     }
 
-    fn authorize(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
+    fn decide_plan(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
         let mut actions = match required.access {
             Touches::Read => vec![Action::Read],
             // What is written may hold what was read.
@@ -493,6 +553,27 @@ impl Authorizer for UserAuthorizer {
             Decision::Deny { .. } if is_plain && is_for_everybody => Ok(()),
             decision => refusal_of(decision),
         }
+    }
+}
+
+impl Authorizer for UserAuthorizer {
+    fn authorize_text(&self, text: &str) -> Result<(), Refusal> {
+        self.surely(|| self.decide_text(text))
+    }
+
+    fn authorize(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
+        // Other graphs wait for a majority before they are read. `system` does not, because operators ask there how a
+        // cluster without one is.
+        let is_for_operators = required
+            .only_call
+            .is_some_and(|name| WITHOUT_MAJORITY.contains(&name));
+        if &*self.graph == SYSTEM
+            && !(required.needs_only_login || is_for_operators)
+            && !self.directory.database().are_users_recent()
+        {
+            has_news(&self.directory)?;
+        }
+        self.surely(|| self.decide_plan(required))
     }
 
     fn may_see(&self, database: &str) -> bool {

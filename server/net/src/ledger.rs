@@ -46,6 +46,12 @@ fn auditor(shared: &Shared, headers: &HeaderMap, from: IpAddr) -> Result<Identit
         || credentials(authorization(headers)?),
         from,
     )?;
+    if !shared.database.are_users_recent() {
+        return Err(Failure::new(
+            ErrorCode::Unavailable,
+            crate::cluster::STALE_USERS,
+        ));
+    }
     let authorizer = identity.authorizer(&retrograph_identity::EVERY_GRAPH.into());
     match authorizer.is_some_and(|authorizer| authorizer.rights().audits) {
         true => Ok(identity),

@@ -592,7 +592,7 @@ async fn tell_readiness(shared: &Arc<Shared>, grpc: Option<&grpc::Service>) {
     loop {
         ticks.tick().await;
         let shared = Arc::clone(shared);
-        let look = move || troubles(&shared.database, shared.cluster.as_deref());
+        let look = move || troubles(&shared.database);
         let found = tokio::task::spawn_blocking(look).await;
         let Ok(troubles) = found else { continue };
         if troubles == told {

@@ -14,14 +14,14 @@ use retrograph_engine::{
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::commit::token_of;
-use retrograph_graph::ids::SystemTime;
+use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
 use retrograph_graph::{CommitInfo, Graph, GraphError, Isolation};
 use retrograph_server::DatabaseError;
 
 use crate::admission::AdmissionController;
-use crate::cluster::{Cluster, Located, Tag};
+use crate::cluster::{Cluster, Located, REMOVED, Tag};
 use crate::identity::Identity;
 use crate::server::Shared;
 use crate::{bookmark, failures};
@@ -110,6 +110,8 @@ struct Copy {
     /// The versions that suffice; what may write is to see the latest.
     bookmarks: Vec<String>,
     is_system: bool,
+    /// Whether the caller has rights that can be revoked.
+    is_of_user: bool,
     /// What sufficed last.
     consistency: Mutex<Consistency>,
 }
@@ -145,6 +147,20 @@ impl CatchUp for Copy {
         Ok(())
     }
 
+    /// The rights are in `system`, so they are as new as that graph.
+    fn is_cleared(&self) -> bool {
+        let database = self.cluster.database();
+        let is_current = || {
+            let latest = self.graph.latest();
+            database.are_users_recent() && database.cleared(&self.graph) >= latest
+        };
+        !database.is_removed() && (!self.is_of_user || self.is_system || is_current())
+    }
+
+    fn clear(&self, seen: Version) -> Result<(), QueryError> {
+        let cleared = self.cluster.clear(&self.graph, seen);
+        Ok(cleared.map_err(|reason| GraphError::NotCaughtUp { reason })?)
+    }
     fn consistency(&self) -> Consistency {
         *self.consistency.lock()
     }
@@ -184,6 +200,7 @@ impl Target {
                     false => Vec::new(),
                 },
                 is_system: self.is_system,
+                is_of_user: matches!(identity, Identity::User { .. }),
                 consistency: Mutex::default(),
             })
         });
@@ -316,6 +333,9 @@ impl Targets {
 
     /// The same for a graph that may be on other members of the cluster.
     pub fn locate(&mut self, named: Option<&str>, identity: &Identity) -> Result<Found, Failure> {
+        if self.shared.database.is_removed() {
+            return Err(Failure::new(ErrorCode::Unavailable, REMOVED));
+        }
         let names = self.shared.database.names_version();
         if let Some((name, found)) = &self.last
             && self.names == names
@@ -329,7 +349,7 @@ impl Targets {
         }
         let name = match named {
             Some(name) => name.to_owned(),
-            None => self.home(identity)?,
+            None => identity.surely(|| self.home(identity))?,
         };
         let (graph_name, as_of) = match name.split_once('@') {
             None => (name.as_str(), None),

@@ -48,6 +48,7 @@ pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failur
         }
     };
     limit_queries(&database, &settings.engine);
+    database.trust_stale_users(settings.access.trust_stale_users);
     read_csv_from(&database, settings.general.import_dir.as_deref())?;
     if let Some(path) = &settings.receipts.passphrase_file {
         database.seal_keys_with(evidence::passphrase(path)?);

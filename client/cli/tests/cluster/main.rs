@@ -6,6 +6,7 @@ mod imports;
 mod outcomes;
 mod reads;
 mod receipts;
+mod rights;
 mod shared_connections;
 #[path = "../support/mod.rs"]
 mod support;
@@ -74,10 +75,18 @@ impl Member {
     }
 
     fn start(&mut self) {
+        self.start_with(&[]);
+    }
+
+    fn start_with(&mut self, flags: &[&str]) {
         let listen = ["--listen", "127.0.0.1:0", "--grpc-listen", "127.0.0.1:0"];
         let http = free_address();
         let mut command = self.retrograph.command(&["serve", "--http-listen", &http]);
-        let mut child = command.args(listen).spawn().expect("the server starts");
+        let mut child = command
+            .args(listen)
+            .args(flags)
+            .spawn()
+            .expect("the server starts");
         let mut said = BufReader::new(child.stderr.take().expect("it is piped"));
         let (mut bolt, mut heard) = (String::new(), String::new());
         let grpc = loop {
@@ -229,8 +238,17 @@ impl Cluster {
 
     /// A driver at a member.
     fn connect(&self, member: usize) -> Client<TcpStream> {
-        let stream = TcpStream::connect(&self.members[member].running().bolt);
         let (user, password) = self.user();
+        self.log_in(member, user, password).expect("it is let in")
+    }
+
+    fn log_in(
+        &self,
+        member: usize,
+        user: String,
+        password: String,
+    ) -> Result<Client<TcpStream>, ClientError> {
+        let stream = TcpStream::connect(&self.members[member].running().bolt);
         let auth = AuthToken {
             scheme: "basic".to_owned(),
             principal: Some(user),
@@ -238,7 +256,7 @@ impl Cluster {
             ..AuthToken::default()
         };
         let version = Version::new(5, 4);
-        Client::open(stream.expect("it listens"), version, "test", auth).expect("it is let in")
+        Client::open(stream.expect("it listens"), version, "test", auth)
     }
 
     /// Which member leads, as one of them knows.

@@ -49,6 +49,18 @@ pub trait CatchUp: Debug + Send + Sync {
         self.catch_up()
     }
 
+    /// Whether the rights known here are sure to be at least as new as all that the copy has.
+    fn is_cleared(&self) -> bool {
+        true
+    }
+
+    /// Waits until the rights known here are at least as new as a version that a statement is about to read.
+    ///
+    /// # Errors
+    /// That cannot be found out.
+    fn clear(&self, _seen: Version) -> Result<(), QueryError> {
+        Ok(())
+    }
     /// What the copy was sure to have when it had caught up last.
     fn consistency(&self) -> Consistency {
         Consistency::Linearizable

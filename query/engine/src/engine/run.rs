@@ -103,6 +103,7 @@ impl Run<'_> {
         if prepared.plan.commits {
             check_commit(&options.commit)?;
             let read = graph.read_latest();
+            self.admit(read.version())?;
             let read_at = prepared.moment(&read)?;
             let outcome = self.execute(read, None, [now, now], &mut deliver(sink))?;
             let at = outcome.committed.map(|last| (last.version, last.time));
@@ -121,6 +122,7 @@ impl Run<'_> {
                 }
                 (read, _) => read?,
             };
+            self.admit(read.version())?;
             let read_at = Some(prepared.moment(&read)?);
             let outcome = self.answer(read, [now, now], sink)?;
             return Ok(self.summary(Some(outcome), read_at));
@@ -181,6 +183,7 @@ impl Run<'_> {
             Inner::Read(read) => {
                 prepared.announce(sink)?;
                 let read = self.resolve(read.clone(), now)?;
+                self.admit(read.version())?;
                 let at = Some(prepared.moment(&read)?);
                 let outcome = self.answer(read, times, sink)?;
                 Ok(self.summary(Some(outcome), at))
@@ -189,6 +192,7 @@ impl Run<'_> {
                 // A past view is the same for all and needs no certification.
                 prepared.announce(sink)?;
                 let read = self.resolve(graph.read_latest(), now)?;
+                self.admit(read.version())?;
                 let at = Some(prepared.moment(&read)?);
                 let outcome = self.execute(read, None, times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), at))
@@ -204,6 +208,7 @@ impl Run<'_> {
                 };
                 prepared.announce(sink)?;
                 let inner = inner.read();
+                self.admit(inner.view())?;
                 let writes = (&*inner, &transaction.reservation);
                 let outcome = self.statement(writes, Some(statement), times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), None))
@@ -211,6 +216,17 @@ impl Run<'_> {
         }
     }
 
+    /// In a cluster, decides again whether the caller may run the statement, by rights that are at least as new as
+    /// the version that it is about to read.
+    fn admit(&self, seen: Version) -> Result<(), QueryError> {
+        let Some(copy) = &self.options.catch_up else {
+            return Ok(());
+        };
+        if !copy.is_cleared() {
+            self.limits.wait(|| copy.clear(seen))??;
+        }
+        super::authorize(self.options, self.prepared).map(drop)
+    }
     /// The view that the options name. An instant that the graph has not reached waits for the log.
     fn view_of(&self, graph: &Arc<Graph>) -> Result<GraphRead, QueryError> {
         let view = || view_of(graph, self.options);
@@ -522,6 +538,10 @@ impl Run<'_> {
     ) -> Result<Option<(Outcome, Committed)>, QueryError> {
         let (width, options) = (self.prepared.slots.len(), self.options);
         let transaction = attempts.begin(graph, options.isolation);
+        if let Err(error) = self.admit(transaction.view()) {
+            transaction.rollback();
+            return Err(error);
+        }
         let reservation = self.limits.account.reservation();
         let mut held: Vec<Value> = Vec::new();
         let mut bytes = 0;

@@ -168,6 +168,11 @@ impl Directory {
         Ok(directory)
     }
 
+    /// The database whose users these are.
+    #[must_use]
+    pub const fn database(&self) -> &Arc<Database> {
+        &self.database
+    }
     /// The state of the latest version.
     pub(crate) fn snapshot(&self) -> Result<Arc<Snapshot>> {
         let wanted = self.system.latest();

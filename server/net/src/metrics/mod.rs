@@ -72,7 +72,7 @@ impl Metrics {
         write_queries(&mut out, turns);
         write_traces(&mut out, traces);
         write_engine(&mut out, database);
-        write_storage(&mut out, database, cluster);
+        write_storage(&mut out, database);
         if let Some(cluster) = cluster {
             members::write(&mut out, cluster);
         }
@@ -243,7 +243,7 @@ fn write_engine(out: &mut Exposition, database: &Database) {
     );
 }
 
-fn write_storage(out: &mut Exposition, database: &Database, cluster: Option<&Cluster>) {
+fn write_storage(out: &mut Exposition, database: &Database) {
     let statistics = database.statistics();
     let log = statistics.log;
     for (name, help, value) in [
@@ -279,7 +279,7 @@ fn write_storage(out: &mut Exposition, database: &Database, cluster: Option<&Clu
     ] {
         out.single(name, Kind::Gauge, help, value as f64);
     }
-    let troubles = troubles(database, cluster);
+    let troubles = troubles(database);
     out.single(
         "retrograph_ready",
         Kind::Gauge,

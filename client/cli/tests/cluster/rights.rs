@@ -1,0 +1,132 @@
+//! Rights that are granted or revoked at one member, as the others decide by them.
+
+use std::net::TcpStream;
+
+use retrograph_bolt::Value;
+use retrograph_bolt::client::Client;
+use retrograph_bolt::message::request::Mode;
+
+use crate::{Cluster, eventually, run};
+
+const SECRETS: &str = "MATCH (s:Secret) RETURN count(s)";
+const PAST: &str = "AS OF VERSION 1 MATCH (s:Secret) RETURN count(s)";
+const PASSWORD: &str = "a long enough password";
+
+fn administer(client: &mut Client<TcpStream>, text: &str) {
+    let mut statement = run(text, Mode::Write);
+    statement.extra.database = Some("system".to_owned());
+    client.ask(statement).expect("sent");
+    client.answer().expect("it is done");
+}
+
+/// A cluster with one version of data and the reader `ben`; its leader and a follower.
+fn with_reader() -> (Cluster, usize, usize) {
+    let cluster = Cluster::of_three();
+    let leader = cluster.leader(0);
+    cluster.query(leader, "CREATE (:Secret)").success();
+    let mut admin = cluster.connect(leader);
+    administer(
+        &mut admin,
+        &format!("CREATE USER ben SET PASSWORD '{PASSWORD}' CHANGE NOT REQUIRED"),
+    );
+    administer(&mut admin, "GRANT ROLE reader TO ben");
+    (cluster, leader, (leader + 1) % 3)
+}
+
+/// What ben is told, or the reason for which he is not.
+fn ask(cluster: &Cluster, member: usize, text: &str) -> Result<(), String> {
+    let logged_in = cluster.log_in(member, "ben".to_owned(), PASSWORD.to_owned());
+    let mut client = logged_in.map_err(|error| error.to_string())?;
+    client.ask(run(text, Mode::Read)).expect("sent");
+    client.answer().map(drop).map_err(|error| error.to_string())
+}
+
+/// The follower is paused meanwhile, so that it gets the revocation, the data and the question at once.
+#[test]
+fn a_revocation_holds_before_later_data_is_read_and_a_grant_holds_at_once() {
+    let (cluster, leader, follower) = with_reader();
+    let mut admin = cluster.connect(leader);
+    for round in 0..12 {
+        let ben = || cluster.log_in(follower, "ben".to_owned(), PASSWORD.to_owned());
+        let (mut revoked, mut granted) = (ben().expect("let in"), ben().expect("let in"));
+        cluster.members[follower].pause(true);
+        administer(&mut admin, "REVOKE ROLE reader FROM ben");
+        admin
+            .ask(run("CREATE (:Secret)", Mode::Write))
+            .expect("sent");
+        let (_, written) = admin.answer().expect("it is written");
+        let mut read = run(SECRETS, Mode::Read);
+        match (round % 3, &written["bookmark"]) {
+            (0, Value::String(bookmark)) => read.extra.bookmarks = vec![bookmark.clone()],
+            (1, _) => drop(
+                read.extra
+                    .metadata
+                    .insert("as_of".to_owned(), written["version"].clone()),
+            ),
+            _ => {}
+        }
+        revoked.ask(read).expect("sent");
+        cluster.members[follower].pause(false);
+        let refusal = revoked
+            .answer()
+            .expect_err("the role is revoked")
+            .to_string();
+        assert!(refusal.contains("Forbidden"), "{refusal}");
+
+        cluster.members[follower].pause(true);
+        administer(&mut admin, "GRANT ROLE reader TO ben");
+        granted.ask(run(SECRETS, Mode::Read)).expect("sent");
+        cluster.members[follower].pause(false);
+        granted.answer().expect("the role is granted");
+    }
+}
+
+#[test]
+fn a_member_that_starts_without_a_majority_serves_no_user_unless_told_to() {
+    let (mut cluster, leader, follower) = with_reader();
+    assert_eq!(ask(&cluster, follower, SECRETS), Ok(()));
+    cluster.members[follower].kill();
+    administer(&mut cluster.connect(leader), "DROP USER ben");
+    cluster.members[leader].kill();
+    cluster.members[(follower + 1) % 3].kill();
+    cluster.members[follower].start();
+    let refusal = ask(&cluster, follower, PAST).expect_err("he may be gone");
+    assert!(refusal.contains("no majority"), "{refusal}");
+    let users = cluster.run(follower, &["query", "system", "SHOW USERS"]);
+    assert!(users.err.contains("no majority"), "{}", users.err);
+    cluster.run(follower, &["cluster", "status"]).success();
+
+    cluster.members[follower].kill();
+    cluster.members[follower].start_with(&["--trust-stale-users"]);
+    eventually("it has applied its log", || {
+        ask(&cluster, follower, PAST).ok()
+    });
+    cluster.members[leader].start();
+    eventually("he is gone", || ask(&cluster, follower, PAST).err());
+}
+
+#[test]
+fn a_removed_member_serves_nobody() {
+    let (cluster, leader, follower) = with_reader();
+    let mut open = cluster.connect(follower);
+    let id = (follower + 1).to_string();
+    cluster.run(leader, &["cluster", "remove", &id]).success();
+    eventually("it knows", || {
+        cluster.members[follower]
+            .health()
+            .contains("removed")
+            .then_some(())
+    });
+    assert!(
+        ask(&cluster, follower, PAST)
+            .expect_err("it is removed")
+            .contains("removed")
+    );
+    open.ask(run(PAST, Mode::Read)).expect("sent");
+    assert!(
+        open.answer()
+            .expect_err("it is removed")
+            .to_string()
+            .contains("removed")
+    );
+}
