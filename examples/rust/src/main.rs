@@ -4,8 +4,10 @@
 
 use std::env::var;
 use std::error::Error;
+use std::time::{Duration, Instant};
 
 use neo4rs::{ConfigBuilder, Graph, Neo4jErrorKind, Query, Txn, query};
+use tokio::time::sleep;
 
 const BALANCE: &str = "MATCH (a:Account {id: $id}) RETURN a.balance AS balance";
 
@@ -19,24 +21,30 @@ async fn main() -> Result<(), Box<dyn Error>> {
         .build()?;
     let graph = Graph::connect(config)?;
 
-    let moment = prepare(&graph).await?;
-    let (now, past) = (read_now(&graph).await?, read_past(&graph, &moment).await?);
+    let moment = retried(async || prepare(&graph).await).await?;
+    let (now, past) = (
+        retried(async || read_now(&graph).await).await?,
+        retried(async || read_past(&graph, &moment).await).await?,
+    );
     println!("A-1 has {now}, and had {past} at {}", moment.then);
     assert_eq!((now, past), (250, 100));
 
     let attempts = transfer(&graph, 50).await?;
-    let now = read_now(&graph).await?;
+    let now = retried(async || read_now(&graph).await).await?;
     println!("the transfer took {attempts} attempts; A-1 has {now}");
     assert!(attempts >= 2 && now == 250);
 
-    let total = stream(&graph).await?;
+    let total = retried(async || stream(&graph).await).await?;
     println!("the rows add up to {total}");
     assert_eq!(total, 5_000_050_000);
 
     // Errors have codes that stay the same when messages change. Outside of a transaction this driver
     // repeats even such a query for a minute before it gives up.
-    let mut tx = graph.start_txn().await?;
-    match tx.run(query("CREATE (:Account {id: 'A-1'})")).await {
+    let second = retried(async || {
+        let mut tx = graph.start_txn().await?;
+        tx.run(query("CREATE (:Account {id: 'A-1'})")).await
+    });
+    match second.await {
         Err(neo4rs::Error::Neo4j(error)) => {
             println!("a second A-1: {}", error.code());
             assert_eq!(
@@ -47,6 +55,25 @@ async fn main() -> Result<(), Box<dyn Error>> {
         other => panic!("the constraint did not hold: {other:?}"),
     }
     Ok(())
+}
+
+/// Runs the work again after a transient error, which had no effect: a conflict, or the loss of a cluster's leader. The
+/// driver does so neither in a transaction nor once rows have begun to come.
+async fn retried<T>(
+    mut work: impl AsyncFnMut() -> Result<T, neo4rs::Error>,
+) -> Result<T, neo4rs::Error> {
+    let deadline = Instant::now() + Duration::from_secs(30);
+    loop {
+        match work().await {
+            Err(neo4rs::Error::Neo4j(error))
+                if error.kind() == Neo4jErrorKind::Transient && Instant::now() < deadline =>
+            {
+                eprintln!("once more: {}", error.code());
+                sleep(Duration::from_millis(200)).await;
+            }
+            done => return done,
+        }
+    }
 }
 
 struct Moment {
@@ -108,21 +135,15 @@ async fn read_past(graph: &Graph, moment: &Moment) -> Result<i64, neo4rs::Error>
 /// Moves money. This driver leaves it to us to begin again when somebody came in between.
 async fn transfer(graph: &Graph, amount: i64) -> Result<u32, neo4rs::Error> {
     let mut rival = Some(query("MATCH (a:Account {id: 'A-1'}) SET a.balance = 300"));
-    for attempt in 1.. {
+    let mut attempts = 0;
+    retried(async || {
+        attempts += 1;
         let mut tx = graph.start_txn().await?;
-        let moved = match move_money(graph, &mut tx, amount, &mut rival).await {
-            Ok(()) => tx.commit().await,
-            Err(error) => Err(error),
-        };
-        match moved {
-            Ok(()) => return Ok(attempt),
-            Err(neo4rs::Error::Neo4j(error)) if error.kind() == Neo4jErrorKind::Transient => {
-                println!("attempt {attempt}: {}", error.code());
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    unreachable!("one of the attempts returns")
+        move_money(graph, &mut tx, amount, &mut rival).await?;
+        tx.commit().await
+    })
+    .await?;
+    Ok(attempts)
 }
 
 async fn move_money(
@@ -133,9 +154,10 @@ async fn move_money(
 ) -> Result<(), neo4rs::Error> {
     let mut rows = tx.execute(query(BALANCE).param("id", "A-1")).await?;
     let balance: i64 = rows.single(tx.handle()).await?.get("balance")?;
-    if let Some(change) = rival.take() {
+    if let Some(change) = rival.clone() {
         // Somebody else is quicker: this transaction can no longer commit what it has read.
         graph.run(change).await?;
+        *rival = None;
     }
     let take = query("MATCH (a:Account {id: 'A-1'}) SET a.balance = $balance");
     tx.run(take.param("balance", balance - amount)).await?;
