@@ -97,11 +97,10 @@ impl Replica {
         version: Version,
         mut is_wanted: impl FnMut(&Effect) -> bool,
     ) -> Result<Option<(ProvenEffect, Leaves)>, GraphError> {
-        let (Some((leaf, header)), Some(identity)) = (self.commit_leaf(version)?, self.identity())
-        else {
+        let Some((leaf, header)) = self.commit_leaf(version)? else {
             return Ok(None);
         };
-        let mut leaves = Leaves::new(SaltKey::new(&identity.salt_key));
+        let mut leaves = Leaves::new(SaltKey::new(&self.salt_key_at(version)?));
         let (mut tree, mut tiles, mut wanted) = (Ledger::new(), MemoryTiles::new(), None);
         let mut bytes = Vec::new();
         for effects in self.effects(version)?.chunks(LEAVES_TOGETHER) {

@@ -12,6 +12,7 @@
 //! lead    :=                                       the first entry of a leadership
 //! horizon := version                               the oldest version that can be read from now on
 //! statements := (id(16) public private)…           what was stated of answers: each public part is a leaf of the ledger
+//! turn    := see the turns module                  a new incarnation or salt key
 //! grants  := count (space(1) block owner)…
 //! ```
 //!
@@ -30,6 +31,7 @@ use crate::error::ApplyError;
 use crate::ids::{SystemTime, Version};
 use crate::rows::meta::{Identity, put_owner, read_owner};
 use crate::rows::{put_bytes, read_bytes};
+use crate::turns::Turn;
 
 /// The newest format of entries this program reads and the one it writes.
 pub const FORMAT: u8 = 2;
@@ -42,7 +44,11 @@ pub const FORMAT: u8 = 2;
 /// 3: deletions that say where they come from.
 /// 4: bulk batches that state times.
 /// 5: bulk batches whose files are checked by their CRC.
-pub const LEVEL: u32 = 5;
+/// 6: turns.
+pub const LEVEL: u32 = 6;
+
+/// The level of [turns](crate::turns).
+pub const TURN_LEVEL: u32 = 6;
 
 /// The format of entries that name no leadership.
 const FORMAT_UNNAMED: u8 = 1;
@@ -63,6 +69,7 @@ const LEAD: u8 = 7;
 const HORIZON: u8 = 8;
 const STATEMENTS: u8 = 9;
 const TIMED_INGEST: u8 = 10;
+pub(crate) const TURN: u8 = 11;
 
 /// Which entry of which leadership one is, and by that which one it follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -147,6 +154,8 @@ pub enum Entry<'a> {
     Lead,
     /// What was stated of answers.
     Statements(Vec<Stated<'a>>),
+    /// A new incarnation or salt key.
+    Turn(Turn),
 }
 
 /// What was stated of an answer.
@@ -175,6 +184,7 @@ impl<'a> Entry<'a> {
             Self::Lead => LEAD,
             Self::Horizon(_) => HORIZON,
             Self::Statements(_) => STATEMENTS,
+            Self::Turn(_) => TURN,
         }
     }
 
@@ -229,6 +239,7 @@ impl<'a> Entry<'a> {
             }
             Self::Build(step) => step.encode(&mut out),
             Self::Lead => {}
+            Self::Turn(turn) => turn.encode(&mut out),
             Self::Horizon(version) => put_u64(version.0, &mut out),
             Self::Statements(statements) => {
                 for stated in statements {
@@ -297,6 +308,7 @@ impl<'a> Entry<'a> {
             },
             BUILD => Self::Build(BuildStep::decode(&mut reader)?),
             LEAD => Self::Lead,
+            TURN => Self::Turn(Turn::decode(&mut reader)?),
             HORIZON => Self::Horizon(Version(reader.varint("horizon")?)),
             STATEMENTS => {
                 let mut statements = Vec::new();

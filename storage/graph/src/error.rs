@@ -283,7 +283,8 @@ pub enum GraphError {
 }
 
 impl GraphError {
-    pub(crate) fn corrupt(what: impl Into<String>, detail: impl ToString) -> Self {
+    /// Says that something stored is not what was written.
+    pub fn corrupt(what: impl Into<String>, detail: impl ToString) -> Self {
         Self::Corrupt {
             what: what.into(),
             detail: detail.to_string(),

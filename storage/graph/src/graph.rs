@@ -146,6 +146,8 @@ pub struct Graph {
     pub(crate) leader: ArcSwapOption<Leader>,
     /// Held while this member begins to lead.
     pub(crate) beginning: Mutex<()>,
+    /// The turn with which its next leadership begins.
+    pub(crate) wanted: Mutex<Option<crate::turns::Wanted>>,
     /// Those who lost and run again.
     pub(crate) line: Arc<Line>,
     /// Why nothing may be written, if so.
@@ -161,6 +163,7 @@ impl Graph {
         Ok(Self {
             leader: ArcSwapOption::empty(),
             beginning: Mutex::default(),
+            wanted: Mutex::default(),
             line: Arc::default(),
             replica: ArcSwap::from_pointee(Replica::open(store, &options)?),
             applying: Mutex::default(),
@@ -330,7 +333,8 @@ impl Graph {
     }
 
     /// Whether all members can apply the entries of a [level](crate::entry::LEVEL).
-    pub(crate) fn can_apply(&self, level: u32) -> bool {
+    #[must_use]
+    pub fn can_apply(&self, level: u32) -> bool {
         let can_apply = self.options.can_apply.as_ref();
         can_apply.is_none_or(|can_apply| can_apply(level))
     }

@@ -41,6 +41,8 @@ pub(crate) struct Leader {
     /// Who the graph is.
     pub identity: Arc<Identity>,
     pub salt_key: SaltKey,
+    /// The bytes of that key.
+    pub key: [u8; 32],
     pub log: Arc<dyn Replicate>,
     allocator: Mutex<Allocator>,
     names: Mutex<Names>,
@@ -283,6 +285,14 @@ impl Graph {
             number: 0,
         };
         log.propose(Entry::Lead.encode(Some(first)), None)?.wait()?;
+        if let Some(wanted) = self.due_turn() {
+            let turn = Entry::Turn(self.turn_for(wanted, &identity)?);
+            log.propose(turn.encode(Some(EntryId { number: 1, ..first })), None)?
+                .wait()?;
+            *self.wanted.lock() = None;
+        }
+        let identity = replica.identity().unwrap_or(identity);
+        let key = replica.salt_key_at(replica.latest().next())?;
         replica.clean_ingest_directory(true)?;
         let closed = log.closed()?;
         let allocator = Allocator::new(&replica.blocks.read());
@@ -291,7 +301,8 @@ impl Graph {
         let leader = Leader {
             number: first.leadership,
             replica,
-            salt_key: SaltKey::new(&identity.salt_key),
+            salt_key: SaltKey::new(&key),
+            key,
             identity,
             log,
             allocator: Mutex::new(allocator),

@@ -19,7 +19,8 @@ use crate::statements::read_row;
 type Result<T> = std::result::Result<T, GraphError>;
 
 impl Graph {
-    /// The data of some leaves of the ledger; `None` if one of them is not kept.
+    /// The data of some leaves of the ledger; `None` if one of them is not kept. Leaf 0 of a fork or a restored graph is
+    /// given as empty, because it holds the salt key of another graph.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -55,6 +56,14 @@ impl Graph {
             }
             Ok(())
         })?;
+        if let (true, Some(identity)) = (leaves.contains(&0), replica.identity()) {
+            let first = found[0].as_deref().map(|entry| Entry::decode(0, entry));
+            let is_own =
+                matches!(first, Some(Ok((_, Entry::Genesis(of)))) if of.graph == identity.graph);
+            if !is_own && identity.incarnation > 1 {
+                found[0] = Some(Vec::new());
+            }
+        }
         Ok(found.into_iter().collect())
     }
 }

@@ -69,6 +69,7 @@ mod stored;
 mod timeline;
 mod touched;
 pub mod transaction;
+pub mod turns;
 pub mod value;
 pub mod vector;
 mod verify;

@@ -30,8 +30,8 @@ use crate::ids::{IndexId, KeyId, LabelId, Version};
 use crate::kv::{Family, OrderedStore, WriteBatch};
 use crate::rows::entry::{CommitRow, commit_key};
 use crate::rows::meta::{
-    DELETION_FORMAT, FORMAT_KEY, STORE_FORMAT, format_value, job_step_key, job_step_value,
-    read_format, read_index_key, rule_row_key,
+    FORMAT_KEY, STORE_FORMAT, TURN_FORMAT, format_value, job_step_key, job_step_value, read_format,
+    read_index_key, rule_row_key,
 };
 use crate::rows::read_text;
 use crate::rule::{IndexSort, RuleDefinition, RuleKind, Target};
@@ -55,10 +55,10 @@ pub(crate) fn migrate(store: &dyn OrderedStore) -> Result<(), GraphError> {
         return Ok(());
     };
     let found = read_format(&format)?;
-    if found > DELETION_FORMAT {
+    if found > TURN_FORMAT {
         return Err(GraphError::NewerFormat {
             found,
-            supported: DELETION_FORMAT,
+            supported: TURN_FORMAT,
         });
     }
     if found >= STORE_FORMAT {

@@ -40,7 +40,7 @@ impl Graph {
         let identity = identity.ok_or_else(|| GraphError::corrupt("identity", "it is missing"))?;
         let mut building = Building {
             graph: Self::open(store, GraphOptions::default())?,
-            salt_key: identity.salt_key,
+
             granted: HashSet::new(),
         };
         building.apply(&Entry::Genesis((*identity).clone()))?;
@@ -86,7 +86,7 @@ impl Graph {
 
 struct Building {
     graph: Graph,
-    salt_key: [u8; 32],
+
     /// The blocks of ids that have an owner.
     granted: HashSet<(u8, u64)>,
 }
@@ -102,7 +102,7 @@ impl Building {
     /// Applies the commit with a header, if the copy has its effects. Gives its version.
     fn commit(&mut self, copy: &Replica, header: &[u8]) -> Result<Version> {
         let said = CommitHeader::decode(header)?;
-        let mut hasher = EffectHasher::new(&self.salt_key);
+        let mut hasher = EffectHasher::new(&copy.salt_key_at(said.version)?);
         let (mut effects, mut grants) = (Vec::new(), Vec::new());
         for effect in copy.effects(said.version)? {
             let start = effects.len();

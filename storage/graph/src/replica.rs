@@ -36,6 +36,7 @@ use crate::rows::meta::{
 use crate::rows::prefix_end;
 use crate::stated::StatedTimes;
 use crate::stored::Stored;
+use crate::turns::{self, Turn};
 
 /// The rows of a graph.
 pub(crate) struct Replica {
@@ -44,6 +45,7 @@ pub(crate) struct Replica {
     pub machine: Mutex<Machine>,
     /// That of the machine, once the store has it.
     pub identity: ArcSwapOption<Identity>,
+    pub turns: ArcSwap<Vec<Turn>>,
     pub catalog: Arc<ArcSwap<Catalog>>,
     pub blocks: RwLock<Blocks>,
     pub counts: RwLock<foldhash::HashMap<Statistic, u64>>,
@@ -95,6 +97,7 @@ impl Replica {
         }
         let replica = Self {
             identity: ArcSwapOption::new(machine.identity.clone()),
+            turns: ArcSwap::from_pointee(turns::load(store.as_ref())?),
             machine: Mutex::new(machine),
             catalog,
             blocks: RwLock::new(blocks),

@@ -21,9 +21,11 @@ use crate::replica::Replica;
 use crate::rows::entry::{
     CommitRow, LeafRow, Touched, commit_key, read_statement_key, statement_key,
 };
+use crate::rows::meta::turn_key;
 use crate::rows::prefix_end;
 use crate::rule::RuleDefinition;
 use crate::statements::read_row;
+use crate::{entry, turns};
 
 impl Replica {
     /// The effects of a commit, rebuilt from the rows; empty for version 0.
@@ -93,10 +95,7 @@ impl Replica {
         };
         let row = CommitRow::decode(&bytes)?;
         let header = CommitHeader::decode(row.header)?;
-        let identity = self
-            .identity()
-            .ok_or_else(|| GraphError::corrupt("identity", "it is missing"))?;
-        let mut hasher = EffectHasher::new(&identity.salt_key);
+        let mut hasher = EffectHasher::new(&self.salt_key_at(version)?);
         let mut bytes = Vec::new();
         for effect in self.effects(version)? {
             bytes.clear();
@@ -143,6 +142,30 @@ impl Replica {
                 self.verify_leaf(leaf, read_row(*id, &row)?.1.public, what)
             }),
         })
+    }
+
+    /// Checks that the rows of turns are those of their leaves, and that each has the key that its leaf commits to.
+    fn verify_turns(&self) -> Result<(), GraphError> {
+        let wrong = |detail| Err(GraphError::corrupt("turns", detail));
+        let mut leaves = Vec::new();
+        self.leaf_rows(0..u64::MAX, &mut |leaf, row| {
+            if let LeafRow::Entry(entry @ [_, entry::TURN, ..]) = row {
+                leaves.push((turn_key(leaf).to_vec(), entry.to_vec()));
+            }
+            Ok(())
+        })?;
+        let mut leaves = leaves.into_iter();
+        turns::each_stored(self.store.as_ref(), |turn, key, value| {
+            let wanted = (key.to_vec(), turns::leaf_of(value).to_vec());
+            match leaves.next() == Some(wanted) && turn.has_its_key() {
+                true => Ok(()),
+                false => wrong("a row is not that of its leaf in the ledger"),
+            }
+        })?;
+        match leaves.next() {
+            Some(_) => wrong("the row of one is not in the store"),
+            None => Ok(()),
+        }
     }
 
     /// Checks that a leaf of the ledger is that of these bytes.
@@ -229,6 +252,7 @@ impl Replica {
         let statements = self.verify_statements()?;
         go_on()?;
         self.verify_entries()?;
+        self.verify_turns()?;
         self.verify_root()?;
         Ok(Verified {
             commits: self.latest().0,

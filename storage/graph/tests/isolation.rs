@@ -761,21 +761,17 @@ fn a_number_taken_from_another_transaction_is_named_by_the_first_that_uses_it() 
 #[test]
 fn a_store_of_a_newer_format_is_refused_with_both_numbers() {
     use retrograph_graph::kv::{Family, OrderedStore, WriteBatch};
-    use retrograph_graph::rows::meta::{DELETION_FORMAT, FORMAT_KEY, format_value};
+    use retrograph_graph::rows::meta::{FORMAT_KEY, TURN_FORMAT, format_value};
     let store = Arc::new(MemoryStore::new());
     drop(Graph::loopback(store.clone(), GraphOptions::default()).unwrap());
     let mut batch = WriteBatch::new();
-    batch.put(
-        Family::Meta,
-        &FORMAT_KEY,
-        &format_value(DELETION_FORMAT + 1),
-    );
+    batch.put(Family::Meta, &FORMAT_KEY, &format_value(TURN_FORMAT + 1));
     store.write(batch).unwrap();
     let refused = Graph::open(store, GraphOptions::default()).err().unwrap();
     assert!(matches!(refused, GraphError::NewerFormat { .. }));
     let message = refused.to_string();
     assert!(
-        message.contains(&(DELETION_FORMAT + 1).to_string()),
+        message.contains(&(TURN_FORMAT + 1).to_string()),
         "{message}"
     );
 }

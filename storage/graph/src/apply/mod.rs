@@ -46,8 +46,10 @@ use crate::rows::meta::{
     STORE_FORMAT, Statistic, block_key, blocks_given_value, integer_value, part_key, part_prefix,
     put_owner, read_integer, statistic_prefix,
 };
+use crate::rows::meta::{TURN_FORMAT, turn_key};
 use crate::rows::{prefix_end, put_bytes};
 use crate::stated::StatedTimes;
+use crate::turns::{self, Turn};
 pub(crate) use commit::Outcome;
 use segments::Segments;
 pub(crate) use tiles::Tiles;
@@ -298,6 +300,7 @@ impl Replica {
         self.horizon
             .store(read_horizon(store)?.0, Ordering::Release);
         self.identity.store(loaded.identity.clone());
+        self.turns.store(Arc::new(turns::load(store)?));
         *machine = loaded;
         drop(machine);
         self.images.clear();
@@ -460,7 +463,44 @@ impl Replica {
                 machine.drop_parts(&mut batch);
                 self.apply_build(machine, batch, (kind, payload), &step)?;
             }
+            Entry::Turn(turn) => {
+                machine.drop_parts(&mut batch);
+                self.apply_turn(machine, batch, (kind, payload), turn)?;
+            }
         }
+        Ok(())
+    }
+
+    fn apply_turn(
+        &self,
+        machine: &mut Machine,
+        mut batch: WriteBatch,
+        (kind, payload): (u8, &[u8]),
+        turn: Turn,
+    ) -> Result<(), Stop> {
+        let ((graph, incarnation), next) = (turn.incarnation, machine.applied.version.next());
+        let before = machine.identity.as_deref();
+        let Some(before) = before.filter(|of| of.graph == graph && turn.first == next) else {
+            let reason = "it is a turn of another graph or version";
+            return Err(Stop::Diverged(reason.to_owned()));
+        };
+        let identity = Identity {
+            incarnation,
+            ..before.clone()
+        };
+        let mut value = Vec::new();
+        identity.encode(&mut value);
+        batch.put(Family::Meta, &IDENTITY_KEY, &value);
+        batch.put(Family::Meta, &turn_key(machine.applied.leaves), payload);
+        machine.append_entry(turns::leaf_of(payload), &mut batch);
+        machine.put_position(kind, &mut batch);
+        self.raise_format(TURN_FORMAT, &mut batch);
+        self.store.write(batch)?;
+        machine.identity = Some(Arc::new(identity));
+        let mut turns = Vec::clone(&self.turns.load());
+        turns.push(turn);
+        self.turns.store(Arc::new(turns));
+        self.identity.store(machine.identity.clone());
         Ok(())
     }
 

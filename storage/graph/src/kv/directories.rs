@@ -1,4 +1,4 @@
-//! Directories whose entries survive a power cut.
+//! Directories whose entries survive a power cut, and the loss of other directories.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -30,6 +30,34 @@ pub fn create_durably(path: &Path) -> io::Result<()> {
         Err(error) if error.kind() != ErrorKind::AlreadyExists || !path.is_dir() => Err(error),
         _ => sync_directory(parent),
     }
+}
+
+/// Puts copies in the place of the symbolic links of a directory.
+///
+/// # Errors
+/// If a copy cannot be written, or a link leads nowhere; the error then names its target.
+pub fn own_files(directory: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>()? {
+        if !entry.file_type()?.is_symlink() {
+            continue;
+        }
+        let (link, new) = (entry.path(), entry.path().with_extension("own"));
+        let target = fs::read_link(&link)?;
+        let mut original = File::open(&link).map_err(|error| {
+            let (link, target) = (link.display(), target.display());
+            let message = format!(
+                "{link} is a link to {target} ({error}); put that backup in its place again"
+            );
+            io::Error::new(error.kind(), message)
+        })?;
+        // `fs::copy` would give the copy the permissions of a file that cannot be written.
+        let mut copy = File::create(&new)?;
+        io::copy(&mut original, &mut copy)?;
+        copy.sync_all()?;
+        fs::rename(&new, &link)?;
+        sync_directory(directory)?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ mod table;
 #[cfg(feature = "rocks")]
 mod write_behind;
 
-pub use directories::{create_durably, sync_directory};
+pub use directories::{create_durably, own_files, sync_directory};
 pub use memory::MemoryStore;
 #[cfg(feature = "rocks")]
 pub use rocks::{RocksOptions, RocksResources, RocksStore};
@@ -259,6 +259,7 @@ pub trait RowCursor {
     fn skip_to(&mut self, key: &[u8]) {
         self.skip_within(key, STEPS_PER_SEEK);
     }
+
     /// The same with so many steps at most.
     fn skip_within(&mut self, key: &[u8], steps_max: usize) {
         for steps in 0..=steps_max {
@@ -269,6 +270,7 @@ pub trait RowCursor {
             }
         }
     }
+
     /// Why the cursor stopped, if it failed. To be asked when it is no longer valid.
     fn status(&self) -> Result<(), StoreError>;
 }
@@ -292,6 +294,7 @@ pub trait SortedFileWriter: Send {
     fn put_all(&mut self, keys: &[u8], length: usize, value: &[u8]) -> Result<(), StoreError> {
         keys.chunks(length).try_for_each(|key| self.put(key, value))
     }
+
     /// Completes the file and makes its bytes durable. A file without rows is an error.
     fn finish(self: Box<Self>) -> Result<SortedFile, StoreError>;
 }

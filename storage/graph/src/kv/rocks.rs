@@ -329,6 +329,7 @@ impl RocksStore {
         Ok(())
     }
 }
+
 impl OrderedStore for RocksStore {
     fn get_with(
         &self,
@@ -389,6 +390,8 @@ impl OrderedStore for RocksStore {
         // Without a log of its own, the store flushes what is in memory first.
         let made = checkpoint.create_checkpoint(directory);
         made.map_err(|error| self.error(error))?;
+        // A hard link to a symbolic link is a symbolic link.
+        super::own_files(directory).map_err(|error| self.io_error(directory, &error))?;
         Ok(Arc::new(Self::open(directory, &self.options)?))
     }
 

@@ -45,8 +45,11 @@ pub const HORIZON_FORMAT: u32 = 3;
 /// The same where times were stated, with a horizon or without.
 pub const TIMELINE_FORMAT: u32 = 4;
 
-/// The same where a deletion says where it comes from. The newest that this program reads.
+/// The same where a deletion says where it comes from.
 pub const DELETION_FORMAT: u32 = 5;
+
+/// The same where the history has a [turn](crate::turns). The newest that this program reads.
+pub const TURN_FORMAT: u32 = 6;
 
 /// Key of the applied position.
 pub const APPLIED_KEY: [u8; 1] = [0];
@@ -68,6 +71,15 @@ const JOB_STEP: u8 = 13;
 const REMOVED: u8 = 17;
 const TIMED_BLOCK: u8 = 18;
 const LATE: u8 = 19;
+const TURN: u8 = 20;
+
+/// Key of the turn that is a leaf of the ledger. The value is its whole entry.
+#[must_use]
+pub fn turn_key(leaf: u64) -> [u8; 9] {
+    let mut key = [TURN; 9];
+    key[1..].copy_from_slice(&leaf.to_be_bytes());
+    key
+}
 
 /// Key of the number of blocks of ids that were ever given out.
 pub const BLOCKS_GIVEN_KEY: [u8; 1] = [14];
@@ -193,16 +205,16 @@ pub fn read_format(bytes: &[u8]) -> Result<u32, DecodeError> {
     super::read_u32(&mut Reader::new(bytes), "store format")
 }
 
-/// Who the graph is. Set by the first entry of its log, never changed.
+/// Who the graph is. The first entry of its log sets it; a copy gets another id, and a turn another incarnation.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Identity {
     /// The id of the graph.
     pub graph: [u8; 16],
-    /// Its incarnation: 1, and one more for each restore or fork.
+    /// Its incarnation: 1 at first, and greater after each fork, restore or recovery.
     pub incarnation: u64,
     /// When it was made.
     pub created: SystemTime,
-    /// The key of the salts in effect hashes.
+    /// The key of the salts in effect hashes, up to the first [turn](crate::turns).
     pub salt_key: [u8; 32],
     /// A closed segment of at most this many rows is never sealed.
     pub segment_rows_min: u32,
