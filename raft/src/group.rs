@@ -291,6 +291,11 @@ impl ReplicatedGroup {
         self.proposals.leadership()
     }
 
+    /// Ends the leadership of the state machine. It begins another one if this member is still the elected leader.
+    pub fn lead_anew(&self) {
+        self.proposals.give_up();
+    }
+
     /// Who leads the group, as far as this member knows.
     pub fn leader(&self) -> Option<MemberId> {
         let metrics = self.raft.server_metrics();

@@ -650,6 +650,7 @@ fn a_transfer_that_cannot_succeed_says_so_and_writes_go_on() {
     eventually("it takes over", || transfer(&cluster, other).ok());
     cluster.check(&acknowledged);
 }
+
 #[test]
 fn a_member_far_behind_gets_an_image() {
     for (kept_entries_max, kept_bytes_max) in [(0, u64::MAX), (u64::MAX, 0)] {

@@ -1,22 +1,46 @@
 //! Backups: data directories of their own, made while the database is used.
 
 use std::ffi::OsString;
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use retrograph_graph::ids::Version;
+use retrograph_graph::kv::{create_durably, sync_directory};
 use retrograph_graph::{Graph, GraphOptions};
 use retrograph_raft::{GroupId, LogIndex, LogOptions, LogPosition, LogStore, begin_after};
 
+use crate::backup_note::{BackupNote, Copied};
+use crate::cluster::Leader;
 use crate::data_dir::{DataDir, DataDirError, private};
-use crate::database::{Database, DatabaseError, OpenOptions};
+use crate::database::{Database, DatabaseError, OpenOptions, Turning};
 use crate::group::Group;
 use crate::registry::{self, SYSTEM_GROUP};
 
 /// Behind the name of a backup that is being made.
 const UNFINISHED: &str = ".unfinished";
+
+/// What a backup has, and what it lacks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Backup {
+    /// Its graphs with their latest versions.
+    pub graphs: Vec<(Arc<str>, Version)>,
+    /// The graphs of the cluster that this member has no copy of.
+    pub missing: Vec<String>,
+}
+
+impl Backup {
+    /// Says what the backup lacks, if it lacks something.
+    #[must_use]
+    pub fn shortfall(&self) -> Option<String> {
+        let names = self.missing.join("`, `");
+        (!names.is_empty()).then(|| {
+            format!("the backup is made, but lacks `{names}`, which only other members have")
+        })
+    }
+}
 
 impl Database {
     /// Makes a backup: a data directory that is opened as any other, and has each graph whole, with its past, as of some
@@ -28,6 +52,14 @@ impl Database {
     /// # Errors
     /// If it cannot be written, or does not open afterwards; nothing is left of it then.
     pub fn back_up(&self, target: &Path) -> Result<Vec<(Arc<str>, Version)>, DatabaseError> {
+        Ok(self.make_backup(target)?.graphs)
+    }
+
+    /// The same, and says which graphs are not in it.
+    ///
+    /// # Errors
+    /// As [`Self::back_up`].
+    pub fn make_backup(&self, target: &Path) -> Result<Backup, DatabaseError> {
         let failed = |action, source| DataDirError::io(action, target, source);
         match fs::read_dir(target).map(|mut entries| entries.next().is_some()) {
             Ok(false) => {}
@@ -37,7 +69,7 @@ impl Database {
         }
         let unfinished = unfinished(target);
         if let Some(parent) = target.parent() {
-            fs::create_dir_all(parent).map_err(|error| failed("create", error))?;
+            create_durably(parent).map_err(|error| failed("create", error))?;
         }
         match private().create(&unfinished) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
@@ -45,14 +77,14 @@ impl Database {
             }
             made => made.map_err(|error| failed("create", error))?,
         }
-        let made = self.write_backup(&unfinished).and_then(|()| {
+        let made = self.write_backup(&unfinished).and_then(|note| {
             let graphs = complete(&unfinished)?;
-            let renamed = fs::rename(&unfinished, target).and_then(|()| {
-                let parent = target.parent().filter(|path| !path.as_os_str().is_empty());
-                File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
-            });
+            note.write(&unfinished)?;
+            let parent = target.parent().unwrap_or(Path::new("."));
+            let renamed = fs::rename(&unfinished, target).and_then(|()| sync_directory(parent));
             renamed.map_err(|error| failed("write", error))?;
-            Ok(graphs)
+            let missing = note.missing;
+            Ok(Backup { graphs, missing })
         });
         if made.is_err() {
             // The error says more than one about what is left could.
@@ -61,33 +93,60 @@ impl Database {
         made
     }
 
-    fn write_backup(&self, path: &Path) -> Result<(), DatabaseError> {
+    fn write_backup(&self, path: &Path) -> Result<BackupNote, DatabaseError> {
         let directory = DataDir::open(path, true)?;
         let groups = directory.groups();
         fs::create_dir(&groups).map_err(|error| DataDirError::io("create", &groups, error))?;
         let log = open_log(&directory)?;
-        // First, so that every graph it lists has its files, unless it is dropped meanwhile.
-        self.copy_group(SYSTEM_GROUP, &self.system, &groups, &log, SYSTEM_GROUP)?;
-        for info in self.graphs()? {
-            let id = GroupId(info.group);
-            if !self.open_listed(id)? {
-                continue;
-            }
-            let Some(group) = self.groups.lock().get(&id).cloned() else {
-                continue;
+        let (mut note, mut is_in_touch) = (BackupNote::default(), true);
+        let mut copy = |id: GroupId, group: &Group| -> Result<Graph, DatabaseError> {
+            // A follower may be behind. Without a majority it backs up what it has.
+            let (graph, begun) = (group.graph(), group.graph().now());
+            is_in_touch = is_in_touch
+                && self.leader(graph) != Leader::Unknown
+                && self.catch_up(graph).is_ok();
+            let (_, copy) = self.copy_group(id, group, &groups, &log, id)?;
+            let copied = Copied {
+                version: copy.latest().0,
+                leaves: copy.ledger_root().0,
+                through: if is_in_touch {
+                    begun.0
+                } else {
+                    copy.applied().time.0
+                },
             };
-            let copied = self.copy_group(id, &group, &groups, &log, id);
-            if copied.is_err() && !self.graphs()?.iter().any(|graph| graph.group == id.0) {
-                directory.remove_group(id)?;
-                continue;
+            note.groups.insert(id.0, copied);
+            Ok(copy)
+        };
+        // The graphs are those that the copy of `system` lists. One that is made later would leave files under a
+        // number that the backup gives out again.
+        let listed = registry::list(&Arc::new(copy(SYSTEM_GROUP, &self.system)?))?;
+        let mut missing = Vec::new();
+        for info in listed {
+            let id = GroupId(info.group);
+            let group = self
+                .open_listed(id)?
+                .then(|| self.groups.lock().get(&id).cloned());
+            // A graph that is being moved here has no identity before its image arrives.
+            let group = group.flatten().filter(|group| {
+                let graph = group.graph();
+                graph.identity().is_some()
+                    || (self.catch_up(graph).is_ok() && graph.identity().is_some())
+            });
+            let copied = group.map(|group| copy(id, &group).map(drop)).transpose();
+            let is_dropped = self.list()?.of_group(id).is_none();
+            match copied {
+                Ok(None) if !is_dropped => missing.push(info.name.to_string()),
+                Err(_) if is_dropped => directory.remove_group(id)?,
+                copied => drop(copied?),
             }
-            copied?;
         }
-        Ok(())
+        sync_directory(&groups).map_err(|error| DataDirError::io("write", &groups, error))?;
+        Ok(BackupNote { missing, ..note })
     }
 
-    /// Copies the state of a group into a folder, as that of the group `to`, and has the log of that begin behind it. Says
-    /// where that is.
+    /// Copies the state of a group into a folder, as that of the group `to`, and has the log of that begin after it. Returns
+    /// that position, and the copy, which has to be dropped before it is opened again.
     pub(crate) fn copy_group(
         &self,
         id: GroupId,
@@ -95,7 +154,7 @@ impl Database {
         groups: &Path,
         log: &LogStore,
         to: GroupId,
-    ) -> Result<LogPosition, DatabaseError> {
+    ) -> Result<(LogPosition, Graph), DatabaseError> {
         let unusable = |source| DatabaseError::Graph {
             graph: group.name(),
             source,
@@ -111,13 +170,15 @@ impl Database {
         let term = last.unwrap_or_default().term;
         let position = LogPosition { index, term };
         begin_after(log, to, position).map_err(unwritten)?;
-        Ok(position)
+        Ok((position, applied))
     }
 }
 
 /// Opens a backup, to see that it can be, and makes it a database that stands for itself.
 fn complete(path: &Path) -> Result<Vec<(Arc<str>, Version)>, DatabaseError> {
-    let database = Database::open(path, OpenOptions::default())?;
+    let directory = DataDir::open(path, false)?;
+    let database =
+        Database::open_directory(directory, &OpenOptions::default(), None, Turning::Held)?;
     for member in database.members()? {
         let system = database.system.graph();
         registry::remove_member(&database.engine, system, member.id, registry::own())?;
@@ -129,7 +190,7 @@ fn complete(path: &Path) -> Result<Vec<(Arc<str>, Version)>, DatabaseError> {
             let version = database.graph(&info.name)?.latest();
             graphs.push((info.name, version));
         } else {
-            // It was dropped meanwhile.
+            // It was dropped meanwhile, or is on other members.
             database.drop_graph(&info.name)?;
         }
     }

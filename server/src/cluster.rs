@@ -6,24 +6,22 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use retrograph_graph::graph::{CanApply, Closer};
-use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::graph::Closer;
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_raft::{
-    Answering, GroupId, GroupOptions, LogError, LogOptions, LogStore, MemberId, Peer, ReadError,
-    Request, Response, Stamp, TransferError, Transport, TransportError, take_over,
+    GroupId, LogError, MemberId, ReadError, Request, Response, Stamp, TransferError,
 };
-use tokio::runtime::Handle;
 
 use crate::data_dir::{DataDir, DataDirError};
-use crate::database::{Database, DatabaseError, OpenOptions};
+use crate::database::{Database, DatabaseError, OpenOptions, Turning};
 use crate::group::Group;
 use crate::member::{Member, MemberIdentity};
 use crate::placement::Placement;
 use crate::registry::{self, Members};
 use crate::replication::Shared;
-use crate::trouble::report;
-use crate::withdrawal;
+
+use crate::{recovery, withdrawal};
 
 /// How long a request about a group waits that this member may be about to hear of.
 const UNKNOWN_GROUP_TIME: Duration = Duration::from_secs(1);
@@ -71,29 +69,6 @@ impl SharedCloser {
     }
 }
 
-/// Tells whether all members can apply the entries of a level, once they can be asked.
-#[derive(Clone, Default)]
-pub(crate) struct Levels(Arc<OnceLock<CanApply>>);
-
-impl Levels {
-    pub(crate) fn for_graph(&self) -> CanApply {
-        let levels = self.clone();
-        Arc::new(move |level| levels.0.get().is_some_and(|can_apply| can_apply(level)))
-    }
-}
-
-/// The way to others of a member that has none.
-struct Nobody;
-
-impl Transport for Nobody {
-    fn call(&self, to: Peer, _: GroupId, _: Request) -> Answering {
-        Box::pin(std::future::ready(Err(TransportError::Unreachable {
-            member: to.member,
-            reason: "there are no others".to_owned(),
-        })))
-    }
-}
-
 /// A member, and what this one knows of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberInfo {
@@ -101,20 +76,6 @@ pub struct MemberInfo {
     pub id: MemberId,
     /// Where the others reach it.
     pub address: String,
-}
-
-/// Makes a member the only one of all groups of a data directory that nobody has open.
-fn take_over_all(path: &Path, member: MemberId, address: &str) -> Result<(), DatabaseError> {
-    let directory = DataDir::open(path, false)?;
-    let unusable = |source| DatabaseError::Log {
-        directory: path.display().to_string(),
-        source,
-    };
-    let log = LogStore::open(directory.log(), LogOptions::default()).map_err(unusable)?;
-    for group in directory.all_groups()? {
-        take_over(&log, group, member, address).map_err(unusable)?;
-    }
-    Ok(())
 }
 
 impl Database {
@@ -144,56 +105,8 @@ impl Database {
         identity.write(path)?;
         // The logs are of a member that was alone, which had another number if others were on the list before. If this
         // is not reached, `recover_cluster` does it.
-        take_over_all(path, id, address)?;
+        recovery::take_over_all(&DataDir::open(path, false)?, id, address)?;
         Ok(identity)
-    }
-
-    /// Makes a new cluster of one member whose others are gone for good. It keeps what it has; what the others
-    /// acknowledged without it is lost, so they must not run any more. Returns the graphs with their latest versions.
-    ///
-    /// # Errors
-    /// If it belongs to no cluster, or another process has it open.
-    pub fn recover_cluster(
-        path: &Path,
-        options: &OpenOptions,
-        runtime: Handle,
-    ) -> Result<Vec<(Arc<str>, Version, SystemTime)>, DatabaseError> {
-        let Some(MemberIdentity { id, address }) = MemberIdentity::read(path)? else {
-            let path = path.to_owned();
-            return Err(DataDirError::OfNoMember { path }.into());
-        };
-        take_over_all(path, id, &address)?;
-        let member = Member {
-            id,
-            transport: Arc::new(Nobody),
-            runtime,
-            options: GroupOptions::default(),
-        };
-        let database = Self::open_member(path, options, member)?;
-        if !database.sets_up() {
-            return Err(DatabaseError::NoLeader);
-        }
-        // Before the others are gone: then this member is to hold all graphs, also those that it never had.
-        let copied = database.directory.all_groups()?;
-        for info in database.graphs()? {
-            if !copied.contains(&GroupId(info.group)) {
-                database.drop_graph(&info.name)?;
-                report(&info.name, "is lost", "this member had no copy of it");
-            }
-        }
-        for member in database.members()? {
-            if member.id != id {
-                database.remove_member(member.id, registry::own())?;
-            }
-        }
-        let mut graphs = Vec::new();
-        for info in database.graphs()? {
-            let graph = database.graph(&info.name)?;
-            let applied = graph.applied();
-            graphs.push((info.name, applied.version, applied.time));
-        }
-        database.flush()?;
-        Ok(graphs)
     }
 
     /// Opens a data directory as the member of a cluster that it belongs to. It takes part once the transport brings
@@ -212,8 +125,23 @@ impl Database {
             return Err(DataDirError::OfNoMember { path }.into());
         }
         withdrawal::check(path)?;
-        let directory = DataDir::open(path, false)?;
-        let database = Self::open_directory(directory, options, Some(member))?;
+        recovery::refuse_unfinished(path)?;
+        Self::open_placed(
+            DataDir::open(path, false)?,
+            options,
+            member,
+            Turning::default(),
+        )
+    }
+
+    /// Opens the directory of a member, and starts the thread for the places of graphs.
+    pub(crate) fn open_placed(
+        directory: DataDir,
+        options: &OpenOptions,
+        member: Member,
+        turning: Turning,
+    ) -> Result<Arc<Self>, DatabaseError> {
+        let database = Self::open_directory(directory, options, Some(member), turning)?;
         let placement = Placement::start(&database).map_err(DatabaseError::Thread)?;
         // It was just made.
         let _ = database.placement.set(placement);
@@ -448,12 +376,6 @@ impl Database {
     ) {
         // It is said once, by who connects the members.
         let _ = self.closer.0.set(Box::new(close));
-    }
-
-    /// Says how it is found out whether all members can apply the entries of a level.
-    pub fn ask_levels_by(&self, can_apply: impl Fn(u32) -> bool + Send + Sync + 'static) {
-        // It is said once, by who connects the members.
-        let _ = self.levels.0.set(Arc::new(can_apply));
     }
 
     /// The graph of a group that is open here.

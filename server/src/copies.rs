@@ -104,6 +104,7 @@ impl Database {
             return Err(DatabaseError::NoCopy);
         }
         let copied = self.copy_group(from, &group, &self.directory.groups(), self.log(), to);
+        let copied = copied.map(|(position, _)| position);
         let copied = copied.and_then(|position| match position == last {
             true => self.name_copy(&group, to, identity),
             false => Err(DatabaseError::NoCopy),
@@ -130,7 +131,7 @@ impl Database {
     ) -> Result<(), DatabaseError> {
         let write = || -> Result<(), StoreError> {
             let place = Place::new(self.directory.groups(), to, RocksOptions::default());
-            let store = place.open()?;
+            let store = place.open(false)?;
             let mut batch = WriteBatch::default();
             batch.put(Family::Meta, &IDENTITY_KEY, identity);
             store.write(batch)?;

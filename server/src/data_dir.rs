@@ -103,6 +103,12 @@ pub enum DataDirError {
         /// What is wrong with it.
         reason: String,
     },
+    /// `cluster recover` was stopped in it.
+    #[error("the recovery of {} is not finished; run `retrograph cluster recover` again", path.display())]
+    Recovering {
+        /// The path.
+        path: PathBuf,
+    },
     /// The file that says to which member it belongs cannot be understood.
     #[error("{} does not say a member and its address", path.display())]
     BadMember {
@@ -148,6 +154,11 @@ pub(crate) struct DataDir {
 }
 
 impl DataDir {
+    /// Whether there is a data directory at a path.
+    pub(crate) fn exists(path: &Path) -> bool {
+        path.join(FORMAT_FILE).exists()
+    }
+
     /// Opens a directory, making it where `create` allows it.
     pub(crate) fn open(path: &Path, create: bool) -> Result<Self, DataDirError> {
         let missing = || DataDirError::Missing {

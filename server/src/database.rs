@@ -1,27 +1,34 @@
 //! The database: the open groups of a data directory, and the engine that runs queries on them.
 
 use std::collections::{HashMap, HashSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
+use retrograph_engine::functions::instant_utc;
 use retrograph_engine::host_info::Unreadable;
 use retrograph_engine::{DatabaseDescription, Engine, EngineSettings, HostInfo, Setting};
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::kv::RocksOptions;
 use retrograph_graph::replicate::LeadError;
+use retrograph_graph::turns::{Kept, Wanted};
+use retrograph_graph::value::text::to_text;
 use retrograph_graph::{Graph, GraphError, GraphOptions, ImageOptions};
 use retrograph_raft::{DriverOptions, GroupId, LogError, LogOptions, LogStore, MemberId};
 
+use crate::backup_note::BackupNote;
 use crate::caches::{Caches, SharedCaches};
+use crate::clearance::Clearance;
 use crate::clock::MemberClock;
-use crate::cluster::{Levels, OUTCOME_TIME, SharedCloser};
+use crate::cluster::{OUTCOME_TIME, SharedCloser};
 use crate::copies::Others;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::fork::ForkError;
 use crate::group::{FlushError, Group};
 use crate::index_builder::{IndexBuilder, Notifier};
+use crate::levels::Levels;
 use crate::maintenance::{Groups, Maintenance};
 use crate::member::{Member, MemberIdentity};
 use crate::moving::Leaving;
@@ -29,7 +36,9 @@ use crate::place::Place;
 use crate::placement::Placement;
 use crate::procedures;
 use crate::receipts::{self, Receipts};
-use crate::registry::{self, GraphInfo, GraphList, Holders, Latest, RegistryError, SYSTEM_GROUP};
+use crate::registry::{
+    self, GraphInfo, GraphList, Holders, Latest, OwnSince, RegistryError, SYSTEM_GROUP,
+};
 use crate::replication::Replication;
 use crate::retention::Keeper;
 
@@ -106,6 +115,44 @@ pub enum DatabaseError {
         name: String,
         /// The graphs there are.
         known: Vec<Arc<str>>,
+    },
+    /// A backup's files do not fit their checksums, or it has less than it was made with.
+    #[error("graph `{graph}` of the backup {} is damaged: {detail}", path.display())]
+    DamagedBackup {
+        /// The backup.
+        path: PathBuf,
+        /// The graph in it.
+        graph: String,
+        /// What is wrong.
+        detail: String,
+    },
+    /// A graph is to be restored as of a moment after its backup was made.
+    #[error(
+        "the backup has graph `{name}` only up to {}; leave out the moment to restore that state",
+        to_text(&instant_utc(through.0))
+    )]
+    AfterBackup {
+        /// Its name.
+        name: String,
+        /// How far the backup goes.
+        through: SystemTime,
+    },
+    /// A graph was on other members when a backup was made.
+    #[error(
+        "graph `{name}` was on other members when this backup was made; restore it from one of theirs"
+    )]
+    NotInBackup {
+        /// Its name.
+        name: String,
+    },
+    /// A graph has a format that may not be written here yet.
+    #[error(
+        "graph `{name}` has format 6, which is held back here: upgrade all members, and start them without \
+         --format-level"
+    )]
+    FormatHeld {
+        /// Its name.
+        name: String,
     },
     /// There is such a graph already.
     #[error("there is a graph `{name}` already")]
@@ -274,7 +321,10 @@ pub struct Database {
     clock: Arc<MemberClock>,
     pub(crate) closer: SharedCloser,
     pub(crate) levels: Levels,
-    pub(crate) clearance: crate::clearance::Clearance,
+    pub(crate) clearance: Clearance,
+    /// The turns with which groups begin when they are opened.
+    pub(crate) due: Mutex<HashMap<GroupId, Wanted>>,
+    pub(crate) own_since: Latest<HashMap<GroupId, OwnSince>>,
     pub(crate) others: Others,
     pub(crate) leaving: Leaving,
     list: Latest<GraphList>,
@@ -343,19 +393,41 @@ impl Database {
     /// holds is damaged; the error names the file.
     ///
     /// One that cannot be written, but read, is opened for reading; see [`Self::is_read_only`].
+    /// A backup becomes a database of its own, whose graphs are new incarnations.
     pub fn open(path: &Path, options: OpenOptions) -> Result<Arc<Self>, DatabaseError> {
-        if MemberIdentity::read(path)?.is_some() {
-            let path = path.to_owned();
-            return Err(DataDirError::OfMember { path }.into());
+        refuse_member(path)?;
+        let directory = DataDir::open(path, options.create)?;
+        match BackupNote::read(path)?.filter(|_| !directory.is_read_only()) {
+            Some(note) => note.take_over(directory, &options),
+            None => Self::open_directory(directory, &options, None, Turning::default()),
         }
-        Self::open_directory(DataDir::open(path, options.create)?, &options, None)
+    }
+
+    /// Opens a data directory without changing a byte of it. Several processes may do so at once.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn open_to_read(path: &Path) -> Result<Arc<Self>, DatabaseError> {
+        refuse_member(path)?;
+        let directory = match DataDir::exists(path) {
+            true => DataDir::open_to_read(path)?,
+            // This says what the path is instead.
+            false => DataDir::open(path, false)?,
+        };
+        Self::open_directory(directory, &OpenOptions::default(), None, Turning::Held)
     }
 
     pub(crate) fn open_directory(
         directory: DataDir,
         options: &OpenOptions,
         member: Option<Member>,
+        turning: Turning,
     ) -> Result<Arc<Self>, DatabaseError> {
+        let (mut due, is_held) = match turning {
+            Turning::Due(due) => (due, directory.is_read_only()),
+            Turning::Held => (HashMap::new(), true),
+        };
+        let levels = Levels::read(directory.path(), member.is_some(), is_held)?;
         let log = LogStore::open(directory.log(), LogOptions::default()).map_err(|source| {
             DatabaseError::Log {
                 directory: directory.path().display().to_string(),
@@ -365,7 +437,7 @@ impl Database {
         let log = Arc::new(log);
         let caches = SharedCaches::new(&options.caches);
         let notifier = Notifier::default();
-        let (closer, levels) = (SharedCloser::default(), Levels::default());
+        let closer = SharedCloser::default();
         let clock = Arc::new(MemberClock::default());
         let opening = Opening {
             directory: &directory,
@@ -377,6 +449,7 @@ impl Database {
             closer: &closer,
             levels: &levels,
             is_loading: false,
+            turn: due.remove(&SYSTEM_GROUP),
         };
         let system = opening.open(SYSTEM_GROUP, SYSTEM)?;
         let groups: Groups = Arc::default();
@@ -403,7 +476,9 @@ impl Database {
         }));
         let database = Arc::new(Self {
             placement: OnceLock::new(),
-            clearance: Default::default(),
+            clearance: Clearance::default(),
+            due: Mutex::new(due),
+            own_since: Latest::new(registry::own_since),
             keeper,
             _index_builder: index_builder,
             _maintenance: maintenance,
@@ -435,6 +510,9 @@ impl Database {
         if !database.is_read_only() && database.member.is_none() {
             registry::complete(&database.engine, database.system.graph())?;
             database.clean_all()?;
+            for parent in registry::sharing_parents(&database.engine, database.system.graph())? {
+                database.due.lock().entry(parent).or_insert(Wanted::KEY);
+            }
         }
         Ok(database)
     }
@@ -617,14 +695,40 @@ impl Database {
             closer: &self.closer,
             levels: &self.levels,
             is_loading,
+            turn: self.due.lock().get(&id).copied(),
         };
         let group = opening.open(id, &info.name)?;
+        self.due.lock().remove(&id);
         self.groups.lock().insert(id, group.clone());
         if !self.is_read_only() {
             // Indexes are built on from where the process that created them left off.
             self.notifier.ring();
         }
         Ok(group.graph().clone())
+    }
+}
+
+fn refuse_member(path: &Path) -> Result<(), DatabaseError> {
+    match MemberIdentity::read(path)? {
+        Some(_) => Err(DataDirError::OfMember {
+            path: path.to_owned(),
+        }
+        .into()),
+        None => Ok(()),
+    }
+}
+
+/// Which graphs begin with a [turn](retrograph_graph::turns) when a data directory is opened.
+pub(crate) enum Turning {
+    /// These, and those that share their salt keys.
+    Due(HashMap<GroupId, Wanted>),
+    /// None.
+    Held,
+}
+
+impl Default for Turning {
+    fn default() -> Self {
+        Self::Due(HashMap::new())
     }
 }
 
@@ -639,6 +743,7 @@ struct Opening<'a> {
     closer: &'a SharedCloser,
     levels: &'a Levels,
     is_loading: bool,
+    turn: Option<Wanted>,
 }
 
 impl Opening<'_> {
@@ -653,7 +758,9 @@ impl Opening<'_> {
             ..RocksOptions::default()
         };
         let place = Place::new(self.directory.groups(), id, options);
-        let store = place.open().map_err(|source| unusable(source.into()))?;
+        let store = place
+            .open(self.directory.is_read_only())
+            .map_err(|source| unusable(source.into()))?;
         let clock: Arc<dyn Clock> = match self.member {
             Some(_) => Arc::<MemberClock>::clone(self.clock),
             // There are no others that could say which time is right.
@@ -667,11 +774,18 @@ impl Opening<'_> {
                 ..ImageOptions::default()
             },
             closer: self.member.map(|_| self.closer.of(id)),
-            can_apply: self.member.map(|_| self.levels.for_graph()),
+            can_apply: Some(self.levels.for_graph()),
             outcome_patience: self.member.map(|_| OUTCOME_TIME).unwrap_or_default(),
             ..GraphOptions::default()
         };
         let graph = Arc::new(Graph::open(store, options).map_err(unusable)?);
+        if let Some(mut turn) = self.turn {
+            // What a store has applied was committed.
+            if let Kept::Index(index) = &mut turn.kept {
+                *index = graph.applied().index.max(*index);
+            }
+            graph.want_turn(turn);
+        }
         let (log, images) = (Arc::clone(self.log), place.images());
         let group = Group::connect(name, Arc::clone(&graph), place, |machine| {
             match self.member.cloned() {

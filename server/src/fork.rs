@@ -7,24 +7,25 @@
 //! In a cluster the member that leads makes it as a group of its own, to which the others are added then, with
 //! [copies](crate::copies) of their own.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use retrograph_engine::functions::version_named;
 use retrograph_engine::{Collected, Parameters, QueryError, RunOptions};
+use retrograph_graph::entry::TURN_LEVEL;
 use retrograph_graph::graph::Genesis;
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::StoreError;
 use retrograph_graph::rule::RuleDefinition;
+use retrograph_graph::turns::{Cause, Kept, Wanted};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, CommitInfo, Graph, GraphError, GraphRead, Isolation};
 use retrograph_raft::{GroupId, take_over};
 
 use crate::cluster::{FIRST_ELECTION_TIME, PAUSE};
 use crate::copies::CopyOrder;
-use crate::database::{Database, DatabaseError, OpenOptions};
+use crate::database::{Database, DatabaseError};
 use crate::graphs::check_name;
 use crate::registry::{self, GraphInfo, doing};
 use crate::replication::Replication;
@@ -72,25 +73,8 @@ impl Database {
         self.make_from(self, name, to, moment, by)
     }
 
-    /// Makes a graph that begins as one of a backup is, or was at a moment. Nobody may have the backup open.
-    ///
-    /// # Errors
-    /// As [`Self::fork_graph_by`], and if the directory cannot be opened.
-    pub fn restore_graph_by(
-        &self,
-        backup: &Path,
-        name: &str,
-        to: &str,
-        moment: Option<&Value>,
-        by: CommitInfo,
-    ) -> Result<Arc<Graph>, DatabaseError> {
-        let by = doing(by, format!("restore graph `{name}` as `{to}`"));
-        let backup = Self::open(backup, OpenOptions::default())?;
-        self.make_from(&backup, name, to, moment, by)
-    }
-
     /// Makes a graph of one of a database, which may be another one.
-    fn make_from(
+    pub(crate) fn make_from(
         &self,
         source: &Self,
         name: &str,
@@ -112,8 +96,19 @@ impl Database {
         let version = moment
             .map(|moment| version_named(&read, original.now().0, moment).map_err(ForkError::from));
         let version = version.transpose().map_err(failed)?;
-        let info = registry::reserve(&self.engine, system, to, by.clone())?;
+        let turn = self.turn_of_copy(source, &parent, &original)?;
+        let incarnation = original.identity().map_or(1, |of| of.incarnation + 1);
+        // A fork does not show who asked what of its parent. A restored graph is the same one to its users.
+        let own_since = match std::ptr::eq(self, source) {
+            true => incarnation,
+            false => source.own_since(&original)?,
+        };
+        let mut info = registry::reserve(&self.engine, system, to, by.clone())?;
         let group = GroupId(info.group);
+        if let Some(turn) = turn {
+            info.incarnation = incarnation;
+            self.due.lock().insert(group, turn);
+        }
         self.unfinished.lock().insert(group);
         let copied = self.copy_graph(source, &parent, &info);
         drop(opening);
@@ -128,7 +123,7 @@ impl Database {
             let _opening = self.opening.lock();
             self.check_free(to)?;
             let origin = is_shared.then_some((GroupId(parent.group), last));
-            registry::add_fork(&self.engine, system, &info, origin, by)?;
+            registry::add_fork(&self.engine, system, &info, origin, own_since, by)?;
             Ok(fork)
         });
         // If the fork may be on the list, the thread for the places of graphs finds out, and uses or removes what there is.
@@ -138,9 +133,46 @@ impl Database {
             self.others.tell(&CopyOrder::Drop(group.0));
         }
         self.unfinished.lock().remove(&group);
+        self.due.lock().remove(&group);
         let made = made?;
         self.until_others_have(group)?;
         Ok(made)
+    }
+
+    /// The turn with which a copy of a graph begins. While its format is held back there is none, and the copy and its
+    /// parent get new keys once it is released.
+    fn turn_of_copy(
+        &self,
+        source: &Self,
+        parent: &GraphInfo,
+        original: &Graph,
+    ) -> Result<Option<Wanted>, DatabaseError> {
+        let (is_fork, has_turns) = (std::ptr::eq(self, source), !original.turns().is_empty());
+        if !(self.system.graph().can_apply(TURN_LEVEL) || is_fork && has_turns) {
+            if has_turns {
+                return Err(DatabaseError::FormatHeld {
+                    name: parent.name.to_string(),
+                });
+            }
+            tracing::warn!(
+                graph = &*parent.name,
+                "a copy shares the salt key of its graph until format 6 is released on all members"
+            );
+            return Ok(None);
+        }
+        let listed = self.list()?;
+        let is_here = listed
+            .of_group(GroupId(parent.group))
+            .is_some_and(|it| it.created == parent.created);
+        Ok(Some(Wanted {
+            cause: match (is_fork, is_here) {
+                (true, _) => Cause::Fork,
+                (false, true) => Cause::Restore,
+                (false, false) => Cause::Replace,
+            },
+            parent: original.identity().map(|of| (of.graph, of.incarnation)),
+            kept: Kept::All,
+        }))
     }
 
     /// Whether a commit of a graph is one of a group here, too, and with it all before it.
@@ -161,7 +193,9 @@ impl Database {
         let is_same = || -> Result<bool, GraphError> {
             let is_copy =
                 graph.identity().map(|of| of.graph) == other.identity().map(|of| of.graph);
-            Ok(is_copy && graph.commit_header(version)? == other.commit_header(version)?)
+            Ok(is_copy
+                && version <= graph.latest()
+                && graph.commit_header(version)? == other.commit_header(version)?)
         };
         is_same().map_err(|source| DatabaseError::Graph {
             graph: group.name(),
@@ -200,8 +234,8 @@ impl Database {
         }
     }
 
-    /// Copies a graph as another one with an id of its own, and opens that. It keeps the key of the salts, without which
-    /// its past could not be verified.
+    /// Copies a graph as another one with an id of its own, and opens that. It keeps the salt keys of its past, which could
+    /// not be verified without them.
     fn copy_graph(
         &self,
         source: &Self,
@@ -235,7 +269,7 @@ impl Database {
         }
         {
             let _pause = source.pause(&group);
-            let last = source.copy_group(from, &group, &groups, self.log(), to)?;
+            let (last, _) = source.copy_group(from, &group, &groups, self.log(), to)?;
             if let (true, Some(identity)) = (is_own, &identity) {
                 self.others.tell(&CopyOrder::Make {
                     from: from.0,
@@ -345,6 +379,7 @@ mod tests {
     use retrograph_graph::Sequence;
 
     use super::*;
+    use crate::OpenOptions;
     use crate::registry::own;
 
     #[test]

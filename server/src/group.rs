@@ -110,6 +110,7 @@ impl Group {
     pub(crate) fn clear(&self, version: Version) {
         self.cleared.fetch_max(version.0, Ordering::AcqRel);
     }
+
     /// Connects an open graph with its log: `open` starts the replication on the state machine.
     pub(crate) fn connect<E>(
         name: &str,

@@ -16,6 +16,7 @@
 //! ```
 
 mod backup;
+mod backup_note;
 mod caches;
 mod clearance;
 mod clock;
@@ -27,6 +28,7 @@ mod fork;
 mod graphs;
 mod group;
 mod index_builder;
+mod levels;
 mod maintenance;
 mod member;
 mod moving;
@@ -35,13 +37,16 @@ mod placement;
 mod procedures;
 mod read_only;
 mod receipts;
+mod recovery;
 mod registry;
 mod replication;
+mod restore;
 mod retention;
 mod statistics;
 mod trouble;
 mod withdrawal;
 
+pub use backup::Backup;
 pub use caches::Caches;
 pub use clock::MemberClock;
 pub use cluster::{Leader, MemberInfo};

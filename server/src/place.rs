@@ -56,8 +56,9 @@ impl Place {
         self.groups.join(format!("{}.images", self.group))
     }
 
-    /// Opens the store in use, and removes those that were left.
-    pub(crate) fn open(&self) -> Result<Arc<dyn OrderedStore>, StoreError> {
+    /// Opens the store in use, and removes those that were left. Only a store that `is_shadow` of one that cannot be
+    /// written may have symbolic links; programs before format 6 left some in restored graphs.
+    pub(crate) fn open(&self, is_shadow: bool) -> Result<Arc<dyn OrderedStore>, StoreError> {
         let failed = |source: io::Error| StoreError::Failed {
             path: self.groups.clone(),
             detail: source.to_string(),
@@ -69,6 +70,9 @@ impl Place {
             }
         }
         let is_new = !self.groups.join(&current).exists();
+        if !is_new && !is_shadow {
+            retrograph_graph::kv::own_files(&self.groups.join(&current)).map_err(failed)?;
+        }
         let open = |name: &str| RocksStore::open(&self.groups.join(name), &self.options);
         let mut name = current.clone();
         let store = loop {
@@ -167,16 +171,16 @@ mod tests {
         };
         let mut batch = WriteBatch::default();
         batch.put(Family::Meta, b"k", b"v");
-        let read = place().open().unwrap();
+        let read = place().open(false).unwrap();
         read.write(batch.clone()).unwrap();
         fs::rename(directory.path().join("1"), directory.path().join("gone")).unwrap();
-        let new = place().open().unwrap();
+        let new = place().open(false).unwrap();
         assert!(!has(&new, b"k"));
         new.write(batch).unwrap();
         drop(new);
         drop(read);
         assert!(
-            has(&place().open().unwrap(), b"k"),
+            has(&place().open(false).unwrap(), b"k"),
             "it is the one that is used"
         );
     }
@@ -190,7 +194,7 @@ mod tests {
         };
         fs::create_dir(directory.path().join("10")).unwrap();
         let first = place();
-        let old = first.open().unwrap();
+        let old = first.open(false).unwrap();
         let mut batch = WriteBatch::default();
         batch.put(Family::Meta, b"k", b"v");
         old.write(batch).unwrap();
@@ -204,7 +208,7 @@ mod tests {
         first.clean();
         assert!(!directory.path().join("1").exists());
         drop(new);
-        assert!(has(&place().open().unwrap(), b"k"));
+        assert!(has(&place().open(false).unwrap(), b"k"));
         assert!(
             directory.path().join("10").exists(),
             "it is another group's"

@@ -15,6 +15,7 @@ use parking_lot::{Condvar, Mutex};
 use retrograph_errors::chain;
 use retrograph_graph::background;
 use retrograph_graph::ids::Version;
+use retrograph_graph::turns::Wanted;
 use retrograph_raft::{GroupId, MemberId, ReplicatedGroup};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -110,6 +111,8 @@ struct Seen {
     without_members: HashSet<GroupId>,
     /// For how many rounds groups that sleep were not led by who leads `system`.
     strays: HashMap<GroupId, u32>,
+    /// The graphs that share their salt keys with copies.
+    sharing: HashSet<GroupId>,
     trouble: Option<String>,
 }
 
@@ -120,7 +123,8 @@ impl Database {
             true => Ok(()),
             false => self.follow_list(),
         };
-        if followed.is_ok() {
+        if followed.is_ok() && seen.version != Some(version) {
+            seen.sharing = registry::sharing_parents(&self.engine, self.system.graph())?;
             seen.version = Some(version);
         }
         let (members, holders) = {
@@ -176,6 +180,14 @@ impl Database {
                 if !is_to_stay {
                     self.let_go(id)?;
                 }
+                continue;
+            }
+            let graph = group.graph();
+            if seen.sharing.contains(&id) {
+                graph.want_turn(Wanted::KEY);
+            }
+            if graph.is_leading() && graph.due_turn().is_some() {
+                shared.group().lead_anew();
                 continue;
             }
             shared.follow_members(&wanted, &members);

@@ -13,8 +13,10 @@ use retrograph_engine::{Effect, Needs, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::value::{Value, temporal};
+use retrograph_raft::GroupId;
 
 use crate::database::{Database, DatabaseError};
+use crate::registry;
 
 /// Makes them callable.
 pub(crate) fn register(database: &Arc<Database>) {
@@ -155,24 +157,26 @@ fn retention(database: &Arc<Database>) -> Procedure {
         results: results.map(|(name, ty)| (name.to_owned(), ty)).into(),
         needs: Needs::INSPECT,
 body: Arc::new(move |_, _, sink| {
-            let retentions = open(&database)?.retentions();
-            let retentions = retentions.map_err(|error| RuntimeError::argument(chain(&error)))?;
-            let mut rows = retentions.into_iter().map(|kept| {
-                let hot = kept.hot.map_or(Value::Null, |hot| {
+            let database = open(&database)?;
+            let failed = |error: DatabaseError| RuntimeError::argument(chain(&error));
+            let held = database.retentions().map_err(failed)?;
+            let hot = registry::retentions(database.system_graph()).map_err(|error| failed(error.into()))?;
+            let mut rows = database.graphs().map_err(failed)?.into_iter().map(|info| {
+                let hot = hot.get(&GroupId(info.group)).map_or(Value::Null, |micros| {
+                    let seconds = micros / 1_000_000;
                     Value::Duration(Arc::new(temporal::Duration {
                         months: 0,
-                        days: (hot.as_secs() / 86_400).cast_signed(),
-                        seconds: (hot.as_secs() % 86_400).cast_signed(),
+                        days: seconds / 86_400,
+                        seconds: seconds % 86_400,
                         nanoseconds: 0,
                     }))
                 });
-                let oldest = i64::try_from(kept.oldest.0).unwrap_or(i64::MAX);
-                vec![
-                    Value::String(kept.graph),
-                    hot,
-                    Value::Int(oldest),
-                    instant_utc(kept.since.0),
-                ]
+                // Only the members that hold a graph know its horizon.
+                let [oldest, since] = match held.iter().find(|kept| kept.graph == info.name) {
+                    Some(kept) => [Value::Int(kept.oldest.0.cast_signed()), instant_utc(kept.since.0)],
+                    None => [Value::Null, Value::Null],
+                };
+                vec![Value::String(info.name), hot, oldest, since]
             });
             rows.try_for_each(sink)
         }),
@@ -186,9 +190,10 @@ fn backup(database: &Arc<Database>) -> Procedure {
     Procedure {
         name: NAME.to_owned(),
         description: "Copies all graphs with their past, while they are used, into a new directory on the machine of this \
-                      server, which `retrograph serve` can open. Gives the latest version of each."
+                      server, which `retrograph serve` can open. Gives the latest version of each. If other members have \
+                      graphs that this one has not, the call fails after the backup is made, unless it may be `partial`."
             .to_owned(),
-        parameters: vec![("directory".to_owned(), Type::String)],
+        parameters: vec![("directory".to_owned(), Type::String), ("partial".to_owned(), Type::Boolean)],
         required: 1,
         results: results.map(|(name, ty)| (name.to_owned(), ty)).into(),
         needs: Needs::new(Right::Admin, Effect::Record),
@@ -198,9 +203,15 @@ body: Arc::new(move |_, arguments, sink| {
                 let reason = "`directory` is a whole path, such as /var/backups/retrograph/monday";
                 return Err(RuntimeError::argument(reason).into());
             }
-            let graphs = open(&database)?.back_up(Path::new(&*directory));
-            let graphs = graphs.map_err(|error| RuntimeError::argument(chain(&error)))?;
-            let mut rows = graphs.into_iter().map(|(name, version)| {
+            let backup = open(&database)?.make_backup(Path::new(&*directory));
+            let backup = backup.map_err(|error| RuntimeError::argument(chain(&error)))?;
+            if let Some(shortfall) = backup.shortfall()
+                && arguments.get(1) != Some(&Value::Bool(true))
+            {
+                let reason = format!("{shortfall}; make one there, too, and allow this with --partial");
+                return Err(RuntimeError::argument(reason).into());
+            }
+            let mut rows = backup.graphs.into_iter().map(|(name, version)| {
                 let version = i64::try_from(version.0).unwrap_or(i64::MAX);
                 vec![Value::String(name), Value::Int(version)]
             });

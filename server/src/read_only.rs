@@ -138,8 +138,7 @@ mod tests {
     }
 
     fn read(path: &Path) -> Arc<Database> {
-        let directory = DataDir::open_to_read(path).unwrap();
-        Database::open_directory(directory, &OpenOptions::default(), None).unwrap()
+        Database::open_to_read(path).unwrap()
     }
 
     #[test]

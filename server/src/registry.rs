@@ -27,11 +27,13 @@ use retrograph_graph::{CommitError, Graph, GraphError, GraphRead, Isolation, Sca
 use retrograph_raft::{GroupId, MemberId};
 
 mod holders;
+mod incarnations;
 mod latest;
 mod list;
 mod receipts;
 
 pub(crate) use holders::{Holders, choose_holders};
+pub(crate) use incarnations::{OwnSince, own_since, sharing_parents};
 pub(crate) use latest::Latest;
 pub(crate) use list::GraphList;
 pub(crate) use receipts::{Stating, has_role, set_stating, statings};
@@ -66,7 +68,7 @@ pub struct GraphInfo {
     pub name: Arc<str>,
     /// The group whose log it has.
     pub group: u64,
-    /// Grows with every restore of it under the same name.
+    /// The incarnation with which it was made: greater than 1 for a fork or a restored graph.
     pub incarnation: u64,
     /// When it was made.
     pub created: SystemTime,
@@ -464,22 +466,29 @@ pub(crate) fn reserve(
     })
 }
 
-/// Adds a graph that was made from another. If that is here, the new one has its history up to a version, and keeps its own
-/// for as long.
+/// Adds a graph that was made from another. If that is here, the new one has its history up to a version, and its retention
+/// and policy of receipts. Its receipts are those of incarnation `own_since` and later ones.
 pub(crate) fn add_fork(
     engine: &Engine,
     system: &Arc<Graph>,
     info: &GraphInfo,
     origin: Option<(GroupId, Version)>,
+    own_since: u64,
     by: CommitInfo,
 ) -> Result<(), RegistryError> {
     let number =
         |number: Option<u64>| number.map_or(Value::Null, |number| Value::Int(number.cast_signed()));
     let text = "MATCH (reserved:DroppedGraph {group: $group}) DELETE reserved \
                 WITH count(*) AS reserved OPTIONAL MATCH (parent:Graph {group: $parent}) \
-                CREATE (:Graph {name: $name, group: $group, incarnation: 1, created: $created, members: parent.members, \
-                                parent: $parent, forkedAt: $version, retention: parent.retention})";
+                CREATE (:Graph {name: $name, group: $group, incarnation: $incarnation, ownSince: $ownSince, \
+                                created: $created, members: parent.members, parent: $parent, forkedAt: $version, \
+                                retention: parent.retention, receipts: parent.receipts, \
+                                receiptsRequired: parent.receiptsRequired}) \
+                WITH count(*) AS made MATCH (r:Role) WHERE $parent IN r.receiptsOf \
+                SET r.receiptsOf = r.receiptsOf + $group";
     let parameters = [
+        ("incarnation", number(Some(info.incarnation))),
+        ("ownSince", number(Some(own_since))),
         ("name", Value::String(Arc::clone(&info.name))),
         ("group", Value::Int(info.group.cast_signed())),
         ("created", Value::Int(info.created.0)),

@@ -8,6 +8,7 @@ mod receipt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 
 use crate::demo::Size;
@@ -44,11 +45,26 @@ const DATA_VARIABLE: &str = "RETROGRAPH_DATA";
 )]
 pub struct Arguments {
     /// Where the data is [default: $RETROGRAPH_DATA, else ./retrograph-data]
-    #[arg(long, global = true, value_name = "DIR")]
+    #[arg(long, global = true, value_name = "DIR", value_parser = local_path())]
     data: Option<PathBuf>,
     /// What to do.
     #[command(subcommand)]
     pub command: Command,
+}
+
+/// Reads a path, and refuses an address such as `s3://bucket/monday`, which would make a folder `s3:`.
+fn local_path() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().try_map(|path| {
+        let text = path.to_string_lossy();
+        let is_scheme = |name: &str| {
+            name.starts_with(|c: char| c.is_ascii_alphabetic())
+                && name.chars().all(|c| c.is_ascii_alphanumeric() || "+.-".contains(c))
+        };
+        match text.split_once("://").is_some_and(|(scheme, _)| is_scheme(scheme)) {
+            true => Err("that is an address; name a directory of this machine, and copy it from or to there"),
+            false => Ok(path),
+        }
+    })
 }
 
 impl Arguments {
@@ -129,7 +145,7 @@ pub enum Command {
         #[command(subcommand)]
         action: GraphAction,
     },
-    /// Copy all graphs with their past and the users, while they are used
+    /// Copy the graphs of a server with their past and the users, while they are used
     Backup {
         #[command(subcommand)]
         action: BackupAction,
@@ -180,8 +196,11 @@ pub enum BackupAction {
     )]
     Create {
         /// The directory, which must not exist, or be empty
-        #[arg(value_name = "DIR")]
+        #[arg(value_name = "DIR", value_parser = local_path())]
         directory: PathBuf,
+        /// Succeed although other members have graphs that this one has not, and that the backup lacks
+        #[arg(long)]
+        partial: bool,
         /// How the graphs in it are printed, with their latest versions
         #[arg(long, value_enum, default_value_t = Format::Table)]
         output: Format,
@@ -207,7 +226,7 @@ impl BackupAction {
 )]
 pub struct RestoreArguments {
     /// The backup
-    #[arg(value_name = "DIR")]
+    #[arg(value_name = "DIR", value_parser = local_path())]
     pub directory: PathBuf,
     /// The graph in it
     pub graph: String,

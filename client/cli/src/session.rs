@@ -30,6 +30,16 @@ pub fn open(data: &Path) -> Result<Arc<Database>, Failure> {
     open_with(data, OpenOptions::default(), &settings::of_engine()?)
 }
 
+/// Opens a data directory for a command that changes nothing. A backup stays as it is, byte for byte.
+pub fn open_to_look(data: &Path) -> Result<Arc<Database>, Failure> {
+    if !Database::is_backup(data) {
+        return open(data);
+    }
+    let database = Database::open_to_read(data)?;
+    limit_queries(&database, &settings::of_engine()?);
+    Ok(database)
+}
+
 /// Opens a data directory, or makes it.
 pub fn open_or_create(data: &Path) -> Result<Arc<Database>, Failure> {
     open_with(data, OpenOptions::creating(), &settings::of_engine()?)

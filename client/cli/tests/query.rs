@@ -366,6 +366,7 @@ fn load_csv_within_a_procedure_reads_the_import_folder() {
         assert_eq!(retrograph.run(&arguments).success(), "n\n2\n", "{text}");
     }
 }
+
 #[test]
 fn load_csv_reads_the_import_folder_and_nothing_else() {
     let retrograph = Retrograph::with_graph();

@@ -18,6 +18,9 @@ settings! {
         default_graph: Option<String>, flag "graph";
         /// The folder whose files LOAD CSV may read, as file:///name.csv. Not set: none may be read.
         import_dir: Option<PathBuf>;
+        /// The highest format of stores that is written, 5 or more, so that an upgrade can be taken back. One member
+        /// holds a whole cluster back. Not set: the newest that all members know.
+        format_level: Option<usize>;
     }
 
     /// Who may connect.

@@ -65,6 +65,7 @@ impl<'i> IdRef<'i> {
     pub(crate) fn written(self) -> &'i str {
         self.forms().map_or(self.id, |forms| forms.1)
     }
+
     pub(crate) fn to_id(self) -> ExternalId {
         ExternalId {
             space: self.space.clone(),

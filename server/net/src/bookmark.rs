@@ -2,8 +2,8 @@
 //!
 //! `rg:<graph id>:<incarnation>:<version>`, the graph id in hexadecimal. Clients hand over the bookmarks
 //! of all graphs they know; only those of the graph at hand concern a transaction. What was acknowledged
-//! is applied where it was, so there is something to wait for on other members only; a bookmark that stays beyond the
-//! latest version tells of a state that the graph never had or has lost.
+//! is applied where it was, so there is something to wait for on other members only. After a restore or a recovery the
+//! graph is another incarnation, which takes the bookmarks of the versions that it has kept and refuses the others.
 
 use std::fmt::Write;
 
@@ -75,11 +75,34 @@ pub fn consistency_of(options: &RunOptions) -> Consistency {
 
 /// The latest version of the graph that the bookmarks name.
 fn sent(graph: &Graph, bookmarks: &[String]) -> Option<Version> {
-    let identity = graph.identity()?;
-    let own = (u128::from_be_bytes(identity.graph), identity.incarnation);
-    let parsed = bookmarks.iter().filter_map(|bookmark| parse(bookmark));
-    let concerned = parsed.filter(|(id, incarnation, _)| (*id, *incarnation) == own);
-    concerned.map(|(_, _, version)| version).max()
+    let meant = bookmarks.iter().map(|bookmark| meant(graph, bookmark));
+    meant.filter_map(|version| version.ok()?).max()
+}
+
+/// The version that a bookmark stands for in this graph; none if it is of another graph.
+fn meant(graph: &Graph, bookmark: &str) -> Result<Option<Version>, Failure> {
+    let (id, incarnation, version) = parse(bookmark).ok_or_else(|| misspelt(bookmark))?;
+    let (Some(identity), id) = (graph.identity(), id.to_be_bytes()) else {
+        return Ok(None);
+    };
+    if (id, incarnation) == (identity.graph, identity.incarnation) {
+        return Ok(Some(version));
+    }
+    let before = graph.predecessors();
+    let why = match before.iter().find(|(of, _)| *of == (id, incarnation)) {
+        Some((_, kept)) if version <= *kept => return Ok(Some(version)),
+        Some((_, kept)) => format!("of which only versions up to {kept} were kept"),
+        None if id == identity.graph || before.iter().any(|(of, _)| of.0 == id) => {
+            "which this one does not come from".to_owned()
+        }
+        None => return Ok(None),
+    };
+    let message = format!(
+        "`{bookmark}` names a version that was lost in a restore or a recovery: it is of incarnation \
+         {incarnation}, {why}; the graph is now incarnation {}",
+        identity.incarnation
+    );
+    Err(Failure::new(ErrorCode::InvalidBookmark, message))
 }
 
 /// Whether some bookmark is about the graph, and it has got as far as they all say.
@@ -87,12 +110,11 @@ pub fn is_reached(graph: &Graph, bookmarks: &[String]) -> bool {
     sent(graph, bookmarks).is_some_and(|version| version <= graph.latest())
 }
 
-/// Whether all of them are bookmarks.
-pub fn check_spelling(bookmarks: &[String]) -> Result<(), Failure> {
-    match bookmarks.iter().find(|bookmark| parse(bookmark).is_none()) {
-        None => Ok(()),
-        Some(bookmark) => Err(misspelt(bookmark)),
-    }
+/// Whether all of them are bookmarks, and none names a version that the graph has lost.
+pub fn check_history(graph: &Graph, bookmarks: &[String]) -> Result<(), Failure> {
+    bookmarks
+        .iter()
+        .try_for_each(|bookmark| meant(graph, bookmark).map(drop))
 }
 
 fn misspelt(bookmark: &str) -> Failure {
@@ -104,25 +126,7 @@ fn misspelt(bookmark: &str) -> Failure {
 pub fn check(graph: &Graph, bookmarks: &[String]) -> Result<(), Failure> {
     let latest = graph.latest();
     for bookmark in bookmarks {
-        let Some((id, incarnation, version)) = parse(bookmark) else {
-            return Err(misspelt(bookmark));
-        };
-        let Some(identity) = graph.identity() else {
-            continue;
-        };
-        if id != u128::from_be_bytes(identity.graph) {
-            continue;
-        }
-        if incarnation != identity.incarnation {
-            return Err(Failure::new(
-                ErrorCode::InvalidBookmark,
-                format!(
-                    "`{bookmark}` is of incarnation {incarnation} of the graph, which is now {}",
-                    identity.incarnation
-                ),
-            ));
-        }
-        if version > latest {
+        if meant(graph, bookmark)?.is_some_and(|version| version > latest) {
             return Err(Failure::new(
                 ErrorCode::BookmarkAhead,
                 format!("`{bookmark}` is ahead of the graph, whose latest version is {latest}"),
@@ -135,16 +139,12 @@ pub fn check(graph: &Graph, bookmarks: &[String]) -> Result<(), Failure> {
 /// The version of the graph that a bookmark stands for. One of another graph is refused.
 pub fn version_in(graph: &Graph, bookmark: &str) -> Result<Version, Failure> {
     check(graph, std::slice::from_ref(&bookmark.to_owned()))?;
-    let identity = graph.identity();
-    match (parse(bookmark), identity) {
-        (Some((id, _, version)), Some(identity)) if id == u128::from_be_bytes(identity.graph) => {
-            Ok(version)
-        }
-        _ => Err(Failure::new(
+    meant(graph, bookmark)?.ok_or_else(|| {
+        Failure::new(
             ErrorCode::InvalidBookmark,
             format!("`{bookmark}` is of another graph"),
-        )),
-    }
+        )
+    })
 }
 
 fn parse(bookmark: &str) -> Option<(u128, u64, Version)> {

@@ -13,7 +13,6 @@ use parking_lot::Mutex;
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
-use retrograph_graph::entry::LEVEL;
 use retrograph_members::{AskError, MemberNetwork, MemberStream, Receive};
 use retrograph_raft::{MemberId, Peer, Progress, Stamp, explain};
 use retrograph_server::{Database, Leader};
@@ -118,7 +117,7 @@ struct Status {
     led: Option<BTreeSet<String>>,
     /// Its members.
     members: Vec<u64>,
-    /// Which [entries](LEVEL) it can apply; programs before this was told can apply the least.
+    /// Which [entries](retrograph_graph::entry::LEVEL) it allows; programs before this was told can apply the least.
     #[serde(default)]
     level: u32,
     /// Its [stamp](Stamp) for the member that asked: with how many syncs it began, its run and syncs, and those that it
@@ -303,7 +302,7 @@ impl Cluster {
             leads: self.leading_member() == Some(self.member),
             led: Some(led.map(|(name, _)| name.to_string()).collect()),
             members: members.iter().map(|member| member.id.0).collect(),
-            level: LEVEL,
+            level: self.database.level(),
             stamp: None,
         }
     }
@@ -335,16 +334,22 @@ impl Cluster {
         self.database.check_stamp(&stamp).is_ok()
     }
 
-    /// Whether all members can apply the entries of a [level](LEVEL), as far as was heard of each.
+    /// Whether all members allow the entries of a [level](retrograph_graph::entry::LEVEL). One that has not answered since
+    /// this member started is taken to allow what all did before.
     pub(crate) fn can_apply(&self, level: u32) -> bool {
-        let Ok(members) = self.database.members() else {
-            return false;
-        };
+        let agreed = self.database.agreed_level();
+        self.common_level(Some(agreed))
+            .is_some_and(|common| common >= level)
+    }
+
+    /// The highest level that all members allow, with `unheard` for those that have not said.
+    fn common_level(&self, unheard: Option<u32>) -> Option<u32> {
+        let members = self.database.members().ok()?;
         let heard = self.heard.lock();
         let mut others = members.iter().filter(|member| member.id != self.member);
-        others.all(|member| {
-            let heard = heard.get(&member.id);
-            heard.is_some_and(|heard| heard.status.level >= level)
+        others.try_fold(self.database.level(), |least, member| {
+            let level = heard.get(&member.id).map(|heard| heard.status.level);
+            Some(least.min(level.or(unheard)?))
         })
     }
 
@@ -364,6 +369,14 @@ impl Cluster {
         let answered = self.exchange(&peer).await;
         let noted = tokio::task::spawn_blocking(move || {
             self.note(&peer, answered);
+            if let Some(level) = self.common_level(None)
+                && let Err(error) = self.database.note_agreed_level(level)
+            {
+                warn!(
+                    cause = chain(&error),
+                    "the level of formats cannot be noted"
+                );
+            }
             self.compare_clocks();
         });
         // It fails when the member stops.

@@ -232,6 +232,7 @@ impl Identity {
             (decided, _) => decided,
         }
     }
+
     /// The name by which others see it.
     pub(crate) fn name(&self) -> Arc<str> {
         match self {
@@ -395,6 +396,7 @@ fn has_news(directory: &Directory) -> Result<bool, Refusal> {
         false => Err(Refusal::Undecided(STALE_USERS.to_owned())),
     }
 }
+
 fn of_login(error: &LoginError) -> Failure {
     let code = match error {
         LoginError::Refused => ErrorCode::Unauthenticated,
@@ -434,6 +436,7 @@ fn refusal_of(decision: Decision) -> Result<(), Refusal> {
 
 /// The procedures that a member runs however long ago it last reached a majority.
 const WITHOUT_MAJORITY: [&str; 3] = ["cluster.members", "cluster.graphs", "backup.create"];
+
 /// Decides for one user on one graph, each time by what they may do then.
 #[derive(Clone)]
 struct UserAuthorizer {

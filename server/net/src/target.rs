@@ -161,6 +161,7 @@ impl CatchUp for Copy {
         let cleared = self.cluster.clear(&self.graph, seen);
         Ok(cleared.map_err(|reason| GraphError::NotCaughtUp { reason })?)
     }
+
     fn consistency(&self) -> Consistency {
         *self.consistency.lock()
     }
@@ -207,13 +208,14 @@ impl Target {
         if let (Some(cluster), None, false) = (&self.cluster, as_of, terms.is_read_only) {
             cluster.wait_to_lead(&self.graph);
         }
+        bookmark::check_history(&self.graph, &terms.bookmarks)?;
         match (&copy, as_of) {
             (None, _) => bookmark::check(&self.graph, &terms.bookmarks)?,
             (Some(copy), Some(AsOf::Version(version))) if version > self.graph.latest() => {
                 let caught_up = copy.catch_up_fully();
                 caught_up.map_err(|error| failures::of_query(&error, ""))?;
             }
-            (Some(_), _) => bookmark::check_spelling(&terms.bookmarks)?,
+            (Some(_), _) => {}
         }
         if terms.as_of.is_some() && self.as_of.is_some() {
             return Err(Failure::new(

@@ -92,6 +92,7 @@ impl Numbers {
             (given.time, *number)
         };
         Ok(Numbered {
+            ledger_incarnation: answered.asked.graph.ledger_incarnation(),
             answered,
             graph: identity.graph,
             incarnation: identity.incarnation,
@@ -110,6 +111,7 @@ pub(super) struct Numbered {
     answered: Answered,
     graph: [u8; 16],
     incarnation: u64,
+    ledger_incarnation: Option<u64>,
     system_time: SystemTime,
     answered_at: i64,
     place: Place,
@@ -156,7 +158,7 @@ impl Numbered {
         };
         let statement = Statement {
             id: new_id(self.answered_at),
-            ledger: ledger_name(&self.graph).into(),
+            ledger: origin(self.graph, self.ledger_incarnation).into(),
             graph: self.graph,
             incarnation: self.incarnation,
             version: answered.version.0,
@@ -186,8 +188,16 @@ fn unsent(graph: Arc<Graph>, statement: &Statement, opening: Vec<u8>) -> Unsent 
 }
 
 /// The name of the ledger of a graph, which its tree heads begin with.
-pub(super) fn ledger_name(graph: &[u8; 16]) -> String {
-    format!("{NAME}/{}", ReceiptId(*graph))
+pub(super) fn ledger_name(graph: &Graph) -> Option<String> {
+    Some(origin(graph.identity()?.graph, graph.ledger_incarnation()))
+}
+
+/// It ends with the id of the graph, by which tools find the ledger.
+pub(super) fn origin(graph: [u8; 16], incarnation: Option<u64>) -> String {
+    match incarnation {
+        Some(incarnation) => format!("{NAME}/{incarnation}/{}", ReceiptId(graph)),
+        None => format!("{NAME}/{}", ReceiptId(graph)),
+    }
 }
 
 /// A new id: a UUID of version 7, which begins with the time, so that ids order as their statements do.

@@ -56,7 +56,7 @@ fn prove_row(database: &Arc<Database>) -> Procedure {
         2,
         &[("proof", Type::Bytes)],
         Box::new(|database, context, arguments, sink| {
-            let found = find(context, arguments, arguments.get(2))?;
+            let found = find(database, context, arguments, arguments.get(2))?;
             let opening = opening(&found, context, "graph.proveRow")?;
             let Some(Value::Int(number)) = arguments.get(1) else {
                 return Err(RuntimeError::type_error("the number of a row is an integer").into());
@@ -95,7 +95,7 @@ fn token(database: &Arc<Database>) -> Procedure {
             let shown: Vec<Claim> = shown
                 .collect::<Result<_, _>>()
                 .map_err(RuntimeError::argument)?;
-            let found = find(context, arguments, arguments.get(2))?;
+            let found = find(database, context, arguments, arguments.get(2))?;
             let opening = opening(&found, context, PROCEDURE)?;
             let mut release = Release::to(context);
             release.add(found.statement.id, opening);

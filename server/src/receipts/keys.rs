@@ -96,3 +96,8 @@ fn publish(directory: &Path, key: &StoredKey) -> Result<(), KeyError> {
 fn now() -> u64 {
     u64::try_from(MachineClock.now().0.div_euclid(1_000_000)).unwrap_or(0)
 }
+
+/// Whether a data directory has signing keys.
+pub(crate) fn has_keys(directory: &Path) -> bool {
+    directory.join(FILES[0]).exists()
+}

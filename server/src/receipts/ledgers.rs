@@ -20,6 +20,7 @@ use retrograph_graph::{Graph, GraphError};
 use retrograph_heads::{EntryReader, Published, Response, SignedHead, TreeHead};
 use retrograph_receipt::ReceiptId;
 
+use super::answered::origin;
 use super::records::Record;
 use super::{ReceiptError, ledger_name};
 use crate::database::Database;
@@ -102,9 +103,12 @@ impl Database {
         };
         if let Some(size) = file.strip_prefix("record/") {
             // Heads are recorded of graphs that are open, and this opens it.
-            self.graph_with(id);
+            let name = self
+                .graph_with(id)
+                .and_then(|(_, graph)| ledger_name(&graph));
+            let name = name.unwrap_or_else(|| origin(id, None));
             return match size.parse() {
-                Ok(size) => lines(self.recorded_head(&id, size)),
+                Ok(size) => lines(self.recorded_head(&name, size)),
                 Err(_) => text(400, "a record is asked for by a number of leaves"),
             };
         }
@@ -153,7 +157,7 @@ impl Database {
         let signed = match known.filter(|known| known.signed.head().size() == size) {
             Some(known) => known.signed,
             None => {
-                let head = TreeHead::new(&ledger_name(&id), size, root)?;
+                let head = TreeHead::new(&origin(id, graph.ledger_incarnation()), size, root)?;
                 let keys = self.receipts.keys.open(self.path())?;
                 let key = self.signing_key()?.key;
                 Arc::new(SignedHead::sign(head, &*keys, &key)?)

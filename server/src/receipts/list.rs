@@ -104,6 +104,10 @@ impl List {
                 tenants.get(actor).cloned(),
             )
         };
+        let own_since = self
+            .database
+            .own_since(context.read.graph())
+            .map_err(failed)?;
         let mut release = Release::to(context);
         context.read.graph().statements([first, last], |stated| {
             if bytes >= PORTION_BYTES {
@@ -112,6 +116,9 @@ impl List {
             }
             (context.check)(0)?;
             let statement = Statement::decode(stated.public).map_err(|_| unreadable(&stated.id))?;
+            if statement.incarnation < own_since {
+                return Ok(true);
+            }
             let opening = Opening::decode(stated.private).ok();
             let is_own = |opening: &Opening| opening.principal == context.caller.actor;
             if sees_all(context) || opening.as_ref().is_some_and(is_own) {

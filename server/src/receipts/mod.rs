@@ -13,6 +13,7 @@ mod keys;
 mod ledgers;
 mod list;
 mod outbox;
+mod ownership;
 mod policy;
 mod procedures;
 mod queue;
@@ -41,10 +42,12 @@ use retrograph_receipt::{Plan, ReceiptId, Secret, promise};
 
 use crate::database::Database;
 use answered::{Answered, Asked, Made, Numbers, ledger_name, start_of_id};
+pub(crate) use keys::has_keys;
 use keys::{NAME, SigningKeys};
 use ledgers::Heads;
 use outbox::Outbox;
 use policy::Policies;
+pub(crate) use records::LAST_SIGNED;
 use rows::HashedRows;
 
 pub(crate) use jobs::record_builds;
@@ -129,6 +132,9 @@ pub enum ReceiptError {
     /// The store failed.
     #[error(transparent)]
     Graph(#[from] GraphError),
+    /// The list of graphs cannot be read.
+    #[error(transparent)]
+    Registry(#[from] crate::registry::RegistryError),
     /// What was stated is not what this program writes.
     #[error("statement {id} cannot be read")]
     Unreadable {

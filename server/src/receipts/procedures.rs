@@ -20,6 +20,7 @@ use super::replay::{Difference, ReplayError, Verdict};
 use super::{ReceiptPolicy, disclosure, jobs, key_procedures, list};
 use crate::database::Database;
 use crate::procedures::{is_true, open, procedure, text};
+use crate::registry;
 
 /// Makes them callable.
 pub(crate) fn register(database: &Arc<Database>) {
@@ -119,14 +120,15 @@ fn policies(database: &Arc<Database>) -> Procedure {
         ],
         Box::new(|database, context, _, sink| {
             let failed = |error: &dyn std::error::Error| RuntimeError::argument(chain(error));
-            let mut graphs = database.held_graphs().map_err(|error| failed(&error))?;
+            let mut graphs = database.graphs().map_err(|error| failed(&error))?;
             if let Some(authorizer) = &context.caller.authorizer {
                 graphs.retain(|info| authorizer.may_see(&info.name));
             }
+            let statings =
+                registry::statings(database.system_graph()).map_err(|error| failed(&error))?;
             for info in graphs {
-                let graph = database.graph(&info.name).map_err(|error| failed(&error))?;
-                let stating = database.stating(&graph).map_err(|error| failed(&error))?;
-                let policy = stating.as_ref().map(|of| of.policy).unwrap_or_default();
+                let stating = statings.iter().find(|of| of.group.0 == info.group);
+                let policy = stating.map(|of| of.policy).unwrap_or_default();
                 let roles = stating.iter().flat_map(|of| of.roles.clone());
                 sink(vec![
                     Value::String(info.name),
@@ -247,7 +249,7 @@ fn replay(database: &Arc<Database>) -> Procedure {
                 let message = format!("`{name}` is no option; there are `against` and `opening`");
                 return Err(RuntimeError::argument(message).into());
             }
-            let found = find(context, arguments, options.get("opening"))?;
+            let found = find(database, context, arguments, options.get("opening"))?;
             let against = match options.get("against") {
                 None | Some(Value::Null) => None,
                 Some(moment) => Some(moment_of(context, moment)?),
@@ -302,8 +304,10 @@ pub(super) struct Found {
     pub opening: Option<Opening>,
 }
 
-/// The receipt whose id is the first argument, with the opening that is given or kept.
+/// The receipt whose id is the first argument, with the opening that is given or kept. A fork has the receipts of its
+/// parent only for those who bring the opening.
 pub(super) fn find(
+    database: &Database,
     context: &CallContext<'_>,
     arguments: &[Value],
     opening: Option<&Value>,
@@ -314,7 +318,8 @@ pub(super) fn find(
     let statement = Statement::decode(&leaf.public).map_err(|_| unreadable(&id.0))?;
     let opening = match opening {
         Some(Value::Bytes(opening)) => opening.to_vec(),
-        _ => leaf.private,
+        _ if database.is_own(&graph, &statement)? => leaf.private,
+        _ => return Err(unknown(id)),
     };
     let opening = Opening::decode(&opening).ok();
     if opening

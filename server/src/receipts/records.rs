@@ -31,6 +31,8 @@ pub(super) const LAST_RECEIPT: [u8; 16] = id_of(&[0xef], 0xff);
 
 const HEAD: u8 = 0xf1;
 const KEY: u8 = 0xf2;
+/// The last id of what only a database with a signing key states: receipts, and records of heads and keys.
+pub(crate) const LAST_SIGNED: [u8; 16] = id_of(&[KEY], 0xff);
 pub(super) const JOB: u8 = 0xf3;
 
 /// How often tree heads are recorded, of ledgers that have grown.
@@ -68,12 +70,8 @@ fn records(
 
 impl Database {
     /// The first tree head of a graph that is recorded and has so many leaves or more.
-    pub(super) fn recorded_head(
-        &self,
-        graph: &[u8; 16],
-        size: u64,
-    ) -> Result<Vec<Record>, GraphError> {
-        let bounds = [size, u64::MAX].map(|size| head_id(&ledger_name(graph), size));
+    pub(super) fn recorded_head(&self, ledger: &str, size: u64) -> Result<Vec<Record>, GraphError> {
+        let bounds = [size, u64::MAX].map(|size| head_id(ledger, size));
         records(self.system.graph(), bounds, 1)
     }
 
@@ -120,8 +118,8 @@ impl Database {
         for (_, group) in self.open_groups() {
             let graph = group.graph();
             let is_due = graph.is_leading() && !Arc::ptr_eq(graph, self.system.graph());
-            if let Some(identity) = graph.identity().filter(|_| is_due) {
-                let (name, (size, root)) = (ledger_name(&identity.graph), graph.ledger_root());
+            if let Some(name) = ledger_name(graph).filter(|_| is_due) {
+                let (size, root) = graph.ledger_root();
                 due.push((
                     head_id(&name, size),
                     TreeHead::new(&name, size, root)?.to_string(),

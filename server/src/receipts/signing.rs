@@ -24,12 +24,23 @@ impl Database {
         };
         let statement = Statement::decode(&leaf.public)
             .map_err(|source| ReceiptError::Unreadable { id, source })?;
-        let inclusion = Inclusion {
+        if statement.incarnation < self.own_since(graph)? {
+            return Ok(None);
+        }
+        let mut inclusion = Inclusion {
             index: leaf.index,
             size: leaf.size,
             root: leaf.root,
             path: leaf.path,
         };
+        // A statement of an earlier incarnation is proven in a tree that both have. Otherwise this ledger's tree would be
+        // signed under the name of the other.
+        if ledger_name(graph).as_deref() != Some(&*statement.ledger) {
+            inclusion.size = leaf.index + 1;
+            inclusion.path = graph.inclusion_proof(leaf.index, inclusion.size)?;
+            let root = graph.ledger().root(inclusion.size);
+            inclusion.root = root.map_err(|error| GraphError::corrupt("ledger tiles", error))?;
+        }
         Ok(Some(Receipt {
             id: id.to_string(),
             receipt: self.sign(|key| receipt(&statement, NAME, key, &inclusion, key))?,
@@ -46,7 +57,7 @@ impl Database {
         graph: &Graph,
         version: Version,
     ) -> Result<Option<Vec<u8>>, ReceiptError> {
-        let Some(((index, header), identity)) = graph.commit_leaf(version)?.zip(graph.identity())
+        let Some(((index, header), ledger)) = graph.commit_leaf(version)?.zip(ledger_name(graph))
         else {
             return Ok(None);
         };
@@ -59,7 +70,7 @@ impl Database {
             path: path?,
         };
         let commit = Commit {
-            ledger: &ledger_name(&identity.graph),
+            ledger: &ledger,
             version: version.0,
             time: CommitHeader::decode(&header)
                 .map_err(GraphError::from)?

@@ -11,23 +11,26 @@ use crate::failure::Failure;
 use crate::output::{Format, Printer};
 use crate::past;
 use crate::remote::{Connection, Place};
-use crate::session::open;
+use crate::session::open_to_look;
 use crate::terminal;
 
 /// Runs the action.
 pub fn run(place: &Place, action: &BackupAction) -> Result<(), Failure> {
     match action {
         BackupAction::Create {
-            directory, output, ..
+            directory,
+            output,
+            partial,
+            ..
         } => {
             let directory = std::path::absolute(directory)?;
             let graphs = match place {
                 Place::Here(data) => {
-                    let graphs = open(data)?.back_up(&directory)?.into_iter();
+                    let graphs = open_to_look(data)?.back_up(&directory)?.into_iter();
                     let listed = graphs.map(|(name, version)| (name.to_string(), version.0));
                     listed.collect()
                 }
-                Place::There(server) => ask(&Connection::open(server)?, &directory)?,
+                Place::There(server) => ask(&Connection::open(server)?, &directory, *partial)?,
             };
             print(&graphs, *output)
         }
@@ -69,10 +72,18 @@ fn name_of(directory: &Path) -> Result<&str, Failure> {
 }
 
 /// Has the server make it. Read-only, or the leader of a cluster would make it in place of the member that is asked.
-fn ask(connection: &Connection, directory: &Path) -> Result<Vec<(String, u64)>, Failure> {
+fn ask(
+    connection: &Connection,
+    directory: &Path,
+    is_partial: bool,
+) -> Result<Vec<(String, u64)>, Failure> {
     let directory = name_of(directory)?;
     let system = connection.client().graph("system");
-    let query = system.query("CALL backup.create($directory)");
+    // Older servers know no second argument.
+    let query = system.query(match is_partial {
+        true => "CALL backup.create($directory, true)",
+        false => "CALL backup.create($directory)",
+    });
     let query = query.param("directory", directory).read_only();
     let (rows, _) = connection.wait(query.fetch_all())?;
     let rows = rows

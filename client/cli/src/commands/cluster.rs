@@ -103,6 +103,7 @@ fn init(data: &Path, address: &str) -> Result<(), Failure> {
     let authority = Authority::create().map_err(|error| Failure::new(chain(&error)))?;
     let credentials = authority.issue();
     let credentials = credentials.map_err(|error| Failure::new(chain(&error)))?;
+    Database::notice_backup(data)?;
     // So that one that cannot be used is told of before anything is written.
     drop(Database::open(data, Opening::creating())?);
     leave(data, &authority, &credentials)?;
@@ -130,12 +131,16 @@ fn recover(data: &Path) -> Result<(), Failure> {
     let graphs = Database::recover_cluster(data, &Opening::default(), handle)?;
     // Those of the old cluster cannot reach it any more.
     leave(data, &authority, &credentials)?;
-    let kept = graphs.iter().map(|(name, version, time)| {
-        let time = format_instant(*time);
-        format!("\n  {name}: up to version {version} of {time}")
+    let kept = graphs.iter().map(|(name, version, time)| match version.0 {
+        0 => format!("\n  {name}: empty"),
+        _ => format!(
+            "\n  {name}: up to version {version} of {}",
+            format_instant(*time)
+        ),
     });
     terminal::remark(&format!(
         "{} is the only member of a new cluster now. What was acknowledged later is lost:{}\n\
+         The numbers of the lost versions are given again, so their bookmarks are refused, and the ledgers have new names.\n\
          Start it with `retrograph serve`; others join with its new {}.",
         data.display(),
         kept.collect::<String>(),

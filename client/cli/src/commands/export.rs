@@ -22,7 +22,7 @@ use crate::failure::{Failure, Kind, chain};
 use crate::moment::Moment;
 use crate::output::warn_of_formulas;
 use crate::remote::{self, Connection, Place, Remote, Server};
-use crate::session::{Session, actor, open};
+use crate::session::{Session, actor, open, open_to_look};
 use crate::terminal;
 
 /// How many bytes of lines are fetched from a server before they are written.
@@ -42,7 +42,10 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
         Place::Here(data) => data,
         Place::There(server) => return from_server(server, arguments),
     };
-    let database = open(data)?;
+    let database = match arguments.job {
+        Some(_) => open(data)?,
+        None => open_to_look(data)?,
+    };
     let graph = database.graph(&arguments.graph)?;
     let read = match arguments.moment.moment() {
         Moment::Now => graph.read_latest(),

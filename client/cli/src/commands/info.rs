@@ -18,7 +18,7 @@ use crate::failure::Failure;
 use crate::moment::format_instant;
 use crate::output::Printer;
 use crate::remote::{Connection, Place};
-use crate::session::open;
+use crate::session::open_to_look;
 use crate::terminal;
 
 /// Prints one row for each graph, or everything about one of them.
@@ -27,7 +27,7 @@ pub fn run(place: &Place, arguments: &InfoArguments) -> Result<(), Failure> {
     let mut printer = Printer::new(arguments.output, &mut out, terminal::width());
     match (place, &arguments.graph) {
         (Place::Here(data), None) => {
-            let database = open(data)?;
+            let database = open_to_look(data)?;
             let mut rows = Vec::new();
             for info in database.graphs()? {
                 let facts = Facts::of(&database, &info.name, Some(&info))?;
@@ -36,7 +36,7 @@ pub fn run(place: &Place, arguments: &InfoArguments) -> Result<(), Failure> {
             print_summaries(&mut printer, rows);
         }
         (Place::Here(data), Some(name)) => {
-            let database = open(data)?;
+            let database = open_to_look(data)?;
             let graphs = database.graphs()?;
             let info = graphs.iter().find(|info| *info.name == **name);
             print_all(

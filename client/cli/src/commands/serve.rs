@@ -18,7 +18,7 @@ use tracing::{info, warn};
 
 use crate::args::ServeArguments;
 use crate::commands::config::{check_listeners, client_certificates, tls_files};
-use crate::failure::{Failure, chain};
+use crate::failure::{Failure, Kind, chain};
 use crate::interrupt::interruptible;
 use crate::member::Member;
 use crate::remote::local;
@@ -34,6 +34,16 @@ pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failur
         check_listeners(&settings)?;
     }
     let data = &settings.general.data;
+    let hold = settings.general.format_level;
+    if hold.is_some_and(|level| level < 5) {
+        let message = "format_level: formats up to 5 cannot be held back; say 5 or more";
+        return Err(Failure::of(Kind::Usage, message));
+    }
+    Database::hold_formats(
+        data,
+        hold.map(|level| u32::try_from(level).unwrap_or(u32::MAX)),
+    )?;
+    Database::notice_backup(data)?;
     let (database, member) = match MemberIdentity::read(data)? {
         None => {
             let options = OpenOptions {

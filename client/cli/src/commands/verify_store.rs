@@ -14,7 +14,7 @@ use retrograph_verify::TreeHead;
 use crate::args::VerifyArguments;
 use crate::evidence;
 use crate::failure::{Failure, Kind, chain};
-use crate::session::open;
+use crate::session::limit_queries;
 use crate::terminal;
 
 /// What is known of a ledger from elsewhere.
@@ -75,7 +75,8 @@ pub fn verify_store(data: &Path, arguments: &VerifyArguments) -> Result<(), Fail
         .as_ref()
         .map(|path| Known::read(path, arguments));
     let known = known.transpose()?;
-    let database = open(data)?;
+    let database = Database::open_to_read(data)?;
+    limit_queries(&database, &crate::settings::of_engine()?);
     let mut graphs = Vec::new();
     for info in database.graphs()? {
         graphs.push((Arc::clone(&info.name), database.graph(&info.name)?));

@@ -189,6 +189,7 @@ impl Shell {
              its changes",
         ))
     }
+
     /// The prompt; another one for further lines of a statement.
     fn prompt(&self, is_open: bool) -> String {
         let prompt = self.first_prompt();

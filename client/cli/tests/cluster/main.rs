@@ -522,6 +522,14 @@ fn one_survivor_goes_on_as_a_new_cluster() {
     cluster
         .query(survivor, "MATCH (n) RETURN count(n)")
         .success();
+    cluster.members[survivor].kill();
+    let mut client = cluster.connect(cluster.leader((survivor + 1) % 3));
+    client
+        .ask(run("CREATE (:Lost)", Mode::Write))
+        .expect("sent");
+    let Value::String(lost) = client.answer().expect("it is written").1["bookmark"].clone() else {
+        panic!("there is no bookmark");
+    };
     for member in &mut cluster.members {
         member.kill();
     }
@@ -535,6 +543,21 @@ fn one_survivor_goes_on_as_a_new_cluster() {
     recovered.success();
     cluster.members[survivor].start();
     cluster.query(survivor, "CREATE (:N)").success();
+    // Version 2 is another one now.
+    let kept = format!("{}1", lost.strip_suffix('2').expect("it is of version 2"));
+    for (mode, bookmark) in [Mode::Read, Mode::Write]
+        .into_iter()
+        .flat_map(|mode| [(mode, &kept), (mode, &lost)])
+    {
+        let (mut client, mut read) = (cluster.connect(survivor), run("RETURN 1", mode));
+        read.extra.bookmarks = vec![bookmark.clone()];
+        client.ask(read).expect("sent");
+        let refusal = client.answer().err().map(|error| error.to_string());
+        assert_eq!(
+            refusal.is_some_and(|it| it.contains("was lost")),
+            *bookmark == lost
+        );
+    }
     let counted = cluster
         .query(survivor, "MATCH (n) RETURN count(n)")
         .success();

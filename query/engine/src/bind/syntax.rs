@@ -57,6 +57,7 @@ pub fn may_read_per_group(expression: &Expression, name: &str, source: &str) -> 
     });
     found
 }
+
 fn occurs(expression: &Expression, name: &str, enter: impl Fn(&Expression) -> bool) -> bool {
     let mut found = false;
     walk(expression, &mut |part| {

@@ -61,6 +61,7 @@ pub trait CatchUp: Debug + Send + Sync {
     fn clear(&self, _seen: Version) -> Result<(), QueryError> {
         Ok(())
     }
+
     /// What the copy was sure to have when it had caught up last.
     fn consistency(&self) -> Consistency {
         Consistency::Linearizable

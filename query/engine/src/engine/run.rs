@@ -227,6 +227,7 @@ impl Run<'_> {
         }
         super::authorize(self.options, self.prepared).map(drop)
     }
+
     /// The view that the options name. An instant that the graph has not reached waits for the log.
     fn view_of(&self, graph: &Arc<Graph>) -> Result<GraphRead, QueryError> {
         let view = || view_of(graph, self.options);

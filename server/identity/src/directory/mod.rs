@@ -173,6 +173,7 @@ impl Directory {
     pub const fn database(&self) -> &Arc<Database> {
         &self.database
     }
+
     /// The state of the latest version.
     pub(crate) fn snapshot(&self) -> Result<Arc<Snapshot>> {
         let wanted = self.system.latest();

@@ -334,6 +334,7 @@ pub(super) fn title(text: &str) -> String {
         Err(_) => text.to_ascii_lowercase(),
     }
 }
+
 /// See [`Header::ids`].
 fn ids_of(fields: &[Field]) -> Vec<(Arc<str>, Vec<usize>)> {
     let [mut ids, mut starts, mut ends] = [(); 3].map(|()| Vec::<(Arc<str>, Vec<usize>)>::new());

@@ -191,6 +191,7 @@ impl Row<'_> {
             )),
         }
     }
+
     /// Fields beyond the header may only be the empty ones that a delimiter at the end of a line makes.
     fn check_count(&self) -> Result<(), Wrong> {
         let (count, columns) = (self.record.len(), self.header.fields.len());

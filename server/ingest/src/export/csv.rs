@@ -75,6 +75,7 @@ impl Columns {
         self.formula_count += u64::from(is_formula(name));
         Ok(())
     }
+
     fn add(&mut self, names: &Names, properties: &[(KeyId, Value)]) -> Result<(), ExportError> {
         for (key, value) in properties {
             let not_csv = |problem: String| ExportError::NotCsv {

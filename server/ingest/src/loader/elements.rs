@@ -136,6 +136,7 @@ impl Loader<'_> {
             _ => Ok(()),
         }
     }
+
     fn change_relationship(
         &mut self,
         batch: &mut Batch<'_>,

@@ -80,6 +80,7 @@ fn is_cut(text: &str, digits: &str) -> bool {
             && (mantissa.contains('.') || text.contains("E+"))
     })
 }
+
 /// A floating-point number, the nearest to what is written.
 pub(crate) fn float(text: &str, mark: Option<DecimalMark>) -> Result<f64, Unreadable> {
     let plain = plain(text, mark)?;

@@ -1,0 +1,144 @@
+//! The file that marks a directory as a backup. Opened for writing, a backup becomes a database of its own: all its
+//! graphs begin new incarnations, because the originals may have gone on, and the file is removed.
+
+use std::collections::{BTreeMap, HashMap};
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use retrograph_graph::ids::Version;
+use retrograph_graph::kv::sync_directory;
+use retrograph_graph::turns::{Cause, Kept, Wanted};
+use retrograph_raft::GroupId;
+use serde::{Deserialize, Serialize};
+
+use crate::data_dir::{DataDir, DataDirError, write_durably};
+use crate::database::{Database, DatabaseError, OpenOptions, Turning};
+use crate::member::MemberIdentity;
+use crate::receipts::has_keys;
+
+const FILE: &str = "BACKUP";
+
+/// What a backup has. Backups of programs before format 6 have no such note.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct BackupNote {
+    /// By the number of the group.
+    pub groups: BTreeMap<u64, Copied>,
+    /// The graphs that were on other members.
+    pub missing: Vec<String>,
+}
+
+/// How far the copy of a graph goes.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Copied {
+    pub version: u64,
+    pub leaves: u64,
+    /// The instant up to which it has every commit, in microseconds since 1970.
+    pub through: i64,
+}
+
+impl BackupNote {
+    pub(crate) fn read(directory: &Path) -> Result<Option<Self>, DataDirError> {
+        let path = directory.join(FILE);
+        let read = fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+        match read {
+            Ok(note) => Ok(Some(note)),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(DataDirError::io("read", &path, error)),
+        }
+    }
+
+    pub(crate) fn write(&self, directory: &Path) -> Result<(), DataDirError> {
+        let path = directory.join(FILE);
+        let bytes = serde_json::to_vec_pretty(self).map_err(io::Error::from);
+        let written = bytes.and_then(|bytes| write_durably(directory, &path, &bytes));
+        written.map_err(|error| DataDirError::io("write", &path, error))
+    }
+
+    /// Opens the backup as a database of its own. After a crash it turns once more, which does no harm.
+    pub(crate) fn take_over(
+        &self,
+        directory: DataDir,
+        options: &OpenOptions,
+    ) -> Result<std::sync::Arc<Database>, DatabaseError> {
+        let wanted = |group: GroupId| {
+            let copied = self.groups.get(&group.0);
+            let kept = copied.map_or(Kept::All, |it| Kept::Head(Version(it.version), it.leaves));
+            let (cause, parent) = (Cause::Serve, None);
+            (
+                group,
+                Wanted {
+                    cause,
+                    parent,
+                    kept,
+                },
+            )
+        };
+        let due: HashMap<_, _> = directory.all_groups()?.into_iter().map(wanted).collect();
+        let database = Database::open_directory(directory, options, None, Turning::Due(due))?;
+        database.check_checksums(crate::database::SYSTEM)?;
+        for info in database.graphs()? {
+            database.check_checksums(&info.name)?;
+        }
+        database.flush()?;
+        let (directory, path) = (database.path(), database.path().join(FILE));
+        let removed = fs::remove_file(&path).and_then(|()| sync_directory(directory));
+        removed.map_err(|error| DataDirError::io("remove", &path, error))?;
+        tracing::info!(
+            "the backup is a database of its own now, and its graphs are new incarnations"
+        );
+        Ok(database)
+    }
+}
+
+impl Database {
+    /// Whether a directory is a backup that has not been opened for writing.
+    #[must_use]
+    pub fn is_backup(path: &Path) -> bool {
+        path.join(FILE).exists()
+    }
+
+    /// Marks a directory that is about to be served as a backup, if a program before format 6 made it as one. Such a
+    /// backup has receipts or records of signing keys, but not the keys.
+    ///
+    /// # Errors
+    /// If it is a data directory without keys that cannot be read or written.
+    pub fn notice_backup(path: &Path) -> Result<(), DatabaseError> {
+        if !DataDir::exists(path)
+            || has_keys(path)
+            || Self::is_backup(path)
+            || MemberIdentity::read(path)?.is_some()
+        {
+            return Ok(());
+        }
+        let database = Self::open_to_read(path)?;
+        let is_backup = database.system.graph().turns().is_empty() && database.has_statements()?;
+        drop(database);
+        if is_backup && !DataDir::open(path, false)?.is_read_only() {
+            BackupNote::default().write(path)?;
+        }
+        Ok(())
+    }
+
+    /// Whether some graph has a receipt or a record. A graph that cannot be opened says so when it is used.
+    fn has_statements(&self) -> Result<bool, DatabaseError> {
+        let graphs = self
+            .graphs()?
+            .into_iter()
+            .filter_map(|info| self.graph(&info.name).ok());
+        let mut graphs = graphs.chain([self.system.graph().clone()]);
+        // The steps of jobs are stated without a key.
+        let signed = [[0; 16], crate::receipts::LAST_SIGNED];
+        Ok(graphs.any(|graph| graph.last_statement(signed).is_ok_and(|it| it.is_some())))
+    }
+
+    /// Reads all files of a graph of a backup, whose checksums nobody has looked at since they were copied.
+    pub(crate) fn check_checksums(&self, name: &str) -> Result<(), DatabaseError> {
+        let checked = self.graph(name)?.store().verify();
+        checked.map_err(|source| DatabaseError::DamagedBackup {
+            path: self.path().to_owned(),
+            graph: name.to_owned(),
+            detail: retrograph_errors::chain(&source),
+        })
+    }
+}
