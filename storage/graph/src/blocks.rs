@@ -116,6 +116,11 @@ impl Blocks {
         self.given[space as usize] * BLOCK_IDS
     }
 
+    /// Whether a block is granted.
+    pub fn has(&self, space: Space, block: u64) -> bool {
+        self.owners[space as usize].contains_key(&block)
+    }
+
     /// The granted blocks of nodes and of relationships, ascending.
     pub fn granted(&self) -> [Vec<u64>; 2] {
         std::array::from_fn(|space| self.owners[space].keys().copied().collect())

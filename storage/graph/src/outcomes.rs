@@ -18,7 +18,7 @@ use crate::replica::Replica;
 use crate::rows::meta::{integer_value, outcome_age_key, outcome_key, read_integer};
 
 /// A token is remembered until so many versions have followed…
-const VERSIONS: u64 = 65_536;
+pub(crate) const VERSIONS: u64 = 65_536;
 /// …and one of them is so many microseconds later.
 const MICROSECONDS: i64 = 15 * 60 * 1_000_000;
 

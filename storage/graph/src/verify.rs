@@ -3,9 +3,14 @@
 //! The effects of a commit are not kept: they follow from the rows. So rebuilding them and hashing
 //! them again checks the rows, current and closed, against the root in the header; hashing the
 //! header checks it against the ledger. Rows of adjacency, labels and rules are under no hash: they are
-//! [derived](derived) anew.
+//! [derived](derived) anew, as are their periods, the counts, and the rows about commits ([`history`]).
 
 mod derived;
+mod history;
+mod log;
+mod sums;
+
+use std::cell::RefCell;
 
 use retrograph_ledger::{Hash, Ledger, TILE_WIDTH, TileId, TileStore, leaf_hash};
 
@@ -216,7 +221,17 @@ impl Replica {
                 return Err(GraphError::corrupt("ledger", detail));
             }
             for leaf in leaves.iter().take(wanted) {
-                ledger.append(Hash(*leaf));
+                for grown in ledger.append(Hash(*leaf)) {
+                    if grown.tile.level > 0
+                        && grown.filled.is_some()
+                        && tiles.get(grown.tile)? != grown.filled
+                    {
+                        return Err(GraphError::corrupt(
+                            "ledger",
+                            "a tile does not follow from its leaves",
+                        ));
+                    }
+                }
             }
         }
         match ledger.root() == root {
@@ -254,10 +269,21 @@ impl Replica {
         self.verify_entries()?;
         self.verify_turns()?;
         self.verify_root()?;
+        let rows = self.verify_derived(go_on)?;
+        let stopped = RefCell::new(Ok(()));
+        let uncovered =
+            self.verify_history(&|| go_on().map_err(|error| stopped.replace(Err(error))).is_ok());
+        stopped.into_inner()?;
+        let uncovered = uncovered.map_err(|ended| match ended {
+            history::Ended::Wrong(error) => error,
+            history::Ended::Stopped => GraphError::corrupt("history", "its check was stopped"),
+        })?;
         Ok(Verified {
             commits: self.latest().0,
             statements,
-            rows: self.verify_derived(go_on)?,
+            rows,
+            before_horizon: uncovered.records,
+            unknown_leaves: uncovered.leaves,
         })
     }
 }
@@ -271,6 +297,11 @@ pub struct Verified {
     pub statements: u64,
     /// The rows that follow from elements: of adjacency, labels and rules.
     pub rows: u64,
+    /// The records that were written at or before the horizon. The rows agree with them, but the other effects of their
+    /// commits are gone, so no hash covers them.
+    pub before_horizon: u64,
+    /// The leaves whose entries a program of format 1 did not keep.
+    pub unknown_leaves: u64,
 }
 
 /// The effect that a rule came by.

@@ -220,7 +220,9 @@ fn rows_are_of_the_rule_that_has_taken_the_place_of_a_dropped_one() {
             .map_err(|error| format!("{error:?}"))
     };
     for dropped in [PLAIN, UNIQUE] {
-        assert_eq!(verify(&[(dropped, Some(1)), (PLAIN, None)]), Ok(4));
+        // The rows are right; what is found next is that no commit made these rules.
+        let planted = verify(&[(dropped, Some(1)), (PLAIN, None)]).unwrap_err();
+        assert!(!planted.contains("derived rows"), "{planted}");
         let twice = verify(&[(dropped, Some(1)), (UNIQUE, None)]).unwrap_err();
         assert!(twice.contains("have one value of `b`"), "{twice}");
         let left = verify(&[(dropped, Some(1))]).unwrap_err();

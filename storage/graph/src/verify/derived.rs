@@ -296,7 +296,7 @@ fn has_all_rows(rule: &RuleDefinition) -> bool {
 }
 
 /// The rows that an element has to have.
-fn derive(
+pub(super) fn derive(
     catalog: &Catalog,
     element: ElementId,
     record: &RecordRef<'_>,
