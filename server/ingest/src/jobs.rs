@@ -49,6 +49,11 @@ impl Job {
         self.first().map_or("", |first| &first.fingerprint)
     }
 
+    /// Whether it loaded the file of a path. Earlier releases recorded the path itself.
+    fn is_from(&self, path: &str) -> bool {
+        self.origin() == path || self.origin() == place_of(path)
+    }
+
     fn origin(&self) -> &str {
         self.first().map_or("", |first| &first.origin)
     }
@@ -208,7 +213,7 @@ impl JobName {
                 return Ok(found);
             };
             // Earlier releases recorded no place: their job is the one of this name.
-            if job.origin().is_empty() || job.origin() == &*origin {
+            if job.origin().is_empty() || job.is_from(&origin) {
                 return Ok(found);
             }
             if job.fingerprint() != fingerprint || job.state() != Some(State::Complete) {
@@ -251,10 +256,23 @@ pub fn other_loads(
     };
     let jobs = jobs(graph)?.into_iter();
     Ok(jobs
-        .filter(|(name, of)| **name != *job && (of.origin() == origin || names(of)))
+        .filter(|(name, of)| **name != *job && (of.is_from(&origin) || names(of)))
         .map(|(name, of)| (name, of.summary()))
         .filter(|(_, loaded)| loaded.events > 0)
         .collect())
+}
+
+/// What a commit says of the path of a file: its name, and a hash that tells it from others. Manifests are shown to
+/// people who are not to learn the paths of a machine.
+pub(crate) fn place_of(path: &str) -> String {
+    let name = Path::new(path)
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy();
+    format!(
+        "{name} #{:.16}",
+        retrograph_ledger::leaf_hash(path.as_bytes()).to_string()
+    )
 }
 
 /// Where a file lies, links resolved: by this a job knows it again. The name may have wildcards, so only its folder

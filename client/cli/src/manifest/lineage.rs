@@ -1,10 +1,12 @@
 //! A manifest as events of OpenLineage: the beginning of the run, and how it stands.
 
+use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_ledger::leaf_hash;
 use retrograph_receipt::ReceiptId;
 use serde_json::{Value as Json, json};
 
 use super::Manifest;
+use crate::moment::format_instant;
 
 const SCHEMA: &str = "https://openlineage.io/spec/2-0-2/OpenLineage.json#/$defs/RunEvent";
 
@@ -33,11 +35,13 @@ pub fn events(manifest: &Manifest) -> Vec<Json> {
         .collect();
     sources.sort_unstable();
     sources.dedup();
+    // The ledger does not know where a file lies, and files of one name are different ones in different runs.
+    let ledger = manifest.head.head().origin();
+    let name = |source| format!("job/{}/{}/{source}", manifest.job, first.leaf);
     let files = sources.iter();
     let files: Json = files
-        .map(|source| json!({"namespace": "file", "name": source}))
+        .map(|source| json!({"namespace": ledger, "name": name(source)}))
         .collect();
-    let ledger = manifest.head.head().origin();
     let graph = json!([{"namespace": ledger, "name": manifest.graph}]);
     let (inputs, outputs) = match manifest.last() {
         Some(_) => (graph, files),
@@ -61,5 +65,14 @@ pub fn events(manifest: &Manifest) -> Vec<Json> {
         "failed" => "FAIL",
         _ => "RUNNING",
     };
-    vec![event("START", first.time()), event(now, last.time())]
+    // Of an import that asserts its times, the ledger does not know when it ran; the events then say when they were made.
+    let made = format_instant(MachineClock.now()).replace(' ', "T");
+    let time = |step: &super::Step| {
+        if step.is_asserted() {
+            made.clone()
+        } else {
+            step.time()
+        }
+    };
+    vec![event("START", time(first)), event(now, time(last))]
 }

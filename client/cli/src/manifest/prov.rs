@@ -10,23 +10,32 @@ use super::Manifest;
 /// The namespace of names here.
 const NAMESPACE: &str = "urn:retrograph:";
 
-/// Gives each text a name that is one in PROV, whatever the text.
+/// A text as a part of a name in PROV: all but letters, digits, `_` and `-` is percent-encoded.
+fn encoded(text: &str) -> String {
+    let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"_-".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    text.bytes().map(encode).collect()
+}
+
+/// Gives texts names below a prefix. Documents are merged by names, so the prefix says where a text is unique.
 struct Names {
-    kind: &'static str,
+    prefix: String,
     known: BTreeMap<String, String>,
 }
 
 impl Names {
-    const fn new(kind: &'static str) -> Self {
+    const fn new(prefix: String) -> Self {
         Self {
-            kind,
+            prefix,
             known: BTreeMap::new(),
         }
     }
 
-    fn of(&mut self, text: &str) -> String {
-        let next = format!("rg:{}{}", self.kind, self.known.len() + 1);
-        self.known.entry(text.to_owned()).or_insert(next).clone()
+    fn add(&mut self, text: &str) {
+        let name = format!("{}/{}", self.prefix, encoded(text));
+        self.known.insert(text.to_owned(), name);
     }
 
     /// What is said of each: its text.
@@ -40,23 +49,28 @@ impl Names {
 pub fn document(manifest: &Manifest) -> Json {
     // All but imports read the graph.
     let reads = manifest.last().is_some();
-    let activity = &*format!("rg:{}", manifest.kind());
-    let (mut sources, mut actors) = (Names::new("source"), Names::new("actor"));
+    let ledger = format!("rg:{}", encoded(manifest.head.head().origin()));
+    let first_leaf = manifest.steps.first().map_or(0, |step| step.leaf);
+    let activity = &*format!("{ledger}/job/{}/{first_leaf}", encoded(&manifest.job));
+    let mut sources = Names::new(format!("{activity}/file"));
+    let mut actors = Names::new(format!("{ledger}/user"));
     let mut entities = Map::new();
     let mut versions = Map::new();
     for step in &manifest.steps {
         if let Some(file) = step.file() {
-            sources.of(file);
+            sources.add(file);
         }
-        actors.of(&step.actor);
+        actors.add(&step.actor);
         let version = step.version;
-        let name = format!("rg:version{version}");
-        let label = format!("{} at version {version}", manifest.graph);
-        entities.insert(
-            name.clone(),
-            json!({"prov:label": label, "rg:leaf": step.leaf}),
-        );
-        let by = json!({"prov:entity": name, "prov:activity": activity, "prov:time": step.time()});
+        let name = format!("{ledger}/version/{version}");
+        let mut entity = json!({"prov:label": format!("{} at version {version}", manifest.graph)});
+        let mut by = json!({"prov:entity": name, "prov:activity": activity, "rg:leaf": step.leaf});
+        // A time that an import asserts is not when the job ran.
+        match step.is_asserted() {
+            true => entity["rg:assertedTime"] = step.time().into(),
+            false => by["prov:time"] = step.time().into(),
+        }
+        entities.insert(name, entity);
         let relation = if reads { "used" } else { "generated" };
         versions.insert(format!("_:{relation}{version}"), by);
     }
@@ -74,14 +88,19 @@ pub fn document(manifest: &Manifest) -> Json {
     };
     let associated = relations(&actors, "associated", "prov:agent");
     entities.extend(sources.labelled());
-    let times = [manifest.steps.first(), manifest.steps.last()];
-    let [begun, ended] = times.map(|step| step.map(super::Step::time));
+    let mut run = json!({"prov:label": manifest.job, "rg:kind": manifest.kind()});
+    for (key, step) in [
+        ("prov:startTime", manifest.steps.first()),
+        ("prov:endTime", manifest.steps.last()),
+    ] {
+        if let Some(step) = step.filter(|step| !step.is_asserted()) {
+            run[key] = step.time().into();
+        }
+    }
     json!({
         "prefix": {"rg": NAMESPACE},
         "entity": entities,
-        "activity": {activity: {
-            "prov:label": manifest.job, "prov:startTime": begun, "prov:endTime": ended,
-        }},
+        "activity": {activity: run},
         "agent": actors.labelled().collect::<Map<_, _>>(),
         "used": used,
         "wasGeneratedBy": generated,

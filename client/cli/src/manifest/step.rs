@@ -91,6 +91,11 @@ impl Step {
         format_instant(self.time).replace(' ', "T")
     }
 
+    /// Whether its time is one that an import of history asserted.
+    pub fn is_asserted(&self) -> bool {
+        matches!(&self.did, Did::Import { header, .. } if header.asserted)
+    }
+
     /// How far an import had come with it.
     pub const fn consumed(&self) -> Option<Consumed> {
         match &self.did {

@@ -574,7 +574,14 @@ impl Loader<'_> {
         };
         let watermark = Watermark {
             fingerprint: first(&self.fingerprint),
-            origin: first(self.options.origin.as_deref().unwrap_or_default()),
+            origin: first(
+                &self
+                    .options
+                    .origin
+                    .as_deref()
+                    .map(jobs::place_of)
+                    .unwrap_or_default(),
+            ),
             events: self.events,
             rejects: self.report.rejects,
             checksum: Some(self.digest.checksum()),
