@@ -60,6 +60,7 @@ pub use receipts::{
     Difference, JobKind, JobState, JobStep, Receipt, ReceiptError, ReceiptPolicy, Recorder, Replay,
     ReplayError, Scope, Verdict, Wanted,
 };
+pub use receipts::{check_openings, is_time_observed, is_uncommitted, write_output};
 pub use registry::{GraphInfo, RegistryError};
 pub use retention::Retention;
 pub use statistics::{GraphStatistics, Statistics};

@@ -195,7 +195,7 @@ fn what_left_before_the_end_is_stated_as_such() {
     // The third row fails.
     assert!(run("UNWIND [1, 2, 0] AS n RETURN 1 / n", &mut all).is_err());
     assert_eq!(all.rows.len(), 2);
-    // Nothing left, so that there is nothing to state.
+    // No row left, but the message of a failure can hold data, too.
     assert!(run("RETURN 1 / 0", &mut all).is_err());
     drop((graph, database));
     let database = open(directory.path());
@@ -204,12 +204,12 @@ fn what_left_before_the_end_is_stated_as_such() {
     let seen: Vec<_> = seen
         .map(|(statement, opening)| (opening.rows, statement.is_complete))
         .collect();
-    assert_eq!(seen, [(1, false), (2, false)]);
+    assert_eq!(seen, [(1, false), (2, false), (0, false)]);
     let places: Vec<_> = stated
         .iter()
         .map(|(statement, _)| statement.place.unwrap().number)
         .collect();
-    assert_eq!(places, [1, 2]);
+    assert_eq!(places, [1, 2, 3]);
 }
 
 #[test]
@@ -438,4 +438,116 @@ fn more_receipts_than_a_query_can_hold_are_listed_and_their_release_is_stated() 
     );
     assert!(released.len() > 1);
     assert_eq!(released.iter().sum::<u64>(), 100);
+}
+
+/// Asks with a receipt, and gives what the graph keeps of that.
+fn receipt_of(database: &Database, graph: &Arc<Graph>, text: &str) -> (Statement, Opening) {
+    let (parameters, options) = Default::default();
+    let (scope, sink) = (Scope::Alone(graph), &mut Collected::default());
+    database
+        .run(scope, text, &parameters, &options, true, sink)
+        .unwrap();
+    stated(graph).pop().unwrap()
+}
+
+#[test]
+fn an_older_receipt_is_excused_only_where_a_fix_or_a_missing_clock_explains_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let database = open(folder.path());
+    let graph = database.create_graph("g").unwrap();
+    receipt_of(&database, &graph, "CREATE (:U {secret: 1})");
+    let projection = "MATCH (u:U) RETURN u {secret: null, .*}";
+    for (text, is_older, is_other, wanted) in [
+        ("RETURN datetime()", true, false, "Ok(NotReplayable)"),
+        ("RETURN date('2020-01-01')", true, false, "Ok(Identical)"),
+        (projection, true, false, "Ok(Identical)"),
+        (
+            projection,
+            true,
+            true,
+            "Err(OtherSemantics(\"entries before .*",
+        ),
+        (projection, false, true, "Ok(Differs)"),
+        ("MATCH (u:U) RETURN u.secret", true, true, "Ok(Differs)"),
+    ] {
+        let (mut statement, mut opening) = receipt_of(&database, &graph, text);
+        if is_older {
+            (statement.plan, opening.pins) = (retrograph_receipt::Plan::Deterministic, None);
+        }
+        statement.answer.0[0] ^= u8::from(is_other);
+        let replayed = database.replay(&graph, &statement, &opening, None);
+        let found = format!("{:?}", replayed.map(|replayed| replayed.verdict));
+        assert!(found.starts_with(wanted), "{text}: {found}");
+    }
+    receipt_of(&database, &graph, "MATCH (u:U) SET u.secret = 2");
+    let (statement, opening) = receipt_of(
+        &database,
+        &graph,
+        "FOR SYSTEM_TIME ALL MATCH (u:U) RETURN u.secret",
+    );
+    graph.retain_from(graph.latest()).unwrap();
+    let replayed = database.replay(&graph, &statement, &opening, None);
+    assert!(matches!(replayed, Err(ReplayError::Pruned(_))));
+}
+
+#[test]
+fn a_query_that_fails_is_stated_because_its_message_may_hold_data() {
+    let folder = tempfile::tempdir().unwrap();
+    let database = open(folder.path());
+    let graph = database.create_graph("g").unwrap();
+    let policy = ReceiptPolicy {
+        share: 1.0,
+        is_required: true,
+    };
+    database
+        .set_receipt_policy_by("g", policy, CommitInfo::default())
+        .unwrap();
+    for text in ["UNWIND ['a secret'] AS it RETURN date(it)", "no query"] {
+        let (parameters, options) = Default::default();
+        let sink = &mut Collected::default();
+        database
+            .run(
+                Scope::Alone(&graph),
+                text,
+                &parameters,
+                &options,
+                false,
+                sink,
+            )
+            .unwrap_err();
+    }
+    let [(statement, opening)] = &stated(&graph)[..] else {
+        panic!("the first has run, and the second has not");
+    };
+    assert!(!statement.is_complete && opening.text.contains("date(it)"));
+}
+
+#[test]
+fn an_opening_that_was_edited_in_the_store_is_found() {
+    let folder = tempfile::tempdir().unwrap();
+    let database = open(folder.path());
+    let graph = database.create_graph("g").unwrap();
+    let (statement, _) = receipt_of(&database, &graph, "RETURN 'before'");
+    let check = || retrograph_server::check_openings(&graph, &|| Ok::<_, GraphError>(()));
+    assert_eq!(check().unwrap(), 0);
+    let key = retrograph_graph::rows::entry::statement_key(&statement.id.0);
+    let mut row = graph.store().get(Family::Entry, &key).unwrap().unwrap();
+    let at = row.windows(6).position(|bytes| bytes == b"before").unwrap();
+    row[at] = b'B';
+    let mut batch = retrograph_graph::kv::WriteBatch::new();
+    batch.put(Family::Entry, &key, &row);
+    graph.store().write(batch).unwrap();
+    assert!(
+        check()
+            .unwrap_err()
+            .to_string()
+            .contains(&statement.id.to_string())
+    );
+    database.receipt(&graph, statement.id).unwrap_err();
+    let (parameters, options) = Default::default();
+    let sink = &mut Collected::default();
+    database
+        .engine()
+        .run(&graph, "CALL graph.receipts()", &parameters, &options, sink)
+        .unwrap_err();
 }

@@ -18,7 +18,22 @@ pub fn opening_of(receipt: &Path) -> PathBuf {
 /// Writes a receipt and its opening.
 pub fn write(path: &Path, proof: &Proof) -> Result<(), Failure> {
     write_file(path, &proof.receipt)?;
-    write_file(&opening_of(path), &proof.opening)
+    // It has the query, and the secret with which rows can be guessed.
+    let path = opening_of(path);
+    let mut options = std::fs::OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let written = options
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .open(&path)
+        .and_then(|mut file| {
+            #[cfg(unix)]
+            file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+            std::io::Write::write_all(&mut file, &proof.opening)
+        });
+    written.map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))
 }
 
 pub fn write_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {

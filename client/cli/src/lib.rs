@@ -5,6 +5,7 @@
 //!
 //! A library, so that it compiles beside the crates that it uses; the program calls [`run`].
 
+mod answer;
 mod args;
 mod builds;
 mod commands;

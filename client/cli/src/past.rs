@@ -127,8 +127,9 @@ pub fn restore(backup: &str, graph: &str, into: Option<&str>, moment: Option<&Po
 pub fn log(limit: u64) -> String {
     format!(
         "CALL graph.commits(null, null, {limit}) \
-         YIELD version, time, actor, actorName, activity, source, nodes, relationships \
-         RETURN version, time, coalesce(actorName, actor) AS who, activity, source, nodes, relationships"
+         YIELD version, time, actor, actorName, activity, source, nodes, relationships, commit \
+         RETURN version, time, coalesce(actorName, actor) AS who, activity, source, nodes, relationships, \
+         commit.timeIsAsserted AS asserted"
     )
 }
 

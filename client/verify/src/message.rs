@@ -76,7 +76,12 @@ impl<'a> Message<'a> {
             .filter(|key| key.id == self.header.key)
             .peekable();
         if named.peek().is_none() {
-            let key = String::from_utf8_lossy(self.header.key).into_owned();
+            // A server's ids have four bytes, which its file of public keys shows as digits.
+            let id = self.header.key;
+            let key = match id.len() != 4 && id.iter().all(u8::is_ascii_graphic) {
+                true => String::from_utf8_lossy(id).into_owned(),
+                false => id.iter().map(|byte| format!("{byte:02x}")).collect(),
+            };
             return Err(Refusal::UnknownKey { part, key });
         }
         let protected = ProtectedHeader {

@@ -31,7 +31,7 @@ pub use base::host_info::{
 };
 pub use base::needs::{Effect, Needs, Right};
 pub use base::output::{Collected, Control, Output, RowSink, Views};
-pub use base::repeats::Repeats;
+pub use base::repeats::{Circumstances, Drawn, Repeats, Source};
 pub use base::schema_items::schema_statements;
 pub use base::summary::{Consistency, Counters, Notification, StepProfile, Summary, TrialsProfile};
 pub use base::{authorizer, csv, error, error_codes, host_info, output, summary, types};

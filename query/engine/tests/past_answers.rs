@@ -75,6 +75,7 @@ fn an_answer_is_known_the_second_time_and_no_other_is_given_for_it() {
     // What may differ from time to time is not kept.
     for text in [
         "MATCH (n:N) RETURN count(n) + rand() * $by",
+        "MATCH (n:N) RETURN count(n) + timestamp() * $by",
         "MATCH (n:N) RETURN collect(n.x)[$by]",
     ] {
         run(&engine, &graph, text, 1, Some(1));

@@ -2,6 +2,7 @@
 //! words that show where in its text a query is wrong.
 
 use retrograph_bolt::Failure;
+use retrograph_cypher::Detail;
 use retrograph_cypher::{Concealed, Diagnostic};
 use retrograph_engine::{QueryError, error_codes};
 use retrograph_errors::{ErrorCode, chain};
@@ -105,10 +106,19 @@ pub fn of_database(error: &DatabaseError) -> Failure {
 
 /// What is wrong with a text, without its place.
 pub fn problem_of(diagnostic: &Diagnostic) -> String {
-    match &diagnostic.help {
-        Some(help) => format!("{} ({help})", diagnostic.message),
-        None => diagnostic.message.clone(),
+    let (mut problem, label) = (diagnostic.message.clone(), &diagnostic.primary.text);
+    // The label of these says which moments there are.
+    let is_of_time = matches!(
+        diagnostic.detail,
+        Detail::TimeBeforeHistory | Detail::TimeInFuture | Detail::InvalidTimeClause
+    );
+    if is_of_time && !label.is_empty() {
+        problem += &format!(": {label}");
     }
+    if let Some(help) = &diagnostic.help {
+        problem += &format!(" ({help})");
+    }
+    problem
 }
 
 /// A mistake in the text, with its place the way users of drivers know it.
@@ -155,7 +165,7 @@ mod tests {
         let text = "RETURN ö, missing";
         let error = |text: &str| {
             let error = Diagnostic::error(
-                retrograph_cypher::Detail::UnexpectedSyntax,
+                Detail::UnexpectedSyntax,
                 retrograph_cypher::Span::new(
                     u32::try_from(text.find("missing").expect("it is there")).expect("short"),
                     u32::try_from(text.len()).expect("short"),

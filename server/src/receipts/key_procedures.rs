@@ -50,6 +50,10 @@ pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 4] {
         0,
         |database, _, arguments| {
             let made = database.exchange_signing_key(is_true(arguments, 0));
+            // Witnesses look for the note as soon as they see the new key. If it cannot be recorded now, it is soon.
+            if let Some(note) = made.as_ref().ok().and_then(|made| made.statements.last()) {
+                let _ = database.record_key(note);
+            }
             made.map(drop).map_err(|error| failed(&error))
         },
     );

@@ -85,7 +85,7 @@ fn publish(directory: &Path, key: &StoredKey) -> Result<(), KeyError> {
     let known = statements.filter_map(|note| note.text().parse::<KeyStatement>().ok());
     let lines: String = known.map(|known| format!("{}\n", known.key)).collect();
     let path = directory.join(PUBLIC);
-    durable::replace(&path, lines.as_bytes()).map_err(|source| KeyError::Io {
+    durable::publish(&path, lines.as_bytes()).map_err(|source| KeyError::Io {
         action: "write",
         path,
         source,

@@ -153,6 +153,10 @@ impl Database {
                 None => return Ok(None),
             },
         };
+        if known.is_none() {
+            let caught_up = self.catch_up(&graph);
+            caught_up.map_err(|error| ReceiptError::Behind(chain(&error)))?;
+        }
         let (size, root) = graph.ledger_root();
         let signed = match known.filter(|known| known.signed.head().size() == size) {
             Some(known) => known.signed,

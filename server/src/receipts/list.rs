@@ -119,7 +119,7 @@ impl List {
             if statement.incarnation < own_since {
                 return Ok(true);
             }
-            let opening = Opening::decode(stated.private).ok();
+            let opening = super::openings::kept_opening(&statement, stated.private)?;
             let is_own = |opening: &Opening| opening.principal == context.caller.actor;
             if sees_all(context) || opening.as_ref().is_some_and(is_own) {
                 if let Some(opening) = &opening {

@@ -12,8 +12,10 @@ mod key_procedures;
 mod keys;
 mod ledgers;
 mod list;
+mod openings;
 mod outbox;
 mod ownership;
+mod pins;
 mod policy;
 mod procedures;
 mod queue;
@@ -27,6 +29,8 @@ mod values;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use retrograph_cypher::Concealed;
+use retrograph_engine::plan::corrected::SEMANTICS;
 use retrograph_engine::{
     Engine, OpenTransaction, Parameters, QueryError, Repeats, RowSink, RunOptions, RuntimeError,
     RuntimeKind, Summary,
@@ -52,10 +56,14 @@ use rows::HashedRows;
 
 pub(crate) use jobs::record_builds;
 pub use jobs::{JobKind, JobState, JobStep};
+pub use openings::check_openings;
+use pins::{Pins, Trailer};
+pub use pins::{is_time_observed, is_uncommitted};
 pub use policy::ReceiptPolicy;
 pub(crate) use procedures::register;
 pub use records::Recorder;
 pub use replay::{Difference, Replay, ReplayError, Verdict};
+pub use values::write as write_output;
 
 /// Within how many seconds a promise is to be kept: enough for another leader to be elected.
 const PROMISED_SECONDS: i64 = 10;
@@ -149,6 +157,9 @@ pub enum ReceiptError {
     /// Too many statements wait for the log.
     #[error("too many answers are waiting to be stated")]
     Full,
+    /// A member that has just started may have an older tree than one that it has signed.
+    #[error("this member has not caught up since its start: {0}")]
+    Behind(String),
     /// There is no thread to state answers.
     #[error("cannot start the thread that states answers")]
     Thread(#[from] std::io::Error),
@@ -239,10 +250,11 @@ impl Database {
         sink: &mut dyn RowSink,
     ) -> Result<(Summary, Option<Receipt>), QueryError> {
         let (graph, wants_receipt) = (scope.graph(), wanted != Wanted::Nothing);
-        let commit = match scope {
-            Scope::Alone(_) => &options.commit,
-            Scope::Within(transaction) => &transaction.options().commit,
+        let begun_with = match scope {
+            Scope::Alone(_) => options,
+            Scope::Within(transaction) => transaction.options(),
         };
+        let commit = &begun_with.commit;
         let stating = self
             .stating(graph)
             .map_err(|error| no_receipt(&error, None))?;
@@ -266,7 +278,7 @@ impl Database {
             now: Some(now),
             ..options.clone()
         };
-        let secret = Secret(rand::random());
+        let (secret, horizon, none) = (Secret(rand::random()), graph.horizon(), Parameters::new());
         let asked = |parameters| Asked {
             graph: Arc::clone(graph),
             text: text.to_owned(),
@@ -281,19 +293,33 @@ impl Database {
         let summary = match ran {
             Ok(summary) => summary,
             Err(error) => {
-                // What has left is stated all the same, as far as it can be: the failure is what counts.
-                if let Some((version, valid_at)) = seen.view {
-                    let _ = self.keep(Answered {
-                        asked: asked(parameters),
-                        version,
-                        time: None,
-                        valid_at,
-                        plan: Plan::NotReplayable,
-                        pins: None,
-                        rows: seen.rows,
-                        order: seen.order,
-                        is_complete: false,
-                    });
+                // What has left is stated all the same. The message of a failure may hold data, too.
+                let has_read = !matches!(error, QueryError::Compile(_) | QueryError::Refused(_))
+                    && !error.code().is_transient();
+                let latest = || match scope {
+                    Scope::Alone(_) => graph.latest(),
+                    Scope::Within(transaction) => transaction.view(),
+                };
+                let Some(version) = seen.view.or_else(|| has_read.then(latest)) else {
+                    return Err(error);
+                };
+                let is_secret = Concealed::of(text).is_secret();
+                let answered = Answered {
+                    asked: asked(if is_secret { &none } else { parameters }),
+                    version,
+                    time: None,
+                    valid_at: None,
+                    plan: Plan::NotReplayable,
+                    pins: None,
+                    rows: seen.rows,
+                    order: seen.order,
+                    is_complete: false,
+                };
+                if policy.is_required && has_read {
+                    self.state(answered).map_err(|error| error.of_query(None))?;
+                } else {
+                    // The failure is what the caller is told.
+                    let _ = self.keep(answered);
                 }
                 return Err(error);
             }
@@ -307,7 +333,10 @@ impl Database {
         else {
             // An explained query has no answer.
             return match wants_receipt {
-                true => Err(ReceiptError::NoVersion.of_query(None)),
+                true => Err(RuntimeError::argument(
+                    "an explained query has no answer, and so no receipt; use PROFILE, or ask for none",
+                )
+                .into()),
                 false => Ok((summary, None)),
             };
         };
@@ -316,21 +345,36 @@ impl Database {
         let plan = match summary.repeats {
             Repeats::Never => Plan::NotReplayable,
             _ if is_own => Plan::NotReplayable,
-            Repeats::Always => Plan::Deterministic,
-            Repeats::WithSamePlan => Plan::Pinned,
+            Repeats::Always if !summary.drawn.has_clock() => Plan::Deterministic,
+            Repeats::Always | Repeats::WithSamePlan => Plan::Pinned,
         };
-        let pins = match &summary.answers {
-            Some(answers) if plan == Plan::Pinned => Some(values::write_pins(now, answers).into()),
-            _ => None,
+        let flags = [
+            (pins::OBSERVED, graph.is_time_observed(version)?),
+            (pins::UNCOMMITTED, is_own),
+            (pins::VALID_AT_ASKED, begun_with.valid_at.is_some()),
+        ];
+        let pins = Pins {
+            now,
+            answers: summary.answers.clone().filter(|_| plan == Plan::Pinned),
+            trailer: Some(Trailer {
+                semantics: SEMANTICS,
+                flags: flags
+                    .into_iter()
+                    .filter_map(|(flag, is_set)| is_set.then_some(flag))
+                    .sum(),
+                circumstances: summary.circumstances,
+                horizon,
+                database: begun_with.origin.database.clone(),
+            }),
         };
-        let none = Parameters::new();
         let answered = Answered {
             asked: asked(if summary.is_secret { &none } else { parameters }),
             version,
             time: summary.time,
-            valid_at: summary.valid_at,
+            // The statement is public, and an instant in the text may be a parameter that is not.
+            valid_at: summary.valid_at.filter(|_| !summary.names_time),
             plan,
-            pins,
+            pins: Some(pins.encode().into()),
             rows: seen.rows,
             order: seen.order,
             is_complete: seen.is_complete,

@@ -4,8 +4,10 @@
 
 use std::sync::{Arc, Weak};
 
+use retrograph_engine::RequiredPrivileges;
 use retrograph_engine::functions::{CallContext, Procedure, version_named};
 use retrograph_engine::output::{NodeOutput, Output, RelationshipOutput, element_id};
+use retrograph_engine::plan::Access;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, Right};
 use retrograph_engine::{QueryError, Refusal, RuntimeError};
@@ -225,10 +227,10 @@ fn fetch_of_commit(database: &Arc<Database>) -> Procedure {
 fn replay(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        ("graph.replay", Needs::AUDIT),
+        ("graph.replay", Needs::READ),
         "Runs the query of a receipt again over the version that it read, and says whether the answer is `identical`, \
-         `differs`, is `not replayable` or `pruned`. With `against`, a moment, `changes` has the rows that were removed \
-         and added by then. The `opening` is needed if the graph does not keep it. For those who may audit.",
+         `differs`, is `not replayable`, `pruned` or of `other semantics`. With `against`, a moment, `changes` has the rows that were removed \
+         and added by then. The `opening` is needed if the graph does not keep it. For who asked, and those who may audit.",
         &[("id", Type::String), ("options", Type::Map)],
         1,
         &[
@@ -254,6 +256,18 @@ fn replay(database: &Arc<Database>) -> Procedure {
                 None | Some(Value::Null) => None,
                 Some(moment) => Some(moment_of(context, moment)?),
             };
+            let is_own = |opening: &Opening| opening.principal == context.caller.actor;
+            if !found.opening.as_ref().is_some_and(is_own) {
+                may_audit(context, "graph.replay")?;
+            }
+            if let (Some(_), Some(authorizer), false) =
+                (against, &context.caller.authorizer, sees_all(context))
+            {
+                authorizer.authorize(&RequiredPrivileges {
+                    reads_past: true,
+                    ..RequiredPrivileges::only(Access::Read)
+                })?;
+            }
             let replayed = match &found.opening {
                 None => Err(ReplayError::NoOpening),
                 Some(opening) => {
@@ -284,6 +298,7 @@ fn replay(database: &Arc<Database>) -> Procedure {
                 Err(error) => {
                     let verdict = match error {
                         ReplayError::Pruned(_) => "pruned",
+                        ReplayError::OtherSemantics(_) => "other semantics",
                         _ => "failed",
                     };
                     let none = || Value::List(Arc::default());

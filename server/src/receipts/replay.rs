@@ -3,8 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use retrograph_cypher::Detail;
 use retrograph_engine::functions::Ending;
-use retrograph_engine::{AsOf, Control, Output, QueryError, RowSink, RunOptions, Views};
+use retrograph_engine::plan::corrected::SEMANTICS;
+use retrograph_engine::{
+    AsOf, Circumstances, Control, Drawn, Origin, Output, QueryError, RowSink, RunOptions, Source,
+    Views,
+};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, GraphError};
@@ -12,8 +17,9 @@ use retrograph_ledger::Hash;
 use retrograph_receipt::{Opening, Plan, RowOrder, RowProof, Statement};
 use sha2::{Digest as _, Sha256};
 
+use super::pins::{Pins, VALID_AT_ASKED};
 use super::rows::HashedRows;
-use super::values::{read_parameters, read_pins};
+use super::values::read_parameters;
 use crate::database::Database;
 
 /// What came of a replay.
@@ -23,7 +29,7 @@ pub enum Verdict {
     Identical,
     /// Other rows.
     Differs,
-    /// The query does not repeat, or it ended early; it was not run.
+    /// The query does not repeat, it ended early, or it read a clock that its receipt does not have.
     NotReplayable,
 }
 
@@ -68,6 +74,11 @@ pub enum ReplayError {
     /// The version is not kept any more.
     #[error("pruned: the version of the answer is not kept any more")]
     Pruned(#[source] GraphError),
+    /// The release that made the receipt gave another meaning to its query.
+    #[error(
+        "the receipt is of a release that answered this query differently: {0}; see the changelog"
+    )]
+    OtherSemantics(String),
     /// The query failed.
     #[error(transparent)]
     Query(#[from] QueryError),
@@ -81,6 +92,7 @@ struct Answer {
     root: Hash,
     columns: Vec<Arc<str>>,
     rows: Counted,
+    drawn: Drawn,
 }
 
 #[derive(Default)]
@@ -122,37 +134,40 @@ impl Database {
         against: Option<Version>,
         ending: &Ending,
     ) -> Result<Replay, ReplayError> {
-        if !may_repeat(statement) {
-            return Ok(Replay {
-                verdict: Verdict::NotReplayable,
-                columns: Vec::new(),
-                differences: Vec::new(),
-            });
-        }
-        let then = Version(statement.version);
-        graph.read_at(then).map_err(ReplayError::Pruned)?;
-        let valid_at = statement.valid_time.map(SystemTime);
-        let is_compared = against.is_some();
-        let again = self.ask_again(
-            graph,
-            (statement, opening),
-            (then, valid_at),
-            ending,
-            is_compared,
-        )?;
-        let verdict = match again.root == statement.answer {
-            true => Verdict::Identical,
-            false => Verdict::Differs,
+        let not_replayable = Replay {
+            verdict: Verdict::NotReplayable,
+            columns: Vec::new(),
+            differences: Vec::new(),
         };
+        let asking = match Asking::new(self, graph, statement, opening, ending) {
+            Err(ReplayError::Once) => return Ok(not_replayable),
+            asking => asking?,
+        };
+        let again = asking.fitting(
+            |options| asking.answer(options, against.is_some()),
+            |again| again.root,
+        );
+        let fits = again
+            .as_ref()
+            .is_ok_and(|again| again.root == statement.answer);
+        match asking.excuse(again.as_ref().map(|again| &again.drawn), fits) {
+            Some(ReplayError::Once) => return Ok(not_replayable),
+            Some(excuse) => return Err(excuse),
+            None => {}
+        }
+        let again = again?;
         let mut differences = Vec::new();
         if let Some(version) = against.map(|version| version.min(graph.latest())) {
-            let other =
-                self.ask_again(graph, (statement, opening), (version, None), ending, true)?;
+            let other = asking.answer(&asking.options_at(version)?, true)?;
             differences.extend(missing(&again.rows, &other.rows, false));
             differences.extend(missing(&other.rows, &again.rows, true));
         }
         Ok(Replay {
-            verdict,
+            verdict: if fits {
+                Verdict::Identical
+            } else {
+                Verdict::Differs
+            },
             columns: again.columns,
             differences,
         })
@@ -182,11 +197,243 @@ impl Database {
         number: u64,
         ending: &Ending,
     ) -> Result<Option<RowProof>, ReplayError> {
-        if !may_repeat(statement) {
+        let asking = Asking::new(self, graph, statement, opening, ending)?;
+        let proven = asking.fitting(|options| asking.proof(options, number), |(root, ..)| *root);
+        // A root that fits is a proof, whatever the clock was.
+        let excuse = match proven {
+            Ok((root, _, proof)) if root == statement.answer => return Ok(proof),
+            Ok((_, ref drawn, _)) => asking.excuse(Ok(drawn), false),
+            Err(ref error) => asking.excuse(Err(error), false),
+        };
+        Err(excuse.or(proven.err()).unwrap_or(ReplayError::OtherAnswer))
+    }
+}
+
+/// The query of a receipt, ready to be run again.
+struct Asking<'a> {
+    database: &'a Database,
+    graph: &'a Arc<Graph>,
+    statement: &'a Statement,
+    opening: &'a Opening,
+    pins: Option<Pins>,
+    /// What it was run with, as far as the receipt says.
+    options: RunOptions,
+}
+
+impl<'a> Asking<'a> {
+    fn new(
+        database: &'a Database,
+        graph: &'a Arc<Graph>,
+        statement: &'a Statement,
+        opening: &'a Opening,
+        ending: &Ending,
+    ) -> Result<Self, ReplayError> {
+        // A query that does not repeat may write, or call a procedure that does something.
+        if statement.plan == Plan::NotReplayable || !statement.is_complete {
             return Err(ReplayError::Once);
         }
         let then = Version(statement.version);
         graph.read_at(then).map_err(ReplayError::Pruned)?;
+        let pins = Pins::of(opening).map_err(|_| ReplayError::Opening)?;
+        let now = pins
+            .as_ref()
+            .map_or(SystemTime(statement.answered_at), |pins| pins.now);
+        let (circumstances, name) = match pins.as_ref().and_then(|pins| pins.trailer.as_ref()) {
+            Some(trailer) => (trailer.circumstances, trailer.database.clone()),
+            None => {
+                let guessed = Circumstances {
+                    transaction_us: now.0,
+                    clause_us: now.0.max(statement.system_time),
+                    latest: then,
+                    last: Version::MAX,
+                };
+                (
+                    guessed,
+                    database.graph_with(statement.graph).map(|(name, _)| name),
+                )
+            }
+        };
+        let options = RunOptions {
+            as_of: Some(AsOf::Version(then)),
+            valid_at: statement.valid_time.map(SystemTime),
+            now: Some(now),
+            circumstances: Some(circumstances),
+            answers: pins.as_ref().and_then(|pins| pins.answers.clone()),
+            origin: Origin {
+                database: name,
+                ..Origin::default()
+            },
+            is_anew: true,
+            drops_failing_rows: true,
+            is_read_only: true,
+            cancel: ending.cancel.clone(),
+            timeout: ending.timeout,
+            commit: CommitInfo {
+                actor: Arc::clone(&opening.principal),
+                ..CommitInfo::default()
+            },
+            ..RunOptions::default()
+        };
+        Ok(Self {
+            database,
+            graph,
+            statement,
+            opening,
+            pins,
+            options,
+        })
+    }
+
+    /// Runs it as stated. An older receipt does not say which version was the latest, so if the root differs it is run
+    /// once more with the version that was the latest when it was answered.
+    fn fitting<T>(
+        &self,
+        run: impl Fn(&RunOptions) -> Result<T, ReplayError>,
+        root: impl Fn(&T) -> Hash,
+    ) -> Result<T, ReplayError> {
+        let fits = |ran: &Result<T, ReplayError>| {
+            ran.as_ref()
+                .is_ok_and(|it| root(it) == self.statement.answer)
+        };
+        let first = run(&self.options);
+        if fits(&first)
+            || self
+                .pins
+                .as_ref()
+                .is_some_and(|pins| pins.trailer.is_some())
+        {
+            return first;
+        }
+        let latest = self
+            .graph
+            .reached_at(SystemTime(self.statement.answered_at));
+        let Some(latest) = latest
+            .ok()
+            .flatten()
+            .filter(|latest| latest.0 > self.statement.version)
+        else {
+            return first;
+        };
+        let second = run(&RunOptions {
+            circumstances: self
+                .options
+                .circumstances
+                .map(|it| Circumstances { latest, ..it }),
+            ..self.options.clone()
+        });
+        if fits(&second) { second } else { first }
+    }
+
+    /// The options for the same question at another version. The clock stays, so that changes come from data alone.
+    fn options_at(&self, version: Version) -> Result<RunOptions, ReplayError> {
+        let graph = self.graph;
+        let time = graph.version_time(version).map_err(QueryError::from)?;
+        let is_asked = self.pins.as_ref().and_then(|pins| pins.has(VALID_AT_ASKED)) == Some(true);
+        // What has ended since the last commit is gone now.
+        let instant = if version == graph.latest() {
+            graph.now().max(time)
+        } else {
+            time
+        };
+        Ok(RunOptions {
+            as_of: Some(AsOf::Version(version)),
+            valid_at: match is_asked {
+                true => self.options.valid_at,
+                false => graph.read_latest().valid_instant().map(|_| instant),
+            },
+            circumstances: self.options.circumstances.map(|it| Circumstances {
+                clause_us: time.0,
+                latest: version,
+                last: Version::MAX,
+                ..it
+            }),
+            drops_failing_rows: version.0 == self.statement.version,
+            ..self.options.clone()
+        })
+    }
+
+    /// Why a run says nothing for or against the receipt, if so. `fits` is whether it gave the stated root.
+    fn excuse(&self, ran: Result<&Drawn, &ReplayError>, fits: bool) -> Option<ReplayError> {
+        let has_drawn = |source| ran.is_ok_and(|drawn| drawn.has(source));
+        if self.pins.is_none() && ran.is_ok_and(Drawn::has_clock) {
+            return Some(ReplayError::Once);
+        }
+        let is_cut = match ran {
+            _ if fits => return None,
+            Ok(_) => has_drawn(Source::AllHistory),
+            Err(ReplayError::Query(QueryError::Compile(wrong))) => {
+                wrong.detail == Detail::TimeBeforeHistory
+            }
+            Err(ReplayError::Query(QueryError::Runtime(_))) => false,
+            Err(_) => return None,
+        };
+        let trailer = self.pins.as_ref().and_then(|pins| pins.trailer.as_ref());
+        let (version, horizon) = (
+            trailer.map_or(Version(0), |it| it.horizon),
+            self.graph.horizon(),
+        );
+        if is_cut && horizon > version {
+            return Some(ReplayError::Pruned(GraphError::BeforeHorizon {
+                version,
+                horizon,
+            }));
+        }
+        let reason = match trailer.map(|trailer| trailer.semantics) {
+            Some(SEMANTICS) => return None,
+            Some(_) => "it is a later one".to_owned(),
+            None if has_drawn(Source::TransactionTime) => return Some(ReplayError::Once),
+            None => match self
+                .database
+                .engine()
+                .corrected_forms(self.graph, &self.opening.text)
+            {
+                Ok(forms) if forms.is_empty() => return None,
+                Ok(forms) => format!("{} have been corrected since", forms.join(" and ")),
+                Err(error) => format!("the query is refused now ({error})"),
+            },
+        };
+        Some(ReplayError::OtherSemantics(reason))
+    }
+
+    fn run(&self, options: &RunOptions, rows: &mut HashedRows<'_>) -> Result<Drawn, ReplayError> {
+        let Opening {
+            text, parameters, ..
+        } = self.opening;
+        let parameters = read_parameters(parameters).ok_or(ReplayError::Opening)?;
+        let engine = self.database.engine();
+        Ok(engine
+            .run(self.graph, text, &parameters, options, rows)?
+            .drawn)
+    }
+
+    fn answer(&self, options: &RunOptions, keeps_rows: bool) -> Result<Answer, ReplayError> {
+        let (secret, order) = (&self.opening.secret, self.statement.order);
+        let mut counted = Counted::new();
+        let mut keep = |bytes: &[u8], row: &[Output]| {
+            let entry = counted.entry(bytes.to_vec());
+            entry.or_insert_with(|| (0, row.to_vec())).0 += 1;
+        };
+        let mut columns = Columns::default();
+        let mut rows = HashedRows::new(&mut columns, secret).in_order(order);
+        if keeps_rows {
+            rows = rows.keeping(&mut keep);
+        }
+        let drawn = self.run(options, &mut rows)?;
+        let root = rows.end().rows.root(secret, order).root;
+        Ok(Answer {
+            root,
+            columns: columns.0,
+            rows: counted,
+            drawn,
+        })
+    }
+
+    /// The root of the answer, what it drew on, and the proof of one row if it has so many.
+    fn proof(
+        &self,
+        options: &RunOptions,
+        number: u64,
+    ) -> Result<(Hash, Drawn, Option<RowProof>), ReplayError> {
         let (mut at, mut wanted, mut equal) = (0, None, 0);
         let mut rows: Vec<[u8; 32]> = Vec::new();
         let mut keep = |bytes: &[u8], _: &[Output]| {
@@ -201,88 +448,21 @@ impl Database {
             }
         };
         let mut columns = Columns::default();
-        let hashed = HashedRows::new(&mut columns, &opening.secret).in_order(statement.order);
+        let hashed =
+            HashedRows::new(&mut columns, &self.opening.secret).in_order(self.statement.order);
         let mut hashed = hashed.keeping(&mut keep);
-        let moment = (then, statement.valid_time.map(SystemTime));
-        self.run_again(graph, (statement, opening), moment, ending, &mut hashed)?;
+        let drawn = self.run(options, &mut hashed)?;
         let tree = hashed.into_tree().ok_or(ReplayError::Opening)?;
-        if tree.root().root != statement.answer {
-            return Err(ReplayError::OtherAnswer);
-        }
-        let which = match statement.order {
+        let which = match self.statement.order {
             RowOrder::Total => number,
             RowOrder::None => equal as u64,
         };
-        Ok(wanted.and_then(|row| tree.prove(&row, which)))
+        Ok((
+            tree.root().root,
+            drawn,
+            wanted.and_then(|row| tree.prove(&row, which)),
+        ))
     }
-
-    /// Runs the query of an opening again over a version.
-    fn run_again(
-        &self,
-        graph: &Arc<Graph>,
-        (statement, opening): (&Statement, &Opening),
-        (version, valid_at): (Version, Option<SystemTime>),
-        ending: &Ending,
-        rows: &mut HashedRows<'_>,
-    ) -> Result<(), ReplayError> {
-        let parameters = read_parameters(&opening.parameters).ok_or(ReplayError::Opening)?;
-        let pins = match &opening.pins {
-            None => None,
-            Some(pins) => Some(read_pins(pins).ok_or(ReplayError::Opening)?),
-        };
-        let (now, answers) = pins.unzip();
-        let options = RunOptions {
-            as_of: Some(AsOf::Version(version)),
-            valid_at,
-            now,
-            answers: answers.map(Arc::new),
-            is_anew: true,
-            drops_failing_rows: version.0 == statement.version,
-            is_read_only: true,
-            cancel: ending.cancel.clone(),
-            timeout: ending.timeout,
-            commit: CommitInfo {
-                actor: Arc::clone(&opening.principal),
-                ..CommitInfo::default()
-            },
-            ..RunOptions::default()
-        };
-        self.engine()
-            .run(graph, &opening.text, &parameters, &options, rows)?;
-        Ok(())
-    }
-
-    fn ask_again(
-        &self,
-        graph: &Arc<Graph>,
-        (statement, opening): (&Statement, &Opening),
-        moment: (Version, Option<SystemTime>),
-        ending: &Ending,
-        keeps_rows: bool,
-    ) -> Result<Answer, ReplayError> {
-        let mut counted = Counted::new();
-        let mut keep = |bytes: &[u8], row: &[Output]| {
-            let entry = counted.entry(bytes.to_vec());
-            entry.or_insert_with(|| (0, row.to_vec())).0 += 1;
-        };
-        let mut columns = Columns::default();
-        let mut rows = HashedRows::new(&mut columns, &opening.secret).in_order(statement.order);
-        if keeps_rows {
-            rows = rows.keeping(&mut keep);
-        }
-        self.run_again(graph, (statement, opening), moment, ending, &mut rows)?;
-        let root = rows.end().rows.root(&opening.secret, statement.order).root;
-        Ok(Answer {
-            root,
-            columns: columns.0,
-            rows: counted,
-        })
-    }
-}
-
-/// Whether a query may run again. One that does not repeat may write, or call a procedure that does something.
-fn may_repeat(statement: &Statement) -> bool {
-    statement.plan != Plan::NotReplayable && statement.is_complete
 }
 
 /// The rows of one answer that another has less often.

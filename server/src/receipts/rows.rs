@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_engine::{Control, Output, QueryError, RowSink, Ticket, Views};
-use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_receipt::cbor::Writer;
 use retrograph_receipt::{Answer, AnswerRoot, AnswerTree, RowOrder, Secret};
@@ -27,7 +27,7 @@ pub(super) struct HashedRows<'s> {
     order: Option<RowOrder>,
     /// Whether the client wanted no more before the last row.
     is_cut: bool,
-    view: Option<(Version, Option<SystemTime>)>,
+    view: Option<Version>,
     keep: Option<&'s mut Keep<'s>>,
 }
 
@@ -40,7 +40,7 @@ pub(super) struct Seen {
     /// Whether the client wanted all.
     pub is_complete: bool,
     /// The version, and the instant of valid time, that they are of, if there were any.
-    pub view: Option<(Version, Option<SystemTime>)>,
+    pub view: Option<Version>,
 }
 
 /// The rows of an answer.
@@ -188,10 +188,7 @@ impl RowSink for HashedRows<'_> {
                 self.answer = Some(Box::new(held.hash(self.secret, self.order())));
             }
         }
-        self.view.get_or_insert_with(|| {
-            let read = views.get(0);
-            (read.version(), read.valid_instant())
-        });
+        self.view.get_or_insert_with(|| views.get(0).version());
         let control = self.inner.row(row, views)?;
         self.is_cut |= control == Control::Stop;
         Ok(control)

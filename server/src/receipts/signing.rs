@@ -27,6 +27,7 @@ impl Database {
         if statement.incarnation < self.own_since(graph)? {
             return Ok(None);
         }
+        super::openings::kept_opening(&statement, &leaf.private)?;
         let mut inclusion = Inclusion {
             index: leaf.index,
             size: leaf.size,

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use coset::cbor::Value as Item;
 use retrograph_engine::output::{NodeOutput, Output, RelationshipOutput};
-use retrograph_engine::{Answers, Parameters, QueryError, Views};
-use retrograph_graph::ids::SystemTime;
+use retrograph_engine::{Parameters, QueryError, Views};
 use retrograph_graph::value::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time};
 use retrograph_graph::value::text::to_text;
 use retrograph_graph::value::{Point, Value, Vector};
@@ -29,7 +28,8 @@ pub(super) fn write_shown(
     Ok(())
 }
 
-fn write(output: &Output, out: &mut Writer) {
+/// Writes a value of a row as receipts hash it.
+pub fn write(output: &Output, out: &mut Writer) {
     match output {
         Output::Value(value) => write_plain(value, out),
         Output::List(items) => {
@@ -121,18 +121,6 @@ fn write_plain(value: &Value, out: &mut Writer) {
             out.text(&to_text(value));
         }
     }
-}
-
-/// What a query is to be given again that follows its plan: the time that it was told, and what the planner was.
-pub(super) fn write_pins(now: SystemTime, answers: &Answers) -> Vec<u8> {
-    [&now.0.to_be_bytes()[..], &answers.encode()].concat()
-}
-
-/// Reads what [`write_pins`] wrote; `None` if it is something else.
-pub(super) fn read_pins(bytes: &[u8]) -> Option<(SystemTime, Answers)> {
-    let (now, answers) = bytes.split_first_chunk()?;
-    let now = SystemTime(i64::from_be_bytes(*now));
-    Some((now, Answers::decode(answers).ok()?))
 }
 
 /// The parameters of a query as an opening has them.

@@ -9,6 +9,7 @@
 //! Everything on the left exists on a leader only. Apply and views exist on every member. The rows are those of
 //! a [`Replica`], which can be exchanged for a newer one while the graph is in use.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -354,6 +355,22 @@ impl Graph {
     /// There is no such version, or the store cannot be read.
     pub fn version_time(&self, version: Version) -> Result<SystemTime, GraphError> {
         self.replica().version_time(version)
+    }
+
+    /// Whether the time of a version is of this database's clock, and was not asserted by an import.
+    ///
+    /// # Errors
+    /// There is no such version, or the store cannot be read.
+    pub fn is_time_observed(&self, version: Version) -> Result<bool, GraphError> {
+        let observed_from = &self.replica().observed_from;
+        if version.0 >= observed_from.load(Ordering::Relaxed) {
+            return Ok(true);
+        }
+        let is_asserted = self.commit_header(version)?.map(|header| header.asserted);
+        if is_asserted == Some(false) {
+            observed_from.fetch_min(version.0, Ordering::Relaxed);
+        }
+        Ok(is_asserted != Some(true))
     }
 
     /// The header of a commit; `None` for version 0.

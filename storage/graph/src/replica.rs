@@ -46,6 +46,8 @@ pub(crate) struct Replica {
     /// That of the machine, once the store has it.
     pub identity: ArcSwapOption<Identity>,
     pub turns: ArcSwap<Vec<Turn>>,
+    /// The earliest version known to have a time of this database's clock. All later ones have one, too.
+    pub observed_from: AtomicU64,
     pub catalog: Arc<ArcSwap<Catalog>>,
     pub blocks: RwLock<Blocks>,
     pub counts: RwLock<foldhash::HashMap<Statistic, u64>>,
@@ -98,6 +100,7 @@ impl Replica {
         let replica = Self {
             identity: ArcSwapOption::new(machine.identity.clone()),
             turns: ArcSwap::from_pointee(turns::load(store.as_ref())?),
+            observed_from: AtomicU64::new(u64::MAX),
             machine: Mutex::new(machine),
             catalog,
             blocks: RwLock::new(blocks),

@@ -38,6 +38,17 @@ pub(crate) fn private(options: &mut OpenOptions) -> &mut OpenOptions {
     options
 }
 
+/// The same as [`replace`] for a file that everybody may read, such as a public key.
+///
+/// # Errors
+/// If it cannot be written.
+pub fn publish(path: &Path, content: &[u8]) -> io::Result<()> {
+    replace(path, content)?;
+    #[cfg(unix)]
+    fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

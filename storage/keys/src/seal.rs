@@ -86,7 +86,7 @@ pub enum LockReason {
         reason: String,
     },
     /// Others than the owner can read the machine key.
-    #[error("others can read the machine key {}: chmod 600 it, and rotate the keys it sealed", .0.display())]
+    #[error("others can read the machine key {}: chmod 600 it, start the server again, and rotate the signing key if others may have read it", .0.display())]
     ExposedMachineKey(PathBuf),
     /// What is sealed is not the secret part of this key.
     #[error("its sealed form is damaged")]

@@ -16,7 +16,7 @@ use crate::past::Point;
 #[command(
     after_help = "Example: retrograph verify r.cose --log-key signing.pub\n\n\
     The key is signing.pub of the data directory that made the receipt; have it from somebody you trust. With --store \
-    everything in the data directory is computed anew, while no server has it open."
+    the rows of the data directory are derived anew from its commits, while no server has it open."
 )]
 pub struct VerifyArguments {
     /// The receipt, or its promise
@@ -31,6 +31,9 @@ pub struct VerifyArguments {
     /// A row of the answer, as `retrograph disclose` wrote it
     #[arg(long, value_name = "FILE", conflicts_with = "store")]
     pub row: Option<PathBuf>,
+    /// A table as `--output json` printed it, which has to be the whole answer; needs the opening
+    #[arg(long, value_name = "FILE", requires = "receipt")]
+    pub rows: Option<PathBuf>,
     /// The promise that the receipt is to keep
     #[arg(long, value_name = "FILE", requires = "receipt")]
     pub promise: Option<PathBuf>,
@@ -178,9 +181,12 @@ pub struct DiscloseArguments {
 pub struct WitnessArguments {
     /// Where the ledger is published; the server lists its ledgers at /ledger/, and /ledger/system records them all
     pub ledger: String,
-    /// The file with the public keys that sign it, one a line
+    /// The file with the public keys that sign it, one a line; keys for which these vouch are trusted, too
+    #[arg(long, value_name = "FILE", required_unless_present = "root")]
+    pub log_key: Option<PathBuf>,
+    /// The file with the public key of a root; the keys that it has certified are trusted
     #[arg(long, value_name = "FILE")]
-    pub log_key: PathBuf,
+    pub root: Option<PathBuf>,
     /// The folder of the witness: its keys, and what it signed
     #[arg(long, value_name = "DIR")]
     pub keep: PathBuf,

@@ -6,7 +6,7 @@ use std::path::Path;
 use retrograph_graph::value::Value;
 
 use super::query;
-use super::receipt::{id_of, rows};
+use super::receipt::{rows, statement_of, use_graph_of};
 use crate::args::{AuditArguments, QueryArguments, ReceiptsAction};
 use crate::conversation::{Conversation, Proof};
 use crate::evidence::{write, write_file};
@@ -85,13 +85,12 @@ pub fn receipts(place: &Place, action: ReceiptsAction) -> Result<(), Failure> {
 
 /// Fetches the receipt that was promised, from whichever graph has it.
 fn redeem(place: &Place, promise: &Path, to: &Path) -> Result<(), Failure> {
-    let id = id_of(promise)?;
+    let statement = statement_of(promise)?;
     let mut session = query::begin(place, &QueryArguments::default())?;
-    for graph in session.graphs()? {
-        session.use_graph(&graph.name)?;
-        if let Some(proof) = fetch(&mut *session, id.as_str().into())? {
-            return write(to, &proof);
-        }
+    if use_graph_of(&mut *session, &statement)?
+        && let Some(proof) = fetch(&mut *session, Value::string(statement.id.to_string()))?
+    {
+        return write(to, &proof);
     }
     Err(Failure::new(
         "no graph here has this receipt for you; once the deadline has passed that `retrograph verify` tells, the promise is \
@@ -152,16 +151,25 @@ pub fn audit(place: &Place, arguments: AuditArguments) -> Result<(), Failure> {
     let wanted = wanted
         .into_iter()
         .filter_map(|(name, wanted)| Some(format!(" AND {name} = {}", literal(&wanted?))));
+    // The queries of the audit may leave receipts, which are not a part of it.
+    let mut session = query::begin(place, &QueryArguments::default())?;
+    session.use_graph(&graph)?;
+    let last =
+        format!("CALL graph.receipts({bounds}) YIELD answeredAt RETURN toString(max(answeredAt))");
+    let is_earlier = match rows(&*session, &last)?.first().and_then(|row| row.first()) {
+        Some(Value::String(last)) => format!("answeredAt <= datetime({})", literal(last)),
+        _ => "false".to_owned(),
+    };
     let found = format!(
         "CALL graph.receipts({bounds}) YIELD id, user, tenant, purpose, rows, complete, answeredAt \
-         WHERE true{}",
+         WHERE {is_earlier}{}",
         wanted.collect::<String>()
     );
     if let Some(folder) = export {
-        let mut session = query::begin(place, &QueryArguments::default())?;
-        session.use_graph(&graph)?;
         export_to(&mut *session, &found, &folder)?;
     }
+    // The report opens the data directory itself.
+    drop(session);
     let report = format!(
         "{found} RETURN user, purpose, count(*) AS answers, sum(rows) AS rows, \
          sum(CASE WHEN complete THEN 0 ELSE 1 END) AS endedEarly, \
@@ -177,7 +185,7 @@ pub fn audit(place: &Place, arguments: AuditArguments) -> Result<(), Failure> {
     let mut session = query::begin(place, &QueryArguments::default())?;
     session.use_graph(&graph)?;
     let gaps = format!(
-        "CALL graph.receipts({bounds}) YIELD run, number \
+        "CALL graph.receipts({bounds}) YIELD run, number, answeredAt WHERE {is_earlier} \
          WITH run, max(number) - min(number) + 1 - count(*) AS missing RETURN sum(missing)"
     );
     match rows(&*session, &gaps)?.first().and_then(|row| row.first()) {

@@ -127,11 +127,7 @@ fn certify(note: &Path, root: &Path, passphrase: &Path) -> Result<(), Failure> {
 fn trusted(arguments: &TrustedArguments) -> Result<(), Failure> {
     let ledger = PublishedLedger::new(&arguments.ledger, arguments.ca.as_deref())?.system();
     let records = ledger.records("keys")?;
-    let notes = records.iter().filter_map(|record| {
-        let note = SignedNote::parse(&record.data).ok()?;
-        Some((record, KeyStatement::read(&note).ok()?, note))
-    });
-    let notes: Vec<_> = notes.collect();
+    let notes = notes_of(&records);
     let mut roots = verifier_keys(&arguments.root)?;
     for (record, statement, _) in &notes {
         let is_of_root = statement
@@ -142,29 +138,68 @@ fn trusted(arguments: &TrustedArguments) -> Result<(), Failure> {
             roots.extend(new_root(arguments, &ledger, record, statement)?);
         }
     }
-    let mut trusted = TrustedKeys::new(roots.clone());
-    let mut waiting: Vec<_> = notes
-        .iter()
-        .filter(|(_, of, _)| !roots.contains(&of.key))
-        .collect();
+    let mut keys = vouched(&notes, &roots, &[]);
+    if keys.is_empty() {
+        return Err(Failure::new(
+            "the ledger records no key that this root vouches for",
+        ));
+    }
+    // The note of a trusted key names the key before it, whose receipts stay good.
+    let mut at = 0;
+    while let Some(key) = keys.get(at).cloned() {
+        let own = notes.iter().filter(|(_, of, note)| {
+            of.key == key && note.verify(std::slice::from_ref(&key)).is_ok()
+        });
+        for old in own.filter_map(|(_, of, _)| of.replaces.as_ref()) {
+            if !keys.contains(old) && !roots.contains(old) {
+                keys.push(old.clone());
+            }
+        }
+        at += 1;
+    }
+    let mut out = terminal::results();
+    for key in keys {
+        writeln!(out, "{key}")?;
+    }
+    Ok(())
+}
+
+/// A record that introduces a key.
+pub(super) type KeyNote<'r> = (&'r Record, KeyStatement, SignedNote);
+
+pub(super) fn notes_of(records: &[Record]) -> Vec<KeyNote<'_>> {
+    let notes = records.iter().filter_map(|record| {
+        let note = SignedNote::parse(&record.data).ok()?;
+        Some((record, KeyStatement::read(&note).ok()?, note))
+    });
+    notes.collect()
+}
+
+/// The `pinned` keys, and those for which they or the roots vouch, the newest first.
+pub(super) fn vouched(
+    notes: &[KeyNote<'_>],
+    roots: &[VerifierKey],
+    pinned: &[VerifierKey],
+) -> Vec<VerifierKey> {
+    let mut trusted = TrustedKeys::new(roots.to_vec());
+    for key in pinned {
+        trusted.pin(key.clone(), 0);
+    }
+    let is_new = |(_, of, _): &&KeyNote<'_>| !roots.contains(&of.key) && !pinned.contains(&of.key);
+    let mut waiting: Vec<_> = notes.iter().filter(is_new).collect();
     // A key may be certified after it has handed over to the next.
     loop {
         let before = waiting.len();
         waiting.retain(|(_, _, note)| trusted.learn(note).is_err());
         if waiting.len() == before {
-            break;
+            return trusted
+                .keys()
+                .iter()
+                .rev()
+                .map(|known| known.key.clone())
+                .collect();
         }
     }
-    if trusted.keys().is_empty() {
-        return Err(Failure::new(
-            "the ledger records no key that this root vouches for",
-        ));
-    }
-    let mut out = terminal::results();
-    for known in trusted.keys().iter().rev() {
-        writeln!(out, "{}", known.key)?;
-    }
-    Ok(())
 }
 
 /// The root that a record announces, if witnesses have seen that.

@@ -5,6 +5,7 @@ use std::path::Path;
 use retrograph_engine::Output;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::text::to_text;
+use retrograph_receipt::{ReceiptId, Statement};
 use retrograph_verify::stated;
 
 use super::query;
@@ -55,6 +56,11 @@ pub fn replay_in(
     }
     let verdict = to_text(verdict);
     match verdict.trim_matches('\'') {
+        "identical" if arguments.against.is_some() => terminal::remark(&format!(
+            "{} removed or added by then; over its own version the receipt replays as identical",
+            terminal::count(changes.len() as u64, "row")
+        )),
+        "other semantics" => terminal::remark(&format!("other semantics: {}", to_text(reason))),
         "identical" => terminal::remark("identical: the same rows over the same version"),
         "not replayable" => {
             terminal::remark(
@@ -76,39 +82,62 @@ pub(super) fn ask_about(
     path: &Path,
     open: Option<&Path>,
 ) -> Result<(), Failure> {
-    let id = id_of(path)?;
+    let statement = statement_of(path)?;
     let beside = opening_of(path);
     let open = open.or_else(|| Some(&*beside).filter(|path| path.exists()));
     let opening = match open {
         Some(path) => Value::Bytes(read(path)?.into()),
         None => Value::Null,
     };
-    let parameters = session.parameters_mut();
-    parameters.insert("id".to_owned(), id.as_str().into());
-    parameters.insert("opening".to_owned(), opening);
-    find(session)
+    session
+        .parameters_mut()
+        .insert("opening".to_owned(), opening);
+    match use_graph_of(session, &statement)? {
+        true => Ok(()),
+        false => Err(Failure::new("no graph here has this receipt for you")),
+    }
 }
 
-/// The id of the receipt in a file, which need not be signed by anybody known: the graph has to know it.
-pub(super) fn id_of(path: &Path) -> Result<String, Failure> {
-    let statement = stated(&read(path)?);
-    let statement = statement.map_err(|refusal| {
+/// What the receipt in a file states. It need not be signed by anybody known: the graph has to know it.
+pub(super) fn statement_of(path: &Path) -> Result<Statement, Failure> {
+    stated(&read(path)?).map_err(|refusal| {
         let path = path.display();
         Failure::new(format!("{path} is no receipt: {refusal}"))
-    })?;
-    Ok(statement.id.to_string())
+    })
 }
 
-/// Uses the graph that has the receipt with the id `$id`.
-fn find(session: &mut dyn Conversation) -> Result<(), Failure> {
-    let asked = "CALL graph.receipt($id) YIELD receipt RETURN [1]";
+/// Makes a statement the one that `$id` is of, and uses the graph that made it. If that is not here, a restored copy
+/// that has the receipt answers. False if there is none.
+pub(super) fn use_graph_of(
+    session: &mut dyn Conversation,
+    statement: &Statement,
+) -> Result<bool, Failure> {
+    let id = Value::string(statement.id.to_string());
+    session.parameters_mut().insert("id".to_owned(), id);
+    let own = ReceiptId(statement.graph).to_string().replace('-', "");
+    let mut copy = None;
     for graph in session.graphs()? {
         session.use_graph(&graph.name)?;
-        if !rows(session, asked)?.is_empty() {
-            return Ok(());
+        let id = rows(
+            session,
+            "CALL db.info() YIELD id RETURN [toLower(replace(id, '-', ''))]",
+        )?;
+        let is_own = id == [[Value::string(&*own)]];
+        let has_it = (is_own || copy.is_none())
+            && !rows(session, "CALL graph.receipt($id) YIELD receipt RETURN [1]")?.is_empty();
+        if is_own {
+            return Ok(has_it);
         }
+        copy = copy.or(has_it.then_some(graph.name));
     }
-    Err(Failure::new("no graph here has this receipt for you"))
+    let Some(name) = copy else {
+        return Ok(false);
+    };
+    terminal::remark(&format!(
+        "the graph of the receipt is not here; its restored copy `{name}` answers"
+    ));
+    session.use_graph(&name)?;
+    Ok(true)
 }
 
 /// The rows of a query that returns one list a row.

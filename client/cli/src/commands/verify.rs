@@ -3,11 +3,13 @@
 use std::path::Path;
 
 use retrograph_engine::Output;
+use retrograph_graph::commit::CommitHeader;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_heads::SignedHead;
 use retrograph_receipt::cbor::diagnostic;
 use retrograph_receipt::{Opening, Plan, RowOrder, Statement};
+use retrograph_server::{is_time_observed, is_uncommitted};
 use retrograph_verify::{
     Element, Refusal, TreeHead, check_commit, check_promise, check_property, is_commit, is_promise,
     read_property,
@@ -21,7 +23,7 @@ use crate::manifest::Manifest;
 use crate::moment::format_instant;
 use crate::output::Printer;
 use crate::published::PublishedLedger;
-use crate::terminal;
+use crate::{answer, terminal};
 
 /// What was found to hold.
 type Facts = Vec<(&'static str, String)>;
@@ -81,17 +83,25 @@ fn shown(bytes: &[u8]) -> String {
     diagnostic(bytes).unwrap_or_default()
 }
 
-fn of_statement(statement: &Statement) -> Facts {
+/// How the time of a version is called. Unless it is shown to be of the database's clock, an import may have asserted it.
+const fn time_label(is_observed: bool) -> &'static str {
+    if is_observed { "of" } else { "said to be of" }
+}
+
+fn of_statement(statement: &Statement, opening: Option<&Opening>) -> Facts {
     let repeats = match statement.plan {
         Plan::Deterministic => "yes",
-        Plan::Pinned => "with the same plan",
+        Plan::Pinned => "with the same plan and clock",
         Plan::NotReplayable => "no",
     };
     let mut facts = vec![
         ("id", statement.id.to_string()),
         ("ledger", statement.ledger.to_string()),
         ("version", statement.version.to_string()),
-        ("of", instant(statement.system_time)),
+        (
+            time_label(opening.is_some_and(is_time_observed)),
+            instant(statement.system_time),
+        ),
         ("answered", instant(statement.answered_at)),
         ("answer", statement.answer.to_string()),
         ("repeats", repeats.to_owned()),
@@ -102,33 +112,70 @@ fn of_statement(statement: &Statement) -> Facts {
             .map(|valid| ("valid at", instant(valid))),
     );
     if !statement.is_complete {
-        facts.push(("rows", "not all: the client wanted no more".to_owned()));
+        facts.push((
+            "rows",
+            "not all: the query failed, or the client wanted no more".to_owned(),
+        ));
     }
+    let writes = match opening.and_then(is_uncommitted) {
+        Some(true) => {
+            Some("of a transaction that was still open: this does not prove that it was committed")
+        }
+        None if statement.plan == Plan::NotReplayable => {
+            Some("if it wrote, this does not prove that it was committed")
+        }
+        _ => None,
+    };
+    facts.extend(writes.map(|writes| ("writes", writes.to_owned())));
     facts
 }
 
-/// What the opening says that is named, or that lies beside a file.
+/// What an opening says, and whether the table of `--rows` is its answer.
 fn of_opening(
-    file: &Path,
-    given: Option<&Path>,
-    check: impl Fn(&[u8]) -> Result<Opening, Refusal>,
+    statement: &Statement,
+    opening: Option<&Opening>,
+    table: Option<&Path>,
 ) -> Result<Facts, Failure> {
-    let beside = opening_of(file);
-    let Some(path) = given.or_else(|| Some(&*beside).filter(|path| path.exists())) else {
-        return Ok(Vec::new());
+    let Some(opening) = opening else {
+        let message = "--rows needs the opening: say with --open where it is";
+        return table.map_or(Ok(Vec::new()), |_| Err(Failure::of(Kind::Usage, message)));
     };
-    let opening = check(&read(path)?).map_err(|refusal| {
-        Failure::new(format!("{} is not its opening: {refusal}", path.display()))
-    })?;
     let mut facts = vec![("principal", opening.principal.to_string())];
     facts.extend(
         opening
             .purpose
+            .as_ref()
             .map(|purpose| ("purpose", purpose.to_string())),
     );
     facts.push(("rows", opening.rows.to_string()));
     facts.push(("query", opening.text.to_string()));
+    facts.push(("parameters", shown(&opening.parameters)));
+    if let Some(table) = table {
+        answer::check(table, statement, opening)?;
+        let part = if statement.is_complete {
+            ""
+        } else {
+            ", as far as it was sent"
+        };
+        facts.push(("table", format!("is the answer{part}")));
+    }
     Ok(facts)
+}
+
+/// The opening that is named, or that lies beside a file.
+fn read_opening(
+    file: &Path,
+    given: Option<&Path>,
+    check: impl Fn(&[u8]) -> Result<Opening, Refusal>,
+) -> Result<Option<Opening>, Failure> {
+    let beside = opening_of(file);
+    let Some(path) = given.or_else(|| Some(&*beside).filter(|path| path.exists())) else {
+        return Ok(None);
+    };
+    let opening = check(&read(path)?).map_err(|refusal| {
+        Failure::new(format!("{} is not its opening: {refusal}", path.display()))
+    })?;
+    Ok(Some(opening))
 }
 
 fn of_promise(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Facts, Failure> {
@@ -141,17 +188,26 @@ fn of_promise(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Fa
         return Err(Failure::of(Kind::Usage, message));
     }
     let promised = check_promise(&read(file)?, &evidence::keys(key)?).map_err(worthless(file))?;
-    let mut facts = of_statement(&promised.statement);
+    let opening = read_opening(file, arguments.open.as_deref(), |it| {
+        promised.check_opening(it)
+    })?;
+    let mut facts = of_statement(&promised.statement, opening.as_ref());
     let deadline = promised.deadline.saturating_mul(1_000_000);
     facts.insert(2, ("promised by", instant(deadline)));
-    let check = |opening: &[u8]| promised.check_opening(opening);
-    facts.extend(of_opening(file, arguments.open.as_deref(), check)?);
+    facts.extend(of_opening(
+        &promised.statement,
+        opening.as_ref(),
+        arguments.rows.as_deref(),
+    )?);
     Ok(facts)
 }
 
 fn of_receipt(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Facts, Failure> {
     let checked = evidence::receipt(file, key)?;
-    let mut facts = of_statement(&checked.statement);
+    let opening = read_opening(file, arguments.open.as_deref(), |it| {
+        checked.check_opening(it)
+    })?;
+    let mut facts = of_statement(&checked.statement, opening.as_ref());
     facts.insert(
         2,
         (
@@ -159,8 +215,11 @@ fn of_receipt(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Fa
             format!("{} of {}", checked.index, checked.head.size),
         ),
     );
-    let check = |opening: &[u8]| checked.check_opening(opening);
-    facts.extend(of_opening(file, arguments.open.as_deref(), check)?);
+    facts.extend(of_opening(
+        &checked.statement,
+        opening.as_ref(),
+        arguments.rows.as_deref(),
+    )?);
     if let Some(path) = &arguments.promise {
         let promised = check_promise(&read(path)?, &evidence::keys(key)?);
         let kept = promised.and_then(|promised| promised.check_kept(&checked));
@@ -184,7 +243,12 @@ fn of_receipt(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Fa
 }
 
 fn of_commit(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Facts, Failure> {
-    let of_answers = [&arguments.row, &arguments.open, &arguments.promise];
+    let of_answers = [
+        &arguments.row,
+        &arguments.rows,
+        &arguments.open,
+        &arguments.promise,
+    ];
     if of_answers.into_iter().any(Option::is_some) {
         let message = format!(
             "{} is of a commit, and that needs the receipt of an answer",
@@ -196,11 +260,7 @@ fn of_commit(file: &Path, key: &Path, arguments: &VerifyArguments) -> Result<Fac
     let checked = check_commit(&read(file)?, &keys, &keys).map_err(worthless(file))?;
     let today = of_ledger((&checked.ledger, &checked.head), key, arguments)?;
     let header = checked.header;
-    let when = if header.is_asserted {
-        "said to be of"
-    } else {
-        "of"
-    };
+    let when = time_label(!header.is_asserted);
     let mut facts = vec![
         ("ledger", checked.ledger),
         (
@@ -245,7 +305,10 @@ fn of_ledger(
         let of_others =
             |error| Failure::new(format!("the ledger has a tree head of others: {error}"));
         head.verify(&verifier_keys(key)?).map_err(of_others)?;
-        leads_to(proven.1, &tree(head.head()), Some(ledger))?;
+        let (name, origin) = (proven.0, head.head().origin());
+        // A restored graph goes on from the receipts that it has kept, under another name.
+        let led = leads_to(proven.1, &tree(head.head()), Some(ledger));
+        led.map_err(|failure| other_ledger(name, origin).unwrap_or(failure))?;
         facts.push((
             "ledger today",
             format!("goes on, {} leaves", head.head().size()),
@@ -256,6 +319,24 @@ fn of_ledger(
         facts.push(("tree head", under_head(proven, &head, ledger.as_ref())?));
     }
     Ok(facts)
+}
+
+/// The id of the graph, with which the name of a ledger ends.
+fn graph_of(ledger: &str) -> &str {
+    ledger.rsplit('/').next().unwrap_or(ledger)
+}
+
+/// Why a proof of the ledger `name` is not in the ledger `origin`, if they are not the same one.
+fn other_ledger(name: &str, origin: &str) -> Option<Failure> {
+    let id = graph_of(name);
+    (name != origin).then(|| {
+        Failure::new(match id == graph_of(origin) {
+            true => format!(
+                "the proof is of {name}, and belongs to a part of the history that {origin} lost in a restore or a recovery"
+            ),
+            false => format!("that is the ledger {origin}, and the proof is of {name}: give --ledger …/ledger/{id}"),
+        })
+    })
 }
 
 fn needs_ledger() -> Failure {
@@ -292,14 +373,16 @@ fn under_head(
     ledger: Option<&PublishedLedger>,
 ) -> Result<String, Failure> {
     let (origin, head) = (head.head().origin(), tree(head.head()));
-    if *origin == *name {
+    if graph_of(origin) == graph_of(name) {
         leads_to(proven, &head, ledger)?;
         return Ok(format!("holds it, {} leaves", head.size));
     }
     let ledger = ledger.ok_or_else(needs_ledger)?;
     let record = ledger.recorded_head(proven.size)?;
     let recorded = String::from_utf8_lossy(&record.data).parse::<retrograph_heads::TreeHead>();
-    let recorded = recorded.ok().filter(|recorded| *recorded.origin() == *name);
+    let recorded = recorded
+        .ok()
+        .filter(|recorded| graph_of(recorded.origin()) == graph_of(name));
     let recorded =
         recorded.ok_or_else(|| Failure::new("the record is no tree head of this ledger"))?;
     leads_to(proven, &tree(&recorded), Some(ledger))?;
@@ -315,6 +398,7 @@ fn of_property(file: &Path, key: &Path) -> Result<Facts, Failure> {
     let head = SignedHead::parse(proof.head.as_bytes()).map_err(worthless(file))?;
     head.verify(&verifier_keys(key)?).map_err(worthless(file))?;
     let written = check_property(&proof, &tree(head.head())).map_err(worthless(file))?;
+    let header = CommitHeader::decode(&proof.write.header).map_err(worthless(file))?;
     let element = match written.element {
         Element::Node(id) => format!("n:{id}"),
         Element::Relationship(id) => format!("r:{id}"),
@@ -323,7 +407,7 @@ fn of_property(file: &Path, key: &Path) -> Result<Facts, Failure> {
     Ok(vec![
         ("ledger", head.head().origin().to_owned()),
         ("version", written.version.to_string()),
-        ("of", instant(written.time)),
+        (time_label(!header.asserted), instant(written.time)),
         ("actor", written.actor),
         ("element", element),
         ("property", written.name.unwrap_or_else(unnamed)),

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use retrograph_graph::ids::Version;
 use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphError};
 use retrograph_ledger::verify_consistency;
 use retrograph_receipt::{Opening, ReceiptId, Statement};
 use retrograph_server::{Database, Verdict};
+use retrograph_server::{ReplayError, check_openings};
 use retrograph_verify::TreeHead;
 
 use crate::args::VerifyArguments;
@@ -83,14 +85,32 @@ pub fn verify_store(data: &Path, arguments: &VerifyArguments) -> Result<(), Fail
     }
     graphs.push(("system".into(), Arc::clone(database.system_graph())));
     for (name, graph) in &graphs {
-        let found = graph.check_rows();
-        let found = found.map_err(|error| Failure::new(format!("{name}: {}", chain(&error))))?;
+        let wrong = |error: GraphError| Failure::new(format!("{name}: {}", chain(&error)));
+        let found = graph.check_rows().map_err(wrong)?;
+        let without_opening = check_openings(graph, &|| Ok(())).map_err(wrong)?;
         terminal::remark(&format!(
             "{name}: {}, {} and {} are right, and the ledger follows from them",
             terminal::count(found.commits, "commit"),
             terminal::count(found.statements, "statement"),
             terminal::count(found.rows, "index row"),
         ));
+        let limits = [
+            (without_opening, "receipts whose opening is not kept here"),
+            (
+                found.before_horizon,
+                "records up to the horizon, which no hash that is kept covers",
+            ),
+            (
+                found.unknown_leaves,
+                "leaves whose entries an older program did not keep",
+            ),
+        ];
+        for (count, what) in limits.into_iter().filter(|(count, _)| *count > 0) {
+            terminal::remark(&format!(
+                "{name}: not proven: {what}: {}",
+                terminal::number(count)
+            ));
+        }
     }
     let Some(known) = known else {
         terminal::remark(
@@ -114,17 +134,30 @@ pub fn verify_store(data: &Path, arguments: &VerifyArguments) -> Result<(), Fail
 /// Builds a graph anew from its commits up to a tree head, and runs the queries of the receipts under that head there.
 fn replay_rebuilt(
     database: &Database,
-    (name, graph): (&str, &Graph),
+    (name, graph): (&str, &Arc<Graph>),
     head: &TreeHead,
 ) -> Result<(), Failure> {
     let folder = tempfile::tempdir()?;
     let store = RocksStore::open(folder.path(), &RocksOptions::default());
-    let rebuilt = graph.rebuild(
-        (head.size, &head.root),
-        Arc::new(store.map_err(GraphError::from)?),
-    );
-    let rebuilt = rebuilt
-        .map_err(|error| Failure::new(format!("{name} cannot be built anew: {}", chain(&error))))?;
+    let (rebuilt, how) = if graph.horizon() > Version(0) {
+        (
+            Arc::clone(graph),
+            "history was given up, so it is not built anew but asked as it is".to_owned(),
+        )
+    } else {
+        let rebuilt = graph.rebuild(
+            (head.size, &head.root),
+            Arc::new(store.map_err(GraphError::from)?),
+        );
+        let rebuilt = rebuilt.map_err(|error| {
+            Failure::new(format!("{name} cannot be built anew: {}", chain(&error)))
+        })?;
+        let how = format!(
+            "built anew from {}",
+            terminal::count(rebuilt.latest().0, "commit")
+        );
+        (rebuilt, how)
+    };
     let mut verdicts: BTreeMap<&str, u64> = BTreeMap::new();
     let mut wrong = None;
     graph.statements([[0; 16], [0xff; 16]], |stated| {
@@ -146,6 +179,8 @@ fn replay_rebuilt(
                 wrong.get_or_insert_with(|| format!("receipt {} differs", statement.id));
                 "different"
             }
+            Some(Err(ReplayError::OtherSemantics(_))) => "of other semantics",
+            Some(Err(ReplayError::Pruned(_))) => "pruned",
             Some(Err(error)) => {
                 wrong.get_or_insert_with(|| format!("receipt {}: {}", statement.id, chain(&error)));
                 "failed"
@@ -158,8 +193,7 @@ fn replay_rebuilt(
         .iter()
         .map(|(verdict, count)| format!(", {count} {verdict}"));
     terminal::remark(&format!(
-        "{name}: built anew from {}; {}{}",
-        terminal::count(rebuilt.latest().0, "commit"),
+        "{name}: {how}; {}{}",
         terminal::count(verdicts.values().sum(), "answer"),
         counts.collect::<String>(),
     ));

@@ -1,12 +1,13 @@
 //! `retrograph witness`: follows the ledgers of others and signs what only grows.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use retrograph_heads::{Refusal, SignedHead, Submission, WatchedLog, Witness};
 use retrograph_keys::{FileKeys, KeyName, KeyStore, Seal, VerifierKey, durable};
 
+use super::key::{notes_of, vouched};
 use crate::args::WitnessArguments;
 use crate::evidence::verifier_keys;
 use crate::failure::Failure;
@@ -15,30 +16,37 @@ use crate::terminal;
 
 /// `retrograph witness`
 pub fn witness(arguments: &WitnessArguments) -> Result<(), Failure> {
-    let keys = verifier_keys(&arguments.log_key)?;
-    let ledger = PublishedLedger::new(&arguments.ledger, arguments.ca.as_deref())?;
-    let first = ledger.head()?;
-    let witness = open(&arguments.keep, &arguments.name, &first, keys)?;
-    let mut is_first = true;
+    let keys_in = |file: &Option<PathBuf>| file.as_deref().map_or(Ok(Vec::new()), verifier_keys);
+    let mut watch = Watch {
+        arguments,
+        given: keys_in(&arguments.log_key)?,
+        roots: keys_in(&arguments.root)?,
+        ledger: PublishedLedger::new(&arguments.ledger, arguments.ca.as_deref())?,
+        origin: None,
+        open: None,
+    };
+    // What was said last, so that it is not said in every round.
+    let mut said = None;
     loop {
-        match sign(&witness, &ledger, &arguments.keep) {
-            Ok(size) if is_first => {
-                let origin = first.head().origin();
-                let leaves = terminal::count(size, "leaf");
-                terminal::remark(&format!("signed {leaves} of {origin}"));
+        match (watch.round(), arguments.every) {
+            (Ok(head), _) => {
+                if said.replace(String::new()) != Some(String::new()) {
+                    let (size, origin) = (head.head().size(), head.head().origin());
+                    let leaves = if size == 1 { "leaf" } else { "leaves" };
+                    terminal::remark(&format!(
+                        "signed {} {leaves} of {origin}",
+                        terminal::number(size)
+                    ));
+                }
             }
-            Ok(_) => {}
-            // A ledger that cannot be reached now may be later; one that was rewritten will not be whole again.
-            Err(Trouble::Unreachable(failure)) if arguments.every.is_some() => {
-                terminal::complain(&failure.to_string());
+            (Err(Trouble::Passing(failure)), Some(_)) => {
+                let text = failure.to_string();
+                if said.replace(text.clone()).as_ref() != Some(&text) {
+                    terminal::complain(&text);
+                }
             }
-            Err(Trouble::Unreachable(failure)) => return Err(failure),
-            Err(Trouble::Refused(refusal)) => {
-                let reason = retrograph_errors::chain(&refusal);
-                return Err(Failure::new(format!("not signed: {reason}")));
-            }
+            (Err(Trouble::Passing(failure) | Trouble::Final(failure)), _) => return Err(failure),
         }
-        is_first = false;
         match arguments.every {
             Some(pause) => std::thread::sleep(pause),
             None => return Ok(()),
@@ -46,9 +54,76 @@ pub fn witness(arguments: &WitnessArguments) -> Result<(), Failure> {
     }
 }
 
+/// Why a head was not signed.
 enum Trouble {
-    Unreachable(Failure),
-    Refused(Refusal),
+    /// The next one may be: a ledger that cannot be reached or is behind may recover.
+    Passing(Failure),
+    /// A ledger that was rewritten will not be whole again.
+    Final(Failure),
+}
+
+/// A ledger that is followed.
+struct Watch<'a> {
+    arguments: &'a WitnessArguments,
+    given: Vec<VerifierKey>,
+    roots: Vec<VerifierKey>,
+    ledger: PublishedLedger,
+    /// The name that the ledger had at first.
+    origin: Option<String>,
+    /// The witness, and the keys of the ledger that it trusts.
+    open: Option<(Witness, Vec<VerifierKey>)>,
+}
+
+impl Watch<'_> {
+    /// Signs the newest head.
+    fn round(&mut self) -> Result<SignedHead, Trouble> {
+        let head = self.ledger.head().map_err(Trouble::Passing)?;
+        let origin = head.head().origin();
+        if self.origin.get_or_insert_with(|| origin.to_owned()) != origin {
+            return Err(Trouble::Final(Failure::new(format!(
+                "not signed: the ledger is called {origin} now, as after a restore or a recovery; start the witness \
+                 again to follow it"
+            ))));
+        }
+        // The witness holds a lock on its folder, so it is closed before it is opened with other keys.
+        let known = self
+            .open
+            .take()
+            .filter(|(_, keys)| head.verify(keys).is_ok());
+        let (witness, keys) = match known {
+            Some(known) => known,
+            None => {
+                let keys = self.keys_for(&head).map_err(Trouble::Passing)?;
+                let WitnessArguments { keep, name, .. } = self.arguments;
+                (
+                    open(keep, name, &head, keys.clone()).map_err(Trouble::Final)?,
+                    keys,
+                )
+            }
+        };
+        let (witness, _) = self.open.insert((witness, keys));
+        sign(witness, &self.ledger, &head, &self.arguments.keep)?;
+        Ok(head)
+    }
+
+    /// Trusted keys of which one has signed a head. The note about a new key is recorded a moment after its first use.
+    fn keys_for(&self, head: &SignedHead) -> Result<Vec<VerifierKey>, Failure> {
+        if head.verify(&self.given).is_ok() {
+            return Ok(self.given.clone());
+        }
+        for pause in [0, 1, 2].map(Duration::from_secs) {
+            std::thread::sleep(pause);
+            let records = self.ledger.system().records("keys")?;
+            let keys = vouched(&notes_of(&records), &self.roots, &self.given);
+            if head.verify(&keys).is_ok() {
+                return Ok(keys);
+            }
+        }
+        Err(Failure::new(
+            "not signed: no known key vouches for the key of the tree head. After `receipts rotate-key --lost`, give \
+             --root, or the new key with --log-key",
+        ))
+    }
 }
 
 /// The witness whose keys and heads are in a folder, which is made if there is none.
@@ -79,9 +154,13 @@ fn open(
     Ok(witness)
 }
 
-/// Signs the newest head, if it goes on from the last one, and leaves it in a folder for others; gives its size.
-fn sign(witness: &Witness, ledger: &PublishedLedger, folder: &Path) -> Result<u64, Trouble> {
-    let head = ledger.head().map_err(Trouble::Unreachable)?;
+/// Signs a head, if it goes on from the last one, and leaves it in a folder for others.
+fn sign(
+    witness: &Witness,
+    ledger: &PublishedLedger,
+    head: &SignedHead,
+    folder: &Path,
+) -> Result<(), Trouble> {
     let size = head.head().size();
     let submission = |old_size, proof| Submission {
         old_size,
@@ -91,20 +170,30 @@ fn sign(witness: &Witness, ledger: &PublishedLedger, folder: &Path) -> Result<u6
     let signed = match witness.cosign(submission(0, Vec::new()), now()) {
         Err(Refusal::OtherOldSize { last }) if last <= size => {
             let proof = ledger.consistency(last, size);
-            let proof = proof.map_err(Trouble::Unreachable)?;
+            let proof = proof.map_err(Trouble::Passing)?;
             witness.cosign(submission(last, proof), now())
+        }
+        Err(Refusal::OtherOldSize { last }) => {
+            return Err(Trouble::Passing(Failure::new(format!(
+                "not signed: the ledger is behind: it has {size} leaves, and {last} were signed here. A member that \
+                 lags catches up; an old copy that was put back shows as a fork once it has as many"
+            ))));
         }
         signed => signed,
     };
-    let line = signed.map_err(Trouble::Refused)?;
+    let line = signed.map_err(|refusal| {
+        Trouble::Final(Failure::new(format!(
+            "not signed: {}",
+            retrograph_errors::chain(&refusal)
+        )))
+    })?;
     let path = folder.join("latest.head");
-    durable::replace(&path, format!("{head}{line}").as_bytes()).map_err(|error| {
-        Trouble::Unreachable(Failure::new(format!(
+    durable::publish(&path, format!("{head}{line}").as_bytes()).map_err(|error| {
+        Trouble::Passing(Failure::new(format!(
             "cannot write {}: {error}",
             path.display()
         )))
-    })?;
-    Ok(size)
+    })
 }
 
 /// Seconds since 1970.

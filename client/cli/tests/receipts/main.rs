@@ -2,6 +2,7 @@
 
 mod disclosure;
 mod jobs;
+mod replay;
 #[path = "../support/mod.rs"]
 mod support;
 mod trust;

@@ -131,6 +131,9 @@ fn a_witness_signs_what_grows_and_refuses_another_past() {
     // The operator puts back an old copy and lets something else have happened.
     fs::remove_dir_all(&data).expect("it can be removed");
     copy(&before, &data);
+    let served = Served::start(&retrograph);
+    assert!(witness(&served).failure(1).contains("the ledger is behind"));
+    served.stop();
     for name in ["Eve", "Eva"] {
         let other = format!("CREATE (:Person {{name: '{name}'}})");
         retrograph.query(&other).success();
@@ -139,6 +142,79 @@ fn a_witness_signs_what_grows_and_refuses_another_past() {
     let refused = witness(&served).failure(1);
     assert!(refused.contains("not signed"), "{refused}");
     served.stop();
+}
+
+#[test]
+fn a_witness_follows_a_key_that_is_vouched_for_and_no_other() {
+    let retrograph = asked();
+    let directory = retrograph.directory();
+    fs::copy(
+        directory.join("data/signing.pub"),
+        directory.join("first.pub"),
+    )
+    .expect("room");
+    for (rotation, wanted) in [("", "leaves of"), (" --lost", "no known key vouches")] {
+        run(&retrograph, &format!("receipts rotate-key{rotation}")).success();
+        let served = recorded(&retrograph);
+        let follow = format!(
+            "witness {} --keep witness --log-key first.pub",
+            served.ledger()
+        );
+        let said = run(&retrograph, &follow).err;
+        assert!(said.contains(wanted), "{said}");
+        served.stop();
+    }
+}
+
+#[test]
+fn a_served_backup_has_another_ledger_that_goes_on_from_old_receipts() {
+    let retrograph = asked();
+    let directory = retrograph.directory();
+    run(&retrograph, "backup create backup").success();
+    retrograph
+        .run(&["query", "g", "RETURN 1", "--receipt", "lost.cose"])
+        .success();
+    fs::rename(directory.join("data"), directory.join("old")).expect("room");
+    fs::rename(directory.join("backup"), directory.join("data")).expect("room");
+    let served = Served::start(&retrograph);
+    served.get(&format!("{}/checkpoint", served.id()), None);
+    let keys = ["old", "data"].map(|of| fs::read_to_string(directory.join(of).join("signing.pub")));
+    retrograph.file(
+        "keys.pub",
+        &keys.map(|key| key.expect("it is there")).concat(),
+    );
+    let check = |file: &str, ledger: String| {
+        run(
+            &retrograph,
+            &format!("verify {file} --log-key keys.pub --ledger {ledger}"),
+        )
+    };
+    assert!(
+        check("r.cose", served.ledger())
+            .success()
+            .contains("goes on")
+    );
+    assert!(
+        check("lost.cose", served.ledger())
+            .failure(1)
+            .contains("lost in a restore")
+    );
+    assert!(
+        check("r.cose", served.system())
+            .failure(1)
+            .contains("give --ledger")
+    );
+    served.stop();
+    assert!(
+        run(&retrograph, "replay r.cose")
+            .err
+            .starts_with("identical")
+    );
+    run(
+        &retrograph,
+        "verify --store --head r.cose --replay --log-key keys.pub",
+    )
+    .success();
 }
 
 /// Starts a server that has recorded all there is: it does so when it stops at the latest.

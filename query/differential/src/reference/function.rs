@@ -134,6 +134,7 @@ impl Evaluator<'_> {
             read: self.read,
             views: &[],
             statement_time_us: 0,
+            drawn: &retrograph_engine::Drawn::default(),
             transaction_time_us: 0,
             now_us: &|| 0,
             random: &mut || 0,

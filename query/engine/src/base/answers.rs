@@ -168,7 +168,14 @@ impl Answers {
     /// # Errors
     /// It is something else.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let reader = &mut Reader::new(bytes);
+        Self::read(&mut Reader::new(bytes))
+    }
+
+    /// The same where more may follow.
+    ///
+    /// # Errors
+    /// It is something else.
+    pub fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let found = reader.u8("format of answers")?;
         if !(1..=FORMAT_WITH_ALTERNATIVE).contains(&found) {
             return Err(DecodeError::Unknown {

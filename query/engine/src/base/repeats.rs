@@ -1,5 +1,65 @@
 //! Whether a query gives the same answer again, over the same state.
 
+use std::sync::atomic::{AtomicU8, Ordering};
+
+use retrograph_graph::ids::Version;
+
+/// What a run was told beside its state, its parameters and the time of the statement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Circumstances {
+    /// The start of the transaction, in microseconds since 1970.
+    pub transaction_us: i64,
+    /// The time that the time clause of the whole query was told.
+    pub clause_us: i64,
+    /// What time clauses take for the latest version, unless the view is later.
+    pub latest: Version,
+    /// The last version that the text may name.
+    pub last: Version,
+}
+
+/// Something beside the state that an answer may depend on. Only a run can tell: `datetime(m)` reads the clock for some
+/// maps `m`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Source {
+    /// The start of the statement.
+    StatementTime = 1,
+    /// The start of the transaction.
+    TransactionTime = 2,
+    /// All history that is kept, which depends on the horizon.
+    AllHistory = 4,
+}
+
+/// The sources that a run has drawn on, on any of its threads.
+#[derive(Debug, Default)]
+pub struct Drawn(AtomicU8);
+
+impl Drawn {
+    pub(crate) fn note(&self, source: Source) {
+        if !self.has(source) {
+            self.0.fetch_or(source as u8, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether it has drawn on a source.
+    #[must_use]
+    pub fn has(&self, source: Source) -> bool {
+        self.0.load(Ordering::Relaxed) & source as u8 != 0
+    }
+
+    /// Whether it has read the time of the statement or of the transaction.
+    #[must_use]
+    pub fn has_clock(&self) -> bool {
+        self.has(Source::StatementTime) || self.has(Source::TransactionTime)
+    }
+}
+
+impl Clone for Drawn {
+    fn clone(&self) -> Self {
+        Self(AtomicU8::new(self.0.load(Ordering::Relaxed)))
+    }
+}
+
 /// How far another run of a query over the same state gives the same answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Repeats {

@@ -8,7 +8,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 
 use super::access::Access;
 use super::answers::Answers;
-use super::repeats::Repeats;
+use super::repeats::{Circumstances, Drawn, Repeats};
 
 /// What a query changed, counted by the operations it performed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -165,6 +165,12 @@ pub struct Summary {
     pub valid_at: Option<SystemTime>,
     /// How far another run gives the same answer.
     pub repeats: Repeats,
+    /// What another run has to be told to give the same answer.
+    pub circumstances: Circumstances,
+    /// What the answer has drawn on beside the state.
+    pub drawn: Drawn,
+    /// Whether the text has a time clause for the whole query.
+    pub names_time: bool,
     /// What the planner was told of the graph, if the answer follows the plan.
     pub answers: Option<Arc<Answers>>,
     /// Whether text and parameters may hold passwords, which nobody is to be shown.

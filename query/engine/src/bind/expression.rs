@@ -15,6 +15,7 @@ use super::{Binder, Bound, Typed};
 use crate::base::types::Type;
 use crate::functions::internal;
 use crate::plan::Expression;
+use crate::plan::corrected::Corrected;
 use crate::plan::expression::{Arithmetic, Comparison, LoopId, Projection, Quantifier, StringTest};
 
 impl Binder<'_> {
@@ -114,6 +115,9 @@ impl Binder<'_> {
 
     /// Binds a whole sort key or predicate of a projection.
     pub(super) fn after_projection(&mut self, written: &ast::Expression) -> Bound<Typed> {
+        if self.substitutions.iter().any(|known| known.is_shadowed) {
+            self.corrected.insert(Corrected::ShadowedNames);
+        }
         let is_name = matches!(written.kind, ExpressionKind::Variable(_));
         let mut shadowed = self.substitutions.iter().filter(|known| known.is_shadowed);
         match shadowed.find(|known| !is_name && known.written == *written) {
@@ -553,7 +557,11 @@ impl Binder<'_> {
         for item in items {
             bound.push(match item {
                 MapProjectionItem::Property(key) => Projection::Property(self.key(key)),
-                MapProjectionItem::AllProperties(_) => Projection::All,
+                MapProjectionItem::AllProperties(_) => {
+                    self.corrected
+                        .extend((!bound.is_empty()).then_some(Corrected::EntriesBeforeAll));
+                    Projection::All
+                }
                 MapProjectionItem::Variable(name) => {
                     Projection::Entry(name.name.clone(), self.variable(name)?.expression)
                 }

@@ -57,6 +57,7 @@ use retrograph_graph::value::Map;
 use crate::base::repeats::Repeats;
 use crate::base::types::Type;
 use crate::functions::{Procedure, Procedures};
+use crate::plan::corrected::{self, Corrected};
 use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
 use crate::plan::rewrite::{self, Rewrites};
 use crate::plan::schema::{NameKind, Schema};
@@ -196,6 +197,7 @@ fn compile_in(
         reads_past: binder.reads_past,
         calls: binder.called,
         administers_in_past: binder.administers_in_past,
+        corrected: binder.corrected,
         is_secret: Concealed::of(source).is_secret(),
         view,
         clauses: binder.clauses,
@@ -203,6 +205,7 @@ fn compile_in(
         step_count: 0,
         slot_names: binder.slots,
     };
+    corrected::find(&mut plan.pipeline, &mut plan.corrected);
     rewrite::finish(&mut plan, binder.rewrites, binder.schema);
     Ok(Compiled {
         plan,
@@ -346,6 +349,7 @@ struct Binder<'a> {
     is_past: bool,
     /// Whether a procedure that administers was called there.
     administers_in_past: bool,
+    corrected: BTreeSet<Corrected>,
     /// Whether a clause so far may have given elements of another view than that of the statement.
     mixes_views: bool,
     /// The line and the file of the LOAD CSV that the rows come from.
@@ -397,6 +401,7 @@ impl<'a> Binder<'a> {
             called: Vec::new(),
             is_past: false,
             administers_in_past: false,
+            corrected: BTreeSet::new(),
             mixes_views: false,
             csv: None,
             range: None,

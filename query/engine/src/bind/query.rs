@@ -15,6 +15,7 @@ use super::versions::Range;
 use super::{Binder, Bound, Steps};
 use crate::base::types::Type;
 use crate::functions::apoc::running;
+use crate::plan::corrected::Corrected;
 use crate::plan::expression::Comparison;
 use crate::plan::{Access, Expression, Operator, Pipeline, Slot, ViewClause};
 
@@ -314,6 +315,7 @@ impl Binder<'_> {
         place: Place,
         steps: &mut Steps,
     ) -> Bound<(Vec<Column>, bool)> {
+        self.corrected.insert(Corrected::Branches);
         // The number of the branch is computed once, so that no predicate is asked again.
         let mut arms = Vec::with_capacity(clause.branches.len());
         for (number, branch) in (0..).zip(&clause.branches) {

@@ -14,6 +14,7 @@ use retrograph_cypher::{Detail, Diagnostic, Span};
 use super::{Binder, Bound, Steps, Typed};
 use crate::base::types::Type;
 use crate::functions::internal;
+use crate::plan::corrected::Corrected;
 use crate::plan::graph::{Length, PatternNode, PatternRelationship, QueryGraph};
 use crate::plan::slots::{Earlier, SlotSet, expression_reads};
 use crate::plan::versions::{
@@ -54,6 +55,7 @@ impl Binder<'_> {
         span: Span,
         steps: &mut Steps,
     ) {
+        self.corrected.insert(Corrected::SeveralTimes);
         let ends = [self.slot(" first version"), self.slot(" last version")];
         let range = VersionRange {
             axis,

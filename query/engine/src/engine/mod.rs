@@ -28,6 +28,7 @@ mod trials;
 mod view_schema;
 
 use std::sync::Arc;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
@@ -47,6 +48,7 @@ use crate::base::host::Host;
 use crate::base::host_info::{Caller, HostInfo, Servers};
 use crate::base::needs::Effect;
 use crate::base::output::RowSink;
+use crate::base::repeats::{Circumstances, Drawn};
 use crate::base::summary::Summary;
 use crate::exec::context::{Limits, read_only};
 use crate::functions::{Procedure, Procedures};
@@ -392,7 +394,14 @@ impl Engine {
             is_plan_cached,
             times: [started, compiled],
             trace,
-            last: Version::MAX,
+            circumstances: options.circumstances.unwrap_or_else(|| Circumstances {
+                transaction_us: now,
+                clause_us: now,
+                latest: graph.latest(),
+                last: Version::MAX,
+            }),
+            clause_us: OnceLock::new(),
+            drawn: Drawn::default(),
             is_anew: options.is_anew,
         };
         told(graph, run.alone(graph, now, sink))
@@ -515,10 +524,35 @@ impl Engine {
             is_plan_cached,
             times: [started, compiled],
             trace,
-            last: transaction.view(),
+            circumstances: Circumstances {
+                transaction_us: transaction.started_us,
+                clause_us: now,
+                latest: transaction.view(),
+                last: transaction.view(),
+            },
+            clause_us: OnceLock::new(),
+            drawn: Drawn::default(),
             is_anew: options.is_anew,
         };
         told(graph, run.within(transaction, graph, now, sink))
+    }
+
+    /// The forms in a text that earlier releases answered wrongly, so that their receipts may not replay.
+    ///
+    /// # Errors
+    /// The text cannot be compiled.
+    pub fn corrected_forms(
+        &self,
+        graph: &Arc<Graph>,
+        text: &str,
+    ) -> Result<Vec<&'static str>, QueryError> {
+        let (prepared, _) = self.prepare(graph, text, &RunOptions::default())?;
+        Ok(prepared
+            .plan
+            .corrected
+            .iter()
+            .map(|form| form.name())
+            .collect())
     }
 
     /// Asks everything that runs on a graph to end, for one that was [retired](Graph::retire). What runs on the

@@ -88,6 +88,8 @@ pub struct RunOptions {
     pub valid_at: Option<SystemTime>,
     /// When the statement begins, as far as it is told; the time of the clock if absent. For repeating an answer.
     pub now: Option<SystemTime>,
+    /// What else an earlier run was told; for repeating its answer.
+    pub circumstances: Option<crate::Circumstances>,
     /// What the planner is told of the graph in place of how it is, so that it makes a plan again; for repeating an
     /// answer that follows from it.
     pub answers: Option<Arc<Answers>>,

@@ -1,6 +1,7 @@
 //! One statement as it runs: by itself or in an open transaction, reading a view or writing.
 
 use std::sync::Arc;
+use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -22,6 +23,7 @@ use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
 use crate::base::repeats::Repeats;
+use crate::base::repeats::{Circumstances, Drawn};
 use crate::base::summary::{Consistency, Counters, StepProfile, Summary, TrialsProfile};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
@@ -62,8 +64,10 @@ pub(super) struct Run<'r> {
     pub times: [Instant; 2],
     /// Where it is noted what it did.
     pub trace: Option<&'r Trace>,
-    /// The last version that the text may name: in a transaction that of its view.
-    pub last: Version,
+    /// What it is told of time. The time of its time clause is known only once that is resolved.
+    pub circumstances: Circumstances,
+    pub clause_us: OnceLock<i64>,
+    pub drawn: Drawn,
     /// What the statement, or its transaction, was begun with.
     pub options: &'r RunOptions,
     /// Whether an answer that is known is to be found again.
@@ -124,7 +128,7 @@ impl Run<'_> {
             };
             self.admit(read.version())?;
             let read_at = Some(prepared.moment(&read)?);
-            let outcome = self.answer(read, [now, now], sink)?;
+            let outcome = self.answer(read, [now, self.circumstances.transaction_us], sink)?;
             return Ok(self.summary(Some(outcome), read_at));
         }
         if prepared.plan.view.is_some() {
@@ -244,12 +248,18 @@ impl Run<'_> {
         };
         // What was acknowledged has happened: `AS OF` now includes a commit whose time is ahead of the
         // clock.
-        let now = now.max(read.reached().0);
+        let given = self.options.circumstances;
+        let now = *self
+            .clause_us
+            .get_or_init(|| given.map_or(now.max(read.reached().0), |it| it.clause_us));
         let clock = || self.engine.settings.clock.now().0;
         let times = Times {
             statement_us: now,
             transaction_us: now,
             clock: &clock,
+            latest: self.circumstances.latest,
+            // The view that results is named in the summary, and in the key of an answer that is kept.
+            drawn: &Drawn::default(),
         };
         let mut context = Context::new(
             read.clone(),
@@ -259,7 +269,7 @@ impl Run<'_> {
             0,
             plan_given,
         );
-        context.last = self.last;
+        context.last = self.circumstances.last;
         match resolve_view(clause, &mut context)? {
             Some(moment) => moment.view(&read),
             None => Ok(read),
@@ -300,7 +310,9 @@ impl Run<'_> {
             Ok(control)
         })?;
         // Elements of other views would have to be read through these.
-        if let (Some(answer), [read]) = (answer, &outcome.views.reads[..]) {
+        if let (Some(answer), [read]) = (answer, &outcome.views.reads[..])
+            && !self.drawn.has_clock()
+        {
             past.keep(question, answer.within(begun.elapsed(), read.noted()));
         }
         Ok(outcome)
@@ -353,6 +365,8 @@ impl Run<'_> {
             statement_us,
             transaction_us,
             clock: &clock,
+            latest: self.circumstances.latest,
+            drawn: &self.drawn,
         };
         let own = self.prepared;
         let Some(trials) = Trials::of(self, &times) else {
@@ -385,7 +399,7 @@ impl Run<'_> {
         let mut context =
             Context::new(read, self.parameters, limits, times, plan.width, plan_given);
         context.caller = Some(self.caller);
-        context.last = self.last;
+        context.last = self.circumstances.last;
         context.nests_deeply = plan.nests_deeply;
         context.drops_failing_rows = self.options.drops_failing_rows;
         context
@@ -587,7 +601,8 @@ impl Run<'_> {
         }
         let committed = measure(self.trace, Stage::Committing, || {
             let is_over = || self.limits.check().is_err();
-            let commit = options.commit_of(&transaction)?;
+            let mut commit = options.commit_of(&transaction)?;
+            commit.activity = commit.activity.or_else(|| self.prepared.plan.undoing());
             attempts.commit(transaction, commit, &is_over)
         })?;
         if let Some(ticket) = ticket {
@@ -631,6 +646,16 @@ impl Run<'_> {
             },
             valid_at,
             repeats: prepared.repeats,
+            circumstances: Circumstances {
+                clause_us: self
+                    .clause_us
+                    .get()
+                    .copied()
+                    .unwrap_or(self.circumstances.clause_us),
+                ..self.circumstances
+            },
+            drawn: self.drawn.clone(),
+            names_time: prepared.plan.view.is_some(),
             answers: prepared.answers.clone(),
             is_secret: prepared.plan.is_secret,
             counters,

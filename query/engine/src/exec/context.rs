@@ -36,6 +36,7 @@ use crate::base::csv::CsvSource;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
 use crate::base::output::{Ends, Views};
+use crate::base::repeats::Drawn;
 use crate::base::summary::{Counters, StepProfile};
 use crate::functions::{CallContext, Ending};
 use crate::plan::Step;
@@ -119,6 +120,9 @@ pub(crate) struct Context<'a> {
     pub(crate) view: ViewNumber,
     /// The last version that a time clause may name.
     pub(crate) last: Version,
+    /// What a time clause takes for the latest version, unless the view is later.
+    pub(crate) latest: Version,
+    pub(crate) drawn: &'a Drawn,
     /// The transaction, for plans that write or run within one.
     pub(crate) writer: Option<Writer<'a>>,
     /// Whether a clause works row by row, as MERGE and SET do: what it reads sees its own writes.
@@ -203,6 +207,10 @@ pub(crate) struct Times<'a> {
     pub(crate) transaction_us: i64,
     /// The clock.
     pub(crate) clock: &'a (dyn Fn() -> i64 + Sync),
+    /// What a time clause takes for the latest version.
+    pub(crate) latest: Version,
+    /// Where it is noted which of these it has read.
+    pub(crate) drawn: &'a Drawn,
 }
 
 /// What [`Context::leave`] restores.
@@ -327,6 +335,8 @@ impl<'a> Context<'a> {
             is_trial: false,
             ticks_max: u64::MAX,
             statement_time_us: times.statement_us,
+            latest: times.latest,
+            drawn: times.drawn,
             transaction_time_us: times.transaction_us,
             clock: times.clock,
             caller: None,
@@ -376,6 +386,7 @@ impl<'a> Context<'a> {
             probed: None,
             view: 0,
             last: self.last,
+            latest: self.latest,
             writer: None,
             sees_own_clause: false,
             stated: StatedWrites::default(),
@@ -403,6 +414,7 @@ impl<'a> Context<'a> {
             is_trial: self.is_trial,
             ticks_max: self.ticks_max,
             statement_time_us: self.statement_time_us,
+            drawn: self.drawn,
             transaction_time_us: self.transaction_time_us,
             clock: self.clock,
             profiler: self.profiler.take(),
@@ -633,6 +645,7 @@ impl<'a> Context<'a> {
             read: self.read(),
             views: &self.views.reads,
             statement_time_us: self.statement_time_us,
+            drawn: self.drawn,
             transaction_time_us: self.transaction_time_us,
             now_us: self.clock,
             random: &mut random,

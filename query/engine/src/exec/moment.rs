@@ -10,6 +10,7 @@ use retrograph_graph::{GraphError, GraphRead};
 use super::context::Context;
 use super::expression::eval_single;
 use crate::base::error::{QueryError, RuntimeError};
+use crate::base::repeats::Source;
 use crate::functions::temporal::{beginning_of, instant_utc, moment_of};
 use crate::plan::ViewClause;
 use crate::plan::versions::{Axis, VersionRange};
@@ -64,13 +65,19 @@ pub(crate) fn resolve(
         return Ok(version.map(|version| Moment { version, valid }));
     };
     let time = instant(&eval_single(time, context)?, "FOR VALID_TIME AS OF")?;
-    let latest = context.views.get(0).latest();
-    let version = version.unwrap_or_else(|| latest.min(context.last));
+    let version = version.unwrap_or_else(|| latest(context));
     may_ask_of(time, version, clause.span, context)?;
     Ok(Some(Moment {
         version,
         valid: Some(time),
     }))
+}
+
+/// What a time clause takes for the latest version. It is the same throughout a statement, and in its replay.
+fn latest(context: &Context<'_>) -> Version {
+    let read = context.views.get(0);
+    let latest = context.latest.max(read.version());
+    latest.min(read.latest()).min(context.last)
 }
 
 /// Refuses an instant in the world of which a version knows nothing any more.
@@ -94,6 +101,7 @@ pub(crate) fn resolve_range(
         return Ok(ends.map(|version| version.0.cast_signed()));
     }
     let Some([from, to]) = &range.bounds else {
+        context.drawn.note(Source::AllHistory);
         let read = context.views.get(0);
         // What was given up is none of all there is.
         let first = match read.horizon() {
@@ -115,10 +123,11 @@ pub(crate) fn resolve_range(
 /// The first and the last version of a range; none if the last is before the first.
 fn versions(range: &VersionRange, context: &mut Context<'_>) -> Result<[Version; 2], QueryError> {
     let Some([from, to]) = &range.bounds else {
+        context.drawn.note(Source::AllHistory);
         let read = context.views.get(0);
         // Before the first commit there was nothing.
         let first = read.horizon().max(Version(1));
-        return Ok([first, read.latest().min(context.last)]);
+        return Ok([first, latest(context)]);
     };
     let [from, to] = [eval_single(from, context)?, eval_single(to, context)?];
     let (first, last) = match (&from, &to) {

@@ -70,6 +70,8 @@ pub struct CallContext<'a> {
     pub statement_time_us: i64,
     /// See `statement_time_us`.
     pub transaction_time_us: i64,
+    /// Where it is noted that these times were read.
+    pub drawn: &'a crate::base::repeats::Drawn,
     /// The clock, for `datetime.realtime()` and its kin.
     pub now_us: &'a dyn Fn() -> i64,
     /// The source of `rand()` and `randomUUID()`.

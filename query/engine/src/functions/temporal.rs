@@ -16,6 +16,7 @@ use retrograph_graph::value::{Map, Value};
 use super::registry::{function, parameter};
 use super::{CallContext, Function, Parameter, ScalarBody, overflow, wrong_type};
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
+use crate::base::repeats::Source;
 use crate::base::types::Type;
 
 type Outcome = Result<Value, QueryError>;
@@ -31,8 +32,14 @@ enum Clock {
 impl Clock {
     fn read(self, context: &CallContext<'_>) -> i64 {
         match self {
-            Self::Statement => context.statement_time_us,
-            Self::Transaction => context.transaction_time_us,
+            Self::Statement => {
+                context.drawn.note(Source::StatementTime);
+                context.statement_time_us
+            }
+            Self::Transaction => {
+                context.drawn.note(Source::TransactionTime);
+                context.transaction_time_us
+            }
             Self::Realtime => (context.now_us)(),
         }
     }
@@ -185,7 +192,7 @@ pub(super) fn functions() -> Vec<Function> {
             "Milliseconds from 1970-01-01T00:00:00Z to the start of the statement.",
             [],
             Type::Integer,
-            |context, _| Ok(Value::Int(context.statement_time_us.div_euclid(1000))),
+            |context, _| Ok(Value::Int(Clock::Statement.read(context).div_euclid(1000))),
         ),
         function(
             "duration",
@@ -355,7 +362,7 @@ fn truncate(kind: TemporalType, context: &CallContext<'_>, arguments: &[Value]) 
     let input = match arguments.get(1) {
         Some(input) => input,
         None => {
-            now = at(kind, context.statement_time_us, &Zone::UTC);
+            now = at(kind, Clock::Statement.read(context), &Zone::UTC);
             &now
         }
     };

@@ -8,6 +8,7 @@
 
 pub(crate) mod access;
 pub(crate) mod answers;
+pub mod corrected;
 pub(crate) mod cost;
 pub(crate) mod crossed;
 pub mod degrees;
@@ -86,6 +87,8 @@ pub struct Plan {
     pub calls: Vec<Arc<crate::functions::Procedure>>,
     /// Whether one that administers is called within a query about the past.
     pub administers_in_past: bool,
+    /// Its forms that earlier releases answered wrongly.
+    pub corrected: std::collections::BTreeSet<corrected::Corrected>,
     /// Whether it makes so many lists and maps that the depth of its variables has to be looked at.
     pub nests_deeply: bool,
     /// How far its steps give the same answer again.

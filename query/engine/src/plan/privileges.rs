@@ -52,6 +52,14 @@ impl Plan {
         effects.fold(own, Effect::max)
     }
 
+    /// The activity of its commit if the caller names none: the procedure with which it undoes something.
+    pub(crate) fn undoing(&self) -> Option<std::sync::Arc<str>> {
+        let mut names = self.calls.iter().map(|procedure| &*procedure.name);
+        let name = names
+            .find(|name| matches!(*name, "graph.revert" | "graph.restore" | "graph.restoreAll"))?;
+        Some(format!("undo by {name}").into())
+    }
+
     /// The procedure that it calls if it is one call and nothing else.
     fn only_call(&self) -> Option<&Procedure> {
         let [unit, call] = self.pipeline.steps.as_slice() else {

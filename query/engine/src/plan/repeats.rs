@@ -9,17 +9,6 @@ use super::visit::{expressions, nested, parts_first};
 use crate::base::repeats::Repeats;
 use crate::functions::Aggregator;
 
-/// Functions whose value follows from the time that a statement is told.
-const OF_TIME: [&str; 7] = [
-    "date",
-    "datetime",
-    "localdatetime",
-    "localtime",
-    "time",
-    "timestamp",
-    "zoned_datetime",
-];
-
 /// Functions that tell when a version of an element ended, which commits behind the view decide.
 const OF_LATER_COMMITS: [&str; 2] = ["system_to", "system time"];
 
@@ -86,12 +75,7 @@ pub fn of_expression(expression: &mut Expression) -> Repeats {
 
 fn of_part(part: &mut Expression) -> Repeats {
     match part {
-        Expression::Call(function, _) if !function.is_deterministic => {
-            match OF_TIME.contains(&&*function.name.to_ascii_lowercase()) {
-                true => Repeats::WithSamePlan,
-                false => Repeats::Never,
-            }
-        }
+        Expression::Call(function, _) if !function.is_deterministic => Repeats::Never,
         Expression::Call(function, _) if OF_LATER_COMMITS.contains(&function.name) => {
             Repeats::Never
         }

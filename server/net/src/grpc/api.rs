@@ -10,6 +10,7 @@ use retrograph_bolt::Failure;
 use retrograph_engine::{CancelToken, Collected, Output, Parameters, RunOptions};
 use retrograph_errors::ErrorCode;
 use retrograph_raft::MemberId;
+use retrograph_server::Scope;
 use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
@@ -239,9 +240,9 @@ impl Api {
         parameters: &Parameters,
     ) -> Result<Vec<Vec<Output>>, Status> {
         let mut rows = Collected::default();
-        let engine = self.shared.database.engine();
-        engine
-            .run(&target.graph, text, parameters, options, &mut rows)
+        let (database, scope) = (&self.shared.database, Scope::Alone(&target.graph));
+        database
+            .run(scope, text, parameters, options, false, &mut rows)
             .map_err(|error| status::of_query(&error, text))?;
         Ok(rows.rows)
     }

@@ -8,12 +8,14 @@ use retrograph_engine::{
     Control, Parameters, QueryError, RowSink, RunOptions, Summary, Ticket, Views,
 };
 use retrograph_graph::value::Value;
+use retrograph_server::Scope;
 use tonic::Status;
 
 use super::api::Api;
 use super::caller::Call;
 use super::responses::{ResponseSender, cancelled, too_late};
 use super::status;
+use super::time::VIEW;
 use crate::target::{Target, Terms};
 
 /// A graph that is read, and how.
@@ -100,9 +102,24 @@ impl Api {
             take,
             stopped: None,
         };
-        let options = &reading.options;
-        let engine = self.shared.database.engine();
-        let ran = engine.run(&reading.target.graph, text, parameters, options, &mut rows);
+        let (options, database) = (&reading.options, &self.shared.database);
+        let graph = &reading.target.graph;
+        let ran = match text {
+            // It reads no data, so it needs no receipt.
+            VIEW => database
+                .engine()
+                .run(graph, text, parameters, options, &mut rows),
+            _ => database
+                .run(
+                    Scope::Alone(graph),
+                    text,
+                    parameters,
+                    options,
+                    false,
+                    &mut rows,
+                )
+                .map(|ran| ran.0),
+        };
         ran.map_err(|error| match (rows.stopped, error) {
             (Some(status), _) => status,
             (None, QueryError::Cancelled) => match &options.cancel {

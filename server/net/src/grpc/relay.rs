@@ -390,8 +390,8 @@ impl Method {
         match self {
             Self::Run => BareRun::decode(message).is_ok_and(|it| may_write(it.options)),
             Self::Begin => v1::BeginRequest::decode(message).is_ok_and(|it| may_write(it.options)),
-            // The past is the same everywhere.
-            Self::Time => false,
+            // The past is the same everywhere, but only the leader can state an answer at once.
+            Self::Time => database.requires_receipts(None),
             _ => true,
         }
     }

@@ -30,7 +30,7 @@ const DIFF: &str = "CALL graph.diff($from, $to) YIELD id, before, after";
 const HISTORY: &str = "CALL graph.history($id, true) YIELD version, time, after";
 
 /// They read nothing but which version the view has.
-const VIEW: &str = "RETURN null AS nothing";
+pub(super) const VIEW: &str = "RETURN null AS nothing";
 const VIEW_OF_NOW: &str = "AS OF datetime() RETURN null AS nothing";
 
 /// A number as a statement takes it.

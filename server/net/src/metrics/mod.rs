@@ -279,6 +279,13 @@ fn write_storage(out: &mut Exposition, database: &Database) {
     ] {
         out.single(name, Kind::Gauge, help, value as f64);
     }
+    let is_usable = database.signing_key().is_ok_and(|key| key.locked.is_none());
+    out.single(
+        "retrograph_signing_key_locked",
+        Kind::Gauge,
+        "1 if the signing key cannot be used, so that there are no receipts and no tree heads; the log says why.",
+        if is_usable { 0.0 } else { 1.0 },
+    );
     let troubles = troubles(database);
     out.single(
         "retrograph_ready",

@@ -58,6 +58,7 @@ fn check(
 ) -> Result<(), Stopped> {
     if step.done == step.version {
         let found = graph.verify_all_but_commits(go_on)?;
+        crate::check_openings(graph, go_on)?;
         step.state = JobState::Complete;
         step.remark = Some(format!(
             "{} commits, {} statements and {} index rows are right, and the ledger follows from them",

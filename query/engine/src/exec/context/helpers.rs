@@ -81,6 +81,8 @@ impl<'a> Context<'a> {
             statement_us: self.statement_time_us,
             transaction_us: self.transaction_time_us,
             clock: self.clock,
+            latest: self.latest,
+            drawn: self.drawn,
         };
         move |limits, run| {
             let read = views.reads[0].clone();
