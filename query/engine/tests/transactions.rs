@@ -926,8 +926,9 @@ fn what_was_committed_before_an_error_of_any_kind_is_told() {
         cancel: Some(cancel),
         ..RunOptions::default()
     };
-    let text = "UNWIND [1, 2] AS i CALL (i) { CREATE (:M) } IN TRANSACTIONS OF 1 ROW \
-                CALL test.cancel() YIELD done RETURN done";
+    let text = "UNWIND [1, 2] AS i CALL (i) { CREATE (:M) WITH i WHERE i = 2 \
+                CALL test.cancel() YIELD done UNWIND range(1, 1000000) AS x RETURN sum(x) AS n } \
+                IN TRANSACTIONS OF 1 ROW RETURN n";
     let error = fixture.run_with(text, &options).unwrap_err();
     assert!(
         matches!(&error, QueryError::AfterCommits { error, count: 1 }

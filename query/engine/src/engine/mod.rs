@@ -716,12 +716,10 @@ fn authorize(options: &RunOptions, prepared: &Prepared) -> Result<Caller, QueryE
     plan.authorize(&caller, options.name_state())?;
     let is_refused = match plan.effect() {
         Effect::None | Effect::Record => false,
-        Effect::Data => options.protects_data(),
+        // A plan that writes is refused when it runs, after its columns are announced.
+        Effect::Data => plan.access == Access::Read && options.protects_data(),
         Effect::Administration => {
-            options.is_read_only
-                || options.name_state()
-                || plan.administers_in_past
-                || plan.access != Access::Read && options.protects_data()
+            options.is_read_only || options.name_state() || plan.administers_in_past
         }
     };
     // Tools ask in read mode what a statement would do.

@@ -104,6 +104,9 @@ impl Run<'_> {
             return Ok(self.summary(None, None));
         }
         prepared.announce(sink)?;
+        if prepared.plan.access != Access::Read && options.protects_data() {
+            return Err(read_only());
+        }
         if prepared.plan.commits {
             check_commit(&options.commit)?;
             let read = graph.read_latest();
