@@ -11,6 +11,7 @@ use retrograph_jepsen::cluster::{self, Fault, Kind, Matrix, Trial};
 use retrograph_jepsen::contention::{Contention, Work};
 use retrograph_jepsen::history::{self, History};
 use retrograph_jepsen::scenario::{Outcome, Tester};
+use retrograph_jepsen::skip;
 use retrograph_jepsen::soak::Soak;
 use retrograph_jepsen::violation::Violation;
 use retrograph_jepsen::{graphs, import, room, schema, worker};
@@ -177,7 +178,7 @@ fn cluster(trial: Trial, is_matrix: bool, is_apart: bool) -> Result<bool> {
     let tell = &mut |line: String| println!("{line}");
     if !is_apart {
         if let Some(obstacle) = cluster::obstacle() {
-            println!("NOT RUN: members need a network of their own: {obstacle}");
+            skip::note("cluster faults", &obstacle, skip::NEEDS_ROOT_AND_TOOLS)?;
             return Ok(true);
         }
         if is_matrix {
@@ -309,9 +310,9 @@ fn scenarios(seed: u64, cycles: u32) -> Result<bool> {
             passed += 1;
             println!("{name}: held; {what}");
         }
-        Ok(Outcome::NotRun(why)) => {
+        Ok(Outcome::Skipped(why)) => {
             skipped += 1;
-            println!("{name}: not run; {why}");
+            println!("{name}: skipped; {why}");
         }
         Err(error) => {
             failed += 1;

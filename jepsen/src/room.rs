@@ -42,7 +42,7 @@ fn ask(
 /// If the graph does not say what is wrong, does not go on, or has lost something.
 pub fn full_and_again() -> Result<Outcome> {
     if let Some(obstacle) = fault::mount_obstacle() {
-        return Ok(Outcome::NotRun(obstacle));
+        return Ok(Outcome::Skipped(obstacle));
     }
     let directory = tempfile::tempdir()?;
     let data = directory.path().join("data");

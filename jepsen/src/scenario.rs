@@ -30,7 +30,7 @@ pub enum Outcome {
     /// It held; what was seen.
     Held(String),
     /// It cannot be run on this machine, and why.
-    NotRun(String),
+    Skipped(String),
 }
 
 /// The program that runs workers (`worker` and `import` subcommands), and the seed of the run.
@@ -191,7 +191,7 @@ impl Tester {
     /// If anything acknowledged is lost or anything is there in part.
     pub fn power_cut(&mut self) -> Result<Outcome> {
         if let Some(obstacle) = fault::power_cut_obstacle() {
-            return Ok(Outcome::NotRun(obstacle));
+            return Ok(Outcome::Skipped(obstacle));
         }
         let directory = tempfile::tempdir()?;
         let disk = Mounted::ext4_image(directory.path(), 512)?;
@@ -220,7 +220,7 @@ impl Tester {
     /// If the worker does not fail cleanly, or anything acknowledged is lost.
     pub fn full_disk(&mut self) -> Result<Outcome> {
         if let Some(obstacle) = fault::mount_obstacle() {
-            return Ok(Outcome::NotRun(obstacle));
+            return Ok(Outcome::Skipped(obstacle));
         }
         let directory = tempfile::tempdir()?;
         let disk = Mounted::tmpfs(directory.path(), 24)?;

@@ -2,9 +2,8 @@
 
 #![allow(clippy::panic, reason = "a test fails by panicking")]
 
-use std::io::Write;
-
 use retrograph_jepsen::scenario::{Outcome, Tester};
+use retrograph_jepsen::skip;
 
 fn tester(seed: u64, cycles: u32) -> Tester {
     Tester::new(env!("CARGO_BIN_EXE_retrograph-jepsen").into(), seed, cycles)
@@ -13,12 +12,12 @@ fn tester(seed: u64, cycles: u32) -> Tester {
 fn report(outcome: anyhow::Result<Outcome>) {
     match outcome {
         Ok(Outcome::Held(_)) => {}
-        Ok(Outcome::NotRun(why)) => {
-            // Past the capture of test output: what was not run must not look as if it had passed.
-            let line = format!("\nNOT RUN: {why}\n");
-            std::io::stderr()
-                .write_all(line.as_bytes())
-                .unwrap_or_default();
+        Ok(Outcome::Skipped(why)) => {
+            let test = std::thread::current();
+            let name = test.name().unwrap_or("a crash test");
+            if let Err(error) = skip::note(name, &why, skip::NEEDS_ROOT_AND_TOOLS) {
+                panic!("the test cannot run ({why}), and that cannot be noted: {error}");
+            }
         }
         Err(error) => panic!("{error:#}"),
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::ValueEnum as _;
 use retrograph_jepsen::cluster::{Fault, Kind, Trial, obstacle};
+use retrograph_jepsen::skip;
 
 /// Says to this program that it has network namespaces of its own.
 const APART: &str = "RETROGRAPH_TEST_APART";
@@ -33,7 +34,7 @@ fn what_clients_saw_holds_whatever_happens_to_members() {
         return;
     }
     if let Some(obstacle) = obstacle() {
-        println!("NOT RUN: members need a network of their own: {obstacle}");
+        skip::note("cluster faults", &obstacle, skip::NEEDS_ROOT_AND_TOOLS).expect("it is noted");
         return;
     }
     let test = "what_clients_saw_holds_whatever_happens_to_members";

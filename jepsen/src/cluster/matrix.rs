@@ -28,11 +28,12 @@ impl Matrix {
             };
             let output = Command::new(std::env::current_exe()?)
                 .args(alone.arguments())
+                .env_remove("SKIPPED_CHECKS")
                 .output()?;
             let said =
                 String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
             let verdict = match output.status.success() {
-                true if said.contains("NOT RUN") => "not run",
+                true if said.contains(crate::skip::SKIPPED) => "skipped",
                 true => "held",
                 false => "FAILED",
             };

@@ -1,8 +1,8 @@
 //! Every query of the openCypher TCK scenarios parses, unless the scenario says it must not, and
 //! survives the way through the printer.
 //!
-//! The scenarios are not part of this repository: `RETROGRAPH_TCK` names their directory, by
-//! default `../shared/tck` beside the workspace. Without them the tests say so and pass.
+//! The scenarios are not part of this repository: `TCK_DIR` names their directory, by
+//! default `../shared/tck` beside the workspace. Without them the test is listed as skipped.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ struct Case {
 }
 
 fn feature_files() -> (PathBuf, Vec<PathBuf>) {
-    let root = std::env::var_os("RETROGRAPH_TCK").map_or_else(
+    let root = std::env::var_os("TCK_DIR").map_or_else(
         || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/tck"),
         PathBuf::from,
     );
@@ -164,7 +164,13 @@ fn row(line: &str) -> Vec<String> {
 fn queries_parse_unless_they_should_not() {
     let (root, files) = feature_files();
     if files.is_empty() {
-        eprintln!("no TCK scenarios in {}; set RETROGRAPH_TCK", root.display());
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts/skips.sh");
+        let reason = format!("There are no scenarios in {}.", root.display());
+        let remedy = "Set TCK_DIR to a checkout of openCypher.";
+        let noted = std::process::Command::new(script)
+            .args(["note", "parsing the tck", &reason, remedy])
+            .status();
+        assert!(noted.expect("the script runs").success());
         return;
     }
     let mut failures = Vec::new();

@@ -74,9 +74,16 @@ fn is_same(then: &Json, now: &Json) -> bool {
 
 #[test]
 fn the_store_of_the_first_release_becomes_a_cluster_with_the_same_answers() {
-    let release = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/compat/format-1");
+    let stores = std::env::var_os("COMPAT_DIR").map_or_else(
+        || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/compat"),
+        Into::into,
+    );
+    let release = stores.join("format-1");
     let Ok(answers) = fs::read_to_string(release.join("answers.jsonl")) else {
-        println!("NOT RUN: there is no {}", release.display());
+        let reason = format!("There is no store in {}.", release.display());
+        let remedy = "Set COMPAT_DIR to the folder with the stores of released versions.";
+        retrograph_jepsen::skip::note("cluster from format 1", &reason, remedy)
+            .expect("it is noted");
         return;
     };
     let first = Member::new();
