@@ -7,6 +7,7 @@
 
 mod append;
 mod bank;
+mod bookmarks;
 mod counter;
 mod faults;
 mod links;
@@ -48,6 +49,7 @@ use session::{Session, extra};
 use workload::{Outcome, Workload};
 
 use crate::fault::power_cut_obstacle;
+use crate::skip;
 use crate::violation::hold;
 
 const HOSTS: [Host; 3] = [1, 2, 3];
@@ -91,6 +93,8 @@ pub enum Kind {
     LongFork,
     /// Nodes are deleted while others are linked to them.
     Links,
+    /// Programs pass on their bookmarks between writes and reads of the present and of the past.
+    Bookmarks,
 }
 
 impl Kind {
@@ -106,6 +110,7 @@ impl Kind {
             Self::Counter => Box::<counter::Counter>::default(),
             Self::LongFork => Box::<long_fork::LongFork>::default(),
             Self::Links => Box::<links::Links>::default(),
+            Self::Bookmarks => Box::<bookmarks::Bookmarks>::default(),
         }
     }
 }
@@ -171,15 +176,15 @@ impl Trial {
     /// If something does not hold; what the members wrote is kept then, and the error says where.
     pub fn run(&self, tell: &mut dyn FnMut(String)) -> Result<()> {
         let directory = tempfile::Builder::new().prefix("jepsen-").tempdir()?;
-        let run = self.possible(tell).run_in(directory.path(), tell);
+        let run = self.possible()?.run_in(directory.path(), tell);
         run.map_err(|error| {
             let kept = directory.keep();
             error.context(format!("the members' files are in {}", kept.display()))
         })
     }
 
-    /// The same without faults that cannot be made here, which is told.
-    fn possible(&self, tell: &mut dyn FnMut(String)) -> Self {
+    /// The same without the faults that cannot be made here, which are reported as skipped.
+    fn possible(&self) -> Result<Self> {
         let mut trial = self.clone();
         let needs: [Need; 3] = [
             (
@@ -198,11 +203,12 @@ impl Trial {
             if trial.faults.iter().any(|fault| is_needed(*fault))
                 && let Some(obstacle) = obstacle()
             {
-                tell(format!("NOT RUN: {what}: {obstacle}"));
+                let name = format!("cluster faults: {what}");
+                skip::note(&name, &obstacle, skip::NEEDS_ROOT_AND_TOOLS)?;
                 trial.faults.retain(|fault| !is_needed(*fault));
             }
         }
-        trial
+        Ok(trial)
     }
 
     fn run_in(&self, directory: &Path, tell: &mut dyn FnMut(String)) -> Result<()> {

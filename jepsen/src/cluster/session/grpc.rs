@@ -72,7 +72,8 @@ impl GrpcConnection {
         extra: &Extra,
     ) -> Result<Answer, Failure> {
         let query = self.graph.query(text).params(given(parameters)?);
-        let query = query.at(moment(extra)?);
+        let bookmarks = extra.bookmarks.iter();
+        let query = bookmarks.fold(query.at(moment(extra)?), |query, it| query.after(it));
         let query = match extra.mode {
             Mode::Read => query.read_only(),
             Mode::Write => query,
@@ -81,7 +82,9 @@ impl GrpcConnection {
     }
 
     pub(super) fn begin(&mut self, extra: &Extra) -> Result<(), Failure> {
-        let transaction = self.graph.transaction();
+        let transaction = self.graph.transaction().at(moment(extra)?);
+        let bookmarks = extra.bookmarks.iter();
+        let transaction = bookmarks.fold(transaction, |transaction, it| transaction.after(it));
         let transaction = match extra.mode {
             Mode::Read => transaction.read_only(),
             Mode::Write => transaction,
@@ -107,10 +110,10 @@ impl GrpcConnection {
         }
     }
 
-    pub(super) fn commit(&mut self) -> Result<(), Failure> {
+    pub(super) fn commit(&mut self) -> Result<Option<String>, Failure> {
         let transaction = self.open_transaction()?;
-        self.runtime.block_on(transaction.commit())?;
-        Ok(())
+        let bookmark = self.runtime.block_on(transaction.commit())?.bookmark;
+        Ok((!bookmark.is_empty()).then_some(bookmark))
     }
 
     fn open_transaction(&mut self) -> Result<Transaction, Failure> {
@@ -156,9 +159,12 @@ fn told((rows, summary): (Vec<Row>, Summary)) -> Result<Answer, Failure> {
     let version = summary
         .version
         .map(|version| ("version".to_owned(), Value::Int(version.cast_signed())));
+    let bookmark = summary
+        .bookmark
+        .map(|bookmark| ("bookmark".to_owned(), Value::String(bookmark)));
     Ok((
         rows.collect::<Result<_, _>>()?,
-        version.into_iter().collect(),
+        version.into_iter().chain(bookmark).collect(),
     ))
 }
 

@@ -6,6 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use anyhow::Result;
+use retrograph_bolt::Value;
 use retrograph_bolt::client::{Answer, Client, ClientError};
 use retrograph_bolt::message::request::{AuthToken, Extra, Mode, Request, Run};
 use retrograph_bolt::value::Map;
@@ -167,7 +168,7 @@ impl Session {
     /// Begins a transaction.
     pub(crate) fn begin(&mut self, extra: Extra) -> Result<(), Failed> {
         let begun = match &mut self.connection {
-            Connection::Bolt(client) => say(client, Request::Begin(extra)),
+            Connection::Bolt(client) => say(client, Request::Begin(extra)).map(drop),
             Connection::Grpc(connection) => connection.begin(&extra),
         };
         self.before_commit(begun)
@@ -182,10 +183,15 @@ impl Session {
         self.before_commit(answer)
     }
 
-    /// Commits the transaction.
-    pub(crate) fn commit(&mut self) -> Result<(), Failed> {
+    /// Commits the transaction, and returns its bookmark if it has one.
+    pub(crate) fn commit(&mut self) -> Result<Option<String>, Failed> {
         let committed = match &mut self.connection {
-            Connection::Bolt(client) => say(client, Request::Commit),
+            Connection::Bolt(client) => {
+                say(client, Request::Commit).map(|mut summary| match summary.remove("bookmark") {
+                    Some(Value::String(bookmark)) => Some(bookmark),
+                    _ => None,
+                })
+            }
             Connection::Grpc(connection) => connection.commit(),
         };
         Ok(self.note(committed)?)
@@ -213,10 +219,9 @@ fn ask(
     Ok(client.answer()?)
 }
 
-fn say(client: &mut Client<TcpStream>, request: Request) -> Result<(), Failure> {
+fn say(client: &mut Client<TcpStream>, request: Request) -> Result<Map, Failure> {
     client.send(&[request])?;
-    let answer = client.success();
-    let answer = answer.map(drop).map_err(Failure::from);
+    let answer = client.success().map_err(Failure::from);
     answer.map_err(|failure| {
         let mut reset = || {
             client
