@@ -342,6 +342,7 @@ impl Database {
         )?;
         if !older.is_empty() {
             let transaction = fork.begin(Isolation::Serializable);
+            transaction.spare_past();
             for rule in older {
                 let (targets, keys) = (rule.targets.clone(), rule.keys.clone());
                 transaction.create_rule(&rule.name, targets, keys, rule.kind)?;

@@ -90,6 +90,15 @@ pub fn retain(graph: &str, hot: &Kept) -> String {
     format!("CALL graph.retain({}, {})", literal(graph), hot.0)
 }
 
+/// The warning about the periods of valid time that such a retention would cut off, or null.
+pub fn retention_cuts(graph: &str, hot: &Kept) -> String {
+    format!(
+        "CALL graph.retentionCuts({}, {}) YIELD warning RETURN warning",
+        literal(graph),
+        hot.0
+    )
+}
+
 /// How long the graphs keep their history.
 pub const RETENTION: &str = "CALL graph.retention() YIELD graph, hot, since, oldestVersion RETURN graph, hot, since, oldestVersion";
 
@@ -148,7 +157,7 @@ pub fn literal(text: &str) -> String {
     format!("'{}'", text.replace('\\', "\\\\").replace('\'', "\\'"))
 }
 
-/// Which commit gave an element each property that it has.
+/// Which commit gave an element each property that it has, and which corrected a property for a period.
 pub fn blame(element: &str) -> String {
     let element = literal(element);
     format!(
@@ -165,7 +174,15 @@ pub fn blame(element: &str) -> String {
                   OR change.before.properties[key] <> change.after.properties[key] END][0] AS change \
          RETURN CASE WHEN now IS NULL THEN '(deleted)' WHEN key IS NULL THEN '(created)' ELSE key END AS property, \
                 now.properties[key] AS value, change.version AS version, change.time AS time, change.who AS who, \
-                change.activity AS activity, change.source AS source"
+                change.activity AS activity, change.source AS source \
+         UNION ALL \
+         CALL graph.history({element}) YIELD version, time, actor, actorName, activity, source, before, after \
+         UNWIND [t IN coalesce(after.times, []) WHERE NOT t IN coalesce(before.times, []) AND t.from <> time] AS t \
+         UNWIND [u IN coalesce(before.times, []) WHERE interval.intersects([t.from, t.to], [u.from, u.to])] AS u \
+         UNWIND keys(t.properties) + [k IN keys(u.properties) WHERE NOT k IN keys(t.properties)] AS key \
+         WITH * WHERE NOT coalesce(t.properties[key] = u.properties[key], false) \
+         RETURN DISTINCT key + ' from ' + toString(t.from) + coalesce(' to ' + toString(t.to), ' on') AS property, \
+                t.properties[key] AS value, version, time, coalesce(actorName, actor) AS who, activity, source"
     )
 }
 

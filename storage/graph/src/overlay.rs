@@ -22,6 +22,7 @@ use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, 
 use crate::provenance::{PROVENANCE_KEY, Provenance};
 use crate::read::{ends_of, place};
 use crate::rows::{AdjacencyKey, Key};
+use crate::timeline::encoded::Encoded;
 use crate::transaction::{Changed, Sequence, Writing};
 use crate::value::Value;
 use deferred::Deferred;
@@ -118,6 +119,7 @@ impl Written {
         match (self.before(), self.latest()) {
             (None, None) => false,
             (Some((_, before)), Some(after)) => before != after,
+            (None, Some(after)) => Encoded::of(after).bytes != Encoded::NOTHING.bytes,
             _ => true,
         }
     }
@@ -252,7 +254,7 @@ impl Overlay {
         Provenance::of(state.property(PROVENANCE_KEY).cloned())
     }
 
-    /// The adjacency rows of the relationships created at a node: of some types or all, and to `other` only, if given. No other
+    /// The adjacency rows of the relationships that were created or given times at a node: of some types or all, and to `other` only, if given. No other
     /// rows are passed, or a transaction that merges the relationships of one node would take the square of their number.
     pub fn adjacency(
         &self,
@@ -287,9 +289,15 @@ impl Overlay {
 
     fn sorted_adjacency(&self) -> &BTreeSet<AdjacencyKey> {
         self.adjacency.get_or_init(|| {
+            // A view of an earlier instant may lack the rows of a relationship whose times were changed.
+            let is_timed = |own: &Written| {
+                own.states
+                    .iter()
+                    .any(|own| own.state.as_ref().is_some_and(|it| it.has_timeline()))
+            };
             let created = self
                 .elements()
-                .filter(|(_, written)| written.base.is_none());
+                .filter(|(_, written)| written.base.is_none() || is_timed(written));
             let rows = created.filter_map(|(element, written)| {
                 let mut states = written.states.iter();
                 adjacency_of(element, states.find_map(|own| own.state.as_deref())?)
@@ -482,9 +490,14 @@ impl Overlay {
                     self.memory += size_of::<(LabelId, NodeId)>() + CANDIDATE_MEMORY;
                 }
             }
-        } else if self.elements.get(&element).is_none_or(is_absent) {
-            self.memory += ADJACENCY_MEMORY;
-            if let Some(adjacency) = self.adjacency.get_mut() {
+        } else {
+            let is_new = self.elements.get(&element).is_none_or(is_absent);
+            self.memory += ADJACENCY_MEMORY * usize::from(is_new);
+            if let Some(adjacency) = self
+                .adjacency
+                .get_mut()
+                .filter(|_| is_new || state.has_timeline())
+            {
                 adjacency.extend(adjacency_of(element, state).into_iter().flatten());
             }
         }

@@ -35,6 +35,7 @@ mod nearest;
 mod noted;
 mod ordered;
 mod passes;
+mod periods;
 mod row_scan;
 mod rules;
 mod sample;
@@ -244,7 +245,8 @@ impl GraphRead {
     }
 
     /// Whether it is the view of a transaction, which may have to know what it has read.
-    pub(crate) const fn notes_reads(&self) -> bool {
+    #[must_use]
+    pub const fn notes_reads(&self) -> bool {
         self.own.is_some()
     }
 

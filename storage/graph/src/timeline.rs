@@ -329,6 +329,31 @@ pub(crate) fn said_by(record: &RecordRef<'_>, content: Content<'_>) -> Result<Sa
     content.said(main, with)
 }
 
+/// What a record says of one period: the state that holds, or none.
+pub type SaidOf = (Period, Option<Arc<ElementState>>);
+
+/// All that a record says which was committed at a time, in the order of time.
+pub(crate) fn said_in(
+    record: &RecordRef<'_>,
+    time: SystemTime,
+) -> Result<Vec<SaidOf>, DecodeError> {
+    let (timeline, mut pieces) = (
+        Encoded::in_record(record)?.unwrap_or(Encoded::PLAIN),
+        Vec::new(),
+    );
+    for (is_ahead, side) in [(false, Period::before(time)), (true, Period::since(time))] {
+        timeline.each(is_ahead, side, |piece, content| {
+            pieces.push((piece, said_by(record, content)?));
+            Ok(())
+        })?;
+    }
+    let steps = Steps::of(pieces);
+    Ok(steps
+        .pieces()
+        .filter_map(|(piece, said)| Some((piece, said.clone()?)))
+        .collect())
+}
+
 /// What a record's timeline comes to for who keeps track of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Told {

@@ -251,24 +251,17 @@ fn a_node_that_gets_a_label_or_other_properties_is_checked() {
 }
 
 #[test]
-fn a_past_that_is_said_again_under_a_new_label_is_checked() {
-    let (ring, mut nodes) = (Ring::new(&stating(10, Some(500))), Vec::new());
-    let taken = vec![(ring.keys[0], Value::Int(3))];
-    ring.commit(|transaction| nodes.extend(transaction.create_node(stating(10, None), &[], taken)));
-    ring.commit(|transaction| {
+fn a_new_label_is_checked_for_all_of_the_time_of_its_node() {
+    for (from, is_taken) in [(499, true), (500, false)] {
+        let (ring, mut nodes) = (Ring::new(&stating(10, Some(500))), Vec::new());
+        let taken = vec![(ring.keys[0], Value::Int(3))];
+        ring.commit(|transaction| {
+            nodes.extend(transaction.create_node(stating(from, None), &[], taken))
+        });
+        let transaction = ring.graph.begin(Isolation::Serializable);
         transaction
             .add_labels(Sequence(0), nodes[0], &[ring.label])
-            .unwrap()
-    });
-    for (from, is_taken) in [(499, true), (500, false)] {
-        let transaction = ring.graph.begin(Isolation::Serializable);
-        (transaction.set_property(
-            stating(from, None),
-            nodes[0].into(),
-            ring.keys[1],
-            Value::Int(1),
-        ))
-        .unwrap();
+            .unwrap();
         let checked = transaction.check_statement();
         assert_eq!(
             matches!(checked, Err(GraphError::NotUnique { .. })),

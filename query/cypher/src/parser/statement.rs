@@ -5,6 +5,7 @@ use crate::ast::{
     Clause, Expression, Query, SingleQuery, Statement, StatementBody, SystemTime, TimeClause,
     Union, ValidTime,
 };
+use crate::ast::{ExpressionKind, Literal};
 use crate::diagnostic::{Detail, Diagnostic};
 use crate::keyword::Keyword;
 use crate::lexer::TokenKind;
@@ -236,12 +237,15 @@ impl Parser<'_> {
         }))
     }
 
-    /// `FROM … TO …`, `BETWEEN … AND …` or `ALL`; `None` before `AS OF`.
+    /// `FROM … [TO …]`, `BETWEEN … AND …` or `ALL`; `None` before `AS OF`.
     fn time_range(&mut self) -> Result<Option<TimeRange>> {
         Ok(Some(if self.eat_keyword(Keyword::From) {
             let from = self.expression()?;
-            self.expect_keyword(Keyword::To)?;
-            TimeRange::Range(from, self.expression()?)
+            let to = match self.eat_keyword(Keyword::To) {
+                true => self.expression()?,
+                false => Expression::new(ExpressionKind::Literal(Literal::Null), from.span),
+            };
+            TimeRange::Range(from, to)
         } else if self.eat_keyword(Keyword::Between) {
             let from = self.bound_of_between()?;
             self.expect_keyword(Keyword::And)?;

@@ -68,7 +68,7 @@ impl Binder<'_> {
         if !known.is_empty() {
             steps.push(Operator::Project(known), 0);
         }
-        let view = self.begin_time(query, &mut steps)?;
+        let view = self.begin_time(query, true, &mut steps)?;
         let mut bound = self.query(query, steps, Place::Top)?;
         if self.commits {
             check_commits(query)?;
@@ -227,7 +227,10 @@ impl Binder<'_> {
         let mut pushdown = Pushdown::new(&query.clauses, demanded);
         for (number, clause) in query.clauses.iter().enumerate() {
             self.check_stopped(clause.span())?;
-            if has_written {
+            // The rows of a range see all writes of the transaction, so they are all found before the first one.
+            if has_written
+                || (self.range.is_some_and(|range| range.writes) && clause_is_updating(clause))
+            {
                 steps.push(Operator::Barrier { live: Vec::new() }, self.clause);
             }
             // The barrier after a clause that commits is added once it is known what follows.

@@ -35,7 +35,7 @@ impl Binder<'_> {
         let (csv, range, is_past) = (self.csv, self.range, self.is_past);
         self.enter_subquery(range);
         let mut inner = Steps::new(Operator::Argument, 1.0);
-        let view = self.begin_time(&call.query, &mut inner);
+        let view = self.begin_time(&call.query, false, &mut inner);
         let bound = view.and_then(|view| {
             let bound = self.composed(&call.query, inner, (Place::Call, demanded), Parts::EachRow);
             Ok((view, bound?))

@@ -11,23 +11,30 @@ use crate::plan::versions::Axis;
 use crate::plan::{Expression, ViewClause};
 
 impl Binder<'_> {
-    /// Begins a query in the state or states that its time clause names: gives the view if it is one.
+    /// Begins a query in the state or states that its time clause names: gives the view if it is one. A whole statement
+    /// (`is_top`) over a range of valid time may write.
     pub(super) fn begin_time(
         &mut self,
         query: &ast::Query,
+        is_top: bool,
         steps: &mut Steps,
     ) -> Bound<Option<ViewClause>> {
         let Some(time) = &query.time else {
             return Ok(None);
         };
         self.range = None;
-        if is_updating(query) {
+        let is_portion =
+            time.system.is_none() && !matches!(time.valid, None | Some(ValidTime::AsOf(_)));
+        if is_updating(query) && !(is_top && is_portion) {
             return Err(Diagnostic::error(
                 Detail::WriteToPast,
                 time.span,
                 "a query that reads the past cannot write",
             )
-            .help("read the past in CALL { … } and write outside of it"));
+            .help(
+                "to change what held in the world, begin the statement with FOR VALID_TIME FROM … TO …; to copy from \
+                 the past, read it in CALL { … } and write outside of it",
+            ));
         }
         (self.reads_past, self.is_past) = (true, true);
         let accepted = [
@@ -83,6 +90,9 @@ impl Binder<'_> {
                 self.begin_range(Axis::Valid, Some([from, to]), has_last, span, steps);
             }
             ValidTime::All => self.begin_range(Axis::Valid, None, true, time.span, steps),
+        }
+        if let Some(range) = &mut self.range {
+            range.writes = is_updating(query);
         }
         let is_named = view.expressions().next().is_some();
         Ok((is_named || self.range.is_none()).then_some(view))

@@ -216,25 +216,55 @@ impl Binder<'_> {
     fn stated(&mut self, clause: &ast::Stated, steps: &mut Steps) -> Bound<()> {
         let mut stated = Stated::default();
         if let Some(valid) = &clause.valid {
-            if let Some(span) = changed_labels(&clause.clause) {
-                let message =
-                    "labels hold as long as their node, so they cannot be changed for a time";
-                return Err(
-                    Diagnostic::error(Detail::InvalidClauseComposition, span, message)
-                        .secondary(valid.span, "the time"),
-                );
-            }
+            refuse_labels(&clause.clause)
+                .map_err(|error| error.secondary(valid.span, "the time"))?;
             stated.valid_from = Some(self.instant(&valid.from)?);
             let to = valid.to.as_ref();
             stated.valid_to = to.map(|to| self.instant(to)).transpose()?;
         }
-        if let Some(provenance) = &clause.provenance {
+        self.state(stated, (&clause.clause, clause.provenance.as_ref()), steps)
+    }
+
+    /// A clause in a statement over a range of valid time: it writes for the period of each row.
+    fn portion(&mut self, clause: &Clause, steps: &mut Steps) -> Bound<()> {
+        let (inner, provenance) = match clause {
+            Clause::Stated(stated) if stated.valid.is_none() => {
+                (&*stated.clause, stated.provenance.as_ref())
+            }
+            other => (other, None),
+        };
+        if !matches!(
+            inner,
+            Clause::Set(_) | Clause::Remove(_) | Clause::Delete(_)
+        ) {
+            let message = "FOR VALID_TIME gives its period to SET, REMOVE and DELETE only";
+            let error = Diagnostic::error(Detail::InvalidClauseComposition, clause.span(), message);
+            return Err(error.help("CREATE, MERGE and VALID FROM need a statement of their own"));
+        }
+        refuse_labels(inner)?;
+        let [valid_from, valid_to] = self.portion_bounds(clause.span())?.map(Some);
+        let stated = Stated {
+            valid_from,
+            valid_to,
+            provenance: None,
+        };
+        self.state(stated, (inner, provenance), steps)
+    }
+
+    /// Binds a clause between the steps that begin and end what is stated of it.
+    fn state(
+        &mut self,
+        mut stated: Stated,
+        (clause, provenance): (&Clause, Option<&ast::Expression>),
+        steps: &mut Steps,
+    ) -> Bound<()> {
+        if let Some(provenance) = provenance {
             let typed = self.expression(provenance)?;
             check(&typed.ty, &[Type::Map], provenance.span, "PROVENANCE")?;
             stated.provenance = Some(typed.expression);
         }
         steps.push(Operator::Stating(Some(Box::new(stated))), self.clause);
-        self.updating_clause(&clause.clause, steps)?;
+        self.written_clause(clause, steps)?;
         steps.push(Operator::Stating(None), self.clause);
         Ok(())
     }
@@ -248,6 +278,13 @@ impl Binder<'_> {
 
     /// Binds a clause that writes.
     pub(super) fn updating_clause(&mut self, clause: &Clause, steps: &mut Steps) -> Bound<()> {
+        match self.range.is_none() || matches!(clause, Clause::Foreach(_)) {
+            true => self.written_clause(clause, steps),
+            false => self.portion(clause, steps),
+        }
+    }
+
+    fn written_clause(&mut self, clause: &Clause, steps: &mut Steps) -> Bound<()> {
         match clause {
             Clause::Create(create) => self.create(create, steps),
             Clause::Merge(merge) => self.merge(merge, steps),
@@ -288,4 +325,11 @@ fn changed_labels(clause: &Clause) -> Option<Span> {
         }
         _ => None,
     }
+}
+
+/// Refuses a clause with a period that changes labels.
+fn refuse_labels(clause: &Clause) -> Bound<()> {
+    let message = "labels hold as long as their node, so they cannot be changed for a time";
+    let refused = |span| Diagnostic::error(Detail::InvalidClauseComposition, span, message);
+    changed_labels(clause).map_or(Ok(()), |span| Err(refused(span)))
 }

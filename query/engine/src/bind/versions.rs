@@ -33,6 +33,8 @@ pub(super) struct Range {
     rows: Period,
     /// Whether a MATCH of the innermost subquery has narrowed the periods by which its rows differ.
     is_narrowed: bool,
+    /// Whether the statement changes what it finds, for the period of each row.
+    pub(super) writes: bool,
 }
 
 /// What is known of when the rows hold.
@@ -70,6 +72,7 @@ impl Binder<'_> {
             ends,
             rows: Period::Any,
             is_narrowed: false,
+            writes: false,
         });
     }
 
@@ -111,6 +114,33 @@ impl Binder<'_> {
         })
     }
 
+    /// From when to when a write holds: the period of its row, cut to the range.
+    pub(super) fn portion_bounds(&self, span: Span) -> Bound<[Expression; 2]> {
+        let Some(Range {
+            rows: Period::Known(period),
+            ends,
+            ..
+        }) = self.range
+        else {
+            let error = Diagnostic::error(
+                Detail::InvalidTimeClause,
+                span,
+                "these rows hold at no one time",
+            );
+            return Err(error.help("write after a MATCH, and before DISTINCT and aggregates"));
+        };
+        let bound = |function, at: usize| {
+            Expression::Call(
+                function,
+                vec![Expression::Slot(period[at]), Expression::Slot(ends[at])],
+            )
+        };
+        Ok([
+            bound(&*internal::PORTION_FROM, 0),
+            bound(&*internal::PORTION_TO, 1),
+        ])
+    }
+
     /// A MATCH in a query over a range of versions.
     pub(super) fn match_versions(
         &mut self,
@@ -149,6 +179,7 @@ impl Binder<'_> {
                 .collect(),
             tests,
             is_repeatable: graph.is_repeatable,
+            is_own: range.writes,
             optional: clause.optional.then_some(introduced),
         };
         steps.rows = match clause.optional {

@@ -88,8 +88,10 @@ pub struct RunOptions {
     pub valid_at: Option<SystemTime>,
     /// When the statement begins, as far as it is told; the time of the clock if absent. For repeating an answer.
     pub now: Option<SystemTime>,
+    /// Whether a constraint that the statement creates is not checked against the past of valid time; for copies of graphs.
+    pub spares_past: bool,
     /// What else an earlier run was told; for repeating its answer.
-    pub circumstances: Option<crate::Circumstances>,
+    pub circumstances: Option<crate::base::repeats::Circumstances>,
     /// What the planner is told of the graph in place of how it is, so that it makes a plan again; for repeating an
     /// answer that follows from it.
     pub answers: Option<Arc<Answers>>,

@@ -556,6 +556,9 @@ impl Run<'_> {
     ) -> Result<Option<(Outcome, Committed)>, QueryError> {
         let (width, options) = (self.prepared.slots.len(), self.options);
         let transaction = attempts.begin(graph, options.isolation);
+        if options.spares_past {
+            transaction.spare_past();
+        }
         if let Err(error) = self.admit(transaction.view()) {
             transaction.rollback();
             return Err(error);

@@ -31,7 +31,9 @@ use super::moment::Moment;
 use super::pipeline::State;
 use super::profiler::Profiler;
 use super::stated::StatedWrites;
+use crate::base::access::Access;
 use crate::base::authorizer::Authorizer;
+use crate::base::authorizer::RequiredPrivileges;
 use crate::base::csv::CsvSource;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
@@ -450,6 +452,14 @@ impl<'a> Context<'a> {
         views.reads[0] = self.views.reads[0].clone();
         self.views = views;
         self.past = inner.past;
+        // Those of the transaction itself end with it.
+        let reads = &mut self.views.reads;
+        self.past.retain(|moment, number| {
+            if moment.is_own {
+                reads[*number as usize] = reads[0].clone();
+            }
+            !moment.is_own
+        });
         inner.counters
     }
 
@@ -581,6 +591,22 @@ impl<'a> Context<'a> {
             self.views.reads[0] = writer.latest.below(writer.seen);
         }
         result
+    }
+
+    /// Whether the elements of a view can be changed: it is one of the transaction.
+    pub(crate) fn is_writable(&self, view: ViewNumber) -> bool {
+        view == 0 || (self.read_in(view).notes_reads() && !self.is_of_another_graph(view))
+    }
+
+    /// Refuses a caller who may not read the past.
+    pub(crate) fn may_read_past(&self) -> Result<(), QueryError> {
+        if let Some(authorizer) = self.caller.and_then(|caller| caller.authorizer.as_ref()) {
+            authorizer.authorize(&RequiredPrivileges {
+                reads_past: true,
+                ..RequiredPrivileges::only(Access::Read)
+            })?;
+        }
+        Ok(())
     }
 
     /// The number of the view of a moment, which the query may already have.

@@ -1,16 +1,15 @@
 //! Queries that a procedure is given as text: they run as a part of the query that calls it.
 
-use retrograph_graph::ids::ElementId;
+use retrograph_graph::ids::{ElementId, SystemTime};
 use retrograph_graph::value::Value;
-use retrograph_graph::{ElementState, GraphRead, Holding};
+use retrograph_graph::{ElementState, GraphRead, Holding, Period};
 
 use super::batch::Batch;
 use super::context::{Context, Limits};
 use super::live::Live;
 use super::pipeline::{Flow, run_nested, states_of};
 use super::write;
-use crate::base::access::Access;
-use crate::base::authorizer::RequiredPrivileges;
+
 use crate::base::error::QueryError;
 use crate::base::summary::Counters;
 use crate::functions::apoc::running::{May, Rows, Runner, Task};
@@ -72,13 +71,7 @@ impl Runner for Inner<'_, '_> {
     }
 
     fn past(&self) -> Result<GraphRead, QueryError> {
-        let authorizer = self.0.caller.and_then(|caller| caller.authorizer.as_ref());
-        if let Some(authorizer) = authorizer {
-            authorizer.authorize(&RequiredPrivileges {
-                reads_past: true,
-                ..RequiredPrivileges::only(Access::Read)
-            })?;
-        }
+        self.0.may_read_past()?;
         Ok(self.read())
     }
 
@@ -102,6 +95,20 @@ impl Runner for Inner<'_, '_> {
             }
         }
         context.charge_changes("Restore")
+    }
+
+    fn extend(
+        &mut self,
+        element: ElementId,
+        [from, to]: [Option<SystemTime>; 2],
+    ) -> Result<Vec<Period>, QueryError> {
+        let Self(context, clause) = self;
+        context.tick(1)?;
+        let (transaction, writing) = context.writer(*clause)?;
+        let added = transaction.extend(&writing, element, from, to)?;
+        context.counters.properties_set += added.len() as u64;
+        context.charge_changes("Extend")?;
+        Ok(added)
     }
 
     fn hold(&mut self, element: ElementId, times: &[Holding]) -> Result<(), QueryError> {

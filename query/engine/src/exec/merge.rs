@@ -10,6 +10,7 @@ mod runs;
 use std::mem::{replace, take};
 use std::ops::Range;
 
+use retrograph_graph::ids::SystemTime;
 use smallvec::SmallVec;
 
 use self::runs::Runs;
@@ -19,7 +20,7 @@ use super::create::{Maker, make};
 use super::live::Live;
 use super::pipeline::{Flow, Rest, State, run_nested};
 use super::vector::Vector;
-use super::write::update;
+use super::write::{element_in, update};
 use crate::base::error::QueryError;
 use crate::plan::operator::{Creation, Update};
 use crate::plan::purity::is_local;
@@ -121,6 +122,25 @@ impl Merge<'_> {
         nodes.chain(self.create.relationships.iter().map(|it| it.slot))
     }
 
+    /// Has what was found at an earlier instant, and was deleted since, be shown as it was then.
+    fn recall(
+        &self,
+        found: &Batch,
+        since: SystemTime,
+        clause: u16,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        let (transaction, writing) = context.writer(clause)?;
+        for slot in self.slots().filter(|_| found.rows > 0) {
+            let column = found.column(slot);
+            let rows = (0..found.rows).filter(|_| !matches!(column, Vector::Absent));
+            for element in rows.filter_map(|row| element_in(&column.get(row))) {
+                transaction.recall(writing.sequence, element, since)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Whether a part of an expression has the same value before and after any rows are merged. An element that was found may be one
     /// that a row reads its values from. Updates other than of single properties and labels are not looked at: with these, each row
     /// is a [run](runs) by itself.
@@ -154,6 +174,11 @@ impl Merge<'_> {
         let together = if self.is_sought() { rows.len() } else { 1 };
         // What is stated of a time is sought at its beginning.
         let since = context.stated.valid.map(|valid| valid.from);
+        if let Some(since) = since
+            && since < context.writer(clause)?.0.began()
+        {
+            context.may_read_past()?;
+        }
         context.at_instant(since, |context| {
             rows.chunks(together).try_for_each(|rows| {
                 let mut entry = pick(batch, rows);
@@ -169,6 +194,9 @@ impl Merge<'_> {
                 run_nested(&self.find.steps, states, context, entry, keep)
             })
         })?;
+        if let Some(since) = since {
+            self.recall(&matches.elements, since, clause, context)?;
+        }
         let missing = rows
             .iter()
             .filter(|row| matches.found.binary_search(row).is_err());

@@ -84,6 +84,7 @@ mod number_map;
 mod ordering;
 mod path;
 pub(crate) mod pipeline;
+mod portions;
 mod profiler;
 mod pruning;
 mod pushdown;

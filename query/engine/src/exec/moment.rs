@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_cypher::{Detail, Diagnostic, Span};
+use retrograph_graph::Sequence;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphError, GraphRead};
@@ -23,6 +24,8 @@ const RANGE: &str = "a range of time";
 pub(crate) struct Moment {
     pub(crate) version: Version,
     pub(crate) valid: Option<SystemTime>,
+    /// Whether the view is one of the transaction, with all of its writes, so that its elements can be changed.
+    pub(crate) is_own: bool,
 }
 
 impl Moment {
@@ -30,11 +33,17 @@ impl Moment {
         Self {
             version,
             valid: None,
+            is_own: false,
         }
     }
 
     /// The view of it.
     pub(crate) fn view(self, read: &GraphRead) -> Result<GraphRead, QueryError> {
+        if let (true, Some(instant)) = (self.is_own, self.valid) {
+            let mut read = read.valid_at(instant)?;
+            read.see_below(Sequence(u64::MAX));
+            return Ok(read);
+        }
         let read = read.at(self.version)?;
         Ok(match self.valid {
             Some(instant) => read.valid_at(instant)?,
@@ -62,14 +71,17 @@ pub(crate) fn resolve(
         None
     };
     let Some(time) = &clause.valid_time else {
-        return Ok(version.map(|version| Moment { version, valid }));
+        return Ok(version.map(|version| Moment {
+            valid,
+            ..Moment::of(version)
+        }));
     };
     let time = instant(&eval_single(time, context)?, "FOR VALID_TIME AS OF")?;
     let version = version.unwrap_or_else(|| latest(context));
     may_ask_of(time, version, clause.span, context)?;
     Ok(Some(Moment {
-        version,
         valid: Some(time),
+        ..Moment::of(version)
     }))
 }
 
@@ -100,36 +112,65 @@ pub(crate) fn resolve_range(
         let ends = versions(range, context)?;
         return Ok(ends.map(|version| version.0.cast_signed()));
     }
-    let Some([from, to]) = &range.bounds else {
-        context.drawn.note(Source::AllHistory);
-        let read = context.views.get(0);
-        // What was given up is none of all there is.
-        let first = match read.horizon() {
-            Version(0) => i64::MIN,
-            horizon => read.version_time(horizon)?.0,
-        };
-        return Ok([first, i64::MAX]);
-    };
     let what = "a range of valid time";
-    let [from, to] = [eval_single(from, context)?, eval_single(to, context)?];
-    let [first, last] = [instant(&from, what)?, instant(&to, what)?];
-    if last < first {
-        return Err(inverted(range.span, text_of(first), text_of(last)));
+    let [from, to] = bounds_of(range, context)?;
+    let first = match &from {
+        // What was given up is none of all there is.
+        Value::Null => match context.views.get(0).horizon() {
+            Version(0) => SystemTime(i64::MIN),
+            horizon => context.views.get(0).version_time(horizon)?,
+        },
+        from => instant(from, what)?,
+    };
+    let last = (!to.is_null()).then(|| instant(&to, what)).transpose()?;
+    if !from.is_null() {
+        if let Some(last) = last.filter(|last| *last < first) {
+            return Err(inverted(range.span, text_of(first), text_of(last)));
+        }
+        may_ask_of(first, context.last, range.span, context)?;
     }
-    may_ask_of(first, context.last, range.span, context)?;
-    Ok([first.0, last.0.saturating_sub(i64::from(!range.has_last))])
+    let last = last.map_or(i64::MAX, |last| {
+        last.0.saturating_sub(i64::from(!range.has_last))
+    });
+    Ok([first.0, last])
+}
+
+/// The bounds of a range; null stands for none.
+fn bounds_of(range: &VersionRange, context: &mut Context<'_>) -> Result<[Value; 2], QueryError> {
+    let bounds = match &range.bounds {
+        Some([from, to]) => [eval_single(from, context)?, eval_single(to, context)?],
+        None => [Value::Null, Value::Null],
+    };
+    if bounds[0].is_null() {
+        context.drawn.note(Source::AllHistory);
+    }
+    Ok(bounds)
 }
 
 /// The first and the last version of a range; none if the last is before the first.
 fn versions(range: &VersionRange, context: &mut Context<'_>) -> Result<[Version; 2], QueryError> {
-    let Some([from, to]) = &range.bounds else {
-        context.drawn.note(Source::AllHistory);
-        let read = context.views.get(0);
-        // Before the first commit there was nothing.
-        let first = read.horizon().max(Version(1));
-        return Ok([first, latest(context)]);
+    let [from, to] = bounds_of(range, context)?;
+    let is_open = match &to {
+        Value::Null => true,
+        Value::Int(_) => false,
+        to => matches!(
+            final_version(instant(to, RANGE)?, context)?,
+            Err(GraphError::FutureInstant { .. })
+        ),
     };
-    let [from, to] = [eval_single(from, context)?, eval_single(to, context)?];
+    if is_open || from.is_null() {
+        let first = match &from {
+            // Before the first commit there was nothing.
+            Value::Null => context.views.get(0).horizon().max(Version(1)),
+            Value::Int(_) => end_of(&from, true, range.span, context)?,
+            _ => first_since(&from, range.span, context)?,
+        };
+        let last = match is_open {
+            true => latest(context),
+            false => end_of(&to, range.has_last, range.span, context)?,
+        };
+        return Ok([first, last]);
+    }
     let (first, last) = match (&from, &to) {
         (Value::Int(first), Value::Int(last)) if last < first => {
             return Err(inverted(range.span, first.to_string(), last.to_string()));
@@ -147,14 +188,19 @@ fn versions(range: &VersionRange, context: &mut Context<'_>) -> Result<[Version;
             if first == last && !range.has_last {
                 return Ok([Version(1), Version(0)]);
             }
-            let begin = match final_version(first, context)? {
-                Err(GraphError::BeforeGraph { .. }) => Version(1),
-                _ => end_of(&from, true, range.span, context)?,
-            };
+            let begin = first_since(&from, range.span, context)?;
             (begin, end_of(&to, range.has_last, range.span, context)?)
         }
     };
     Ok([first, last])
+}
+
+/// The first version of a range that begins at an instant, which may lie before the graph.
+fn first_since(from: &Value, span: Span, context: &Context<'_>) -> Result<Version, QueryError> {
+    match final_version(instant(from, RANGE)?, context)? {
+        Err(GraphError::BeforeGraph { .. }) => Ok(Version(1)),
+        _ => end_of(from, true, span, context),
+    }
 }
 
 fn inverted(span: Span, from: String, to: String) -> QueryError {

@@ -152,6 +152,9 @@ impl Search<'_, '_, '_, '_> {
         if last < first {
             return Ok(Flow::More);
         }
+        if self.pattern.is_own {
+            context.read().note_everything();
+        }
         self.first = match self.pattern.axis {
             Axis::System => {
                 let last = Version(last.cast_unsigned());
@@ -291,6 +294,7 @@ impl Search<'_, '_, '_, '_> {
             Axis::Valid => Moment {
                 version: self.read.version(),
                 valid: Some(SystemTime(point)),
+                is_own: self.pattern.is_own,
             },
         }
     }
@@ -329,10 +333,7 @@ impl Search<'_, '_, '_, '_> {
             _ if walk.is_known => return Ok(Flow::More),
             _ => None,
         };
-        for (id, neighbour) in
-            self.read
-                .expand_within(self.versions(period), from, walk.direction, types)?
-        {
+        for (id, neighbour) in self.neighbours(from, walk, types, period)? {
             context.tick(1)?;
             let is_admitted = self.narrowing.admits(walk.slot, id.0)
                 && self.narrowing.admits(walk.to.slot, neighbour.0);
@@ -353,6 +354,30 @@ impl Search<'_, '_, '_, '_> {
             self.used.pop();
         }
         Ok(Flow::More)
+    }
+
+    /// The relationships that a node may have within a period, with their other ends.
+    fn neighbours(
+        &self,
+        node: NodeId,
+        walk: &VersionsWalk,
+        types: &[TypeId],
+        period: Period,
+    ) -> Result<Vec<(RelationshipId, NodeId)>, QueryError> {
+        let mut found =
+            self.read
+                .expand_within(self.versions(period), node, walk.direction, types)?;
+        if self.sees_own_writes() {
+            found.extend(self.read.own_neighbours(node, walk.direction, types));
+            found.sort_unstable();
+            found.dedup();
+        }
+        Ok(found)
+    }
+
+    /// Whether the search is for a statement that writes, and its transaction has written before.
+    fn sees_own_writes(&self) -> bool {
+        self.pattern.is_own && self.read.has_own_writes()
     }
 
     fn is_used(&self, id: RelationshipId) -> bool {
@@ -417,10 +442,7 @@ impl Search<'_, '_, '_, '_> {
             if max.is_some_and(|max| trail.len() >= max as usize) {
                 continue;
             }
-            for (id, neighbour) in
-                self.read
-                    .expand_within(self.versions(period), node, walk.direction, types)?
-            {
+            for (id, neighbour) in self.neighbours(node, walk, types, period)? {
                 context.tick(1)?;
                 if self.is_used(id) {
                     continue;

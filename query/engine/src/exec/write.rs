@@ -16,6 +16,7 @@ use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
 use super::liveness::expression_slots;
+use super::portions::apply_by_pieces;
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::internal::names_of;
@@ -126,7 +127,8 @@ pub(super) fn past_element() -> QueryError {
     RuntimeError::new(
         RuntimeKind::SemanticError,
         "PastElement",
-        "an element that was read at a past version cannot be changed; match it at the present first",
+        "an element that was read at a past version cannot be changed; match it at the present, or begin the \
+         statement with FOR VALID_TIME FROM … TO … to change what held then",
     )
     .into()
 }
@@ -180,7 +182,7 @@ pub(crate) fn update(
         };
         updated = context.tick(1).and_then(|()| {
             let mut updates = updates.iter();
-            updates.try_for_each(|update| apply_update(update, clause, &one, context))?;
+            updates.try_for_each(|update| apply_by_pieces(update, clause, &one, context))?;
             context.charge_changes("Update")
         });
         if updated.is_err() {
@@ -191,8 +193,20 @@ pub(crate) fn update(
     updated
 }
 
+/// The node or relationship that a value is.
+pub(super) fn element_in(value: &Value) -> Option<ElementId> {
+    match value {
+        Value::Node(node) => Some(node.id.into()),
+        Value::Relationship(relationship) => Some(relationship.id.into()),
+        _ => None,
+    }
+}
+
 /// The element that an update is about; `None` for null.
-fn target(value: &Value, context: &Context<'_>) -> Result<Option<ElementId>, QueryError> {
+pub(super) fn target(
+    value: &Value,
+    context: &Context<'_>,
+) -> Result<Option<ElementId>, QueryError> {
     let (element, view): (ElementId, ViewNumber) = match value {
         Value::Null => return Ok(None),
         Value::Node(NodeRef { id, view }) => ((*id).into(), *view),
@@ -205,14 +219,14 @@ fn target(value: &Value, context: &Context<'_>) -> Result<Option<ElementId>, Que
             .into());
         }
     };
-    if view != 0 {
+    if !context.is_writable(view) {
         return Err(past_element());
     }
     context.check_access(element, view)?;
     Ok(Some(element))
 }
 
-fn apply_update(
+pub(super) fn apply_update(
     update: &Update,
     clause: u16,
     one: &Batch,
@@ -220,7 +234,21 @@ fn apply_update(
 ) -> Result<(), QueryError> {
     let (transaction, writing) = context.writer(clause)?;
     // What is null now may be something else at another time.
-    let is_at_times = writing.valid.is_some();
+    let has_period = writing.valid.is_some();
+    let may_have = |element, key, context: &Context<'_>| -> Result<bool, GraphError> {
+        Ok(has_period
+            || !context.read().property(element, key)?.is_null()
+            || transaction.has_timeline(element)?)
+    };
+    let has_label = |node, label, context: &Context<'_>| -> Result<bool, GraphError> {
+        let read = context.read();
+        // A node that does not hold now has labels all the same.
+        Ok(read.has_label(node, label)?
+            || (transaction.has_stated_times()
+                && read
+                    .labels_of(node)?
+                    .is_some_and(|all| all.contains(&label))))
+    };
     match update {
         Update::Property(of, key, value) => {
             let of = eval(of, one, context)?.get(0);
@@ -230,7 +258,7 @@ fn apply_update(
             };
             let value = storable(&key.name, value)?;
             let id = key_id(key, transaction)?;
-            if !value.is_null() || is_at_times || !context.read().property(element, id)?.is_null() {
+            if !value.is_null() || may_have(element, id, context)? {
                 context.counters.properties_set += 1;
                 transaction.set_property(writing.clone(), element, id, value)?;
             }
@@ -251,7 +279,7 @@ fn apply_update(
             };
             let value = storable(&key, value)?;
             let id = transaction.key_id(&key)?;
-            if !value.is_null() || is_at_times || !context.read().property(element, id)?.is_null() {
+            if !value.is_null() || may_have(element, id, context)? {
                 context.counters.properties_set += 1;
                 transaction.set_property(writing.clone(), element, id, value)?;
             }
@@ -294,10 +322,7 @@ fn apply_update(
             for (key, value) in map.iter() {
                 let value = storable(key, value.clone())?;
                 let id = transaction.key_id(key)?;
-                if !value.is_null()
-                    || is_at_times
-                    || !context.read().property(element, id)?.is_null()
-                {
+                if !value.is_null() || may_have(element, id, context)? {
                     properties.push((id, value));
                 }
             }
@@ -312,7 +337,7 @@ fn apply_update(
             };
             let mut new = Vec::new();
             for label in label_ids(labels, transaction)? {
-                if !context.read().has_label(node, label)? {
+                if !has_label(node, label, context)? {
                     new.push(label);
                 }
             }
@@ -329,7 +354,7 @@ fn apply_update(
             for label in labels {
                 if let Some(label) = context.label(label)
                     && !old.contains(&label)
-                    && context.read().has_label(node, label)?
+                    && has_label(node, label, context)?
                 {
                     old.push(label);
                 }
@@ -389,11 +414,14 @@ fn delete_value(
 ) -> Result<(), QueryError> {
     match value {
         Value::Null => Ok(()),
-        Value::Node(NodeRef { view: 1.., .. })
-        | Value::Relationship(RelationshipRef { view: 1.., .. }) => Err(past_element()),
+        Value::Node(NodeRef { view, .. }) | Value::Relationship(RelationshipRef { view, .. })
+            if !context.is_writable(*view) =>
+        {
+            Err(past_element())
+        }
         Value::Node(node) => delete_node(node.id, detach, clause, context),
         Value::Relationship(of) => delete_relationship(of.id, clause, context),
-        Value::Path(path) if path.view != 0 => Err(past_element()),
+        Value::Path(path) if !context.is_writable(path.view) => Err(past_element()),
         Value::Path(path) => {
             for (id, _) in &path.relationships {
                 delete_relationship(*id, clause, context)?;
@@ -416,13 +444,20 @@ pub(crate) fn delete_relationship(
     context: &mut Context<'_>,
 ) -> Result<(), QueryError> {
     let (transaction, writing) = context.writer(clause)?;
-    let Some(ends) = context.read().ends(id)? else {
-        return Ok(());
+    let ends = context.read().ends(id)?;
+    let is_deleted = match writing.valid.is_some() || transaction.has_stated_times() {
+        true => transaction.is_deleted(id.into(), writing.valid)?,
+        false => ends.is_none(),
     };
+    if is_deleted {
+        return Ok(());
+    }
     let is_for_good = writing.valid.is_none();
     transaction.delete_relationship(writing, id)?;
     context.counters.relationships_deleted += 1;
-    if is_for_good || !transaction.read().relationship_exists(id)? {
+    if let Some(ends) = ends
+        && (is_for_good || !transaction.read().relationship_exists(id)?)
+    {
         context.note_deleted(id, ends);
     }
     Ok(())
@@ -470,7 +505,11 @@ pub(crate) fn delete_node(
     context: &mut Context<'_>,
 ) -> Result<(), QueryError> {
     let (transaction, writing) = context.writer(clause)?;
-    if writing.valid.is_none() && !context.read().node_exists(id)? {
+    let is_deleted = match writing.valid.is_some() || transaction.has_stated_times() {
+        true => transaction.is_deleted(id.into(), writing.valid)?,
+        false => !context.read().node_exists(id)?,
+    };
+    if is_deleted {
         return Ok(());
     }
     if detach {

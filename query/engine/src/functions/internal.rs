@@ -52,6 +52,44 @@ pub static VALID_TIME: LazyLock<Function> = LazyLock::new(|| {
     )
 });
 
+/// The beginning of the period of a row, cut to the range of a statement that writes.
+pub static PORTION_FROM: LazyLock<Function> = LazyLock::new(|| {
+    let points = ["since", "first"].map(|name| parameter(name, [Type::Integer]));
+    function(
+        "portion from",
+        "An instant.",
+        points,
+        Type::DateTime,
+        |_, arguments| {
+            Ok(match arguments {
+                [Value::Int(since), Value::Int(first)] => instant_utc(*since.max(first)),
+                _ => Value::Null,
+            })
+        },
+    )
+});
+
+/// The end of that period; null if it has none.
+pub static PORTION_TO: LazyLock<Function> = LazyLock::new(|| {
+    let points = ["until", "last"].map(|name| parameter(name, [Type::Integer]));
+    function(
+        "portion to",
+        "An instant.",
+        points,
+        Type::DateTime,
+        |_, arguments| {
+            let end = match arguments {
+                [Value::Int(until), Value::Int(last)] => last.saturating_add(1).min(*until),
+                _ => i64::MAX,
+            };
+            Ok(if end == i64::MAX {
+                Value::Null
+            } else {
+                instant_utc(end)
+            })
+        },
+    )
+});
 /// The rows of an `OPTIONAL CALL` over a range of time. Each is a list that begins with its period. A list with nothing but
 /// a period is added for each part of the outer row's period, within the range, that no row covers.
 pub static WITH_GAPS: LazyLock<Function> = LazyLock::new(|| {

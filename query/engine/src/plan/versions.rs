@@ -53,6 +53,8 @@ pub struct MatchVersions {
     pub tests: Vec<Expression>,
     /// Whether a relationship may be found more than once.
     pub is_repeatable: bool,
+    /// Whether the statement changes what it finds, so that the search sees the writes of its transaction.
+    pub is_own: bool,
     /// Of an OPTIONAL MATCH: what is null at the times at which it finds nothing.
     pub optional: Option<Vec<Slot>>,
 }

@@ -261,8 +261,16 @@ impl GraphRead {
         if self.hides_none_of(types) {
             self.stored_adjacency(node, direction, types, other, f)?;
         } else {
+            // A stored relationship whose times the transaction has changed comes with its own.
+            let mut own = Vec::new();
+            self.own_adjacency(node, direction, types, other, &mut |_, _, id| own.push(id));
+            own.sort_unstable();
             let mut listed = Listed::default();
-            let mut push = |type_id, neighbour, id| listed.push(type_id, neighbour, id);
+            let mut push = |type_id, neighbour, id| {
+                if own.binary_search(&id).is_err() {
+                    listed.push(type_id, neighbour, id);
+                }
+            };
             self.stored_adjacency(node, direction, types, other, &mut push)?;
             listed.visit(
                 self.are_scanned(Space::Relationships, &listed.ids, |_| true)?,

@@ -1,10 +1,12 @@
 //! When an element holds, and with which properties, from all that its versions say.
 
+use std::sync::Arc;
+
 use super::{GraphRead, Result};
-use crate::encoding::record::RecordRef;
+use crate::encoding::record::{ElementState, RecordRef};
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, LabelId, SystemTime};
-use crate::timeline::{Period, TIMELINE_KEY};
+use crate::timeline::{Period, Steps, TIMELINE_KEY};
 use crate::value::Value;
 
 /// A state of an element, and when it holds.
@@ -18,6 +20,22 @@ pub struct Holding {
     pub properties: Vec<(KeyId, Value)>,
 }
 
+/// The states of some steps, with their periods within one.
+pub(super) fn holdings_of(
+    steps: &Steps<Option<Arc<ElementState>>>,
+    period: Period,
+) -> Vec<Holding> {
+    let pieces = steps.pieces().filter_map(|(piece, state)| {
+        let state = state.as_ref()?;
+        Some(Holding {
+            period: piece.meet(&period)?,
+            labels: state.labels().to_vec(),
+            properties: state.properties().to_vec(),
+        })
+    });
+    pieces.collect()
+}
+
 impl GraphRead {
     /// The states that an element has within a period, as far as the view knows, and when they hold within it.
     /// A transaction's own writes are no part of it.
@@ -27,15 +45,7 @@ impl GraphRead {
     pub fn holdings(&self, element: ElementId, period: Period) -> Result<Vec<Holding>> {
         self.note_history();
         let held = self.replica.held(self.version, element, period)?;
-        let pieces = held.pieces().filter_map(|(piece, state)| {
-            let state = state.as_ref()?;
-            Some(Holding {
-                period: piece.meet(&period)?,
-                labels: state.labels().to_vec(),
-                properties: state.properties().to_vec(),
-            })
-        });
-        Ok(pieces.collect())
+        Ok(holdings_of(&held, period))
     }
 
     /// Those of them that reach into a window. Of a long history the others are not read.

@@ -204,6 +204,9 @@ impl<'b> Encoded<'b> {
     /// What a record without a timeline comes to: it holds from its commit on.
     pub const PLAIN: Self = Self::new(&[OWN, 0, OF_RECORD, 0, SILENT]);
 
+    /// It says nothing of the past, and does not hold ahead. No record has it: that would be a deletion.
+    pub const NOTHING: Self = Self::new(&[OWN, 0, ABSENT, 0, SILENT]);
+
     pub(super) const fn new(bytes: &'b [u8]) -> Self {
         Self {
             bytes,

@@ -88,10 +88,10 @@ impl Transaction {
     ) -> Result<Vec<RelationshipId>> {
         self.check_room()?;
         (all.iter_mut()).try_for_each(|new| make_storable(&mut new.properties))?;
-        self.check_ends(all.iter().flat_map(|new| new.ends))?;
+        let writing = writing.into();
+        self.check_ends(all.iter().flat_map(|new| new.ends), writing.valid.is_some())?;
         let owners = all.iter().map(|new| std::slice::from_ref(&new.type_id.0));
         let ids = (self.leader()?).allocate_each(Space::Relationships, owners, RelationshipId)?;
-        let writing = writing.into();
         let is_plain = writing.valid.is_none() && !self.has_rules_about(&all);
         let states = all.into_iter().map(|new| ElementState::Relationship {
             type_id: new.type_id,
@@ -159,8 +159,13 @@ impl Transaction {
         Ok(())
     }
 
-    /// Fails unless some nodes exist, and has the commit fail if another deletes one of them.
-    pub(super) fn check_ends(&self, nodes: impl Iterator<Item = NodeId>) -> Result<()> {
+    /// Fails unless some nodes exist, and has the commit fail if another deletes one of them. Where times are stated they
+    /// `may_be_gone`: the check of times decides then.
+    pub(super) fn check_ends(
+        &self,
+        nodes: impl Iterator<Item = NodeId>,
+        may_be_gone: bool,
+    ) -> Result<()> {
         let (replica, view) = (&self.state.replica, self.state.view);
         let pages = replica.images.record_pages(Space::Nodes, view);
         let overlay = self.state.overlay.read_as_is();
@@ -180,7 +185,7 @@ impl Transaction {
                 None => replica.has_record(node.into(), view),
             }
         };
-        let checked = { nodes }.try_for_each(|node| match exists(node)? {
+        let checked = { nodes }.try_for_each(|node| match exists(node)? || may_be_gone {
             true => Ok(()),
             false => Err(GraphError::NoSuchEnd(node)),
         });

@@ -7,9 +7,10 @@
 
 use std::hash::BuildHasher;
 use std::ops::ControlFlow;
+use std::sync::atomic::Ordering;
 
-use foldhash::HashSet;
 use foldhash::quality::RandomState;
+use foldhash::{HashMap, HashSet};
 
 use super::rules::{check_alone, check_length, not_unique};
 use super::{Result, Transaction};
@@ -19,6 +20,7 @@ use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, RelationshipId};
 use crate::rows::Key;
 use crate::rule::{RuleDefinition, Target};
+use crate::timeline::{Period, said_in};
 
 /// Asked whether a check may go on, for each element once, with the bytes that it takes from now on.
 pub type GoOn<'a> = &'a mut dyn FnMut(usize) -> bool;
@@ -73,6 +75,9 @@ impl Transaction {
                 }
             }
         }
+        if self.has_stated_times() {
+            return self.check_existing_at_times(rule, go_on);
+        }
         let names = || self.read().catalog();
         let row_of = |element: ElementId, record: &RecordRef<'_>| -> Result<Option<Key>> {
             Ok(rule.rows_of_record(element, record)?.into_iter().next())
@@ -98,6 +103,52 @@ impl Transaction {
                         self.find_same(&rule.targets, element, of_value, go_on, &row_of)?
                 {
                     return Err(not_unique(rule, element, existing, &names, property));
+                }
+            }
+            Ok(ControlFlow::Continue(()))
+        })
+    }
+
+    /// The same for each period that the current records speak of: a value may be had by one element after another.
+    fn check_existing_at_times(&self, rule: &RuleDefinition, go_on: GoOn<'_>) -> Result<()> {
+        let counted = match self.state.spares_past.load(Ordering::Relaxed) {
+            true => Period::since(self.state.began()),
+            false => Period::ALWAYS,
+        };
+        let names = || self.read().catalog();
+        let mut values = HashMap::<Key, Vec<(Period, ElementId)>>::default();
+        self.visit_elements(&rule.targets, go_on, &mut |element, record, go_on| {
+            for (piece, state) in said_in(record, self.state.replica.version_time(record.from())?)?
+            {
+                let (Some(piece), Some(state)) = (piece.meet(&counted), state) else {
+                    continue;
+                };
+                let property = |key| state.property(key).cloned();
+                check_alone(rule, element, &names, property)?;
+                for row in rule
+                    .rows_of_state(element, &state)
+                    .into_iter()
+                    .filter(|_| rule.kind.is_unique())
+                {
+                    check_length(rule, element, &names, &row)?;
+                    let holders = values
+                        .entry(Key::from_slice(&row[..row.len() - 8]))
+                        .or_default();
+                    let clash = holders
+                        .iter()
+                        .find(|(own, other)| *other != element && own.meet(&piece).is_some());
+                    if let Some((_, other)) = clash {
+                        return Err(not_unique(rule, element, *other, &names, property));
+                    }
+                    match holders.last_mut() {
+                        Some((last, own)) if *own == element && last.to == Some(piece.from) => {
+                            last.to = piece.to
+                        }
+                        _ => {
+                            holders.push((piece, element));
+                            ask(go_on, 4 * BYTES_PER_VALUE + row.len())?;
+                        }
+                    }
                 }
             }
             Ok(ControlFlow::Continue(()))

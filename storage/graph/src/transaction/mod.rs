@@ -31,6 +31,7 @@ use crate::value::Value;
 
 mod changed;
 mod constraints;
+mod corrections;
 mod create;
 mod effects;
 mod ends;
@@ -123,6 +124,8 @@ pub(crate) struct TransactionState {
     began: OnceLock<SystemTime>,
     /// Whether it has said when something holds.
     states_times: AtomicBool,
+    /// See [`Transaction::spare_past`].
+    spares_past: AtomicBool,
 }
 
 impl TransactionState {
@@ -147,6 +150,7 @@ impl TransactionState {
             ahead: Mutex::default(),
             began: OnceLock::new(),
             states_times: AtomicBool::new(false),
+            spares_past: AtomicBool::new(false),
         })
     }
 
@@ -329,6 +333,11 @@ impl Transaction {
         self.state.view
     }
 
+    /// The instant that is the present to the transaction.
+    pub fn began(&self) -> SystemTime {
+        self.state.began()
+    }
+
     /// The view with all own writes; bind it with [`GraphRead::below`] to see earlier ones only.
     #[must_use]
     pub fn read(&self) -> GraphRead {
@@ -431,7 +440,7 @@ impl Transaction {
         self.check_room()?;
         self.leader()?;
         if let ElementState::Relationship { start, end, .. } = &state {
-            self.check_ends([*start, *end].into_iter())?;
+            self.check_ends([*start, *end].into_iter(), self.has_stated_times())?;
         }
         // Of two transactions that bring it back, one has to see the other.
         self.state.footprint.lock().point(&fact::element(element));

@@ -11,7 +11,7 @@ use super::{Changed, Result, Sequence, Transaction};
 use crate::encoding::record::{ElementState, Properties, RecordRef, set_property};
 use crate::error::GraphError;
 use crate::footprint::fact;
-use crate::ids::ElementId;
+use crate::ids::{ElementId, Version};
 use crate::overlay::Written;
 use crate::provenance::Provenance;
 use crate::read::Holding;
@@ -85,13 +85,17 @@ impl Transaction {
         state
     }
 
-    fn state_of(&self, draft: Draft, like: &ElementState) -> Result<Option<ElementState>> {
+    pub(super) fn state_of(
+        &self,
+        draft: Draft,
+        like: &ElementState,
+    ) -> Result<Option<ElementState>> {
         let state = draft.state(like, self.state.began())?;
         Ok(state.inspect(|state| self.note_times(state)))
     }
 
     /// Notes if a state has times.
-    fn note_times(&self, state: &ElementState) {
+    pub(super) fn note_times(&self, state: &ElementState) {
         if state.has_timeline() {
             self.state.states_times.store(true, Ordering::Relaxed);
         }
@@ -142,23 +146,35 @@ impl Transaction {
         self.put(&mut overlay, element, writing, changed, state)
     }
 
-    /// Changes what does not differ from time to time.
+    /// Changes labels. A node of which a time was ever stated has its labels for all of its time, so its past is said
+    /// anew; any other is at each instant as it was recorded then.
     pub(super) fn change_always(
         &self,
         writing: &Writing,
         element: ElementId,
         change: impl Fn(&mut ElementState) -> bool,
     ) -> Result<()> {
-        let latest = match self.latest(element)? {
-            None | Some(Latest::Gone(_)) => return Err(GraphError::NoSuchElement(element)),
-            Some(latest) => latest,
-        };
+        let latest = self
+            .latest(element)?
+            .ok_or(GraphError::NoSuchElement(element))?;
+        let is_timed =
+            latest.state().has_timeline() || self.read().has_times_since(element, Version(0))?;
+        if !is_timed && matches!(latest, Latest::Gone(_)) {
+            return Err(GraphError::NoSuchElement(element));
+        }
         let mut like = latest.state().clone();
         if !change(&mut like) {
             return Ok(());
         }
-        let state = match like.has_timeline() {
-            true => self.state_of(latest.draft()?, &like)?,
+        let state = match is_timed {
+            true => {
+                let mut draft = latest.draft()?;
+                let known = self.known(element, &draft, Period::ALWAYS)?;
+                for (piece, held) in known.pieces().filter(|(_, held)| held.is_some()) {
+                    draft.say(false, piece, held);
+                }
+                self.state_of(draft, &like)?
+            }
             false => Some(like),
         };
         self.put_at_times(writing, element, Changed::CONTENT, Some(state))
@@ -242,13 +258,13 @@ impl Transaction {
         let mut draft = latest.draft()?;
         let began = self.state.began();
         let (mut is_held, mut is_changed) = (false, false);
-        let mut apply = |steps: &Steps<Held>, period: Period| {
+        let mut apply = |is_ahead: bool, steps: &Steps<Held>, period: Period| {
             let mut pieces = Vec::new();
             for (piece, held) in steps.pieces() {
                 let (Some(piece), Some(held)) = (piece.meet(&period), held) else {
                     continue;
                 };
-                is_held = true;
+                is_held |= is_ahead || piece.from < began;
                 if let Some(after) = change(held) {
                     is_changed = true;
                     pieces.push((piece, after));
@@ -258,12 +274,12 @@ impl Transaction {
         };
         // Nothing is said of the past unless a period is.
         let then = match valid {
-            Some(period) => apply(&self.held(element, &draft, period)?, period),
+            Some(period) => apply(false, &self.known(element, &draft, period)?, period),
             None => Vec::new(),
         };
         let since = Period::since(began);
         let ahead = match valid.map_or(Some(since), |period| period.meet(&since)) {
-            Some(period) => apply(&draft.ahead(period)?, period),
+            Some(period) => apply(true, &draft.ahead(period)?, period),
             None => Vec::new(),
         };
         // The rows of indexes are noted for what is recent, so each state has to be that once.
@@ -287,7 +303,7 @@ impl Transaction {
     }
 
     /// The timeline of an element as the transaction leaves it.
-    fn draft(&self, element: ElementId) -> Result<Draft> {
+    pub(super) fn draft(&self, element: ElementId) -> Result<Draft> {
         let latest = self.latest(element)?;
         latest.map_or_else(|| Ok(Timeline::plain(None).into()), |latest| latest.draft())
     }
@@ -300,13 +316,31 @@ impl Transaction {
         period: Period,
     ) -> Result<Steps<Held>> {
         self.over(draft, period, Held::clone, |past| {
-            let states = self.state.replica.held(self.state.view, element, past)?;
-            Ok(states.map(|state| {
-                state
-                    .as_ref()
-                    .map(|state| Arc::new(state.properties().to_vec()))
-            }))
+            self.stored_held(element, past)
         })
+    }
+
+    /// What an element holds at the instants of a period if they come before the commit. That is later than the present of the
+    /// transaction, and what is written without a period holds only from the commit on.
+    fn known(&self, element: ElementId, draft: &Draft, period: Period) -> Result<Steps<Held>> {
+        let said = draft.said(false, period)?;
+        let silent = said.within(period).filter(|(_, said)| said.is_none());
+        let silent = silent.map(|(piece, _)| piece).reduce(Period::span);
+        let mut steps =
+            silent.map_or(Ok(Steps::always(None)), |it| self.stored_held(element, it))?;
+        steps.join(period, &said, |stored, said| {
+            said.clone().unwrap_or_else(|| stored.clone())
+        });
+        Ok(steps)
+    }
+
+    fn stored_held(&self, element: ElementId, period: Period) -> Result<Steps<Held>> {
+        let states = self.state.replica.held(self.state.view, element, period)?;
+        Ok(states.map(|state| {
+            state
+                .as_ref()
+                .map(|state| Arc::new(state.properties().to_vec()))
+        }))
     }
 
     /// Whether it holds then, as the transaction leaves it.

@@ -94,7 +94,7 @@ impl Search<'_, '_, '_, '_> {
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         self.narrowing.looks += count;
-        match self.narrowing.looks >= self.narrowing.due.max(LOOKS_MIN) {
+        match self.narrowing.looks >= self.narrowing.due.max(LOOKS_MIN) && !self.sees_own_writes() {
             true => self.narrow(context),
             false => Ok(()),
         }

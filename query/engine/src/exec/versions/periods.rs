@@ -121,10 +121,16 @@ impl Search<'_, '_, '_, '_> {
         let [instants, window] = within
             .map_or([Period::ALL; 2], |period| [period, self.window])
             .map(Period::instants);
+        let holdings = || match self
+            .sees_own_writes()
+            .then(|| self.read.own_holdings(element, instants))
+            .transpose()?
+        {
+            Some(Some(own)) => Ok(own),
+            _ => self.read.holdings_into(element, instants, window),
+        };
         Ok(match self.pattern.axis {
-            Axis::Valid => self
-                .read
-                .holdings_into(element, instants, window)?
+            Axis::Valid => holdings()?
                 .into_iter()
                 .filter(|holding| labels.iter().all(|label| holding.labels.contains(label)))
                 .map(|holding| Period {

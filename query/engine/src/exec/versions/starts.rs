@@ -20,6 +20,22 @@ impl Search<'_, '_, '_, '_> {
         period: Period,
         context: &mut Context<'_>,
     ) -> Result<Vec<NodeId>, QueryError> {
+        let mut nodes = self.stored_candidates(node, sought, period, context)?;
+        if self.sees_own_writes() {
+            nodes.extend(self.read.own_nodes());
+            nodes.sort_unstable();
+            nodes.dedup();
+        }
+        Ok(nodes)
+    }
+
+    fn stored_candidates(
+        &mut self,
+        node: &VersionsNode,
+        sought: Option<&Sought>,
+        period: Period,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<NodeId>, QueryError> {
         if let Some(sought) = sought
             && let Some(nodes) = self.seek(sought, period, context)?
         {

@@ -11,7 +11,9 @@ use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 
 use retrograph_cypher::ast::{Clause, ExpressionKind, StatementBody};
+use retrograph_graph::Period;
 use retrograph_graph::ids::ElementId;
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{ElementState, GraphRead, Holding};
 
@@ -71,6 +73,12 @@ pub(crate) trait Runner {
         after: Option<ElementState>,
     ) -> Result<(), QueryError>;
 
+    /// Has an element hold from one instant to another; returns the periods that were added.
+    fn extend(
+        &mut self,
+        element: ElementId,
+        bounds: [Option<SystemTime>; 2],
+    ) -> Result<Vec<Period>, QueryError>;
     /// Says when an element holds, and with which properties.
     fn hold(&mut self, element: ElementId, times: &[Holding]) -> Result<(), QueryError>;
 }

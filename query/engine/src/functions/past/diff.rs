@@ -1,17 +1,17 @@
 //! `graph.diff`: what differs between two versions.
 //!
-//! Only what was touched by the commits between the two can differ. These commits are gone through, and the elements
+//! Only what the commits between the two touched, or what has stated times, can differ. These commits are gone through, and the elements
 //! that they touched are compared in the order of their ids, a bounded number at a time: if there are more, the
 //! commits are gone through again for those behind. So memory is bounded, however much was touched.
 
 use std::sync::Arc;
 
-use retrograph_graph::GraphRead;
-use retrograph_graph::ids::{ElementId, Version};
+use retrograph_graph::ids::{ElementId, SystemTime, Version};
 use retrograph_graph::value::Value;
+use retrograph_graph::{GraphRead, Holding, Period};
 
-use super::element::{change, entry, kind, state};
-use super::moment::state_at;
+use super::element::{change, entry, kind, state, with_times};
+use super::moment::{instant_named, state_at};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host::Host;
 use crate::base::output::element_id;
@@ -31,18 +31,72 @@ pub(super) fn diff(
         Some(moment) => state_at(context, moment),
     };
     let (from, to) = (moment(arguments.first())?, moment(arguments.get(1))?);
+    // What was stated to begin or end between a commit and an instant counts.
+    let view = |version, argument: Option<&Value>| -> Result<GraphRead, QueryError> {
+        let view = read.at(version)?;
+        let instant = match argument {
+            None | Some(Value::Null) => read.valid_instant(),
+            Some(moment) => instant_named(moment).ok(),
+        };
+        Ok(match view.valid_instant().zip(instant) {
+            Some((own, instant)) if own < instant => view.valid_at(instant)?,
+            _ => view,
+        })
+    };
+    let views = [view(from, arguments.first())?, view(to, arguments.get(1))?];
+    let [earlier, later] = in_order(&views);
+    let changing = match earlier.valid_instant().zip(later.valid_instant()) {
+        Some((from, SystemTime(last))) if from.0 < last => later.changing_within(Period {
+            from,
+            to: Some(SystemTime(last.saturating_add(1))),
+        })?,
+        _ => Vec::new(),
+    };
     let commits = CommitRange {
         read: read.at(from.max(to))?,
         first: from.min(to).next(),
+        changing: changing.into(),
     };
     let filter = Filter::read(arguments.get(2))?;
-    differences(
-        vec![commits],
-        [read.at(from)?, read.at(to)?],
-        None,
-        filter,
-        context,
-    )
+    differences(vec![commits], views, None, filter, context)
+}
+
+/// The earlier of two views of one graph, and the later one.
+fn in_order(views: &[GraphRead; 2]) -> [&GraphRead; 2] {
+    let mut views = views.each_ref();
+    views.sort_by_key(|view| (view.version(), view.valid_instant()));
+    views
+}
+
+/// The states of an element in two views, if they differ in what a filter asks for.
+fn differing(
+    views: &[GraphRead; 2],
+    element: ElementId,
+    filter: &Filter,
+    is_one_graph: bool,
+) -> Result<Option<[Value; 2]>, QueryError> {
+    let mut states = [state(&views[0], element)?, state(&views[1], element)?];
+    let [earlier, later] = in_order(views);
+    let mut is_restated = false;
+    if is_one_graph && later.has_times_since(element, earlier.version())? {
+        is_restated = filter.times(&views[0], element)? != filter.times(&views[1], element)?;
+        let holds = |view: &GraphRead| match element {
+            ElementId::Node(id) => view.node_exists(id),
+            ElementId::Relationship(id) => view.relationship_exists(id),
+        };
+        let holding = [holds(&views[0])?, holds(&views[1])?];
+        let has_both = states.iter().all(|state| !state.is_null());
+        for ((state, view), holds) in states.iter_mut().zip(views).zip(holding) {
+            if is_restated && has_both {
+                *state = with_times(state.clone(), view, element)?;
+            } else if !is_restated && !holds && holding.contains(&true) {
+                // It has begun or ended by itself.
+                *state = Value::Null;
+            }
+        }
+    }
+    let is_there = states.iter().any(|state| !state.is_null());
+    Ok((filter.tells_apart(&states[0], &states[1]) || (is_restated && is_there)).then_some(states))
 }
 
 /// Which differences are told; all where nothing is named.
@@ -115,6 +169,33 @@ impl Filter {
         })
     }
 
+    /// When an element has which of the values that it asks for.
+    fn times(&self, read: &GraphRead, element: ElementId) -> Result<Vec<Holding>, QueryError> {
+        let mut holdings = read.holdings(element, Period::ALWAYS)?;
+        if self.properties.is_empty() {
+            return Ok(holdings);
+        }
+        let catalog = read.catalog();
+        for holding in &mut holdings {
+            holding.labels.clear();
+            holding.properties.retain(|(key, _)| {
+                catalog
+                    .key_name(*key)
+                    .is_some_and(|name| self.properties.contains(&name))
+            });
+        }
+        holdings.retain(|holding| !holding.properties.is_empty());
+        holdings.dedup_by(|next, last| {
+            let goes_on =
+                last.period.to == Some(next.period.from) && last.properties == next.properties;
+            if goes_on {
+                last.period.to = next.period.to;
+            }
+            goes_on
+        });
+        Ok(holdings)
+    }
+
     /// Whether two states of an element differ in what it asks for.
     fn tells_apart(&self, before: &Value, after: &Value) -> bool {
         let property = |state, name| entry(&entry(state, "properties"), name);
@@ -142,6 +223,7 @@ pub fn compare(
     let commits = |read: &GraphRead| CommitRange {
         read: read.clone(),
         first: common.next(),
+        changing: Arc::default(),
     };
     let both = vec![commits(one), commits(other)];
     let common = one.at(common)?;
@@ -158,7 +240,7 @@ pub fn compare(
 /// last state that both had.
 fn differences(
     commits: Vec<CommitRange>,
-    [before, after]: [GraphRead; 2],
+    views: [GraphRead; 2],
     common: Option<GraphRead>,
     filter: Filter,
     context: &CallContext<'_>,
@@ -189,13 +271,13 @@ fn differences(
                 next += 1;
                 (context.check)(0)?;
                 (context.count)(2);
-                if !filter.is_about(&after, element)? && !filter.is_about(&before, element)? {
+                if !filter.is_about(&views[1], element)? && !filter.is_about(&views[0], element)? {
                     continue;
                 }
-                let (before, after) = (state(&before, element)?, state(&after, element)?);
-                if !filter.tells_apart(&before, &after) {
+                let Some([before, after]) = differing(&views, element, &filter, common.is_none())?
+                else {
                     continue;
-                }
+                };
                 let row = |before: Value, after: Value| {
                     vec![
                         text(kind(element)),
@@ -227,6 +309,8 @@ fn differences(
 struct CommitRange {
     read: GraphRead,
     first: Version,
+    /// The elements that may differ without a commit, because of their stated times.
+    changing: Arc<[ElementId]>,
 }
 
 /// Elements that were touched by some commits, by id, nodes first.
@@ -255,13 +339,17 @@ impl Touched {
         self.has_more = false;
         // Where those begin that there is no room for.
         let mut end = None;
-        for record in commits
+        let records = commits
             .iter()
-            .flat_map(|commits| commits.read.commits(commits.first))
+            .flat_map(|commits| commits.read.commits(commits.first));
+        let changing = commits.iter().map(|commits| Ok(commits.changing.to_vec()));
+        for touched in records
+            .map(|record| record.map(|record| record.touched))
+            .chain(changing)
         {
-            let record = record?;
-            (context.count)(1 + record.touched.len() as u64);
-            for element in record.touched {
+            let touched = touched?;
+            (context.count)(1 + touched.len() as u64);
+            for element in touched {
                 if behind.is_none_or(|behind| element > behind)
                     && end.is_none_or(|end| element < end)
                 {
@@ -333,6 +421,7 @@ mod tests {
                 let commits = CommitRange {
                     read: read.at(Version(7)).expect("a version"),
                     first: Version(3),
+                    changing: Arc::default(),
                 };
                 let mut touched = Touched {
                     commits: vec![commits],

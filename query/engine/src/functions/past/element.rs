@@ -27,11 +27,7 @@ pub(super) fn state_with(
     element: ElementId,
 ) -> Result<Value, QueryError> {
     let catalog = read.catalog();
-    let properties = |properties: Vec<(KeyId, Value)>| {
-        let named = properties.into_iter();
-        let named = named.filter_map(|(key, value)| Some((catalog.key_name(key)?, value)));
-        ("properties", Value::Map(Arc::new(named.collect::<Map>())))
-    };
+    let properties = |properties| named_properties(read, properties);
     let mut state = match element {
         ElementId::Node(id) => {
             let Some(node) = read.node(id)? else {
@@ -58,20 +54,44 @@ pub(super) fn state_with(
         }
     };
     if has_times && read.has_stated_times(element)? {
-        let holdings = read.holdings(element, Period::ALWAYS)?.into_iter();
-        let times = holdings.map(|holding| {
-            let bound =
-                |time: Option<SystemTime>| time.map_or(Value::Null, |time| instant_utc(time.0));
-            let from = Some(holding.period.from).filter(|from| *from != Period::ALWAYS.from);
-            Value::map([
-                ("from", bound(from)),
-                ("to", bound(holding.period.to)),
-                properties(holding.properties),
-            ])
-        });
-        state.push(("times", list(times)));
+        state.push(("times", times(read, element)?));
     }
     Ok(Value::map(state))
+}
+
+fn named_properties(read: &GraphRead, properties: Vec<(KeyId, Value)>) -> (&'static str, Value) {
+    let (catalog, named) = (read.catalog(), properties.into_iter());
+    let named = named.filter_map(|(key, value)| Some((catalog.key_name(key)?, value)));
+    ("properties", Value::Map(Arc::new(named.collect::<Map>())))
+}
+
+/// When an element holds, and with which properties.
+pub(super) fn times(read: &GraphRead, element: ElementId) -> Result<Value, QueryError> {
+    let holdings = read.holdings(element, Period::ALWAYS)?.into_iter();
+    Ok(list(holdings.map(|holding| {
+        let bound = |time: Option<SystemTime>| time.map_or(Value::Null, |time| instant_utc(time.0));
+        let from = Some(holding.period.from).filter(|from| *from != Period::ALWAYS.from);
+        Value::map([
+            ("from", bound(from)),
+            ("to", bound(holding.period.to)),
+            named_properties(read, holding.properties),
+        ])
+    })))
+}
+
+/// A state with its `times`. One that was written without a period has none of its own, though earlier versions may state some.
+pub(super) fn with_times(
+    state: Value,
+    read: &GraphRead,
+    element: ElementId,
+) -> Result<Value, QueryError> {
+    let Value::Map(mut entries) = state else {
+        return Ok(state);
+    };
+    if !entries.contains_key("times") {
+        Arc::make_mut(&mut entries).insert("times".into(), times(read, element)?);
+    }
+    Ok(Value::Map(entries))
 }
 
 /// The whole state if that `is_asked`; else only whether it was there, as true or null.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 
+use super::element::with_times;
 use super::element::{change, entry, named, state_if, state_with};
 use super::{COMMIT, Commits, asks_for_provenance, is_ascending, recorded_in};
 use crate::base::error::QueryError;
@@ -72,6 +73,10 @@ pub(super) fn history(
                 let before = state_at(version_before, None)?;
                 known = Some(before.clone());
                 (before, after)
+            };
+            let before = match has_states && !entry(&after, "times").is_null() {
+                true => with_times(before, &read.at(version_before)?, element)?,
+                false => before,
             };
             let Some(header) = read.commit(version)? else {
                 return Ok(None);

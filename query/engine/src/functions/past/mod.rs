@@ -11,6 +11,7 @@ mod committed;
 mod diff;
 mod element;
 mod explain;
+mod extend;
 mod history;
 mod moment;
 pub(in crate::functions) mod undo;

@@ -26,6 +26,25 @@ const UNDONE: &[(&str, Type)] = &[
 
 pub(in crate::functions) static ENTRIES: &[Entry] = &[
     Entry {
+        name: "graph.extend",
+        description: "Has a node or relationship hold throughout a period of valid time. Each gap gets the properties that it \
+             had last before, or else its first ones. A null `from` is its last end, and a null `to` is no end.",
+        parameters: &[
+            ("element", Type::Any),
+            ("from", Type::Any),
+            ("to", Type::Any),
+        ],
+        required: 3,
+        results: &[
+            ("kind", Type::String),
+            ("id", Type::String),
+            ("from", Type::DateTime),
+            ("to", Type::DateTime),
+        ],
+        may: May::Write,
+        body: super::extend::extend,
+    },
+    Entry {
         name: "graph.restore",
         description: "Gives a node or relationship, or the one with an element id, the state that it had at a moment. A node's \
              relationships of then that are gone come back where their other end exists; with `neighbours` that is \
