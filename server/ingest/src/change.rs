@@ -100,6 +100,9 @@ pub enum Mode {
     Replace,
     /// Deletes it, a node with its relationships; rejected where it does not exist.
     Delete,
+    /// Has it hold with exactly these labels and properties in the stated period, whether it did or not; makes it if its id
+    /// is new. It comes last because checksums of jobs hold the numbers of modes.
+    Put,
 }
 
 /// Properties by name. Names do not repeat.

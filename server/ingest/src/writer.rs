@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use retrograph_graph::bulk::BulkLoader;
 use retrograph_graph::commit::{CommitInfo, Committed};
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::ids::{Direction, ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::Value;
@@ -94,6 +95,8 @@ pub(crate) struct Batch<'a> {
     types: ByName<TypeId>,
     /// Whether each element that a transaction makes has to be as constraints, indexes and stated times demand at once, as in bulk.
     pub(crate) checks_each: bool,
+    /// The time that its commit asserts, in a history with stated times.
+    pub(crate) present: Option<SystemTime>,
 }
 
 impl Writer<'_> {
@@ -157,6 +160,7 @@ impl<'a> Batch<'a> {
             labels: ByName::default(),
             types: ByName::default(),
             checks_each: false,
+            present: None,
         }
     }
 
@@ -241,18 +245,31 @@ impl<'a> Batch<'a> {
         Ok(transaction.replace_properties(self.writing.clone(), node.into(), properties)?)
     }
 
+    /// Has an element hold just so in the period of the change.
+    pub(crate) fn put(&mut self, element: ElementId, item: ItemRef<'_>) -> Result<(), BatchError> {
+        let Writer::Transaction(transaction) = &self.writer else {
+            return Ok(());
+        };
+        let labels = label_ids(&mut self.labels, item.labels(), |name| {
+            transaction.label_id(name)
+        })?;
+        let properties = key_ids(&mut self.keys, item.properties(), |name| {
+            transaction.key_id(name)
+        })?;
+        Ok(transaction.hold_with(&self.writing, element, Some(&labels), properties)?)
+    }
+
     pub(crate) fn delete_node(&mut self, node: NodeId) -> Result<(), BatchError> {
         let Writer::Transaction(transaction) = &self.writer else {
             return Ok(());
         };
         let mut relationships = Vec::new();
-        match self.writing.valid {
-            Some(_) => {
-                relationships = transaction.relationships_within(node, self.writing.valid)?
-            }
-            None => transaction
+        if self.writing.valid.is_some() || transaction.has_stated_times() {
+            relationships = transaction.relationships_within(node, self.writing.valid)?;
+        } else {
+            transaction
                 .read()
-                .expand(node, None, &[], |_, id, _| relationships.push(id))?,
+                .expand(node, None, &[], |_, id, _| relationships.push(id))?;
         }
         for id in relationships {
             transaction.delete_relationship(self.writing.clone(), id)?;

@@ -7442,6 +7442,9 @@ pub enum ImportMode {
     Replace = 4,
     /// Deletes it, a node with its relationships; rejected where it does not exist.
     Delete = 5,
+    /// Has it hold with exactly these labels and properties in the stated period, whether it did or not; makes it if its id
+    /// is new.
+    Put = 6,
 }
 impl ImportMode {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -7456,6 +7459,7 @@ impl ImportMode {
             Self::Update => "IMPORT_MODE_UPDATE",
             Self::Replace => "IMPORT_MODE_REPLACE",
             Self::Delete => "IMPORT_MODE_DELETE",
+            Self::Put => "IMPORT_MODE_PUT",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -7467,6 +7471,7 @@ impl ImportMode {
             "IMPORT_MODE_UPDATE" => Some(Self::Update),
             "IMPORT_MODE_REPLACE" => Some(Self::Replace),
             "IMPORT_MODE_DELETE" => Some(Self::Delete),
+            "IMPORT_MODE_PUT" => Some(Self::Put),
             _ => None,
         }
     }

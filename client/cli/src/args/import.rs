@@ -205,11 +205,11 @@ pub struct ExportArguments {
     /// =1+1; `import csv` takes it off again
     #[arg(long)]
     pub spreadsheet: bool,
-    /// Write every version with its time, for `import jsonl --history`
+    /// Write every version with its time, and with the periods that it states, for `import jsonl --history`
     #[arg(long)]
     pub history: bool,
     /// Write when in the world each element held, and with which properties (`VALID FROM`), as far as is known
-    #[arg(long, conflicts_with = "history")]
+    #[arg(long)]
     pub times: bool,
     /// The file for JSON Lines [default: standard output], or the directory for CSV
     #[arg(long, value_name = "PATH", required_if_eq("format", "csv"))]

@@ -50,12 +50,16 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
     let read = match arguments.moment.moment() {
         Moment::Now => graph.read_latest(),
         Moment::Version(version) => Graph::read_at(&graph, version)?,
-        Moment::Instant(instant) => Graph::read_at(&graph, graph.resolve(instant)?)?,
+        // What was stated to end between the last commit and the instant is gone then.
+        Moment::Instant(instant) => match Graph::read_at(&graph, graph.resolve(instant)?)? {
+            read if read.valid_instant().is_some() => read.valid_at(instant)?,
+            read => read,
+        },
     };
-    if read.valid_instant().is_some() && !arguments.times {
+    if read.valid_instant().is_some() && !arguments.times && !arguments.history {
         terminal::complain(
             "warning: times were stated in this graph (VALID FROM), and the export has what holds at its moment; --times \
-             exports all",
+             exports all periods, and --history both time axes",
         );
     }
     if let (ExportFormat::Csv, Some(directory)) = (arguments.format, &arguments.to) {

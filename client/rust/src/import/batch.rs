@@ -195,6 +195,22 @@ impl ImportBatch {
         }
     }
 
+    /// Appends a node or relationship that is to hold with exactly these labels and properties in its stated period, whether it
+    /// did or not. It is made if its id is new. The mode of the change does not count.
+    pub fn push_put(&mut self, change: ImportedChange) {
+        self.push(change);
+        if let Some(
+            Kind::Node(v1::ImportedNode { mode, .. })
+            | Kind::Relationship(v1::ImportedRelationship { mode, .. }),
+        ) = self
+            .changes
+            .last_mut()
+            .and_then(|last| last.change.as_mut())
+        {
+            *mode = v1::ImportMode::Put.into();
+        }
+    }
+
     /// Appends a change in less time: the names that rows have in common are sent once.
     pub fn push_row(&mut self, row: ImportRow<'_>) {
         let (Some(shape), Some(table)) = (self.shape_of(&row), &mut self.table) else {

@@ -3,6 +3,9 @@
 //! A line holds the whole state of an element after the version (`replace`, or `create` for the first),
 //! or says that it is gone (`delete`). Relationships go before the nodes they hang on and come after
 //! them. Loaded with `--history`, each version becomes one commit of the same time.
+//!
+//! Where times were stated, a line says of one period how the element holds (`put`) or that it does not (`delete`), so
+//! that the file has both time axes.
 
 use std::io::Write;
 use std::sync::Arc;
@@ -34,7 +37,10 @@ pub fn export_history(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRep
             after: read.at(version)?,
             time: text_of(record.header.time),
         };
-        step.write(&record.touched, out)?;
+        match read.valid_instant() {
+            Some(_) => step.write_periods(&record.touched, out)?,
+            None => step.write(&record.touched, out)?,
+        }
         last_time = Some(step.time);
         report.versions += 1;
     }
@@ -95,6 +101,55 @@ impl Step {
         }
         for id in relationships() {
             self.relationship(&names, id, out)?;
+        }
+        Ok(())
+    }
+
+    fn write_periods(&self, touched: &[ElementId], out: &mut dyn Write) -> Result<(), ExportError> {
+        let (names, catalog) = (Names::of(&self.after), self.after.catalog());
+        // In the order of `write`: relationships end, nodes end, nodes hold, relationships hold.
+        for (holds, of_nodes) in [(false, false), (false, true), (true, true), (true, false)] {
+            for &element in touched
+                .iter()
+                .filter(|it| matches!(it, ElementId::Node(_)) == of_nodes)
+            {
+                for (period, state) in self.after.said_by_commit(element)? {
+                    if state.is_some() != holds
+                        || (!holds && self.before.holdings(element, period)?.is_empty())
+                    {
+                        continue;
+                    }
+                    let properties = state
+                        .as_ref()
+                        .map(|state| names.properties(state.properties().to_vec()));
+                    let properties = properties.unwrap_or_default();
+                    let line = match element {
+                        ElementId::Node(node) => {
+                            let labels = state.iter().flat_map(|state| state.labels());
+                            let labels: Vec<_> = labels
+                                .filter_map(|label| catalog.label_name(*label))
+                                .collect();
+                            Line::node(node, &labels, pairs(&properties))
+                        }
+                        ElementId::Relationship(id) => {
+                            let Some((type_id, start, end)) = self.after.ends_ever(id)? else {
+                                continue;
+                            };
+                            Line::relationship(
+                                &names.relationship_type(type_id),
+                                [start, end],
+                                pairs(&properties),
+                            )
+                            .with_id(id.0)
+                        }
+                    };
+                    self.put(
+                        super::times::during(line, period),
+                        Some(if holds { "put" } else { "delete" }),
+                        out,
+                    )?;
+                }
+            }
         }
         Ok(())
     }

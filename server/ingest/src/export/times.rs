@@ -51,6 +51,12 @@ pub fn export_times(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRepor
     Ok(report)
 }
 
+/// A line that holds for a period.
+pub(super) fn during(line: Line, period: Period) -> Line {
+    line.with("valid_from", Some(text_of(period.from.max(FIRST_INSTANT))))
+        .with("valid_to", period.to.map(text_of))
+}
+
 /// Writes the lines of an element; false if it never held.
 fn write(
     read: &GraphRead,
@@ -63,10 +69,7 @@ fn write(
         return Ok(false);
     };
     let mut put = |line: Line, op: Option<&str>, period: Period| {
-        line.with("op", op)
-            .with("valid_from", Some(text_of(period.from.max(FIRST_INSTANT))))
-            .with("valid_to", period.to.map(text_of))
-            .write(out)
+        during(line.with("op", op), period).write(out)
     };
     let whole = Period {
         from: first.period.from,

@@ -115,9 +115,10 @@ fn mode(op: Option<&Tree<'_>>) -> Result<Mode, String> {
         "update" => Mode::Update,
         "replace" => Mode::Replace,
         "delete" => Mode::Delete,
+        "put" => Mode::Put,
         other => {
             return Err(format!(
-                "op `{other}` is none of create, merge, update, replace, delete"
+                "op `{other}` is none of create, merge, update, replace, delete, put"
             ));
         }
     })

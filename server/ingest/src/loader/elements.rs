@@ -3,6 +3,7 @@
 use std::iter::once;
 use std::sync::Arc;
 
+use retrograph_graph::Period;
 use retrograph_graph::ids::{NodeId, RelationshipId};
 use retrograph_graph::value::Value;
 
@@ -10,6 +11,11 @@ use super::Loader;
 use crate::change::{IdRef, Mode};
 use crate::events::{ItemRef, Kind};
 use crate::writer::{Batch, BatchError, Writer};
+
+fn has_period(item: ItemRef<'_>) -> bool {
+    item.stated()
+        .is_some_and(|stated| stated.valid_from.is_some())
+}
 
 impl Loader<'_> {
     /// Makes a change, with what is stated of it.
@@ -21,7 +27,11 @@ impl Loader<'_> {
         let Some(stated) = item.stated() else {
             return self.change(batch, item);
         };
-        let writing = stated.writing().map_err(BatchError::Rejected)?;
+        let mut writing = stated.writing().map_err(BatchError::Rejected)?;
+        // What holds from its own commit on needs no stated time.
+        writing
+            .valid
+            .take_if(|valid| batch.present.map(Period::since) == Some(*valid));
         let usual = std::mem::replace(&mut batch.writing, writing);
         let changed = self.change_stated(batch, item);
         batch.writing = usual;
@@ -61,7 +71,7 @@ impl Loader<'_> {
 
     fn change_node(&mut self, batch: &mut Batch<'_>, item: ItemRef<'_>) -> Result<(), BatchError> {
         match (item.mode(), self.node_to_change(item)?) {
-            (Mode::Create, _) | (Mode::Merge, None) => {
+            (Mode::Create, _) | (Mode::Merge | Mode::Put, None) => {
                 let node = batch.create_node(item.labels(), item.properties())?;
                 self.report.nodes_created += 1;
                 for key in item.ids() {
@@ -73,6 +83,10 @@ impl Loader<'_> {
                 self.report.updated += 1;
                 batch.update_node(node, item)
             }
+            (Mode::Put, Some(node)) => {
+                self.report.updated += 1;
+                batch.put(node.into(), item)
+            }
             (Mode::Replace, Some(node)) => {
                 self.report.updated += 1;
                 batch.replace_node(node, item)
@@ -80,7 +94,7 @@ impl Loader<'_> {
             (Mode::Delete, Some(node)) => {
                 self.report.deleted += 1;
                 // What ends at a stated time is known before it.
-                if batch.writing.valid.is_none() {
+                if !has_period(item) {
                     for key in item.ids() {
                         self.ids.remove(key, node, &self.options.existing);
                     }
@@ -147,16 +161,16 @@ impl Loader<'_> {
         if let Some(key) = key.filter(|_| mode != Mode::Create).map(IdRef::to_id)
             && let Some(&known) = self.relationships.get(&key)
         {
-            if mode == Mode::Delete && batch.writing.valid.is_none() {
+            if mode == Mode::Delete && !has_period(item) {
                 self.relationships.remove(&key);
             }
             return self.change_found(batch, vec![known], item);
         }
-        let may_wait = matches!(mode, Mode::Create | Mode::Merge);
+        let may_wait = matches!(mode, Mode::Create | Mode::Merge | Mode::Put);
         let [start, end] = item.ends();
         let start = self.end(batch, start, may_wait)?;
         let end = self.end(batch, end, may_wait)?;
-        if mode != Mode::Create {
+        if !matches!(mode, Mode::Create | Mode::Put) {
             let found = batch.relationships(type_name, start, end)?;
             if !found.is_empty() || (!may_wait && batch.is_replay()) {
                 return self.change_found(batch, found, item);
@@ -190,6 +204,7 @@ impl Loader<'_> {
         found.into_iter().try_for_each(|found| match mode {
             Mode::Delete => batch.delete_relationship(found),
             Mode::Replace => batch.replace_relationship(found, item),
+            Mode::Put => batch.put(found.into(), item),
             _ => batch.update_relationship(found, item),
         })
     }

@@ -423,6 +423,16 @@ impl Loader<'_> {
         if !is_begun {
             self.was_large = events.len() >= BULK_EVENTS_MIN;
         }
+        // Periods are divided at the time of their commit, so each batch of such a history needs a transaction that begins then.
+        let is_timed = self.options.history
+            && (self.graph.read_latest().valid_instant().is_some()
+                || events
+                    .iter()
+                    .flatten()
+                    .any(|item| item.stated().is_some_and(|it| it.valid_from.is_some())));
+        if is_timed {
+            self.ahead.settle()?;
+        }
         let mut bulk = None;
         let writer = if in_bulk {
             let mut loader = self.bulk.take().map_or_else(|| self.graph.bulk(), Ok)?;
@@ -436,6 +446,11 @@ impl Loader<'_> {
         };
         self.ahead.events += events.len();
         let mut batch = Batch::new(writer);
+        if let (true, Some(time), Writer::Transaction(transaction)) =
+            (is_timed, time, &batch.writer)
+        {
+            batch.present = Some(transaction.begin_at(time)?);
+        }
         (batch.nodes, batch.relationships) = self.begun.take().unwrap_or_default();
         batch.checks_each = !in_bulk && self.is_each_checked(events);
         let filled = self.fill(&mut batch, events, part, observer);

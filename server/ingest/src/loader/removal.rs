@@ -5,6 +5,7 @@
 
 use std::sync::atomic::AtomicBool;
 
+use retrograph_graph::Period;
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, Version};
 use retrograph_graph::{Graph, Isolation, Sequence, Transaction};
 
@@ -36,7 +37,11 @@ impl Loader<'_> {
         self.is_first = false;
         let mut removal = self.begin_removal();
         for relationship in relationships {
-            self.remove_relationship(&mut removal, relationship)?;
+            let is_timed = removal
+                .transaction
+                .read()
+                .has_times_since(relationship.into(), Version(0))?;
+            self.remove_relationship(&mut removal, relationship, is_timed)?;
             if removal.count >= COMMIT_ELEMENTS {
                 removal = self.commit_removal(removal, State::Removing)?;
                 if is_cancelled(cancelled) {
@@ -46,19 +51,29 @@ impl Loader<'_> {
         }
         for node in nodes {
             let read = removal.transaction.read();
-            if !read.node_exists(node)? {
+            // A node with stated times goes for all of its time, whether it holds now or not.
+            let is_timed = read.has_times_since(node.into(), Version(0))?;
+            let mut attached = Vec::new();
+            if is_timed {
+                attached = removal
+                    .transaction
+                    .relationships_within(node, Some(Period::ALWAYS))?;
+            } else if read.node_exists(node)? {
+                read.expand(node, None, &[], |_, id, _| attached.push(id))?;
+            } else {
                 continue;
             }
-            let mut attached = Vec::new();
-            read.expand(node, None, &[], |_, id, _| attached.push(id))?;
             for relationship in attached {
-                self.remove_relationship(&mut removal, relationship)?;
+                self.remove_relationship(&mut removal, relationship, is_timed)?;
                 if removal.count >= COMMIT_ELEMENTS {
                     removal = self.commit_removal(removal, State::Removing)?;
                 }
             }
             let transaction = &removal.transaction;
-            transaction.delete_node(Sequence::default(), node)?;
+            match is_timed {
+                true => transaction.hold(Sequence::default(), node.into(), &[])?,
+                false => transaction.delete_node(Sequence::default(), node)?,
+            }
             removal.count += 1;
             self.report.nodes_removed += 1;
             if removal.count >= COMMIT_ELEMENTS {
@@ -88,7 +103,7 @@ impl Loader<'_> {
         for element in record.touched {
             match element {
                 ElementId::Node(node) => {
-                    if after.node_exists(node)? && !before.node_exists(node)? {
+                    if after.node(node)?.is_some() && before.node(node)?.is_none() {
                         nodes.push(node);
                     }
                 }
@@ -113,13 +128,18 @@ impl Loader<'_> {
         &mut self,
         removal: &mut Removal,
         id: RelationshipId,
+        for_all_time: bool,
     ) -> Result<(), LoadError> {
         let transaction = &removal.transaction;
-        if transaction.read().ends(id)?.is_some() {
+        if for_all_time && !transaction.pieces(id.into(), Period::ALWAYS)?.is_empty() {
+            transaction.hold(Sequence::default(), id.into(), &[])?;
+        } else if !for_all_time && transaction.read().ends(id)?.is_some() {
             transaction.delete_relationship(Sequence::default(), id)?;
-            removal.count += 1;
-            self.report.relationships_removed += 1;
+        } else {
+            return Ok(());
         }
+        removal.count += 1;
+        self.report.relationships_removed += 1;
         Ok(())
     }
 

@@ -85,6 +85,7 @@ impl Loader<'_> {
         };
         let options = RunOptions {
             commit: self.info(time, watermark)?,
+            spares_past: true,
             ..RunOptions::default()
         };
         let engine = self

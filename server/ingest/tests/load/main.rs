@@ -6,6 +6,7 @@
     reason = "a test fails by panicking"
 )]
 
+mod both_axes;
 mod bulk;
 mod constraints;
 mod damaged;

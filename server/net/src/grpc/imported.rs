@@ -228,6 +228,7 @@ fn mode(sent: i32) -> Result<Mode, String> {
         Ok(v1::ImportMode::Merge) => Ok(Mode::Merge),
         Ok(v1::ImportMode::Update) => Ok(Mode::Update),
         Ok(v1::ImportMode::Replace) => Ok(Mode::Replace),
+        Ok(v1::ImportMode::Put) => Ok(Mode::Put),
         Ok(v1::ImportMode::Delete) => Ok(Mode::Delete),
         Err(_) => Err(format!("there is no mode {sent}")),
     }

@@ -62,13 +62,19 @@ impl<S: Source, O: Fn() -> Result<S, SourceError>> ImportSource for Read<'_, S, 
 
     fn append_next(&mut self, batch: &mut ImportBatch) -> Result<bool, Trouble> {
         let item = self.one.read_one(&mut self.source)?.and_then(Result::ok);
-        if let Some(row) = item.and_then(row) {
+        let is_put = item.is_some_and(|item| item.mode() == Mode::Put);
+        if let Some(row) = item.filter(|_| !is_put).and_then(row) {
             batch.push_row(row);
             return Ok(true);
         }
         let change = self.one.pop().map(sent).transpose();
         let change = change.map_err(Trouble::Source)?;
-        Ok(change.map(|change| batch.push(change)).is_some())
+        let push = if is_put {
+            ImportBatch::push_put
+        } else {
+            ImportBatch::push
+        };
+        Ok(change.map(|change| push(batch, change)).is_some())
     }
 
     fn restart(&mut self) -> Result<(), Trouble> {
@@ -189,7 +195,8 @@ const fn mode(mode: Mode) -> ImportMode {
         Mode::Create => ImportMode::Create,
         Mode::Merge => ImportMode::Merge,
         Mode::Update => ImportMode::Update,
-        Mode::Replace => ImportMode::Replace,
+        // `push_put` tells the two apart.
+        Mode::Replace | Mode::Put => ImportMode::Replace,
         Mode::Delete => ImportMode::Delete,
     }
 }
