@@ -293,6 +293,35 @@ fn roles_are_made_given_and_taken() {
 }
 
 #[test]
+fn a_correction_that_reads_earlier_values_needs_the_right_to_read_the_past() {
+    let (fixture, _) = server();
+    let mut admin = logged_in(&fixture, "admin");
+    for text in [
+        "CREATE USER ana SET PASSWORD 'correct horse' CHANGE NOT REQUIRED",
+        "CREATE ROLE clerk",
+        "GRANT ROLE clerk TO ana",
+        "GRANT ALL GRAPH PRIVILEGES ON GRAPH g TO clerk",
+    ] {
+        does(&mut admin, text);
+    }
+    let created = "CREATE (:N {id: 1, v: 1}) VALID FROM '2000-01-01'";
+    admin.outcome(run(created)).unwrap();
+    let corrections = [
+        "MERGE (n:N {id: 1}) VALID FROM '2001-01-01' RETURN n.v",
+        "MATCH (n:N) SET n.v = n.v + 1 VALID FROM '2001-01-01' TO '2002-01-01'",
+        "FOR VALID_TIME FROM '2001-01-01' TO '2002-01-01' MATCH (n:N) SET n.v = 0",
+    ];
+    let mut ana = logged_in(&fixture, "ana");
+    for text in corrections {
+        assert_eq!(ana.outcome(run(text)).unwrap_err(), FORBIDDEN, "{text}");
+    }
+    does(&mut admin, "GRANT READ PAST ON GRAPH g TO clerk");
+    for text in corrections {
+        assert!(ana.outcome(run(text)).is_ok(), "{text}");
+    }
+}
+
+#[test]
 fn a_privilege_allows_what_it_says_and_no_more() {
     let (fixture, _) = server();
     let mut admin = logged_in(&fixture, "admin");
