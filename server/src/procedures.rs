@@ -12,6 +12,7 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
+use retrograph_graph::value::text::to_text;
 use retrograph_graph::value::{Value, temporal};
 use retrograph_raft::GroupId;
 
@@ -61,6 +62,7 @@ pub(crate) fn register(database: &Arc<Database>) {
         fork(database),
         comparison(database),
         retain(database),
+        retention_cuts(database),
         retention(database),
         backup(database),
         restore(database),
@@ -118,17 +120,55 @@ fn retain(database: &Arc<Database>) -> Procedure {
         database,
         "graph.retain",
         "Says how long a graph keeps its history, such as duration('P90D'); null is for ever. What is older can no \
-         longer be read from then on, and its files shrink.",
+         longer be read from then on, and its files shrink. That includes periods of valid time: see `graph.retentionCuts`.",
         &[("name", Type::String), ("hot", Type::Duration)],
         2,
         |database, by, arguments| {
-            let hot = match arguments.get(1) {
-                Some(Value::Duration(hot)) => Some(time_of(hot).ok_or(DatabaseError::NoTime)?),
-                _ => None,
-            };
-            database.set_retention_by(&text(arguments, 0), hot, by)
+            database.set_retention_by(&text(arguments, 0), hot_of(arguments)?, by)
         },
     )
+}
+
+/// The retention that the second argument is.
+fn hot_of(arguments: &[Value]) -> Result<Option<Duration>, DatabaseError> {
+    match arguments.get(1) {
+        Some(Value::Duration(hot)) => time_of(hot).map(Some).ok_or(DatabaseError::NoTime),
+        _ => Ok(None),
+    }
+}
+
+fn retention_cuts(database: &Arc<Database>) -> Procedure {
+    let database: Weak<Database> = Arc::downgrade(database);
+    let named = |(name, ty): (&str, Type)| (name.to_owned(), ty);
+    Procedure {
+        name: "graph.retentionCuts".to_owned(),
+        description: "How many nodes and relationships have periods, stated with VALID FROM, that `graph.retain` with these \
+                      arguments would cut off, and a warning if there are any. It changes nothing."
+            .to_owned(),
+        parameters: [("name", Type::String), ("hot", Type::Duration)].map(named).into(),
+        required: 2,
+        results: [("elements", Type::Integer), ("warning", Type::String)].map(named).into(),
+        needs: Needs::INSPECT,
+        body: Arc::new(move |_, arguments, sink| {
+            let failed = |error: DatabaseError| RuntimeError::argument(chain(&error));
+            let Some(hot) = hot_of(arguments).map_err(failed)? else {
+                return sink(vec![Value::Int(0), Value::Null]);
+            };
+            let cut = open(&database)?.cut_off_by(&text(arguments, 0), hot);
+            sink(match cut.map_err(failed)? {
+                None => vec![Value::Null, Value::string("the graph is on other members; ask one of them which periods are cut off")],
+                Some((0, _)) => vec![Value::Int(0), Value::Null],
+                Some((count, instant)) => {
+                    let warning = format!(
+                        "nodes and relationships with periods, stated with VALID FROM, that begin before {}: {count}. With this \
+                         retention, valid time before the horizon cannot be read either; `retrograph export --times` saves it",
+                        to_text(&instant_utc(instant.0))
+                    );
+                    vec![Value::Int(count.cast_signed()), Value::string(warning)]
+                }
+            })
+        }),
+    }
 }
 
 /// A duration without months, which are of different lengths.

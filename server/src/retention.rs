@@ -74,6 +74,30 @@ impl Database {
         Ok(())
     }
 
+    /// How many elements of a graph have periods, stated with `VALID FROM`, of which a retention would cut off a part, with the
+    /// instant before which nothing could be read. None if the graph is on other members.
+    ///
+    /// # Errors
+    /// If there is no such graph, or it cannot be read.
+    pub fn cut_off_by(
+        &self,
+        name: &str,
+        hot: Duration,
+    ) -> Result<Option<(u64, SystemTime)>, DatabaseError> {
+        let graph = match self.graph(name) {
+            Err(DatabaseError::Elsewhere { .. }) => return Ok(None),
+            graph => graph?,
+        };
+        let micros = i64::try_from(hot.as_micros()).unwrap_or(i64::MAX);
+        let instant = SystemTime(graph.now().0.saturating_sub(micros));
+        let count = graph.read_latest().stated_before(instant);
+        let unusable = |source| DatabaseError::Graph {
+            graph: name.into(),
+            source,
+        };
+        Ok(Some((count.map_err(unusable)?, instant)))
+    }
+
     /// Opens the graphs that keep their history for a limited time, as long as `go_on` says so: only open ones let go of it.
     /// What fails is logged.
     pub fn resume_retention(&self, go_on: &dyn Fn() -> bool) {

@@ -574,3 +574,23 @@ fn the_past_tells_who_changed_what() {
     let wrong = told(&["diff", "g", "yesterday"]).failure(2);
     assert!(wrong.contains("a version is a number"), "{wrong}");
 }
+
+#[test]
+fn a_retention_warns_of_the_stated_periods_that_it_cuts_off() {
+    let retrograph = Retrograph::with_graph();
+    let warning = |hot: &str| {
+        let outcome = retrograph.run(&["retention", "set", "g", "--hot", hot]);
+        assert_eq!(outcome.code, 0, "{outcome:#?}");
+        outcome.err
+    };
+    retrograph.query("CREATE (:Now)").success();
+    assert!(!warning("90d").contains("warning"));
+    let stated = "CREATE (:Then), (:Then) VALID FROM '2001-01-01' TO '2002-01-01'";
+    retrograph.query(stated).success();
+    let warned = warning("90d");
+    assert!(
+        warned.contains("VALID FROM") && warned.contains(": 2."),
+        "{warned}"
+    );
+    assert!(!warning("36500d").contains("warning"));
+}

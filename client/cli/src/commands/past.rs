@@ -1,6 +1,8 @@
 //! `retrograph log`, `diff`, `blame`, `undo` and `retention`: what was changed, by whom and from which source; taking it
 //! back; how long it is known.
 
+use retrograph_graph::value::Value;
+
 use super::query;
 use crate::args::{
     BlameArguments, DiffArguments, LogArguments, QueryArguments, RetentionAction, UndoArguments,
@@ -78,11 +80,22 @@ pub fn undo(place: &Place, arguments: UndoArguments) -> Result<(), Failure> {
 /// Says how long graphs keep their history.
 pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> {
     let query = match action {
-        RetentionAction::Set { graph, hot, .. } => QueryArguments {
-            text: Some(past::retain(&graph, &hot)),
-            graph: Some(graph),
-            ..QueryArguments::default()
-        },
+        RetentionAction::Set { graph, hot, .. } => {
+            let mut session = query::begin(place, &QueryArguments::default())?;
+            session.use_graph(&graph)?;
+            // Older servers cannot tell; any other failure comes again when the retention is set.
+            let warnings = super::receipt::rows(&*session, &past::retention_cuts(&graph, &hot));
+            for warning in warnings.unwrap_or_default().into_iter().flatten() {
+                if let Value::String(warning) = warning {
+                    crate::terminal::complain(&format!("warning: {warning}"));
+                }
+            }
+            QueryArguments {
+                text: Some(past::retain(&graph, &hot)),
+                graph: Some(graph),
+                ..QueryArguments::default()
+            }
+        }
         RetentionAction::List { output, .. } => QueryArguments {
             graph: Some("system".to_owned()),
             text: Some(past::RETENTION.to_owned()),
