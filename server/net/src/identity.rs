@@ -549,7 +549,8 @@ impl UserAuthorizer {
         }
         let decision = self.decide(&actions)?;
         let is_plain = actions == [Action::Read];
-        let changes_password = required.only_call == Some(CHANGE_PASSWORD);
+        let changes_password =
+            required.needs_only_login && required.only_call == Some(CHANGE_PASSWORD);
         let is_for_everybody = required.needs_only_login && &*self.graph == SYSTEM;
         match decision {
             Decision::MustChangePassword if is_plain && changes_password => Ok(()),

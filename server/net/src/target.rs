@@ -139,9 +139,12 @@ impl CatchUp for Copy {
         let consistency = if self.is_system && self.cluster.leading_member().is_none() {
             Consistency::Local
         } else {
-            let caught_up = self.cluster.catch_up(&self.graph);
-            caught_up.map_err(|reason| GraphError::NotCaughtUp { reason })?;
-            Consistency::Linearizable
+            match self.cluster.catch_up(&self.graph) {
+                Ok(()) => Consistency::Linearizable,
+                // A member that was restarted remembers a leader, which may be gone.
+                Err(_) if self.is_system => Consistency::Local,
+                Err(reason) => return Err(GraphError::NotCaughtUp { reason }.into()),
+            }
         };
         *self.consistency.lock() = consistency;
         Ok(())

@@ -247,9 +247,11 @@ impl Conversation for Remote {
     fn use_graph(&mut self, name: &str) -> Result<(), Failure> {
         self.refuse_in_transaction("change the graph")?;
         let graph = self.connection.client().graph(name);
-        // An empty list of names is an answer too; a graph that is not there is none.
-        let labels = graph.labels(retrograph_client::Moment::Latest);
-        match self.connection.wait(labels) {
+        // This fails if the graph is not there. An explained query reads nothing, so it leaves no receipt.
+        let probe = graph.query("EXPLAIN RETURN 1").read_only().fetch_all();
+        // `system` is always there, and some of its statements are for users who may not read it.
+        let found = (name != "system").then(|| self.connection.wait(probe));
+        match found.transpose() {
             // Who has to change their password first is told so with the statement, which may be the one that does.
             Err(Stopped::Failed(error))
                 if error.code() == Some(ErrorCode::PasswordMustChange.reason()) => {}

@@ -22,9 +22,9 @@ pub struct RequiredPrivileges<'p> {
     pub reads_past: bool,
     /// Whether it reads files.
     pub reads_files: bool,
-    /// The procedure it calls, if it does nothing else: its arguments are constants and parameters.
+    /// The procedure that it calls, if it does nothing but call it and choose among its rows.
     pub only_call: Option<&'p str>,
-    /// Whether that procedure needs no more than a login.
+    /// Whether it is that call alone, with constants and parameters as arguments, and needs no more than a login.
     pub needs_only_login: bool,
 }
 

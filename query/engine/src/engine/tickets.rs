@@ -15,7 +15,6 @@ use super::prepared::Prepared;
 use crate::base::error::QueryError;
 use crate::exec::account::Account;
 use crate::exec::context::Limits;
-use crate::plan::{Operator, Plan};
 
 /// Gives tickets to the statements of one caller.
 pub trait Tickets: Debug + Send + Sync {
@@ -37,7 +36,11 @@ pub(crate) fn begin(
     prepared: &Prepared,
 ) -> Result<Arc<Ticket>, QueryError> {
     let ticket = tickets.ticket()?;
-    if only_call(&prepared.plan).is_some_and(|procedure| tickets.runs_at_once(procedure)) {
+    if prepared
+        .plan
+        .only_call()
+        .is_some_and(|procedure| tickets.runs_at_once(procedure))
+    {
         ticket.begin_at_once();
     } else {
         let cancel = [limits.cancel.as_ref(), limits.terminated.as_ref()];
@@ -56,32 +59,4 @@ pub(crate) fn begin(
     };
     limits.account = Account::new(Arc::clone(&ticket));
     Ok(ticket)
-}
-
-/// The procedure that a plan calls if it does nothing but call it and choose among its rows.
-fn only_call(plan: &Plan) -> Option<&str> {
-    let [unit, call, rest @ ..] = plan.pipeline.steps.as_slice() else {
-        return None;
-    };
-    let is_choosing = |operator: &Operator| {
-        matches!(
-            operator,
-            Operator::Filter(_)
-                | Operator::Project(_)
-                | Operator::Sort { .. }
-                | Operator::Skip(_)
-                | Operator::Limit(_)
-                | Operator::Distinct { .. }
-        )
-    };
-    // Expressions hold no pipelines if all steps there are stand here.
-    let is_flat = usize::from(plan.step_count) == plan.pipeline.steps.len();
-    match (&unit.operator, &call.operator) {
-        (Operator::Unit, Operator::CallProcedure { procedure, .. })
-            if is_flat && rest.iter().all(|step| is_choosing(&step.operator)) =>
-        {
-            Some(&procedure.name)
-        }
-        _ => None,
-    }
 }

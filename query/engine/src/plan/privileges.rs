@@ -15,7 +15,7 @@ impl Plan {
             return Ok(());
         };
         let needs = |right| self.calls.iter().any(|it| it.needs.right == right);
-        let only_call = self.only_call();
+        let bare_call = self.bare_call();
         authorizer.authorize(&RequiredPrivileges {
             access: match self.access {
                 Access::Read if needs(Right::Write) => Access::Write,
@@ -23,8 +23,8 @@ impl Plan {
             },
             reads_past: is_as_of || self.reads_past || needs(Right::ReadPast),
             reads_files: self.reads_csv,
-            only_call: only_call.map(|procedure| &*procedure.name),
-            needs_only_login: only_call.is_some_and(|it| it.needs.right == Right::Login),
+            only_call: self.only_call(),
+            needs_only_login: bare_call.is_some_and(|it| it.needs.right == Right::Login),
         })?;
         for procedure in &self.calls {
             let missing = match procedure.needs.right {
@@ -60,8 +60,36 @@ impl Plan {
         Some(format!("undo by {name}").into())
     }
 
+    /// The procedure that it calls if it does nothing but call it and choose among its rows.
+    pub(crate) fn only_call(&self) -> Option<&str> {
+        let [unit, call, rest @ ..] = self.pipeline.steps.as_slice() else {
+            return None;
+        };
+        let is_choosing = |operator: &Operator| {
+            matches!(
+                operator,
+                Operator::Filter(_)
+                    | Operator::Project(_)
+                    | Operator::Sort { .. }
+                    | Operator::Skip(_)
+                    | Operator::Limit(_)
+                    | Operator::Distinct { .. }
+            )
+        };
+        // Expressions hold no pipelines if all steps there are stand here.
+        let is_flat = usize::from(self.step_count) == self.pipeline.steps.len();
+        match (&unit.operator, &call.operator) {
+            (Operator::Unit, Operator::CallProcedure { procedure, .. })
+                if is_flat && rest.iter().all(|step| is_choosing(&step.operator)) =>
+            {
+                Some(&procedure.name)
+            }
+            _ => None,
+        }
+    }
+
     /// The procedure that it calls if it is one call and nothing else.
-    fn only_call(&self) -> Option<&Procedure> {
+    fn bare_call(&self) -> Option<&Procedure> {
         let [unit, call] = self.pipeline.steps.as_slice() else {
             return None;
         };
