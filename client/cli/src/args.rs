@@ -466,6 +466,9 @@ impl MomentArguments {
     id=A-1177 'MATCH (:Account {id: $id})-[:PAID]->(b) RETURN DISTINCT b.id'"
 )]
 pub struct QueryArguments {
+    /// Set by the commands whose statements change nothing, so that they leave a backup as it is.
+    #[arg(skip)]
+    pub only_looks: bool,
     /// The graph; not needed if there is just one
     #[arg(required_unless_present = "file")]
     pub graph: Option<String>,

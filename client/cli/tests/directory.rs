@@ -171,3 +171,36 @@ fn commands_open_more_files_than_a_process_begins_with() {
         support::Outcome::of(ran.expect("the shell starts")).success();
     }
 }
+
+#[test]
+fn commands_that_only_look_leave_a_backup_as_it_is() {
+    fn files(folder: &std::path::Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
+        let entries = std::fs::read_dir(folder).unwrap();
+        let mut paths: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+        paths.sort();
+        let read = |path: std::path::PathBuf| match path.is_dir() {
+            true => files(&path),
+            false => vec![(path.clone(), std::fs::read(path).unwrap())],
+        };
+        paths.into_iter().flat_map(read).collect()
+    }
+
+    let (original, copy) = (Retrograph::with_graph(), Retrograph::empty());
+    original.query("CREATE (:N {v: 1})").success();
+    let backup = copy.directory().join("data");
+    let create = ["backup", "create", backup.to_str().unwrap()];
+    original.run(&create).success();
+    let before = files(&backup);
+    for command in [
+        "info",
+        "graph list",
+        "log g",
+        "diff g 0",
+        "blame g n:0",
+        "retention list",
+        "verify --store",
+    ] {
+        copy.run(&command.split(' ').collect::<Vec<_>>()).success();
+        assert!(files(&backup) == before, "{command} wrote to the backup");
+    }
+}

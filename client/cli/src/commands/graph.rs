@@ -11,7 +11,7 @@ use crate::moment::format_instant;
 use crate::output::{Format, Printer};
 use crate::past;
 use crate::remote::{Connection, Place};
-use crate::session::{list, open, open_or_create};
+use crate::session::{list, open, open_or_create, open_to_look};
 use crate::terminal;
 
 /// Runs the action.
@@ -64,7 +64,7 @@ pub fn run(place: &Place, action: &GraphAction) -> Result<(), Failure> {
         }
         GraphAction::List { output, .. } => {
             let graphs = match place {
-                Place::Here(data) => list(&*open(data)?)?,
+                Place::Here(data) => list(&*open_to_look(data)?)?,
                 Place::There(server) => Connection::open(server)?.graphs()?,
             };
             let mut out = terminal::results();

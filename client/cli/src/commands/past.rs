@@ -24,6 +24,7 @@ pub fn log(place: &Place, arguments: LogArguments) -> Result<(), Failure> {
     let query = QueryArguments {
         graph: Some(graph),
         text,
+        only_looks: true,
         moment,
         output,
         ..QueryArguments::default()
@@ -37,6 +38,7 @@ pub fn diff(place: &Place, arguments: DiffArguments) -> Result<(), Failure> {
     let query = QueryArguments {
         graph: Some(arguments.graph),
         text: Some(text),
+        only_looks: true,
         output: arguments.output,
         ..QueryArguments::default()
     };
@@ -49,6 +51,7 @@ pub fn blame(place: &Place, arguments: BlameArguments) -> Result<(), Failure> {
     let query = QueryArguments {
         graph: Some(arguments.graph),
         text: Some(text),
+        only_looks: true,
         moment: arguments.moment,
         output: arguments.output,
         ..QueryArguments::default()
@@ -99,6 +102,7 @@ pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> 
         RetentionAction::List { output, .. } => QueryArguments {
             graph: Some("system".to_owned()),
             text: Some(past::RETENTION.to_owned()),
+            only_looks: true,
             output,
             ..QueryArguments::default()
         },

@@ -14,6 +14,7 @@ use crate::evidence;
 use crate::failure::{Failure, Kind};
 use crate::output::{Format, Printer};
 use crate::remote::{Place, Remote};
+use crate::session::open_to_look;
 use crate::session::{Session, actor, open, read_csv_from};
 use crate::terminal;
 
@@ -59,7 +60,10 @@ pub fn begin(place: &Place, arguments: &QueryArguments) -> Result<Box<dyn Conver
 fn opener<'o>(place: &'o Place, arguments: &QueryArguments) -> Result<Box<Opener<'o>>, Failure> {
     match place {
         Place::Here(data) => {
-            let database = open(data)?;
+            let database = match arguments.only_looks {
+                true => open_to_look(data)?,
+                false => open(data)?,
+            };
             read_csv_from(&database, arguments.import_dir.as_deref())?;
             let actor = actor(arguments.actor.as_deref());
             Ok(Box::new(move || {
