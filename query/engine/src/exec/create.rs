@@ -88,6 +88,11 @@ pub(super) fn make(
         let types = created_types(&relationship.created_type, transaction, batch, context)?;
         let given = Given::of(relationship.properties.as_ref(), batch, context)?;
         let [starts, ends] = [relationship.start, relationship.end].map(|slot| batch.column(slot));
+        let is_past =
+            |node| matches!(node, Value::Node(NodeRef { view, .. }) if !context.is_writable(view));
+        if (0..batch.rows).any(|row| is_past(starts.get(row)) || is_past(ends.get(row))) {
+            return Err(past_element());
+        }
         let new = |row, properties| {
             Ok(NewRelationship {
                 // One type for all rows, or one for each.
@@ -251,8 +256,7 @@ fn created_types(
 /// The node at which a relationship to be created starts or ends.
 fn end_node(nodes: &Vector, row: usize) -> Result<NodeId, QueryError> {
     match nodes.get(row) {
-        Value::Node(NodeRef { id, view: 0 }) => Ok(id),
-        Value::Node(_) => Err(past_element()),
+        Value::Node(node) => Ok(node.id),
         Value::Null => Err(RuntimeError::new(
             RuntimeKind::EntityNotFound,
             "MissingNode",

@@ -406,6 +406,10 @@ fn path(
             },
             PathPart::Relationship(slot) => match batch.get(*slot, row) {
                 Value::Relationship(of) => {
+                    // MERGE finds a relationship that has ended in a view of its own.
+                    if view == 0 && context.is_writable(of.view) {
+                        view = of.view;
+                    }
                     step(of, &mut nodes, &mut relationships, context)?;
                 }
                 Value::Null => return Ok(Value::Null),

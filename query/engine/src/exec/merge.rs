@@ -11,6 +11,7 @@ use std::mem::{replace, take};
 use std::ops::Range;
 
 use retrograph_graph::ids::SystemTime;
+use retrograph_graph::value::{NodeRef, RelationshipRef, Value};
 use smallvec::SmallVec;
 
 use self::runs::Runs;
@@ -18,6 +19,7 @@ use super::batch::{All, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::create::{Maker, make};
 use super::live::Live;
+use super::moment::Moment;
 use super::pipeline::{Flow, Rest, State, run_nested};
 use super::vector::Vector;
 use super::write::{element_in, update};
@@ -88,6 +90,8 @@ pub(crate) fn merge(
             };
             update(updates, clause, &rows, context)?;
             rows.retain(live);
+            let is_found = |row: usize| (part.matches[row] as usize) < matches.found.len();
+            merge.show_ended(&mut rows, is_found, live, context)?;
             done.extend(rows);
             // All rows are merged even if no more are wanted.
             if done.rows >= BATCH_ROWS_MAX {
@@ -137,6 +141,46 @@ impl Merge<'_> {
             for element in rows.filter_map(|row| element_in(&column.get(row))) {
                 transaction.recall(writing.sequence, element, since)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Has the rest of the query read the elements that do not hold now as they were at the instant at which they were found.
+    fn show_ended(
+        &self,
+        rows: &mut Batch,
+        is_found: impl Fn(usize) -> bool,
+        live: &Live,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        let Some(valid) = context.stated.valid else {
+            return Ok(());
+        };
+        let then = Moment {
+            version: context.read().version(),
+            valid: Some(valid.from),
+            is_own: true,
+        };
+        for slot in self.slots().filter(|slot| live.contains(slot)) {
+            if rows.column(slot).is_absent() {
+                continue;
+            }
+            let shown = (0..rows.rows).map(|row| {
+                Ok(match rows.get(slot, row) {
+                    made if !is_found(row) => made,
+                    Value::Node(node) if !context.read().node_exists(node.id)? => {
+                        let view = context.view_at(then)?;
+                        Value::Node(NodeRef { view, ..node })
+                    }
+                    Value::Relationship(of) if !context.read().relationship_exists(of.id)? => {
+                        let view = context.view_at(then)?;
+                        Value::Relationship(RelationshipRef { view, ..of })
+                    }
+                    present => present,
+                })
+            });
+            let shown = shown.collect::<Result<_, QueryError>>()?;
+            rows.set(slot, Vector::from_values(shown));
         }
         Ok(())
     }
