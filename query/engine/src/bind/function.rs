@@ -39,7 +39,7 @@ impl Binder<'_> {
         if name.eq_ignore_ascii_case("linenumber") || name.eq_ignore_ascii_case("file") {
             return self.csv_place(call, written, &name);
         }
-        if let Some(time) = self.period_function(call, &name) {
+        if let Some(time) = self.period_function(call, &name)? {
             return Ok(time);
         }
         let known = functions::scalar(&name).or_else(|| apoc::written::function(&name));

@@ -91,14 +91,9 @@ impl Binder<'_> {
 
     /// `system_from()` and `system_to()`, or `valid_from()` and `valid_to()`, without an argument: since when and until
     /// when the row holds.
-    pub(super) fn period_function(&self, call: &FunctionCall, name: &str) -> Option<Typed> {
-        let Some(Range {
-            axis,
-            rows: Period::Known(period),
-            ..
-        }) = self.range
-        else {
-            return None;
+    pub(super) fn period_function(&self, call: &FunctionCall, name: &str) -> Bound<Option<Typed>> {
+        let Some(Range { axis, rows, .. }) = self.range else {
+            return Ok(None);
         };
         let (names, time_of) = match axis {
             Axis::System => (["system_from", "system_to"], &internal::VERSION_TIME),
@@ -106,12 +101,20 @@ impl Binder<'_> {
         };
         let place = names
             .iter()
-            .position(|known| name.eq_ignore_ascii_case(known))?;
-        call.arguments.is_empty().then(|| {
-            let point = Expression::Slot(period[place]);
-            let time = Expression::Call(time_of, vec![point]);
-            Typed::new(time, Type::DateTime)
-        })
+            .position(|known| name.eq_ignore_ascii_case(known));
+        match (place.filter(|_| call.arguments.is_empty()), rows) {
+            (Some(place), Period::Known(period)) => {
+                let time = Expression::Call(time_of, vec![Expression::Slot(period[place])]);
+                Ok(Some(Typed::new(time, Type::DateTime)))
+            }
+            (Some(_), Period::Lost) => Err(Diagnostic::error(
+                Detail::InvalidTimeClause,
+                call.name.span,
+                "the rows before were grouped, so they hold at no one time",
+            )
+            .help("call it before DISTINCT, UNION and aggregates, and pass its value on")),
+            _ => Ok(None),
+        }
     }
 
     /// From when to when a write holds: the period of its row, cut to the range.
