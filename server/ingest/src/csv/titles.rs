@@ -78,12 +78,17 @@ impl Titles {
     }
 
     /// Whether a record is this header with some columns renamed: most of its fields, and at least two, are
-    /// among the names.
+    /// among the names; or half of them have the name of their own column, and none is a number.
     pub(super) fn is_renamed_in(&self, record: &Record) -> bool {
-        let names: BTreeSet<String> = names_of(record).into_iter().collect();
+        let names = names_of(record);
         let is_known = |name: &&String| !name.is_empty() && self.sorted.binary_search(name).is_ok();
-        let known = names.iter().filter(is_known).count();
-        self.likeness(record).is_none() && known >= 2 && 2 * known > record.len()
+        let known = names.iter().filter(is_known).collect::<BTreeSet<_>>().len();
+        let pairs = names.iter().zip(&self.names);
+        let kept = pairs.filter(|(name, own)| is_known(name) && name == own);
+        let is_half_kept = record.len() >= 2
+            && 2 * kept.count() >= record.len()
+            && names.iter().all(|name| name.parse::<f64>().is_err());
+        self.likeness(record).is_none() && (is_half_kept || known >= 2 && 2 * known > record.len())
     }
 }
 

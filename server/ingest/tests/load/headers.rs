@@ -106,6 +106,8 @@ fn a_header_among_the_rows_is_never_loaded() {
         ),
         (["id:ID,name\n1,Ann\n", "name,id:ID\nBo,2\n"], &plain),
         (["id,name,city\n1,A,B\n", "id,name,town\n2,C,D\n"], &plain),
+        (["id:ID,name\n1,A\n", "id:ID,title\n2,B\n"], &plain),
+        (["name,city\nA,B\n", "name,town\nC,D\n"], &plain),
     ] {
         assert!(refusal(&parts, &[], options).contains("P2.csv:1"));
     }
