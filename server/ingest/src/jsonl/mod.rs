@@ -22,6 +22,7 @@ use std::io::BufRead;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::csv::file_name;
 use crate::input::Input;
 use crate::json::{self, ParseError};
 use crate::lines::{self, RECORD_BYTES_MAX};
@@ -165,16 +166,11 @@ fn parse<T>(
 
 impl Source for JsonLinesSource {
     fn describe(&self) -> String {
-        format!("JSON Lines {}", self.name)
+        format!("JSON Lines {}", file_name(&self.path))
     }
 
     fn fingerprint(&self) -> String {
-        let name = self
-            .path
-            .file_name()
-            .unwrap_or(self.path.as_os_str())
-            .to_string_lossy();
-        format!("jsonl {name}:{}", self.size)
+        format!("jsonl {}:{}", file_name(&self.path), self.size)
     }
 
     fn next(&mut self) -> Result<Option<Event>, SourceError> {
