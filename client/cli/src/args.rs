@@ -60,7 +60,7 @@ fn local_path() -> impl TypedValueParser<Value = PathBuf> {
             name.starts_with(|c: char| c.is_ascii_alphabetic())
                 && name.chars().all(|c| c.is_ascii_alphanumeric() || "+.-".contains(c))
         };
-        match text.split_once("://").is_some_and(|(scheme, _)| is_scheme(scheme)) {
+        match text.split_once(":/").is_some_and(|(scheme, _)| is_scheme(scheme)) {
             true => Err("that is an address; name a directory of this machine, and copy it from or to there"),
             false => Ok(path),
         }
