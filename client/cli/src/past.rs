@@ -162,9 +162,9 @@ pub fn blame(element: &str) -> String {
     let element = literal(element);
     format!(
         "CALL graph.history({element}) \
-         YIELD version, time, actor, actorName, activity, source, before, after \
+         YIELD version, time, actor, actorName, activity, source, before, after, commit \
          WITH collect({{version: version, time: time, who: coalesce(actorName, actor), activity: activity, \
-                        source: source, before: before, after: after}}) AS changes \
+                        source: source, asserted: commit.timeIsAsserted, before: before, after: after}}) AS changes \
          WITH changes, changes[0].after AS now WHERE size(changes) > 0 \
          UNWIND [null] + coalesce(keys(now.properties), []) AS key \
          WITH now, key, [change IN changes WHERE CASE \
@@ -174,15 +174,16 @@ pub fn blame(element: &str) -> String {
                   OR change.before.properties[key] <> change.after.properties[key] END][0] AS change \
          RETURN CASE WHEN now IS NULL THEN '(deleted)' WHEN key IS NULL THEN '(created)' ELSE key END AS property, \
                 now.properties[key] AS value, change.version AS version, change.time AS time, change.who AS who, \
-                change.activity AS activity, change.source AS source \
+                change.activity AS activity, change.source AS source, change.asserted AS asserted \
          UNION ALL \
-         CALL graph.history({element}) YIELD version, time, actor, actorName, activity, source, before, after \
+         CALL graph.history({element}) YIELD version, time, actor, actorName, activity, source, before, after, commit \
          UNWIND [t IN coalesce(after.times, []) WHERE NOT t IN coalesce(before.times, []) AND t.from <> time] AS t \
          UNWIND [u IN coalesce(before.times, []) WHERE interval.intersects([t.from, t.to], [u.from, u.to])] AS u \
          UNWIND keys(t.properties) + [k IN keys(u.properties) WHERE NOT k IN keys(t.properties)] AS key \
          WITH * WHERE NOT coalesce(t.properties[key] = u.properties[key], false) \
          RETURN DISTINCT key + ' from ' + toString(t.from) + coalesce(' to ' + toString(t.to), ' on') AS property, \
-                t.properties[key] AS value, version, time, coalesce(actorName, actor) AS who, activity, source"
+                t.properties[key] AS value, version, time, coalesce(actorName, actor) AS who, activity, source, \
+                commit.timeIsAsserted AS asserted"
     )
 }
 

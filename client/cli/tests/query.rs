@@ -594,3 +594,18 @@ fn a_retention_warns_of_the_stated_periods_that_it_cuts_off() {
     );
     assert!(!warning("36500d").contains("warning"));
 }
+
+#[test]
+fn log_and_blame_mark_a_time_that_an_import_asserted() {
+    let retrograph = Retrograph::with_graph();
+    let line = r#"{"type":"node","id":"1","properties":{"v":1},"time":"2020-01-01T00:00:00Z"}"#;
+    let file = retrograph.file("old.jsonl", line);
+    let import = ["import", "jsonl", "--graph", "g", "--history", &file];
+    retrograph.run(&import).success();
+    for command in [&["log", "g"][..], &["blame", "g", "n:0"]] {
+        let told = retrograph.run(&[command, &["--output", "csv"]].concat());
+        let told = told.success();
+        let old = told.lines().find(|row| row.contains("2020-01-01"));
+        assert!(old.is_some_and(|row| row.ends_with(",true")), "{told}");
+    }
+}
