@@ -141,6 +141,13 @@ impl Member {
         done.expect("it is signalled");
     }
 
+    /// Ends it in good order, so that it has all that it applied when it starts again.
+    fn stop(&mut self) {
+        let mut running = self.running.take().expect("it runs");
+        interrupt(&running.child);
+        assert!(running.child.wait().expect("it ends").success());
+    }
+
     fn kill(&mut self) {
         if let Some(mut running) = self.running.take() {
             let _ = running.child.kill();
@@ -507,9 +514,7 @@ fn members_leave_and_others_lead() {
         cluster.query(member, "CREATE (:N)").success();
     }
     // One that is asked to stop does.
-    let mut running = cluster.members[leader].running.take().expect("it runs");
-    interrupt(&running.child);
-    assert!(running.child.wait().expect("it ends").success());
+    cluster.members[leader].stop();
 }
 
 #[test]
@@ -708,9 +713,7 @@ fn a_copy_that_differs_from_most_is_taken_out_of_use() {
 
     let damaged = (cluster.leader(0) + 1) % 3;
     let asked = (damaged + 1) % 3;
-    let mut running = cluster.members[damaged].running.take().expect("it runs");
-    interrupt(&running.child);
-    assert!(running.child.wait().expect("it ends").success());
+    cluster.members[damaged].stop();
     damage(&cluster.members[damaged]);
     cluster.members[damaged].start();
     eventually("it is found out", || {
@@ -748,9 +751,7 @@ fn an_entry_that_cannot_be_applied_stops_its_graph_and_no_other() {
         client.answer().expect("it is read").0
     };
     read(&cluster, "neo4j", "MATCH (n) RETURN n");
-    let mut running = cluster.members[damaged].running.take().expect("it runs");
-    interrupt(&running.child);
-    assert!(running.child.wait().expect("it ends").success());
+    cluster.members[damaged].stop();
     damage(&cluster.members[damaged]);
     cluster.members[damaged].start();
 

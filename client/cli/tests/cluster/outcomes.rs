@@ -61,7 +61,8 @@ fn a_driver_is_told_whether_its_commit_took_place() {
     for client in [&mut repeated, &mut other] {
         client.send(&[Request::Commit]).expect("sent");
     }
-    assert_eq!(repeated.success().expect("it is found"), committed);
+    let repeated = repeated.success().expect("it is found");
+    assert_eq!(repeated["version"], committed["version"]);
     assert_denied(&other.success().expect_err("it never arrived"));
     // It may have been held until another member led.
     let made = match first.answer() {
@@ -113,7 +114,12 @@ async fn a_client_of_grpc_is_told_whether_its_commit_took_place() {
     cluster.members[leader].pause(true);
     let alone = graph.query("CREATE (:N)").run();
     let (repeated, other, alone) = tokio::join!(repeated.commit(), other.commit(), alone);
-    assert_eq!(repeated.expect("it is found"), committed);
+    // The bookmark may be a later one, if the statement has been committed meanwhile.
+    let repeated = repeated.expect("it is found");
+    assert_eq!(
+        (repeated.version, repeated.time),
+        (committed.version, committed.time)
+    );
     let denied = other.expect_err("it never arrived");
     assert_eq!(denied.retry(), Retry::Safe, "{denied}");
     // The client has run it again.

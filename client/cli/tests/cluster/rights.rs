@@ -85,7 +85,8 @@ fn a_revocation_holds_before_later_data_is_read_and_a_grant_holds_at_once() {
 fn a_member_that_starts_without_a_majority_serves_no_user_unless_told_to() {
     let (mut cluster, leader, follower) = with_reader();
     assert_eq!(ask(&cluster, follower, SECRETS), Ok(()));
-    cluster.members[follower].kill();
+    // A member that is killed may need a majority to learn again how much of its log is committed.
+    cluster.members[follower].stop();
     administer(&mut cluster.connect(leader), "DROP USER ben");
     cluster.members[leader].kill();
     cluster.members[(follower + 1) % 3].kill();
