@@ -344,7 +344,7 @@ impl Members {
         let begun = Instant::now();
         loop {
             let done = self.ask(asked).and_then(|said| match statement(&said) {
-                Some(text) => self.system(asked, &text).map(drop),
+                Some(text) => self.system(asked, &text, Mode::Write).map(drop),
                 None => Ok(()),
             });
             match done {
@@ -418,10 +418,10 @@ impl Members {
     }
 
     /// Asks a member about the cluster.
-    fn system(&self, host: Host, text: &str) -> Result<Vec<Vec<Value>>> {
+    fn system(&self, host: Host, text: &str, mode: Mode) -> Result<Vec<Vec<Value>>> {
         let mut session = Session::open(network::bolt(host), &self.user)?;
         let extra = Extra {
-            mode: Mode::Read,
+            mode,
             database: Some("system".to_owned()),
             ..Extra::default()
         };
@@ -431,7 +431,7 @@ impl Members {
     /// What a member says about all.
     fn ask(&self, host: Host) -> Result<Vec<Said>> {
         let text = "CALL cluster.members() YIELD id, address, role, isUp, behind";
-        let rows = self.system(host, text)?.into_iter();
+        let rows = self.system(host, text, Mode::Read)?.into_iter();
         let said = rows.map(|row| match row.as_slice() {
             [
                 Value::Int(id),
