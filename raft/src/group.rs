@@ -43,7 +43,7 @@ use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::base::BoxFuture;
-use openraft::{Config, Instant, Raft, RaftState, SnapshotPolicy};
+use openraft::{Config, Instant, Raft, SnapshotPolicy};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::replicate::Replicate;
 use tokio::runtime::Handle;
@@ -236,7 +236,7 @@ impl ReplicatedGroup {
             member,
             options: options.clone(),
         };
-        let group = ReplicatedGroup {
+        Ok(ReplicatedGroup {
             receiver: Receiver {
                 raft: raft.clone(),
                 incoming: Arc::new(Incoming::new(directory.join("incoming"))),
@@ -252,22 +252,7 @@ impl ReplicatedGroup {
             options,
             runtime: Handle::current(),
             leading: parking_lot::Mutex::new(Some(tokio::spawn(leading.run()))),
-        };
-        group.elect_if_alone().await;
-        Ok(group)
-    }
-
-    /// A member that is alone has nobody to wait for.
-    async fn elect_if_alone(&self) {
-        let member = self.member.0;
-        let is_alone = move |state: &RaftState<Types>| {
-            let members = state.membership_state.effective();
-            members.voter_ids().eq([member])
-        };
-        if let Ok(true) = self.raft.with_raft_state(is_alone).await {
-            // If it has failed, that is known by now.
-            let _ = self.raft.trigger().elect(false).await;
-        }
+        })
     }
 
     /// Answers a request of another member.
