@@ -219,6 +219,9 @@ impl ReplicatedGroup {
                 reason: fatal.to_string(),
             }),
         })?;
+        // The members and the vote are read from openraft's metrics, which are empty until its task has started. The
+        // task publishes them before it answers the first request. If it has failed, the next use of the group says so.
+        let _ = raft.with_raft_state(|_| ()).await;
         network.sleep.connect(raft.clone(), options.election_min);
         tokio::spawn(proposals::hand_on(
             Arc::downgrade(&proposals),

@@ -789,6 +789,23 @@ fn all_members_restart_from_their_disks() {
 }
 
 #[test]
+fn a_group_knows_its_members_as_soon_as_it_is_open() {
+    let mut cluster = Cluster::new(GroupOptions::default());
+    cluster.check(&[cluster.commit()]);
+    let members = cluster.running[&ALL[0]].members();
+    for member in ALL {
+        cluster.close(member);
+    }
+    // With one thread, the tasks of the group run only while the opening waits for them.
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    cluster.runtime = runtime.enable_time().build().expect("a runtime");
+    cluster.start(ALL[0]);
+    assert_eq!(cluster.running[&ALL[0]].members(), members);
+    let group = cluster.running.remove(&ALL[0]).expect("it runs");
+    cluster.runtime.block_on(group.close());
+}
+
+#[test]
 fn a_network_that_loses_and_delays_loses_no_commit() {
     let cluster = Cluster::new(GroupOptions::default());
     cluster.network.lose(3);
