@@ -3,7 +3,7 @@
 #
 # With PGO=1 the compiler is guided by a profile: program and benchmarks are built with counters, run on small graphs, and built
 # again. The profile is kept until a source changes. That takes `rustup component add llvm-tools`, and Python.
-# The arguments then name benchmarks to build as well.
+# The argument `retrograph-bench` then builds the benchmarks as well.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -23,8 +23,8 @@ build() {
 # Reads and writes in the process and over Bolt, and an import. The graphs are not those that are measured.
 train() {
   "$programs/retrograph-bench" --people 20000 --relationships 300000 --updates 50000 --seed 7 --family-seconds 0.1 --checks 2
-  "$programs/retrograph-bench-bolt" --people 20000 --rate 2000 --seconds 1
-  "$programs/retrograph-bench-scale" --sizes 150000 --pressed 150000 --written 150000 --turns 1 --milliseconds 50
+  "$programs/retrograph-bench" bolt --people 20000 --rate 2000 --seconds 1
+  "$programs/retrograph-bench" scale --sizes 150000 --pressed 150000 --written 150000 --turns 1 --milliseconds 50
   REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py --binary "$programs/retrograph" \
     --packages "$place" --only retrograph --people 1000 --seed 7 --seconds 0.3 --compared 1
   REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/reports.py --binary "$programs/retrograph" \
@@ -50,12 +50,12 @@ if [ "${PGO:-}" = 1 ]; then
     # Not static: counters keep unused functions, which call what only the shared C library has.
     # Flags turn LTO off: under another profile of cargo the functions would have other names.
     build "'-Cprofile-generate=$place/counts', '-Clto=off', '-Clinker-plugin-lto=no', '-Cembed-bitcode=no'" \
-      "${guided[@]}" --bin=retrograph-bench{,-ask,-bolt,-scale}
+      "${guided[@]}" --bin=retrograph-bench
     rm -rf "$place/counts"
     train >/dev/null
     LLVM_PROFILE_FILE=$place/small.profraw train_small >/dev/null
-    # Those that are not built again would be measured with their counters.
-    rm "$programs"/retrograph-bench*
+    # If it is not built again, it must not be measured with its counters.
+    rm "$programs/retrograph-bench"
     # Sparse, so that a function which never ran is compiled as without a profile, and not for size.
     "$merger" merge --sparse -o "$profile.new" "$place/counts" --weighted-input="20,$place/small.profraw"
     mv "$profile.new" "$profile"

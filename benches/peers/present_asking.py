@@ -34,14 +34,14 @@ def ask(folder: Path, call: Call) -> dict[str, Any]:
 def ask_from_rust(folder: Path, program: str, queries: dict[str, str], *whom: object) -> dict[str, Any]:
     """The same by the client that lies beside the program retrograph, with the memory that it took."""
     (folder / "queries.json").write_text(json.dumps(queries))
-    found: dict[str, Any] = json.loads(subprocess.check_output([client(program), folder, *map(str, whom)]))
+    found: dict[str, Any] = json.loads(subprocess.check_output([*client(program), folder, *map(str, whom)]))
     found["answers"] = {name: [plain(rows) for rows in answers] for name, answers in found["answers"].items()}
     return found
 
 
-def client(program: str | Path) -> Path:
-    """The client in Rust that was built with the program retrograph."""
-    return Path(program).with_name("retrograph-bench-ask")
+def client(program: str | Path) -> list[str | Path]:
+    """The command of the client in Rust that was built with the program retrograph."""
+    return [Path(program).with_name("retrograph-bench"), "ask"]
 
 
 def plain(rows: Any) -> list[list[Any]]:

@@ -124,7 +124,7 @@ def ask(asked: Session, plan: Plan, profiled: bool) -> dict[str, Found]:
     return found
 
 
-def ask_within(client: Path, data: Path, plan: Plan, found: dict[str, Found]) -> float:
+def ask_within(client: list[str | Path], data: Path, plan: Plan, found: dict[str, Found]) -> float:
     """Has the client in Rust open a data directory, and time the questions that were profiled. Gives the nanoseconds of a read of memory.
 
     All calls of a quick query together take a few milliseconds, as does a pause of the machine. So the medians of some processes count.
@@ -137,8 +137,8 @@ def ask_within(client: Path, data: Path, plan: Plan, found: dict[str, Found]) ->
     (data.parent / "plan.json").write_text(json.dumps(reads, default=lambda time: {"$datetime": time.isoformat()}))
     turns, memory_reads = [], []
     for _ in range(TURNS_WITHIN):
-        turns.append(json.loads(subprocess.check_output([client, data.parent, "once", data, "measured"])))
-        memory_reads.append(float(subprocess.check_output([client, ".", "memory"])))
+        turns.append(json.loads(subprocess.check_output([*client, data.parent, "once", data, "measured"])))
+        memory_reads.append(float(subprocess.check_output([*client, ".", "memory"])))
     for name in reads:
         found[name].nanoseconds_within = median(turn[name] for turn in turns)
     return median(memory_reads)

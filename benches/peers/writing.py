@@ -40,7 +40,7 @@ def write_embedded(program: Path, folder: Path, writes: Writes) -> Times:
         for name, values in zip(names[kind], calls, strict=True)
     }
     (folder / "plan.json").write_text(json.dumps(plan))
-    nanoseconds = json.loads(subprocess.check_output([client(program), folder, "once", folder / "data", "present"]))
+    nanoseconds = json.loads(subprocess.check_output([*client(program), folder, "once", folder / "data", "present"]))
     return {kind: [nanoseconds[name] / 1e3 for name in names[kind]] for kind in writes}
 
 

@@ -1,4 +1,4 @@
-"""Draws the figures of `retrograph-bench-scale`, as SVG files beside them.
+"""Draws the figures of `retrograph-bench scale`, as SVG files beside them.
 
     REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py docs/plots/scale.jsonl
 """
@@ -84,7 +84,7 @@ def beside_writes(axes: Axes, points: list[Line]) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument("figures", type=Path, help="what retrograph-bench-scale has printed")
+    parser.add_argument("figures", type=Path, help="what retrograph-bench scale has printed")
     figures = parser.parse_args().figures
     lines = [json.loads(line) for line in figures.read_text().splitlines()]
     # Text stays text, and the same figures give the same files.

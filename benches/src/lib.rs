@@ -18,7 +18,7 @@
 //! | [`write`] | the families that write |
 //! | [`bolt`] | what a server over Bolt costs, beside the same in the process |
 //! | [`shapes`] | histories of difficult shapes beside shallow ones |
-//! | [`pairs`] | questions beside plainer ones, at two sizes |
+//! | [`pairs`], [`suites`] | questions beside plainer ones, at two sizes |
 //! | [`scale`] | reads as the graph grows, as memory shrinks, and beside writes |
 //! | [`store`] | what the settings of RocksDB are worth |
 //! | [`peers`] | the client of the comparison with other databases |
@@ -44,6 +44,7 @@ pub mod shapes;
 pub mod social;
 pub mod spelling;
 pub mod store;
+pub mod suites;
 pub mod write;
 
 pub use report::Report;

@@ -54,7 +54,6 @@ const WHOLE: [Family; 2] = [Family::AverageAge, Family::EdgeScan];
 
 /// Measures reads as the graph grows, as its memory shrinks, and while others write.
 #[derive(Clone, Debug, Parser)]
-#[command(version)]
 pub struct Settings {
     /// The sizes of the graph, in relationships.
     #[arg(long, value_delimiter = ',', default_value = "100000,1000000,10000000")]

@@ -7,7 +7,6 @@ use clap::Parser;
 
 /// Measures the database on a generated social graph, beside loops in memory that answer the same.
 #[derive(Clone, Debug, Parser)]
-#[command(version)]
 pub struct Settings {
     /// People.
     #[arg(long, default_value_t = 100_000)]

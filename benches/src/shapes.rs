@@ -31,7 +31,6 @@ const COMMIT: u64 = 1_000;
 
 /// Measures histories of difficult shapes.
 #[derive(Clone, Debug, Parser)]
-#[command(version)]
 pub struct Settings {
     /// Divides all sizes, for a quick run.
     #[arg(long, default_value_t = 1)]

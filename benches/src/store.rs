@@ -113,7 +113,6 @@ const CHANGES: [&str; 3] = [
 
 /// Measures stores with other settings of RocksDB.
 #[derive(Clone, Debug, Parser)]
-#[command(version)]
 pub struct Settings {
     /// Hundreds of people, each of whom knows ten.
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(i64).range(1..))]

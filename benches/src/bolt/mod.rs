@@ -27,7 +27,6 @@ use retrograph_bolt::message::request::Run;
 
 /// Measures a server over Bolt, started for it on a database of its own.
 #[derive(Clone, Debug, Parser)]
-#[command(version)]
 pub struct Settings {
     /// People in the graph.
     #[arg(long, default_value_t = 100_000)]

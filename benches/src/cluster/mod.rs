@@ -25,7 +25,6 @@ pub use graphs::with_graphs;
 
 /// Measures writes or reads at servers that are started for it.
 #[derive(Clone, Debug, Parser)]
-#[command(version)]
 pub struct Settings {
     /// The program `retrograph`; by default the one beside this one.
     #[arg(long)]

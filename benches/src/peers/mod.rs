@@ -20,7 +20,6 @@ use ways::{Bolt, Falkor, Way, Within};
 
 /// Asks a database by a plan, and prints answers and times as JSON.
 #[derive(Clone, Debug, Parser)]
-#[command(version)]
 pub struct Settings {
     /// Where `plan.json` and `queries.json` are.
     pub folder: PathBuf,

@@ -1,12 +1,12 @@
-//! `retrograph-bench-hierarchies`: questions about folders and groups within each other, each beside a spelling that fixes a good order.
+//! `retrograph-bench hierarchies`: questions about folders and groups within each other, each beside a spelling that fixes a good order.
 
 use clap::Parser;
-use retrograph_bench::pairs::{self, Question};
+
+use crate::pairs::{self, Question};
 
 /// Measures walks up and down trees, and checks of permissions.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The accounts of the larger graph. It has as many documents, and a tenth as many folders and groups.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     accounts: u32,
@@ -96,7 +96,11 @@ fn statements(accounts: u32) -> [String; 8] {
     ]
 }
 
-fn main() -> anyhow::Result<()> {
-    let accounts = Settings::parse().accounts;
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let accounts = settings.accounts;
     pairs::report(accounts, statements, &QUESTIONS)
 }

@@ -1,12 +1,12 @@
-//! `retrograph-bench-transfers`: questions about accounts, transfers and their history, each beside a plainer one that touches as much.
+//! `retrograph-bench transfers`: questions about accounts, transfers and their history, each beside a plainer one that touches as much.
 
 use clap::Parser;
-use retrograph_bench::pairs::{self, Question};
+
+use crate::pairs::{self, Question};
 
 /// Measures ranges of versions, dates, orders, indexes, fuzzy names and paths.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The accounts of the larger graph. It has ten times as many transfers, and a tenth as many commits that change some.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1_000..))]
     accounts: u32,
@@ -325,7 +325,11 @@ fn statements(accounts: u32) -> [String; 8] {
     ]
 }
 
-fn main() -> anyhow::Result<()> {
-    let accounts = Settings::parse().accounts;
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let accounts = settings.accounts;
     pairs::report(accounts, statements, &QUESTIONS)
 }

@@ -1,4 +1,4 @@
-//! `retrograph-bench-changing`: reads of a graph whose nodes have just changed, beside the same at rest.
+//! `retrograph-bench changing`: reads of a graph whose nodes have just changed, beside the same at rest.
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -12,8 +12,7 @@ use retrograph_graph::{Graph, GraphOptions};
 
 /// Measures what changes cost that the read images have not absorbed yet.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The nodes of the graph; a tenth of them is measured too.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     nodes: u32,
@@ -150,8 +149,12 @@ fn measure(nodes: u32) -> anyhow::Result<String> {
     Ok(table)
 }
 
-fn main() -> anyhow::Result<()> {
-    let nodes = Settings::parse().nodes;
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let nodes = settings.nodes;
     let tables = [measure(nodes / 10)?, measure(nodes)?];
     Ok(writeln!(
         std::io::stdout().lock(),

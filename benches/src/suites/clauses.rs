@@ -1,12 +1,12 @@
-//! `retrograph-bench-clauses`: questions whose clauses come in a costly order, each beside one that was put in order by hand.
+//! `retrograph-bench clauses`: questions whose clauses come in a costly order, each beside one that was put in order by hand.
 
 use clap::Parser;
-use retrograph_bench::pairs::{self, Question};
+
+use crate::pairs::{self, Question};
 
 /// Measures late conditions, rows that multiply, the first matches at a hub, and the first rows of an order.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The accounts of the larger graph. There is a firm for every four.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     accounts: u32,
@@ -131,7 +131,11 @@ fn statements(accounts: u32) -> [String; 6] {
     ]
 }
 
-fn main() -> anyhow::Result<()> {
-    let accounts = Settings::parse().accounts;
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let accounts = settings.accounts;
     pairs::report(accounts, statements, &QUESTIONS)
 }

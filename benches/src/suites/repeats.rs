@@ -1,12 +1,12 @@
-//! `retrograph-bench-repeats`: questions that ask the same again for each row, or for more than they need, each beside one that does not.
+//! `retrograph-bench repeats`: questions that ask the same again for each row, or for more than they need, each beside one that does not.
 
 use clap::Parser;
-use retrograph_bench::pairs::{self, Question};
+
+use crate::pairs::{self, Question};
 
 /// Measures rows that are compared with their group, counts of which only 0 matters, and pages behind a cursor.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The accounts of the larger graph. There is a firm for every four.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     accounts: u32,
@@ -147,7 +147,11 @@ fn statements(accounts: u32) -> [String; 6] {
     ]
 }
 
-fn main() -> anyhow::Result<()> {
-    let accounts = Settings::parse().accounts;
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let accounts = settings.accounts;
     pairs::report(accounts, statements, &QUESTIONS)
 }

@@ -1,4 +1,4 @@
-//! `retrograph-bench-lengths`: long statements, lists and chains, each beside one of a tenth of its length.
+//! `retrograph-bench lengths`: long statements, lists and chains, each beside one of a tenth of its length.
 
 use std::io::Write as _;
 use std::time::{Duration, Instant};
@@ -10,8 +10,7 @@ use retrograph_graph::Graph;
 
 /// Measures how the time of a statement grows with its length, planning included.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The shorter length.
     #[arg(long, default_value_t = 500)]
     length: i64,
@@ -146,8 +145,12 @@ fn time_of(text: &str, length: i64) -> anyhow::Result<Duration> {
     })
 }
 
-fn main() -> anyhow::Result<()> {
-    let (length, mut out) = (Settings::parse().length, std::io::stdout().lock());
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let (length, mut out) = (settings.length, std::io::stdout().lock());
     writeln!(
         out,
         "{:<36}{length:>10}{:>10}{:>8}",

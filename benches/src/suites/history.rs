@@ -1,12 +1,12 @@
-//! `retrograph-bench-history`: questions about all of a history of small commits, each beside a plainer one.
+//! `retrograph-bench history`: questions about all of a history of small commits, each beside a plainer one.
 
 use clap::Parser;
-use retrograph_bench::pairs::{self, Question};
+
+use crate::pairs::{self, Question};
 
 /// Measures ranges of time, the times of elements, and the procedures that tell of commits.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The accounts of the larger graphs. The first has twice as many commits.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     accounts: u32,
@@ -183,8 +183,12 @@ fn with_series(accounts: u32) -> [String; 4] {
     ]
 }
 
-fn main() -> anyhow::Result<()> {
-    let accounts = Settings::parse().accounts;
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let accounts = settings.accounts;
     pairs::report(accounts, with_commits, &OF_COMMITS)?;
     pairs::report(accounts, with_periods, &OF_PERIODS)?;
     pairs::report(accounts, with_late_commits, &OF_LATE_COMMITS)?;

@@ -1,12 +1,12 @@
-//! `retrograph-bench-explorers`: questions of tools that know no schema, each beside one that has its names written out.
+//! `retrograph-bench explorers`: questions of tools that know no schema, each beside one that has its names written out.
 
 use clap::Parser;
-use retrograph_bench::pairs::{self, Question};
+
+use crate::pairs::{self, Question};
 
 /// Measures types, labels and keys that are values, and pages by ids.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The accounts of the larger graph. Each has four relationships.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     accounts: u32,
@@ -97,7 +97,11 @@ fn statements(accounts: u32) -> [String; 5] {
     ]
 }
 
-fn main() -> anyhow::Result<()> {
-    let accounts = Settings::parse().accounts;
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let accounts = settings.accounts;
     pairs::report(accounts, statements, &QUESTIONS)
 }

@@ -1,4 +1,4 @@
-//! `retrograph-bench-kinds`: the same questions to a plain graph, and to others of the same size that have many names or stated times.
+//! `retrograph-bench kinds`: the same questions to a plain graph, and to others of the same size that have many names or stated times.
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -15,8 +15,7 @@ use retrograph_graph::{Graph, GraphOptions};
 
 /// Measures what many types, labels and keys, stated times and own writes cost.
 #[derive(Parser)]
-#[command(version)]
-struct Settings {
+pub struct Settings {
     /// The nodes of each graph. It has ten times as many relationships.
     #[arg(long, default_value_t = 50_000)]
     nodes: u32,
@@ -227,8 +226,12 @@ fn statements(kind: &Kind, nodes: u32) -> Vec<String> {
     all
 }
 
-fn main() -> anyhow::Result<()> {
-    let (nodes, mut out) = (Settings::parse().nodes, std::io::stdout().lock());
+/// Runs the suite and prints its table.
+///
+/// # Errors
+/// If a query fails, or two queries that should agree do not.
+pub fn run(settings: &Settings) -> anyhow::Result<()> {
+    let (nodes, mut out) = (settings.nodes, std::io::stdout().lock());
     let plain = measure(&PLAIN, nodes)?;
     let names = QUESTIONS
         .iter()

@@ -1,0 +1,11 @@
+//! Suites that time each query against a plainer one that does the same work.
+
+pub mod changing;
+pub mod clauses;
+pub mod explorers;
+pub mod hierarchies;
+pub mod history;
+pub mod kinds;
+pub mod lengths;
+pub mod repeats;
+pub mod transfers;

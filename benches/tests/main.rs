@@ -1,0 +1,3 @@
+//! The integration tests of `retrograph-bench`, linked as one program.
+
+mod quick;
