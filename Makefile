@@ -25,22 +25,29 @@ override DATA_DIR := $(call absolute,$(DATA_DIR))
 override COMPAT_DIR := $(call absolute,$(COMPAT_DIR))
 override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
 export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
-# These are the parts of `make test`.
-CHECKS ?= test-rust tck compat faults drivers drivers-cluster tiles receipts manifests
+WITH ?= present
+# These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster tiles receipts manifests
+# These are the parts of `make test-long`.
+LONG_CHECKS ?= test-build test-slow drivers-others differential simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
 GUIDED := $(filter 1,$(PGO))
 PROGRAMS := $(TARGET)/$(if $(GUIDED),$(shell rustc --print host-tuple)/guided,release)
-# Each benchmark takes minutes to build so.
-BENCHES ?= retrograph-bench retrograph-bench-ask retrograph-bench-scale
 
 .PHONY: help setup build packages demo cluster test test-rust tck differential drivers neo4j crash soak siege check-data bench lint fmt fuzz clean
 
-help: ## List the targets
-	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
+# `##` describes an everyday target, and `#>` one of the others.
+list = grep -E '^[a-z0-9-]+:.*$1 ' $(MAKEFILE_LIST) | sed -E 's/:.*$1 /\t/' | expand -t 17
+help:
+	@$(call list,##)
 
-setup: ## Install what a fresh Debian or Ubuntu lacks, or say what to install; compile RocksDB
+.PHONY: help-all
+help-all: ## List the single suites and the rarer targets as well
+	@$(call list,##); echo; $(call list,#>)
+
+setup: #> Install what a fresh Debian or Ubuntu lacks, or say what to install; compile RocksDB
 	@scripts/setup.sh
 	@scripts/rocksdb.sh
 
@@ -58,15 +65,34 @@ demo: build ## Generate the demo case, load it and take the guided tour
 cluster: build ## Run a cluster of three members on this machine (CLUSTER_DATA and CLUSTER_PORT say where)
 	@scripts/cluster.sh $(TARGET)/release/retrograph $(CLUSTER_DATA) $(CLUSTER_PORT)
 
-test: setup test-tools ## Run every test (or those of CHECKS), and list what was skipped; with CI=true a skip fails
-	@scripts/skips.sh run $(TARGET)/skipped-checks.tsv $(MAKE) --no-print-directory $(CHECKS)
+test: setup test-tools ## Run the tests that every change must pass (or the suites named in CHECKS)
+	@scripts/skips.sh run $(TARGET)/skipped-checks.tsv scripts/suites.sh $(CHECKS)
+
+.PHONY: test-long
+test-long: setup test-tools ## Run the slow suites: all drivers, long fault runs, loom and cargo-deny
+	@scripts/skips.sh run $(TARGET)/skipped-checks.tsv scripts/suites.sh $(LONG_CHECKS)
 
 .PHONY: test-tools
 test-tools:
 	@scripts/test_tools.sh
 
-test-rust:
+.PHONY: test-build test-slow
+test-build: setup
+	$(CARGO) test --workspace --no-run
+
+test-rust: #> Run the unit and integration tests of all crates
 	$(CARGO) test --workspace --no-fail-fast
+
+test-slow: #> Run the Rust tests that are marked as slow
+	$(CARGO) test --workspace --no-fail-fast --tests -- --ignored
+
+.PHONY: loom deny
+loom: #> Check with a model checker how cached pages are published
+	RUSTFLAGS="--cfg loom" $(CARGO) test -p retrograph-graph-loom --release --target-dir $(TARGET)/loom
+
+deny: #> Check the licences and advisories of dependencies
+	@if command -v cargo-deny >/dev/null; then $(CARGO) deny check; \
+	else scripts/skips.sh note deny "cargo-deny is missing." "Run cargo install --locked cargo-deny."; fi
 
 # The features of dependencies follow from what is built together, and with others all is compiled anew. So the programs
 # that tests run are built as `cargo test --workspace` builds them.
@@ -74,155 +100,110 @@ test-rust:
 test-programs: setup
 	$(CARGO) build --workspace --bins --examples
 
-tck: test-programs ## Run the openCypher TCK scenarios under TCK_DIR with the strict comparator
+tck: test-programs #> Run the openCypher TCK scenarios under TCK_DIR with the strict comparator
 	@if [ -d "$(TCK_DIR)" ]; then $(TARGET)/debug/retrograph-tck --dir "$(TCK_DIR)" --json $(TARGET)/tck.json; \
 	else scripts/skips.sh note tck "There is no folder $(TCK_DIR)." "Set TCK_DIR to a checkout of openCypher."; fi
 
 .PHONY: compat faults
-compat: test-programs ## Open the stores of released versions under COMPAT_DIR, and compare their answers
+compat: test-programs #> Open the stores of released versions under COMPAT_DIR, and compare their answers
 	@if [ ! -f "$(COMPAT_DIR)/check.py" ] || ! compgen -G "$(COMPAT_DIR)/*/answers.jsonl" >/dev/null; then \
 		scripts/skips.sh note compat "$(COMPAT_DIR) lacks check.py or stores." \
 			"Set COMPAT_DIR to the folder with the stores of released versions."; \
 	elif ! command -v python3 >/dev/null; then scripts/skips.sh note compat "python3 is missing." "Install python3."; \
 	else python3 "$(COMPAT_DIR)/check.py" $(TARGET)/debug/retrograph; fi
 
-faults: test-programs ## Run the statements under FAULTS_DIR, which once gave wrong answers
+faults: test-programs #> Run the statements under FAULTS_DIR, which once gave wrong answers
 	@if [ ! -f "$(FAULTS_DIR)/check.py" ]; then \
 		scripts/skips.sh note faults "There is no $(FAULTS_DIR)/check.py." \
 			"Set FAULTS_DIR to the folder with the statements that once gave wrong answers."; \
 	elif ! command -v python3 >/dev/null; then scripts/skips.sh note faults "python3 is missing." "Install python3."; \
 	else python3 "$(FAULTS_DIR)/check.py" $(TARGET)/debug/retrograph; fi
 
-differential: setup ## Compare the engine with a naive evaluator on COUNT random queries from SEED
+differential: setup #> Compare the engine with a naive evaluator on COUNT random queries from SEED
 	$(CARGO) run --release -p retrograph-differential -- --seed $(SEED) --count $(COUNT)
 
-drivers: test-programs ## Run the drivers and tools of examples/ against a server
-	scripts/test_drivers.sh $(TARGET)/debug/retrograph
+drivers: test-programs #> Run Neo4j's Python driver against a server
+	scripts/test_drivers.sh $(TARGET)/debug/retrograph python
 
 .PHONY: drivers-cluster
-drivers-cluster: test-programs ## Run the drivers through a cluster whose leader is killed
-	scripts/test_drivers_cluster.sh $(TARGET)/debug/retrograph
+drivers-cluster: test-programs #> Run that driver through a cluster whose leader is killed
+	scripts/test_drivers_cluster.sh $(TARGET)/debug/retrograph python
+
+.PHONY: drivers-others
+drivers-others: test-programs #> Run the other drivers and tools of examples/ against a server and a cluster
+	scripts/test_drivers.sh $(TARGET)/debug/retrograph python_tools javascript go java rust
+	scripts/test_drivers_cluster.sh $(TARGET)/debug/retrograph javascript go java rust
 
 .PHONY: tiles receipts
-tiles: test-programs ## Read a published ledger with tools of others
+tiles: test-programs #> Read a published ledger with tools of others
 	scripts/python.sh --or-skip tiles scripts/test_tiles.py --program $(TARGET)/debug/examples/publish_log
 
-receipts: test-programs ## Have tools of others check receipts
+receipts: test-programs #> Have tools of others check receipts
 	scripts/python.sh --or-skip receipts scripts/test_receipts.py $(TARGET)/debug/examples/receipt
 	scripts/python.sh --or-skip tokens scripts/test_tokens.py $(TARGET)/debug/retrograph
 
 .PHONY: manifests
-manifests: test-programs ## Have tools of others read what jobs say of themselves
+manifests: test-programs #> Have tools of others read what jobs say of themselves
 	REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh --or-skip manifests scripts/lineage/check.py \
 		$(TARGET)/debug/retrograph
 
 .PHONY: anchor
-anchor: ## Check and build retrograph-anchor, which is outside of the workspace
+anchor: #> Check and build retrograph-anchor, which is outside of the workspace
 	cd storage/anchor && $(CARGO) fmt --check && $(CARGO) clippy --locked --all-targets -- -D warnings && $(CARGO) test --locked
 
-neo4j: build ## Copy a real Neo4j and compare every element (takes a JDK from 17 on, Maven and Python)
+neo4j: build #> Copy a real Neo4j and compare every element (takes a JDK from 17 on, Maven and Python)
 	scripts/python.sh scripts/test_neo4j_import.py --binary $(TARGET)/release/retrograph
 
 .PHONY: upgrade
-upgrade: build ## Exchange OLD, a released program, for this one in a cluster that is used, with hand-overs and elections
+upgrade: build #> Exchange OLD, a released program, for this one in a cluster that is used, with hand-overs and elections
 	scripts/python.sh scripts/test_upgrade.py --old $(OLD) --new $(TARGET)/release/retrograph
 
-crash: setup test-tools ## Long crash tests: kill, power cut and full disk (as root), bit rot
+crash: setup test-tools #> Long crash tests: kill, power cut and full disk (as root), bit rot
 	$(CARGO) run --release -p retrograph-jepsen
 
 .PHONY: jepsen jepsen-long
 
-jepsen: test-programs test-tools ## Three members of a cluster under faults drawn from SEED (as root on Linux)
+jepsen: test-programs test-tools #> Three members of a cluster under faults drawn from SEED (as root on Linux)
 	$(TARGET)/debug/retrograph-jepsen --seed $(SEED) cluster
 
-jepsen-long: test-programs test-tools ## The same for each fault by itself, and a table of what held
+jepsen-long: test-programs test-tools #> The same for each fault by itself, and a table of what held
 	$(TARGET)/debug/retrograph-jepsen --seed $(SEED) cluster --matrix --seconds 20
 
 .PHONY: simulate
-simulate: setup ## Groups of members under faults in simulated time, from each of SEEDS seeds
-	SIMULATION_SEEDS=$(SEEDS) $(CARGO) test --workspace --test simulation
+simulate: setup #> Groups of members under faults in simulated time, from each of SEEDS seeds
+	SIMULATION_SEEDS=$(SEEDS) $(CARGO) test --workspace --test raft simulation::
 
-soak: setup ## Clients against a server that is killed and started again, for MINUTES
+soak: setup #> Clients against a server that is killed and started again, for MINUTES
 	$(CARGO) build --release -p retrograph-cli -p retrograph-jepsen
 	$(TARGET)/release/retrograph-jepsen soak --minutes $(MINUTES)
 
-siege: setup ## Bad clients against a server, a hundred times as long as in the tests (SIEGE changes that)
-	SIEGE=$${SIEGE:-100} $(CARGO) test --release -p retrograph-cli --test bounds -- --nocapture
+siege: setup #> Bad clients against a server, a hundred times as long as in the tests (SIEGE changes that)
+	SIEGE=$${SIEGE:-100} $(CARGO) test --release -p retrograph-cli --test cli bounds:: -- --nocapture
 
-check-data: build ## Check answers on real data under DATA_DIR against scripts (GIT_REPO=path adds a history)
+check-data: build #> Check answers on real data under DATA_DIR against scripts (GIT_REPO=path adds a history)
 	python3 scripts/check_real_data.py --binary $(TARGET)/release/retrograph --data "$(DATA_DIR)" \
 		$(if $(GIT_REPO),--git $(GIT_REPO))
 	python3 scripts/check_algorithms.py --binary $(TARGET)/release/retrograph --data "$(DATA_DIR)"
 
-bench: setup ## Micro-benchmarks, then the macro benchmark beside its limits
+bench: setup ## Micro-benchmarks, then the macro benchmark and its baselines
 	$(CARGO) bench --workspace
-	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench
-	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench-bolt
+	$(CARGO) run --release -p retrograph-bench
+	$(CARGO) run --release -p retrograph-bench -- bolt
 	$(CARGO) build --release -p retrograph-cli
-	$(CARGO) run --release -p retrograph-bench --bin retrograph-bench-cluster
+	$(CARGO) run --release -p retrograph-bench -- cluster
 
 .PHONY: plots
-plots: bench-programs ## Measure reads as the graph grows to SIZES, as memory shrinks and beside writes; draw docs/plots anew
-	$(PROGRAMS)/retrograph-bench-scale --sizes $(SIZES) >docs/plots/scale.jsonl
+plots: bench-programs #> Measure reads as the graph grows to SIZES, as memory shrinks and beside writes; draw docs/plots anew
+	$(PROGRAMS)/retrograph-bench scale --sizes $(SIZES) >docs/plots/scale.jsonl
 	REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py docs/plots/scale.jsonl
 
 .PHONY: bench-programs
 bench-programs: setup
-	$(if $(GUIDED),scripts/static.sh $(BENCHES),$(CARGO) build --release -p retrograph-cli -p retrograph-bench)
+	$(if $(GUIDED),scripts/static.sh retrograph-bench,$(CARGO) build --release -p retrograph-cli -p retrograph-bench)
 
 .PHONY: peers
-peers: bench-programs ## The present beside Neo4j, FalkorDB, Ladybug, DuckDB and SQLite, which it installs (takes a JDK and Maven)
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/present.py \
-		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
-
-.PHONY: peers-snb
-peers-snb: bench-programs ## The queries of LDBC SNB Interactive beside Neo4j, which it installs (takes a JDK and Maven)
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/snb.py \
-		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
-
-.PHONY: peers-documents
-peers-documents: bench-programs ## Texts, embeddings and long lists beside Neo4j, which it installs (takes a JDK and Maven)
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/documents.py \
-		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
-
-.PHONY: peers-reports
-peers-reports: bench-programs ## Sums, groups and distinct values beside Neo4j and DuckDB, which it installs (takes a JDK and Maven)
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/reports.py \
-		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
-
-.PHONY: peers-changes
-peers-changes: bench-programs ## Updates and deletions of much of a graph beside Neo4j, which it installs (takes a JDK and Maven)
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/changes.py \
-		--binary $(PROGRAMS)/retrograph --packages $(TARGET)/peers
-
-.PHONY: peers-jobs
-peers-jobs: bench-programs ## Imports, exports, builds of indexes and the check of a store beside DuckDB, which it installs
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/jobs.py \
-		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
-
-.PHONY: peers-loading
-peers-loading: bench-programs ## The import of `make peers` and DuckDB's, many times in turns
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/loading.py \
-		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
-
-.PHONY: peers-writing
-peers-writing: bench-programs ## The single writes of `make peers` and SQLite's, in turns
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/writing.py \
-		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
-
-.PHONY: imports
-imports: bench-programs ## Imports into a graph that has data beside the first
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/imports.py \
-		--binary $(PROGRAMS)/retrograph --place $(TARGET)/peers
-
-.PHONY: orders
-orders: bench-programs ## The planner's order of patterns beside the best one
-	REQUIREMENTS=benches/peers/present/requirements.txt scripts/python.sh benches/peers/orders.py --binary $(PROGRAMS)/retrograph
-
-.PHONY: peers-past
-peers-past: build ## Reads of the past beside Raphtory and Grafeo, which it installs (takes Node.js)
-	REQUIREMENTS=benches/peers/requirements.txt scripts/python.sh benches/peers/past.py \
-		--binary $(TARGET)/release/retrograph --packages $(TARGET)/peers
+peers: bench-programs ## Compare with other databases (WITH=present, past, snb, …; WITH=list names them all)
+	@scripts/peers.sh $(WITH) $(PROGRAMS)/retrograph $(TARGET)/peers
 
 lint: setup ## Formatting, clippy with warnings denied, and the Python of scripts and examples
 	$(CARGO) fmt --all --check
@@ -232,7 +213,7 @@ lint: setup ## Formatting, clippy with warnings denied, and the Python of script
 fmt: ## Format the code
 	$(CARGO) fmt --all
 
-fuzz: ## Ten minutes of each fuzz target (SECONDS_EACH and TARGETS change that; installs cargo-fuzz)
+fuzz: #> Ten minutes of each fuzz target (SECONDS_EACH and TARGETS change that; installs cargo-fuzz)
 	scripts/fuzz.sh
 
 clean: ## Remove build output and the demo data

@@ -1,5 +1,5 @@
 # The drivers that the programs of examples/ take, installed under the target directory, and a summary of what ran.
-# Read by scripts/test_drivers.sh and scripts/test_drivers_cluster.sh in the folder of the project; each sets `suite`.
+# Read by scripts/test_drivers.sh and scripts/test_drivers_cluster.sh in the folder of the project; each sets `suite` and `languages`.
 work=${DRIVERS_DIR:-${CARGO_TARGET_DIR:-target}/drivers}
 mkdir -p "$work"
 work=$(realpath "$work")
@@ -17,14 +17,11 @@ skip() {
 
 # each_language LANGUAGE…: calls the function of each of these languages, or of all.
 each_language() {
-  [ $# -gt 0 ] || set -- python javascript go java rust
+  [ $# -gt 0 ] || set -- "${languages[@]}"
   local language
   for language; do
-    case $language in
-      go) golang ;;
-      python | javascript | java | rust) "$language" ;;
-      *) echo "drivers: nothing is known of $language" >&2; exit 2 ;;
-    esac
+    [[ " ${languages[*]} " == *" $language "* ]] || { echo "drivers: nothing is known of $language" >&2; exit 2; }
+    "${language/#go/golang}"
   done
 }
 

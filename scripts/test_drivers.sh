@@ -3,12 +3,13 @@
 # administrator: over TLS as the programs are meant to be used, and the tests without it too. What cannot be
 # installed here is reported as skipped (scripts/skips.sh), never as passed.
 #
-#   scripts/test_drivers.sh path/to/retrograph [python javascript go java rust]
+#   scripts/test_drivers.sh path/to/retrograph [python python_tools javascript go java rust]
 set -euo pipefail
 binary=$(realpath "$1")
 shift
 cd "$(dirname "$0")/.."
 suite=drivers
+languages=(python python_tools javascript go java rust)
 source scripts/drivers.sh
 export GRAPH=drivers BOLT_USER BOLT_PASSWORD BOLT_URI
 
@@ -102,6 +103,12 @@ python() {
     example "python driver 6, users" "${run[@]}" examples/python/users.py
     example "python driver 6, asynchronous example" "${run[@]}" examples/python/accounts_async.py
   fi
+  }
+
+# The earlier versions of the driver, and the libraries that are built on it.
+python_tools() {
+  toolchain python python3 || return 0
+  local run
   if environment python-5; then
     run=("$work/python-5/bin/python" -W ignore)
     tests "python driver 5, tests" "${run[@]}" examples/python/driver_test.py

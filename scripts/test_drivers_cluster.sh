@@ -11,6 +11,7 @@ binary=$(realpath "$1")
 shift
 cd "$(dirname "$0")/.."
 suite=drivers-cluster
+languages=(python javascript go java rust)
 source scripts/drivers.sh
 
 port=${CLUSTER_PORT:-28000}
