@@ -1,6 +1,6 @@
 //! The page `docs/reference/errors.md` is the table.
 //!
-//! `UPDATE_GOLDEN=1 cargo test -p retrograph-errors --test page` writes it anew.
+//! `UPDATE_GOLDEN=1 cargo test -p retrograph-errors page::` writes it anew.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -57,7 +57,7 @@ fn the_page_is_the_table() {
     let written = std::fs::read_to_string(&path).expect("the page can be read");
     assert!(
         written == page,
-        "docs/reference/errors.md is out of date; run UPDATE_GOLDEN=1 cargo test -p retrograph-errors --test page"
+        "docs/reference/errors.md is out of date; run UPDATE_GOLDEN=1 cargo test -p retrograph-errors page::"
     );
 }
 

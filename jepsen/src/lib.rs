@@ -18,7 +18,7 @@
 //!
 //! SIGKILL alone proves little about durability, because the page cache survives it; the power cut on a
 //! loop-mounted file system is the test of the fsyncs. It needs root, loop devices and `xfs_io`, and is
-//! reported as [skipped](skip) elsewhere.
+//! reported as [skipped](retrograph_testing::skip) elsewhere.
 
 pub mod cluster;
 pub mod contention;
@@ -29,7 +29,6 @@ pub mod import;
 pub mod room;
 pub mod scenario;
 pub mod schema;
-pub mod skip;
 pub mod soak;
 pub mod violation;
 pub mod worker;

@@ -11,10 +11,10 @@ use retrograph_jepsen::cluster::{self, Fault, Kind, Matrix, Trial};
 use retrograph_jepsen::contention::{Contention, Work};
 use retrograph_jepsen::history::{self, History};
 use retrograph_jepsen::scenario::{Outcome, Tester};
-use retrograph_jepsen::skip;
 use retrograph_jepsen::soak::Soak;
 use retrograph_jepsen::violation::Violation;
 use retrograph_jepsen::{graphs, import, room, schema, worker};
+use retrograph_testing::skip;
 
 /// Crash tests of the database: kill, power cut, full disk, bit rot.
 #[derive(Parser)]

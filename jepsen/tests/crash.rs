@@ -1,9 +1,7 @@
 //! A few cycles of every scenario; `make crash` runs many.
 
-#![allow(clippy::panic, reason = "a test fails by panicking")]
-
 use retrograph_jepsen::scenario::{Outcome, Tester};
-use retrograph_jepsen::skip;
+use retrograph_testing::skip;
 
 fn tester(seed: u64, cycles: u32) -> Tester {
     Tester::new(env!("CARGO_BIN_EXE_retrograph-jepsen").into(), seed, cycles)

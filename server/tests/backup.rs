@@ -1,7 +1,5 @@
 //! Backups of a database that is being used.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;

@@ -1,7 +1,5 @@
 //! Databases as members of a cluster: every graph is on all of them, whoever leads and whoever comes and goes.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, Weak};

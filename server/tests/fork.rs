@@ -1,11 +1,5 @@
 //! Graphs that begin as others.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::path::Path;
 use std::sync::Arc;
 

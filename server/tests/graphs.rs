@@ -1,11 +1,5 @@
 //! The life of graphs: made, renamed, dropped, and made anew.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;

@@ -1,11 +1,5 @@
 //! A history that branches gets an identity and a salt key of its own, and a restore owns its data.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,11 +1,5 @@
 //! Receipts: what they say, and that the versions which they name give the same answers for ever.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,11 +1,5 @@
 //! History that is kept for a while: what is older is refused, also after a restart.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::sync::Arc;
 use std::time::Duration;
 

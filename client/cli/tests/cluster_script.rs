@@ -2,14 +2,12 @@
 
 #![cfg(target_os = "linux")]
 
-mod support;
-
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use support::{Outcome, terminate};
+use crate::support::{Outcome, terminate};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_retrograph");
 

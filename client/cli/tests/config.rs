@@ -1,11 +1,9 @@
 //! The configuration of a server: where settings come from, and what a check finds before a start.
 
-mod support;
-
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
-use support::{Outcome, Retrograph};
+use crate::support::{Outcome, Retrograph};
 
 /// A certificate for this machine that is valid between two years, and its key.
 fn certificate(years: std::ops::Range<i32>) -> (String, String) {

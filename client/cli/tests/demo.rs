@@ -1,10 +1,8 @@
 //! The demo from the outside: the same answers everywhere, and a directory to go on with.
 
-mod support;
-
 use std::path::Path;
 
-use support::Retrograph;
+use crate::support::Retrograph;
 
 #[test]
 fn the_tour_answers_its_questions_and_the_data_stays() {

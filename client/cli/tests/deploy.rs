@@ -1,12 +1,11 @@
 //! The files in `deploy/`: what can be known of them without systemd, a container engine or a cluster.
 
-mod support;
-
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use retrograph_config::{Declaration, settings::declarations};
-use support::Retrograph;
+
+use crate::support::Retrograph;
 
 fn deploy() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy")

@@ -1,11 +1,9 @@
 //! Data directories and graphs: making, listing, locking, exit codes.
 
-mod support;
-
 use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
 
-use support::Retrograph;
+use crate::support::Retrograph;
 
 #[test]
 fn a_directory_that_is_none_is_said_to_be_none() {
@@ -168,7 +166,7 @@ fn commands_open_more_files_than_a_process_begins_with() {
         let mut shell = std::process::Command::new("sh");
         shell.args(["-c", &line, env!("CARGO_BIN_EXE_retrograph")]);
         let ran = shell.current_dir(retrograph.directory()).output();
-        support::Outcome::of(ran.expect("the shell starts")).success();
+        crate::support::Outcome::of(ran.expect("the shell starts")).success();
     }
 }
 

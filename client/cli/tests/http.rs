@@ -1,14 +1,12 @@
 //! Health and metrics over HTTP, as a probe and a scraper see them.
 
-mod support;
-
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Stdio};
 
-use support::{Outcome, Retrograph};
+use crate::support::{Outcome, Retrograph};
 
 /// A server that tells health and metrics; stopped when dropped.
 struct Served {

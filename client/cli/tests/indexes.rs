@@ -1,9 +1,7 @@
 //! Indexes of every shape through the real binary. Each command opens the data directory anew, so
 //! what one has made the next one reads from disk.
 
-mod support;
-
-use support::Retrograph;
+use crate::support::Retrograph;
 
 /// Airports, flights between them, and an index of each shape, in one commit each.
 fn airports() -> Retrograph {

@@ -1,12 +1,10 @@
 //! Copies a graph over Bolt, as `import neo4j` copies one from Neo4j. The original is a server of our own, which
 //! speaks the same protocol; `scripts/test_neo4j_import.py` does it with Neo4j itself.
 
-mod support;
-
 use std::io::{BufRead, BufReader};
 use std::process::Child;
 
-use support::{Retrograph, interrupt};
+use crate::support::{Retrograph, interrupt};
 
 const GRAPH: &str = "
 CREATE CONSTRAINT person_id FOR (p:Person) REQUIRE p.id IS UNIQUE;

@@ -1,12 +1,10 @@
 //! A server as whoever runs it and whoever is new to it has to do with it.
 
-mod support;
-
 use std::io::{BufRead, BufReader, Read};
 use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 
-use support::{Outcome, Retrograph};
+use crate::support::{Outcome, Retrograph};
 
 /// A server on the data directory of `retrograph`; killed when dropped.
 struct Serving {

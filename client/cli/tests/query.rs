@@ -1,8 +1,6 @@
 //! `retrograph query` as scripts use it: results, formats, parameters, the past, errors.
 
-mod support;
-
-use support::Retrograph;
+use crate::support::Retrograph;
 
 #[test]
 fn what_is_written_is_read_by_the_next_process() {

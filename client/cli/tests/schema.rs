@@ -1,8 +1,6 @@
 //! Indexes, constraints, SHOW and what clients ask on connect, through the real binary.
 
-mod support;
-
-use support::Retrograph;
+use crate::support::Retrograph;
 
 #[test]
 fn show_commands_answer_with_the_columns_clients_expect() {

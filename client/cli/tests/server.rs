@@ -1,11 +1,9 @@
 //! The command at a server: `serve` in one process, everything else in others.
 
-mod support;
-
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
 
-use support::{Outcome, Retrograph};
+use crate::support::{Outcome, Retrograph};
 
 /// A server on a data directory with an empty graph `g`.
 struct Server {
@@ -478,7 +476,7 @@ fn an_interrupt_cancels_the_query_at_the_server() {
         server.query(text).success() == "count(*)\n1\n"
     };
     while !running() {}
-    support::interrupt(&child);
+    crate::support::interrupt(&child);
     let outcome = Outcome::of(child.wait_with_output().expect("it ends"));
     assert!(outcome.failure(130).contains("cancelled"));
     while running() {}

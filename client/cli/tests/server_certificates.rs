@@ -1,13 +1,12 @@
 //! The command at a server that asks for certificates.
 
-mod support;
-
 use std::io::{BufRead, BufReader, Read};
 use std::process::Child;
 
 use retrograph_client_harness::Failure;
 use retrograph_client_harness::certificates::Authority;
-use support::{Outcome, Retrograph};
+
+use crate::support::{Outcome, Retrograph};
 
 /// A server that turns away whoever has no certificate of `clients`.
 struct Server {

@@ -1,11 +1,9 @@
 //! The shell over a pipe.
 
-mod support;
-
 use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
 
-use support::Retrograph;
+use crate::support::Retrograph;
 
 #[test]
 fn statements_may_span_lines_and_share_one() {
@@ -159,7 +157,7 @@ fn an_interrupt_stops_the_query() {
             "the shell ended"
         );
     }
-    support::interrupt(&shell);
+    crate::support::interrupt(&shell);
     assert_eq!(shell.wait().expect("the shell ends").code(), Some(130));
     stdout.read_line(&mut lines).expect("it is UTF-8");
     assert!(!lines.contains("never"), "{lines}");

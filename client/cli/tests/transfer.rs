@@ -1,8 +1,6 @@
 //! Import and export from the outside: what goes in comes out, rejects have their exit code.
 
-mod support;
-
-use support::Retrograph;
+use crate::support::Retrograph;
 
 const PEOPLE: &str =
     "id:ID,name,age:int,:LABEL\n1,Ana,41,Person;Analyst\n2,\"Zoë, the second\",,Person\n";

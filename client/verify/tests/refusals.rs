@@ -1,6 +1,5 @@
 //! What is accepted, and the reason for which everything else is refused.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
 use proptest::prelude::*;
 use retrograph_ledger::{MemoryTiles, ProofError, TreeReader};
 use retrograph_receipt::cbor::{Reader, Reason, Writer};

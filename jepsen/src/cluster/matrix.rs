@@ -33,7 +33,7 @@ impl Matrix {
             let said =
                 String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
             let verdict = match output.status.success() {
-                true if said.contains(crate::skip::SKIPPED) => "skipped",
+                true if said.contains(retrograph_testing::skip::SKIPPED) => "skipped",
                 true => "held",
                 false => "FAILED",
             };

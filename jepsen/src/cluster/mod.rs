@@ -37,6 +37,7 @@ use rand_chacha::ChaCha8Rng;
 use retrograph_bolt::client::ClientError;
 use retrograph_bolt::message::request::{AuthToken, Mode};
 use retrograph_bolt::value::Map;
+use retrograph_testing::skip;
 
 pub use faults::Fault;
 pub use matrix::Matrix;
@@ -49,7 +50,6 @@ use session::{Session, extra};
 use workload::{Outcome, Workload};
 
 use crate::fault::power_cut_obstacle;
-use crate::skip;
 use crate::violation::hold;
 
 const HOSTS: [Host; 3] = [1, 2, 3];

@@ -1,7 +1,5 @@
 //! Every algorithm against its definition, over random graphs, and on graphs whose answers are known.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;

@@ -1,7 +1,5 @@
 //! Shortest paths against all paths there are, and their ties against the plain algorithms, whose answers earlier releases gave.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use rand::rngs::StdRng;

@@ -2,7 +2,7 @@
 //!
 //! A line that starts with `> ` is a query (several such lines are one query); what follows, up to
 //! the next blank line, is its canonical text or the rendered error. Lines that start with `#` are
-//! remarks. `UPDATE_GOLDEN=1 cargo test -p retrograph-cypher --test golden` writes the outputs anew.
+//! remarks. `UPDATE_GOLDEN=1 cargo test -p retrograph-cypher golden::` writes the outputs anew.
 
 use std::fs;
 use std::path::Path;

@@ -1,12 +1,11 @@
 //! Printing a tree and parsing the text gives the tree back.
 
-mod generate;
-
-use generate::Generator;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use retrograph_cypher::ast::{Clause, Expression, Statement, StatementBody};
 use retrograph_cypher::{Detail, parse};
+
+use crate::generate::Generator;
 
 proptest! {
     #![proptest_config(ProptestConfig {

@@ -3,12 +3,6 @@
 //! `regressions.txt` holds blocks separated by blank lines: a case as [`Case::read`] reads it, then
 //! `----` and the rows that both sides must give, cells separated by ` | `, or the kind of error.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use retrograph_differential::case::Case;
 use retrograph_differential::generate::parameters;
 use retrograph_differential::verdict::{Kind, Verdict};

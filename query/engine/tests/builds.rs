@@ -1,11 +1,5 @@
 //! Indexes that are being built, as users see them and wait for them.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::sync::Arc;
 
 use retrograph_engine::{

@@ -1,11 +1,5 @@
 //! Many who want the same at once: everything arrives, nobody fails, whoever takes long gets through.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::thread;

@@ -7,14 +7,8 @@
 //! * `%param name = expression` sets a parameter;
 //! * `%read-only`, `%memory bytes`, `%as-of version` are options of the run.
 //!
-//! Lines that start with `#` are remarks. `UPDATE_GOLDEN=1 cargo test -p retrograph-engine --test errors`
+//! Lines that start with `#` are remarks. `UPDATE_GOLDEN=1 cargo test -p retrograph-engine errors::`
 //! writes the messages anew; review the difference: a message names the place and the remedy.
-
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
 
 use std::fs;
 use std::path::Path;

@@ -1,13 +1,5 @@
 //! Each execution is reported exactly once, however it ends.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
-mod giver;
-
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex};
 
@@ -20,7 +12,7 @@ use retrograph_engine::{
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph};
 
-use giver::Giver;
+use crate::giver::Giver;
 
 /// What was reported: the subject, how it ended, the version, who did it.
 type Told = (Subject, String, Option<u64>, Arc<str>);

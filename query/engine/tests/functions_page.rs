@@ -1,6 +1,6 @@
 //! The page `docs/reference/functions.md` lists exactly what the registry holds.
 //!
-//! `UPDATE_GOLDEN=1 cargo test -p retrograph-engine --test functions_page` writes it anew.
+//! `UPDATE_GOLDEN=1 cargo test -p retrograph-engine functions_page::` writes it anew.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -70,6 +70,6 @@ fn the_page_matches_the_registry() {
     assert!(
         written == page,
         "docs/reference/functions.md is out of date; run UPDATE_GOLDEN=1 cargo test -p \
-         retrograph-engine --test functions_page"
+         retrograph-engine functions_page::"
     );
 }

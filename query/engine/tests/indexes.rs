@@ -2,12 +2,6 @@
 //! over two graphs, of which one gets and loses indexes meanwhile, and must find the same now, in
 //! open transactions and at every version.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::sync::Arc;
 
 use proptest::prelude::*;

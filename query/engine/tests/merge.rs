@@ -1,7 +1,5 @@
 //! MERGE does for a batch what it does for one row after the other.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::sync::Arc;
 
 use proptest::collection::vec;

@@ -1,7 +1,5 @@
 //! Answers about the past are kept, and remain right.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::sync::Arc;
 
 use rand::rngs::SmallRng;

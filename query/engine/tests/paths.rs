@@ -1,8 +1,6 @@
 //! Path patterns against the same answers by other means, over small random graphs: quantified patterns
 //! against variable-length ones, searches against all paths and a choice among them.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::fmt::Write as _;
 use std::sync::Arc;
 

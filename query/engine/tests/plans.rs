@@ -1,7 +1,5 @@
 //! Plans of one question in several spellings, over a real graph: what the planner has to learn from it.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::sync::Arc;
 
 use retrograph_engine::{Answers, Collected, Engine, EngineSettings, Parameters, RunOptions};

@@ -1,8 +1,6 @@
 //! Scans of many elements answer from pages as they do from rows, at every version: with filters that they apply
 //! themselves, with degrees, with the first rows of an order, and shared among threads.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,13 +1,5 @@
 //! What statements take of the budgets of whoever serves their callers, and when they hold a slot.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
-mod giver;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -19,7 +11,7 @@ use retrograph_engine::{
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 
-use giver::Giver;
+use crate::giver::Giver;
 
 struct Fixture {
     engine: Engine,

@@ -1,11 +1,5 @@
 //! What a caller that asks is told of when a statement did what.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::sync::Arc;
 
 use retrograph_engine::plan::Access;

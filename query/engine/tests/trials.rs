@@ -2,8 +2,6 @@
 //!
 //! Nothing is timed: the clock of the engine goes on whenever it is read, which is about once in 4,096 rows.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,11 +1,5 @@
 //! Queries over a range of versions against the same query in each version of it, over random histories.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,9 +1,5 @@
 //! What a statement does not wait for, and what it does not hold while it waits.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod giver;
-
 use std::sync::{Arc, Barrier};
 use std::thread;
 use std::time::Duration;
@@ -19,7 +15,7 @@ use retrograph_graph::clock::{Clock as _, MachineClock};
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 
-use giver::Giver;
+use crate::giver::Giver;
 
 struct Fixture {
     engine: Engine,

@@ -1,7 +1,5 @@
 //! Roots and proofs of random answers, against the formulas of `docs/reference/receipts.md`.
 
-#![allow(clippy::unwrap_used, reason = "a failed test")]
-
 use hmac::{Hmac, KeyInit, Mac};
 use proptest::prelude::*;
 use retrograph_ledger::{Hash, root_of, verify_inclusion};

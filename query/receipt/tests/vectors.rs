@@ -1,6 +1,5 @@
 //! Formats stay as they are: what is issued equals the bytes in `vectors.txt`.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;

@@ -18,12 +18,12 @@ use retrograph_graph::{
 };
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::cluster::{ALL, Plant, chance};
-use crate::faults::{PATIENCE, settle};
-use crate::graph::Replica;
-use crate::steps::Steps;
+use crate::simulation::cluster::{ALL, Plant, chance};
+use crate::simulation::faults::{PATIENCE, settle};
+use crate::simulation::graph::Replica;
+use crate::simulation::steps::Steps;
 
-type Cluster<'d> = crate::cluster::Cluster<'d, Replica>;
+type Cluster<'d> = crate::simulation::cluster::Cluster<'d, Replica>;
 
 const SEQUENCE: Sequence = Sequence::new(0, 0);
 
@@ -307,7 +307,7 @@ pub async fn run(cluster: &Cluster<'_>, seed: u64, end: Instant) -> Result<(), S
     }
     let known = Shared::default();
     tokio::join!(
-        crate::faults::strike(cluster, seed, end, || known.borrow().is_told()),
+        crate::simulation::faults::strike(cluster, seed, end, || known.borrow().is_told()),
         write(cluster, &known, seed, 0, end),
         write(cluster, &known, seed, 1, end),
         write(cluster, &known, seed, 2, end),

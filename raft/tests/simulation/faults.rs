@@ -6,7 +6,7 @@ use rand::RngExt;
 use retrograph_raft::MemberId;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::cluster::{ALL, Cluster, Machine, chance};
+use crate::simulation::cluster::{ALL, Cluster, Machine, chance};
 
 /// How long whoever waits for an answer does.
 pub const PATIENCE: Duration = Duration::from_secs(3);

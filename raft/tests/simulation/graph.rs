@@ -15,9 +15,9 @@ use retrograph_graph::replicate::{LeadError, Replicate};
 use retrograph_graph::{Graph, GraphOptions};
 use retrograph_raft::{ApplyError, EntryPayload, LogIndex, ReplicatedMachine, StateMachine, Term};
 
-use crate::cluster::{Machine, Plant, Time};
-use crate::refusing::Refusing;
-use crate::steps::{InSteps, Steps};
+use crate::simulation::cluster::{Machine, Plant, Time};
+use crate::simulation::refusing::Refusing;
+use crate::simulation::steps::{InSteps, Steps};
 
 /// By how much the clock of each member is ahead of that of the one before it, in microseconds.
 const SKEW: i64 = 150_000;

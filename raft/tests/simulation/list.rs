@@ -8,7 +8,7 @@ use retrograph_graph::apply::Verdict;
 use retrograph_graph::replicate::{LeadError, Replicate};
 use retrograph_raft::{ApplyError, EntryPayload, LogIndex, ReplicatedMachine, StateMachine, Term};
 
-use crate::cluster::{Machine, Plant, Time};
+use crate::simulation::cluster::{Machine, Plant, Time};
 
 /// The numbers, and the last entry that is in.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -3,7 +3,6 @@
 //!
 //! Some replicate a list of [numbers], others a graph with [accounts]. `SIMULATION_SEEDS` says how many runs there are.
 
-#![allow(clippy::panic, reason = "a test fails by panicking")]
 #![allow(clippy::print_stdout, reason = "it says by what each fault was found")]
 
 mod accounts;

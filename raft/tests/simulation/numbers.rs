@@ -10,11 +10,11 @@ use rand::RngExt;
 use retrograph_graph::replicate::Lost;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::cluster::{ALL, Plant, chance};
-use crate::faults::{PATIENCE, settle};
-use crate::list::List;
+use crate::simulation::cluster::{ALL, Plant, chance};
+use crate::simulation::faults::{PATIENCE, settle};
+use crate::simulation::list::List;
 
-type Cluster<'d> = crate::cluster::Cluster<'d, List>;
+type Cluster<'d> = crate::simulation::cluster::Cluster<'d, List>;
 
 /// What clients know.
 #[derive(Default)]
@@ -105,7 +105,7 @@ async fn judge(cluster: &Cluster<'_>, known: &Shared) -> Result<(), String> {
 pub async fn run(cluster: &Cluster<'_>, seed: u64, end: Instant) -> Result<(), String> {
     let known = Shared::default();
     tokio::join!(
-        crate::faults::strike(cluster, seed, end, || !known
+        crate::simulation::faults::strike(cluster, seed, end, || !known
             .borrow()
             .acknowledged
             .is_empty()),

@@ -14,7 +14,7 @@ use std::thread::{self, JoinHandle};
 use retrograph_graph::IsOver;
 use retrograph_graph::replicate::{Lost, Pending, Refusal, Replicate, Room};
 
-use crate::cluster::Time;
+use crate::simulation::cluster::Time;
 
 /// An entry that is waited for; none when the work is done.
 type Step = Option<Box<dyn Pending>>;

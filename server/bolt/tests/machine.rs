@@ -1,16 +1,13 @@
 //! Every message in every state of every version, and what the states promise besides.
 
-#![allow(clippy::panic, reason = "a failed test")]
-
-mod support;
-
 use retrograph_bolt::machine::{Action, State};
 use retrograph_bolt::message::request::{Extra, Portion, Request, Route, Run};
 use retrograph_bolt::message::response::Received;
 use retrograph_bolt::version::SUPPORTED;
 use retrograph_bolt::{Connection, Failure, Limits, Metadata, Outcome, Value, Version, value::map};
 use retrograph_errors::ErrorCode;
-use support::{Peers, bytes_of, hello, opening, settings, token};
+
+use crate::support::{Peers, bytes_of, hello, opening, settings, token};
 
 const MESSAGES: [&str; 13] = [
     "HELLO",
@@ -368,7 +365,7 @@ fn the_number_of_open_results_is_limited() {
     }
     while complete(&mut peers, success) {}
     let output = peers.connection.take_output();
-    let received = support::read_all(&output[4..], version);
+    let received = crate::support::read_all(&output[4..], version);
     assert_eq!(received.len(), 5);
     assert!(matches!(received[4], Received::Failure(_)));
 }
@@ -495,7 +492,7 @@ fn the_version_chosen_from_a_manifest_is_confirmed() {
     bytes.extend(bytes_of(&hello(version), version));
     connection.receive(&bytes);
     let output = connection.take_output();
-    let received = support::read_all(&output[18..], version);
+    let received = crate::support::read_all(&output[18..], version);
     let Received::Success(answer) = &received[0] else {
         panic!("HELLO failed");
     };

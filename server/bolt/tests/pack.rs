@@ -1,9 +1,5 @@
 //! PackStream: the published examples, round trips, limits.
 
-#![allow(clippy::panic, reason = "a failed test")]
-
-mod values;
-
 use proptest::prelude::*;
 use retrograph_bolt::limits::MessageLimits;
 use retrograph_bolt::message::request::{Portion, Request};
@@ -240,7 +236,7 @@ proptest! {
     #[test]
     fn any_value_is_read_as_it_was_written(
         (dialect, value) in prop::sample::select(SUPPORTED.map(Version::dialect).to_vec())
-            .prop_flat_map(|dialect| (Just(dialect), values::value(dialect)))
+            .prop_flat_map(|dialect| (Just(dialect), crate::values::value(dialect)))
     ) {
         let bytes = encode(&value, dialect);
         prop_assert_eq!(decode(&bytes, dialect, limits()), Ok(value));

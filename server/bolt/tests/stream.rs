@@ -1,16 +1,13 @@
 //! The stream: pieces of any size give the same, and no bytes do harm.
 
-#![allow(clippy::panic, reason = "a failed test")]
-
-mod support;
-
 use proptest::prelude::*;
 use retrograph_bolt::machine::Action;
 use retrograph_bolt::message::request::{Extra, Mode, Portion, Request, Route, Run};
 use retrograph_bolt::value::map;
 use retrograph_bolt::version::SUPPORTED;
 use retrograph_bolt::{Connection, Dialect, Limits, Metadata, Outcome, Value, Version};
-use support::{bytes_of, hello, opening, settings, token};
+
+use crate::support::{bytes_of, hello, opening, settings, token};
 
 /// An executor that finds everything good and has two rows for each result.
 fn serve(connection: &mut Connection, log: &mut Vec<String>) {
@@ -129,7 +126,7 @@ fn bytes_that_come_one_by_one_say_the_same() {
         let whole = converse([talk, goodbye].into_iter());
         let single = converse(bytes.chunks(1));
         assert_eq!(single, whole, "{version}");
-        let received = support::read_all(&whole.0[4..], version);
+        let received = crate::support::read_all(&whole.0[4..], version);
         let more = [
             version.has_logon(),
             version.has_telemetry(),

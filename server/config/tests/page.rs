@@ -1,8 +1,6 @@
 //! The page of the documentation is what the declarations say.
 //!
-//! `UPDATE_GOLDEN=1 cargo test -p retrograph-config --test page` writes it anew.
-
-#![allow(clippy::panic)]
+//! `UPDATE_GOLDEN=1 cargo test -p retrograph-config page::` writes it anew.
 
 use std::path::Path;
 
@@ -18,6 +16,6 @@ fn the_page_is_what_is_declared() {
     assert!(
         written == page,
         "docs/reference/configuration.md is out of date; run UPDATE_GOLDEN=1 cargo test -p \
-         retrograph-config --test page"
+         retrograph-config page::"
     );
 }

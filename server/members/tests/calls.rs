@@ -1,13 +1,10 @@
 //! What members ask each other arrives as it was asked, and so do the answers.
 
-mod fixture;
-
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fixture::{anywhere, echo, expired, listen, member, peer};
 use parking_lot::Mutex;
 use retrograph_members::{
     AskError, Authority, CredentialError, Credentials, MemberStream, Receive, ask_once,
@@ -19,6 +16,8 @@ use retrograph_raft::{
 };
 use tokio::sync::Notify;
 use tokio::time::timeout;
+
+use crate::fixture::{anywhere, echo, expired, listen, member, peer};
 
 /// Gives the answer it was told to, and keeps what it was asked.
 #[derive(Default)]

@@ -1,7 +1,5 @@
 //! A group of three members over sockets: what was acknowledged is on all of them, whichever connections break.
 
-mod fixture;
-
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -10,7 +8,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use fixture::{anywhere, listen};
 use parking_lot::Mutex;
 use retrograph_graph::apply::Verdict;
 use retrograph_graph::replicate::{LeadError, Replicate};
@@ -20,6 +17,8 @@ use retrograph_raft::{
     MemoryDisk, ReplicatedGroup, ReplicatedMachine, Request, Response, StateMachine, Term,
 };
 use tempfile::TempDir;
+
+use crate::fixture::{anywhere, listen};
 
 const GROUP: GroupId = GroupId(1);
 const ALL: [u64; 3] = [1, 2, 3];

@@ -1,18 +1,16 @@
 //! Who is not let in is told why, and logged once; the others go on.
 
-mod fixture;
-
 use std::fs::File;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use fixture::{expired, member, peer};
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use retrograph_members::{AskError, Authority, Credentials, ask_once};
+use retrograph_testing::process::run_alone;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
@@ -20,6 +18,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+
+use crate::fixture::{expired, member, peer};
 
 /// Connects as a program that knows the cluster and keeps to no rules.
 async fn connect(
@@ -77,8 +77,14 @@ async fn call(
     (header("grpc-status"), header("grpc-message"))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn strangers_are_told_why_and_logged_once() {
+#[test]
+fn strangers_are_told_why_and_logged_once() {
+    let name = "refusals::strangers_are_told_why_and_logged_once";
+    run_alone(name, &[], refuse_strangers);
+}
+
+#[tokio::main]
+async fn refuse_strangers() {
     let log = tempfile::NamedTempFile::new().expect("a file");
     let writer = File::options()
         .append(true)

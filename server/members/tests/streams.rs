@@ -1,17 +1,16 @@
 //! Streams between members.
 
-mod fixture;
-
 use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use fixture::{anywhere, listen, member, peer};
 use parking_lot::Mutex;
 use retrograph_members::{AskError, Authority, MemberStream, Receive};
 use retrograph_raft::{GroupId, MemberId, Request, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
+
+use crate::fixture::{anywhere, listen, member, peer};
 
 const BYTES: usize = 10 << 20;
 

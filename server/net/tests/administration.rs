@@ -1,16 +1,13 @@
 //! Users, roles and grants by statements, over a real server.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
 use std::sync::Arc;
 
-use fixture::{Client, Fixture, ask_users, basic, run, run_with, shown};
 use retrograph_bolt::message::request::{Extra, Request, Run};
 use retrograph_bolt::value::{Map, map};
 use retrograph_bolt::{Value, Version};
 use retrograph_identity::{Action, Directory};
+
+use crate::fixture::{Client, Fixture, ask_users, basic, run, run_with, shown};
 
 const FORBIDDEN: &str = "Neo.ClientError.Security.Forbidden";
 const ARGUMENT: &str = "Neo.ClientError.Statement.ArgumentError";

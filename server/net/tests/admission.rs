@@ -1,15 +1,12 @@
 //! Queries that wait for their turn, are sent away, or want more than there is, over real sockets.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
 use std::time::Duration;
 
-use fixture::{Client, Fixture, numbers, pull, run};
 use retrograph_bolt::Value;
 use retrograph_bolt::message::request::{Extra, Portion, Request};
 use retrograph_bolt::message::response::Received;
+
+use crate::fixture::{Client, Fixture, numbers, pull, run};
 
 /// A query that does not end in the time of any test.
 const ENDLESS: &str = "UNWIND range(1, 10000) AS x UNWIND range(1, 10000) AS y
@@ -134,7 +131,7 @@ fn who_waits_can_be_terminated_and_runs_out_of_time() {
         ..Extra::default()
     };
     second.send(&[
-        fixture::run_with("RETURN 2", in_time),
+        crate::fixture::run_with("RETURN 2", in_time),
         Request::Pull(Portion::ALL),
     ]);
     assert!(second.failure().contains("TimedOut"));

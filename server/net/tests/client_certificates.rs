@@ -1,16 +1,11 @@
 //! Clients that show certificates of their own.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
 use std::io;
 use std::net::TcpStream;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fixture::{Client, Fixture};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa,
     KeyPair, SanType, generate_simple_self_signed,
@@ -24,6 +19,8 @@ use retrograph_net::{Access, ListenError, Server};
 use retrograph_server::{Database, OpenOptions};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+
+use crate::fixture::{Client, Fixture};
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
 type Shown = (CertificateDer<'static>, PrivateKeyDer<'static>);
@@ -219,7 +216,7 @@ fn certificates_of_clients_need_one_of_the_server_and_authorities_that_are_there
         let data = tempfile::tempdir().unwrap();
         let path = data.path().join("data");
         let database = Database::open(&path, OpenOptions::creating()).unwrap();
-        let mut options = fixture::options("127.0.0.1:0", fixture::open());
+        let mut options = crate::fixture::options("127.0.0.1:0", crate::fixture::open());
         options.tls = tls;
         options.client_certificates = Some(ClientCertificates {
             authorities: folder.path().join("clients.pem"),

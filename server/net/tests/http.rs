@@ -1,14 +1,11 @@
 //! What is counted of the requests of drivers, as a scraper sees it.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
-use fixture::{Client, Fixture, assert_tells, run, scrape};
 use retrograph_net::grpc;
 use retrograph_proto::v1;
 use retrograph_proto::v1::query_client::QueryClient;
 use tonic::transport::Endpoint;
+
+use crate::fixture::{Client, Fixture, assert_tells, run, scrape};
 
 #[test]
 fn requests_of_drivers_are_counted_by_how_they_end() {

@@ -1,14 +1,10 @@
 //! What a server says of itself holds nothing that users wrote or showed, whatever the level.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-#[path = "fixture/lines.rs"]
-mod lines;
-
-use fixture::{Client, Fixture, ask_users, basic, run, shown};
-use lines::Lines;
 use retrograph_bolt::Version;
+use retrograph_testing::process::run_alone;
+
+use crate::fixture::lines::Lines;
+use crate::fixture::{Client, Fixture, ask_users, basic, run, shown};
 
 const PASSWORD: &str = "hunter2-correct-horse";
 const WRONG: &str = "hunter2-wrong-horse";
@@ -19,6 +15,14 @@ fn log_in(fixture: &Fixture, password: &str) -> Client {
 
 #[test]
 fn no_secret_and_no_statement_is_logged() {
+    run_alone(
+        "log::no_secret_and_no_statement_is_logged",
+        &[],
+        search_the_log,
+    );
+}
+
+fn search_the_log() {
     let lines = Lines::of_everything();
     let fixture = Fixture::with_database(|database, options| {
         ask_users(database, options, PASSWORD, &[("admin", "admin")]);

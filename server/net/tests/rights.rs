@@ -1,12 +1,9 @@
 //! Every procedure that a server has is held to what it declares.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
-use fixture::{Client, Fixture, ask_users, basic, run, run_with, shown};
 use retrograph_bolt::message::request::{Extra, Mode};
 use retrograph_bolt::{Value, Version};
+
+use crate::fixture::{Client, Fixture, ask_users, basic, run, run_with, shown};
 
 const FORBIDDEN: &str = "Neo.ClientError.Security.Forbidden";
 const ACCESS_MODE: &str = "Neo.ClientError.Statement.AccessMode";

@@ -1,18 +1,10 @@
 //! Passwords in statements show nowhere: not to those who list what runs, nor in plans, errors, records and logs.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-#[path = "fixture/lines.rs"]
-mod lines;
-
 use std::fmt::Write as _;
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use fixture::{Client, Fixture, ask_users, basic, run, run_with, shown};
-use lines::Lines;
 use retrograph_bolt::Version;
 use retrograph_bolt::message::request::{Extra, Portion, Request as BoltRequest};
 use retrograph_bolt::message::response::Received;
@@ -20,9 +12,13 @@ use retrograph_net::grpc;
 use retrograph_proto::v1;
 use retrograph_proto::v1::jobs_client::JobsClient;
 use retrograph_proto::v1::query_client::QueryClient;
+use retrograph_testing::process::run_alone;
 use tonic::Request;
 use tonic::metadata::MetadataValue;
 use tonic::transport::Endpoint;
+
+use crate::fixture::lines::Lines;
+use crate::fixture::{Client, Fixture, ask_users, basic, run, run_with, shown};
 
 /// In every password of this test.
 const SECRET: &str = "hunter2";
@@ -102,6 +98,14 @@ fn check(what: &str, text: &str, shown: &str) {
 
 #[test]
 fn no_password_in_a_statement_shows() {
+    run_alone(
+        "secrets::no_password_in_a_statement_shows",
+        &[],
+        search_the_log,
+    );
+}
+
+fn search_the_log() {
     let lines = Lines::of_everything();
     let fixture = server();
     let mut admin = log_in(&fixture);

@@ -1,13 +1,8 @@
 //! Two tenants on one server, over real sockets: what each is told of, reaches and may take.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
 use std::sync::Arc;
 use std::time::Duration;
 
-use fixture::{Client, Fixture, assert_tells, run, run_with, scrape};
 use retrograph_bolt::message::request::{
     AuthToken, Extra, NotificationFilter, Portion, Request, Route,
 };
@@ -15,6 +10,8 @@ use retrograph_bolt::message::response::Received;
 use retrograph_bolt::{Value, Version};
 use retrograph_identity::{Authenticator, Directory};
 use retrograph_net::Access;
+
+use crate::fixture::{Client, Fixture, assert_tells, run, run_with, scrape};
 
 const FORBIDDEN: &str = "Neo.ClientError.Security.Forbidden";
 const BUSY: &str = "Neo.TransientError.Request.NoThreadsAvailable";

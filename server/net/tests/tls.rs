@@ -1,16 +1,11 @@
 //! A Bolt server that speaks TLS.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fixture::{Client, Fixture, open, options};
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 use retrograph_bolt::Version;
 use retrograph_bolt::message::request::{AuthToken, NotificationFilter, Request};
@@ -19,6 +14,8 @@ use retrograph_net::{ListenError, Server, grpc};
 use retrograph_server::{Database, OpenOptions};
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+
+use crate::fixture::{Client, Fixture, open, options};
 
 /// A new certificate of `localhost` with its key, in the files; returns it.
 fn certify(files: &TlsFiles) -> CertificateDer<'static> {

@@ -1,21 +1,18 @@
 //! Tokens of identity providers, over Bolt.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use fixture::{Client, Fixture, run};
 use retrograph_bolt::message::request::{AuthToken, NotificationFilter, Portion, Request};
 use retrograph_bolt::{Value, Version};
 use retrograph_identity::{Authenticator, Directory, read_issuers};
 use retrograph_net::Access;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use serde_json::{Value as Json, json};
+
+use crate::fixture::{Client, Fixture, run};
 
 const UNAUTHORIZED: &str = "Neo.ClientError.Security.Unauthorized";
 const EXPIRED: &str = "Neo.ClientError.Security.TokenExpired";

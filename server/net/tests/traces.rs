@@ -1,15 +1,7 @@
 //! Traces as a collector is told of them by a server.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-#[path = "fixture/collector.rs"]
-mod collector;
-mod fixture;
-
 use std::collections::BTreeMap;
 
-use collector::{Collector, texts};
-use fixture::{Client, Fixture, ask_users, basic, run, shown};
 use opentelemetry_proto::tonic::trace::v1::Span;
 use opentelemetry_proto::tonic::trace::v1::span::SpanKind;
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
@@ -22,6 +14,9 @@ use retrograph_proto::v1;
 use retrograph_proto::v1::query_client::QueryClient;
 use retrograph_proto::v1::transactions_client::TransactionsClient;
 use tonic::transport::{Channel, Endpoint};
+
+use crate::fixture::collector::{Collector, texts};
+use crate::fixture::{Client, Fixture, ask_users, basic, run, shown};
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 const SPAN: &str = "b7ad6b7169203331";

@@ -1,17 +1,14 @@
 //! Users of a Bolt server: who gets in, and what they may do.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-mod fixture;
-
 use std::sync::Arc;
 
-use fixture::{Client, Fixture, ask_users, basic, run, run_with, shown};
 use retrograph_bolt::message::request::{AuthToken, Extra, Request, Route, Run};
 use retrograph_bolt::value::map;
 use retrograph_bolt::{Value, Version};
 use retrograph_graph::ids::SystemTime;
 use retrograph_identity::{Action, Actions, Authenticator, Credentials, Directory, Grant};
+
+use crate::fixture::{Client, Fixture, ask_users, basic, run, run_with, shown};
 
 const UNAUTHORIZED: &str = "Neo.ClientError.Security.Unauthorized";
 const FORBIDDEN: &str = "Neo.ClientError.Security.Forbidden";

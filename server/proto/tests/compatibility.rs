@@ -7,8 +7,6 @@
 //! UPDATE_PROTO_BASELINE=1 cargo test -p retrograph-proto
 //! ```
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a failed test")]
-
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

@@ -4,10 +4,8 @@
 //! change of these files:
 //!
 //! ```text
-//! UPDATE_GOLDEN=1 cargo test -p retrograph-proto --test generated
+//! UPDATE_GOLDEN=1 cargo test -p retrograph-proto generated::
 //! ```
-
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a failed test")]
 
 use std::path::Path;
 
@@ -65,7 +63,7 @@ fn the_interface_among_members() {
     // Payloads are parts of the message that arrived, not copies.
     let builder = builder()
         .bytes(".")
-        .codec_path("crate::codec::RoomyCodec")
+        .codec_path("crate::generated::codec::RoomyCodec")
         .out_dir(made.path());
     builder.compile_fds(descriptors).unwrap();
     let name = "retrograph.members.v1.rs";
@@ -80,7 +78,7 @@ fn check(file: &Path, made: &[u8]) {
     }
     assert!(
         std::fs::read(file).unwrap() == made,
-        "{} is not what the .proto files say. Run UPDATE_GOLDEN=1 cargo test -p retrograph-proto --test generated, \
+        "{} is not what the .proto files say. Run UPDATE_GOLDEN=1 cargo test -p retrograph-proto generated::, \
          and commit the file.",
         file.display()
     );

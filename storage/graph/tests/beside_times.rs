@@ -1,7 +1,5 @@
 //! Stated times cost only what they are stated of: other types, other nodes and other properties are read and written as without them.
 
-#![allow(clippy::unwrap_used)]
-
 use std::sync::Arc;
 
 use retrograph_graph::clock::ManualClock;

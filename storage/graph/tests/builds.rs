@@ -1,7 +1,5 @@
 //! Indexes built in steps, while others write: what they end up with, and what stops them.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;

@@ -1,7 +1,5 @@
 //! Bulk batches: the same graph as by transactions, and nothing lost or doubled in a crash.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;

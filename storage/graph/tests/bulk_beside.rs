@@ -1,7 +1,5 @@
 //! Bulk batches beside other writers and readers: they conflict where transactions would, and nowhere else.
 
-#![allow(clippy::unwrap_used)]
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -1,7 +1,5 @@
 //! Bulk loads into a graph that has data: they refuse what transactions would, and seldom ask the store.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;

@@ -1,7 +1,5 @@
 //! Pages that are read much while they change get successors early, and older views lose nothing by that.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
 

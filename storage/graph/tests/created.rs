@@ -1,7 +1,5 @@
 //! Relationships that are created together are checked, read and committed as one by itself is.
 
-#![allow(clippy::unwrap_used)]
-
 use std::sync::Arc;
 
 use retrograph_graph::ids::NodeId;

@@ -1,7 +1,5 @@
 //! Whichever row of a store is edited, the check of the store finds it.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

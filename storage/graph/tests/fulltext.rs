@@ -1,12 +1,6 @@
 //! Full-text search gives, at every version and within every transaction, what analysing all texts of
 //! that moment would give: the same elements with the same scores, to the bit.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 #[path = "../../text/tests/held/mod.rs"]
 mod held;
 

@@ -3,15 +3,12 @@
 //! Whatever is written, deleted, created again, indexed, flushed, compacted or lost in a crash
 //! later: every version answers as it did.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
-mod model;
-
 use std::sync::Arc;
 
-use model::{Bench, History, Step};
 use proptest::prelude::*;
 use retrograph_graph::kv::{MemoryStore, OrderedStore, RocksOptions, RocksStore};
+
+use crate::model::{Bench, History, Step};
 
 #[derive(Default)]
 struct InMemory {

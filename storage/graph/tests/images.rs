@@ -1,17 +1,12 @@
 //! Read images answer as rows do, at every version, whatever happens meanwhile, and once they are
 //! warm nothing is read from the store.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 #[allow(dead_code, reason = "the other histories use the rest")]
-mod model;
-
 use std::ops::Bound;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use model::{Bench, History, Step};
 use proptest::prelude::*;
 use retrograph_graph::ids::{Direction, KeyId, NodeId, RelationshipId, Version};
 use retrograph_graph::kv::{
@@ -23,6 +18,8 @@ use retrograph_graph::{
     Column, CommitInfo, Expansion, Genesis, Graph, GraphOptions, GraphRead, ImageMemory,
     ImageOptions, Isolation, ScanCursor, Sequence,
 };
+
+use crate::model::{Bench, History, Step};
 
 const SEQ: Sequence = Sequence(0);
 

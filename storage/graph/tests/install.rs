@@ -1,7 +1,5 @@
 //! Taking the rows of a group image under clients that use the graph.
 
-#![allow(clippy::unwrap_used)]
-
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

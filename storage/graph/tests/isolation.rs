@@ -1,7 +1,5 @@
 //! What transactions promise each other.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::ops::Bound;
 use std::sync::Arc;
 

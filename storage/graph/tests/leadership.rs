@@ -1,7 +1,5 @@
 //! What one leadership gave out binds no other: ids, names, versions, and those who wait for them.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};

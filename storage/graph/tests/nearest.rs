@@ -1,8 +1,6 @@
 //! Vector indexes: every answer that calls itself exact is that of a naive loop, at every version, whatever
 //! happens meanwhile; one that does not has right elements with right scores.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,7 +1,5 @@
 //! Where a deletion comes from is kept under the hash of its commit, for as long as its history is.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 

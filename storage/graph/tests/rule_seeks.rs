@@ -1,11 +1,5 @@
 //! Seeks in the rows of rules: certified against what others commit, and filled by bulk loads.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::ops::Bound;
 use std::sync::Arc;
 

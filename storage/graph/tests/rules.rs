@@ -1,12 +1,6 @@
 //! Constraints hold whatever is written: against a model one transaction after the other, and as an
 //! invariant with two at once.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test fails by panicking"
-)]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,7 +1,5 @@
 //! Batches whose ids lie in many blocks get what their elements get one by one.
 
-#![allow(clippy::unwrap_used)]
-
 use std::sync::Arc;
 
 use rand::prelude::*;

@@ -1,7 +1,5 @@
 //! Elements of which much was stated, in many commits or in few, against a model that has every instant of every version.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::sync::Arc;
 
 use rand::rngs::StdRng;

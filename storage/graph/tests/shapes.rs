@@ -1,7 +1,5 @@
 //! Graphs of many types, many keys and long values: their pages take room by what is in them, and answer as rows do.
 
-#![allow(clippy::unwrap_used)]
-
 use std::sync::Arc;
 
 use retrograph_graph::ids::{Direction, NodeId, RelationshipId, SystemTime, TypeId, Version};

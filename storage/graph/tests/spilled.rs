@@ -1,7 +1,5 @@
 //! Pages for which there is no memory answer from their file as rows do, whatever is committed meanwhile.
 
-#![allow(clippy::unwrap_used)]
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

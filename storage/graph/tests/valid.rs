@@ -3,8 +3,6 @@
 //! Whatever is said late, ahead, corrected or taken back: every version answers for every instant as it knew it, by
 //! every way of reading.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,7 +1,5 @@
 //! Checking the rows finds what was changed behind the back of the graph, and names it.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::sync::Arc;
 
 use retrograph_graph::entry::Stated;

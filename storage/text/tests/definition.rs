@@ -1,7 +1,5 @@
 //! Searching gives what its definition says: each document judged by itself, by its words alone.
 
-mod held;
-
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
@@ -10,7 +8,7 @@ use retrograph_text::query::{Bound, Edits, Leaf, Nearness, Occur, Query};
 use retrograph_text::ranking::{FieldStatistics, Ranking, inverse_frequency, step_of_length};
 use retrograph_text::search::{Hit, best, search};
 
-use held::{Held, Texts};
+use crate::held::{Held, Texts};
 
 /// The words of one text.
 type Words = Vec<String>;

@@ -8,8 +8,8 @@ use retrograph_bolt::client::{Client, ClientError};
 use retrograph_bolt::message::request::Request;
 use retrograph_net::allow_open_files;
 
-use crate::frames;
-use crate::served::{Served, ask, connect, get, note, try_client};
+use crate::bounds::frames;
+use crate::bounds::served::{Served, ask, connect, get, note, try_client};
 
 /// How many there are to be, if the machine allows as many open files.
 const WANTED: usize = 10_000;
@@ -105,7 +105,7 @@ fn thousands_of_idle_connections_cost_little_and_further_ones_are_told_why_not()
         assert!(socket.read(&mut [0; 64]).expect("it is there") > 0);
     }
     drop((clients, handshakes));
-    crate::served::wait_until(|| try_client(served.bolt).is_ok(), || "no place".to_owned());
+    crate::bounds::served::wait_until(|| try_client(served.bolt).is_ok(), || "no place".to_owned());
     served.serves();
 }
 
@@ -114,7 +114,7 @@ fn thousands_of_idle_connections_cost_little_and_further_ones_are_told_why_not()
 fn probes_beyond_their_number_are_told() {
     let served = Served::start(&["--http-client-time", "1h"]);
     let idle: Vec<TcpStream> = (0..100).map(|_| connect(served.http)).collect();
-    crate::served::wait_until(
+    crate::bounds::served::wait_until(
         || get(served.http, "/health/live").0 == 503,
         || "nobody is refused".to_owned(),
     );
@@ -124,7 +124,7 @@ fn probes_beyond_their_number_are_told() {
         [[Value::Int(1)]]
     );
     drop(idle);
-    crate::served::wait_until(
+    crate::bounds::served::wait_until(
         || get(served.http, "/health/live").0 == 200,
         || "no place".to_owned(),
     );

@@ -5,7 +5,6 @@
 //! `make siege` runs the same for longer: `SIEGE` multiplies the rounds.
 
 #![cfg(target_os = "linux")]
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
 
 mod frames;
 mod idle;
@@ -13,8 +12,6 @@ mod mutated;
 mod oversized;
 mod served;
 mod slow;
-#[path = "../support/mod.rs"]
-mod support;
 mod unread;
 
 /// How many times as long as usual.

@@ -11,8 +11,8 @@ use retrograph_bolt::chunk::write_message;
 use retrograph_bolt::client::anonymous;
 use retrograph_bolt::message::request::{Hello, Portion, Request};
 
-use crate::served::{Served, connect, run};
-use crate::{frames, siege};
+use crate::bounds::served::{Served, connect, run};
+use crate::bounds::{frames, siege};
 
 /// How much memory may come on top, whatever the number of rounds.
 const BYTES_MAX: u64 = 64 << 20;

@@ -7,8 +7,8 @@ use retrograph_bolt::client::{Client, ClientError};
 use retrograph_bolt::message::request::{AuthToken, Extra, Hello, Portion, Request, Run};
 use retrograph_bolt::value::map;
 
-use crate::frames;
-use crate::served::{Served, ask, connect, fails, read_to_end, run, wait_until};
+use crate::bounds::frames;
+use crate::bounds::served::{Served, ask, connect, fails, read_to_end, run, wait_until};
 
 const OWN: &str = "Neo.ClientError.General.TransactionOutOfMemoryError";
 const SHARED: &str = "Neo.TransientError.General.MemoryPoolOutOfMemoryError";

@@ -133,7 +133,7 @@ impl Served {
         }
         let (status, _) = get(self.http, "/health/ready");
         assert_eq!(status, 200);
-        crate::frames::checks(self.grpc);
+        crate::bounds::frames::checks(self.grpc);
     }
 
     /// Waits until nothing runs but the question.

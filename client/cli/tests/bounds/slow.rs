@@ -5,8 +5,8 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::frames;
-use crate::served::{PATIENCE, Served, connect, read_to_end};
+use crate::bounds::frames;
+use crate::bounds::served::{PATIENCE, Served, connect, read_to_end};
 
 /// How long strangers have.
 const TIMES: [&str; 6] = [
@@ -131,7 +131,9 @@ fn connections_that_are_half_closed_end() {
     .expect("it reads");
     half.success().expect("a transaction");
     let open = "SHOW TRANSACTIONS YIELD transactionId RETURN count(*) AS n";
-    let rows = crate::served::ask(&mut client, open).expect("an answer").0;
+    let rows = crate::bounds::served::ask(&mut client, open)
+        .expect("an answer")
+        .0;
     assert_eq!(rows, [[retrograph_bolt::Value::Int(2)]]);
     socket.shutdown(Shutdown::Write).expect("a socket");
     read_to_end(&mut socket);

@@ -6,8 +6,8 @@ use std::net::TcpStream;
 use retrograph_bolt::client::Client;
 use retrograph_bolt::message::request::{Portion, Request};
 
-use crate::frames;
-use crate::served::{Served, ask, connect, run};
+use crate::bounds::frames;
+use crate::bounds::served::{Served, ask, connect, run};
 
 /// Rows without end.
 const ENDLESS: &str = "UNWIND range(1, 1000000) AS x UNWIND range(1, 1000000) AS y

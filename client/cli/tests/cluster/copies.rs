@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::Value as Json;
 
-use crate::{Cluster, Member, eventually};
+use crate::cluster::{Cluster, Member, eventually};
 
 #[test]
 fn a_member_that_is_started_from_an_older_copy_takes_no_part() {
@@ -82,7 +82,7 @@ fn the_store_of_the_first_release_becomes_a_cluster_with_the_same_answers() {
     let Ok(answers) = fs::read_to_string(release.join("answers.jsonl")) else {
         let reason = format!("There is no store in {}.", release.display());
         let remedy = "Set COMPAT_DIR to the folder with the stores of released versions.";
-        retrograph_jepsen::skip::note("cluster from format 1", &reason, remedy)
+        retrograph_testing::skip::note("cluster from format 1", &reason, remedy)
             .expect("it is noted");
         return;
     };

@@ -3,7 +3,7 @@
 use retrograph_client::{Client, Error};
 use tokio::sync::mpsc;
 
-use crate::{Cluster, FOR_EVER, eventually};
+use crate::cluster::{Cluster, FOR_EVER, eventually};
 
 /// The feed is read at the leader, which is killed under it.
 #[tokio::test(flavor = "multi_thread")]

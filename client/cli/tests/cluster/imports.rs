@@ -1,6 +1,6 @@
 //! Imports into a cluster whose leader is lost.
 
-use crate::{Cluster, Outcome, eventually};
+use crate::cluster::{Cluster, Outcome, eventually};
 
 /// It is asked of a follower, and the leader dies while it runs.
 #[test]

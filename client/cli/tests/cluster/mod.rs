@@ -8,8 +8,6 @@ mod reads;
 mod receipts;
 mod rights;
 mod shared_connections;
-#[path = "../support/mod.rs"]
-mod support;
 mod transfers;
 
 use std::io::{BufRead, BufReader, Read, Write as _};
@@ -25,7 +23,8 @@ use retrograph_bolt::value::Map;
 use retrograph_bolt::{Value, Version};
 use retrograph_graph::kv::{Family, OrderedStore as _, RocksOptions, RocksStore, WriteBatch};
 use retrograph_jepsen::fault;
-use support::{Outcome, Retrograph, interrupt};
+
+use crate::support::{Outcome, Retrograph, interrupt};
 
 /// Far more than anything takes: whoever waits this long waits for something that does not come.
 const FOR_EVER: Duration = Duration::from_secs(120);

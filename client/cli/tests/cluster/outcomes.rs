@@ -9,7 +9,7 @@ use retrograph_bolt::message::response::Received;
 use retrograph_bolt::value::Map;
 use retrograph_client::{Retry, TransactionBuilder};
 
-use crate::{Cluster, eventually, run};
+use crate::cluster::{Cluster, eventually, run};
 
 /// A driver with a transaction that has made a node.
 fn begun(cluster: &Cluster, member: usize, token: Option<&str>) -> Client<TcpStream> {

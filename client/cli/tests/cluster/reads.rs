@@ -4,7 +4,7 @@ use retrograph_bolt::Value;
 use retrograph_bolt::message::request::{Mode, Run};
 use retrograph_client::Consistency;
 
-use crate::{Cluster, only, run};
+use crate::cluster::{Cluster, only, run};
 
 const COUNT: &str = "MATCH (n:N) RETURN count(n)";
 

@@ -8,7 +8,7 @@ use retrograph_bolt::message::request::Mode;
 use retrograph_bolt::value::map;
 use retrograph_differential::generate::Generator;
 
-use crate::{Cluster, eventually, run};
+use crate::cluster::{Cluster, eventually, run};
 
 #[test]
 fn what_members_answer_without_a_leader_is_stated_by_the_next_and_repeats() {

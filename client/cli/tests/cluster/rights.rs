@@ -6,7 +6,7 @@ use retrograph_bolt::Value;
 use retrograph_bolt::client::Client;
 use retrograph_bolt::message::request::Mode;
 
-use crate::{Cluster, eventually, run};
+use crate::cluster::{Cluster, eventually, run};
 
 const SECRETS: &str = "MATCH (s:Secret) RETURN count(s)";
 const PAST: &str = "AS OF VERSION 1 MATCH (s:Secret) RETURN count(s)";

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use retrograph_bolt::message::request::Mode;
 use retrograph_client::{Error, Retry};
 
-use crate::{Cluster, FOR_EVER, eventually, run};
+use crate::cluster::{Cluster, FOR_EVER, eventually, run};
 
 /// Has the next member lead, and waits until it has written the graph.
 fn transfer(cluster: &Cluster) {

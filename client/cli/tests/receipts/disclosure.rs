@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::{asked, refuses_changes, run, verify};
+use crate::receipts::{asked, refuses_changes, run, verify};
 
 #[test]
 fn a_row_has_its_place_if_the_query_leaves_no_choice() {

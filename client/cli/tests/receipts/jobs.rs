@@ -5,8 +5,8 @@ use std::process::Command;
 
 use retrograph_server::{Database, OpenOptions};
 
+use crate::receipts::{run, verify};
 use crate::support::Retrograph;
-use crate::{run, verify};
 
 /// JSON takes six bytes for each character of these texts, so that what is written of them is larger than any file of the store.
 const PAGES: &str = "WITH reduce(text = '', i IN range(1, 750) | text + '\\u0001') AS text \

@@ -3,13 +3,11 @@
 mod disclosure;
 mod jobs;
 mod replay;
-#[path = "../support/mod.rs"]
-mod support;
 mod trust;
 
 use std::fs;
 
-use support::{Outcome, Retrograph};
+use crate::support::{Outcome, Retrograph};
 
 const KEY: [&str; 2] = ["--log-key", "data/signing.pub"];
 

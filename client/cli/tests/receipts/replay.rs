@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use crate::receipts::{KEY, run, verify};
 use crate::support::Retrograph;
-use crate::{KEY, run, verify};
 
 #[test]
 fn honest_receipts_replay_as_identical() {

@@ -11,8 +11,8 @@ use base64::engine::general_purpose::STANDARD;
 use retrograph_heads::SignedHead;
 use retrograph_ledger::root_of;
 
+use crate::receipts::{KEY, asked, run, verify};
 use crate::support::{Retrograph, terminate};
-use crate::{KEY, asked, run, verify};
 
 /// A server on a data directory, and where it speaks HTTP.
 struct Served {

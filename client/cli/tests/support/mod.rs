@@ -1,7 +1,5 @@
 //! Runs the real command and looks at what it says.
 
-#![allow(dead_code, reason = "each test binary uses a part of it")]
-
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};

@@ -4,7 +4,7 @@ use retrograph_cypher::NESTING_MAX;
 use retrograph_engine::functions::Procedures;
 use retrograph_engine::plan::explain;
 
-use crate::schema::Harbor;
+use crate::compile::schema::Harbor;
 
 /// What threads get by default.
 const STACK_BYTES: usize = 2 << 20;

@@ -3,7 +3,7 @@
 //! A line that starts with `> ` is a query (several such lines are one query); what follows, up to
 //! the next blank line, is what compiling it gives: an error, or warnings and the plan. Lines that
 //! start with `#` are remarks. The graph is the one of [`schema::Harbor`].
-//! `UPDATE_GOLDEN=1 cargo test -p retrograph-engine --test compile` writes the outputs anew.
+//! `UPDATE_GOLDEN=1 cargo test -p retrograph-engine compile::` writes the outputs anew.
 
 mod depth;
 mod schema;

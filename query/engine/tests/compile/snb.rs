@@ -1,4 +1,4 @@
-//! The plans of the queries of LDBC SNB Interactive, for the counts of the network that `make peers-snb` draws.
+//! The plans of the queries of LDBC SNB Interactive, for the counts of the network that `make peers WITH=snb` draws.
 //!
 //! Who changes one of `tests/scripts/snb.plans` runs that benchmark before and after, and gives the planner an edition.
 

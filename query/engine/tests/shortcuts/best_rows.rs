@@ -2,7 +2,7 @@
 
 use retrograph_engine::{Collected, Parameters, RunOptions};
 
-use crate::{Runner, rows_of};
+use crate::shortcuts::{Runner, rows_of};
 
 /// 40 people with 5,000 messages. Times tie, some are missing, and texts begin alike.
 fn messages() -> Runner {

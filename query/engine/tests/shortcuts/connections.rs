@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 /// Person 1 has a loop, and two relationships to each of some others.
 const GRAPH: [&str; 4] = [

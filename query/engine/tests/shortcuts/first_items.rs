@@ -2,7 +2,7 @@
 
 use retrograph_engine::{Repeats, RunOptions};
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 /// A third of the nodes lack `v`, and so do all of the first batch of a scan.
 fn nodes() -> Runner {

@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use crate::{Runner, rows_of};
+use crate::shortcuts::{Runner, rows_of};
 
 const GRAPH: [&str; 2] = [
     "CREATE INDEX FOR (n:N) ON (n.i)",

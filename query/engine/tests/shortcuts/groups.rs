@@ -2,7 +2,7 @@
 
 use retrograph_engine::{Edition, QueryError, RunOptions};
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 /// 6,000 people, of whom most know some others, also twice or themselves. Number 700 knows more than fit into a batch.
 fn people() -> Runner {

@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 fn circle() -> Runner {
     Runner::new(&[

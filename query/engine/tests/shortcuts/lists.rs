@@ -3,7 +3,7 @@
 use retrograph_engine::{QueryError, RunOptions};
 use retrograph_graph::ImageOptions;
 
-use crate::{Rows, Runner, most_reads};
+use crate::shortcuts::{Rows, Runner, most_reads};
 
 /// The rows of a query that has 8 MiB.
 fn in_little_memory(text: &str) -> Result<Rows, QueryError> {

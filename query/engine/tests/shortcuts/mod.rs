@@ -2,8 +2,6 @@
 //!
 //! Each test asks a question twice: as people write it, and in words that leave no shortcut.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod asked_ids;
 mod asked_types;
 mod best_rows;

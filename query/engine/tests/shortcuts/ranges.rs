@@ -7,7 +7,7 @@ use retrograph_graph::ImageOptions;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::text::to_text;
 
-use crate::{Rows, Runner};
+use crate::shortcuts::{Rows, Runner};
 
 /// `@a.n` is a property, `#` the time of a commit.
 const PATTERNS: [&str; 18] = [

@@ -3,7 +3,7 @@
 use retrograph_engine::functions::registry;
 use retrograph_engine::{QueryError, RunOptions};
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 /// Properties of each kind, for a number `i`.
 const PROPERTIES: [(&str, &str); 12] = [

@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 const READS: [&str; 3] = [
     "MATCH (x:A) @ RETURN x.k, from, to",

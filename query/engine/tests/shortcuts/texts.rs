@@ -2,7 +2,7 @@
 
 use retrograph_graph::Reads;
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 #[test]
 fn fuzzy_words_and_phrases_read_what_may_match() {

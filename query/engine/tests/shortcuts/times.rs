@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 /// The text of the rows of a query, which tells types and zones apart; or of its error.
 fn outcome(runner: &Runner, text: &str) -> Result<String, String> {

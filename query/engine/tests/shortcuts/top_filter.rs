@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use crate::{Runner, rows_of};
+use crate::shortcuts::{Runner, rows_of};
 
 /// 40 people with 5,000 posts, some of which have two authors, or the same twice. Times tie, and some are missing.
 fn posts() -> Runner {

@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 const CONSTRAINT: &str = "CREATE CONSTRAINT ids FOR (p:P) REQUIRE p.id IS UNIQUE";
 

@@ -1,6 +1,6 @@
 //! The rows for which OPTIONAL MATCH finds nothing: among the others, and by themselves.
 
-use crate::Runner;
+use crate::shortcuts::Runner;
 
 /// 5,000 nodes, of which some stretches and each third have no relationship; a part of the ends has no label.
 fn nodes() -> Runner {

@@ -1,7 +1,5 @@
 //! A client for tests: it talks to a connection in bytes and reads what comes back.
 
-#![allow(dead_code, reason = "not every test file uses all of it")]
-
 use retrograph_bolt::chunk::{Dechunker, write_message};
 use retrograph_bolt::machine::Action;
 use retrograph_bolt::message::request::{AuthToken, Hello, Request};

@@ -12,7 +12,7 @@ use retrograph_ingest::LoadOptions;
 use retrograph_ingest::export::export_history;
 use retrograph_ingest::jsonl::JsonLinesSource;
 
-use crate::support::{Watch, query, write};
+use crate::load::support::{Watch, query, write};
 
 /// A write of any kind, to one of a few elements. Many of them fail, which changes nothing.
 fn some_write(random: &mut ChaCha8Rng, number: u32) -> String {

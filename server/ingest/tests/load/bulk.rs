@@ -13,7 +13,7 @@ use retrograph_ingest::{
     load,
 };
 
-use crate::support::{Watch, csv, one, run, write};
+use crate::load::support::{Watch, csv, one, run, write};
 
 /// The least that is loaded in bulk.
 const BATCH: u64 = 10_000;

@@ -6,7 +6,7 @@ use retrograph_graph::Graph;
 use retrograph_ingest::LoadOptions;
 use retrograph_ingest::csv::CsvSource;
 
-use crate::support::{Watch, csv, one, run, write};
+use crate::load::support::{Watch, csv, one, run, write};
 
 const ROWS: usize = 21_000;
 

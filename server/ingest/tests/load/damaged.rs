@@ -8,7 +8,7 @@ use retrograph_graph::Graph;
 use retrograph_ingest::csv::{CsvOptions, CsvSource};
 use retrograph_ingest::{Event, LoadOptions, Source};
 
-use crate::support::{Watch, import, lenient, load_text, query, with_files};
+use crate::load::support::{Watch, import, lenient, load_text, query, with_files};
 
 const LINE_ENDS: [&str; 3] = ["\n", "\r\n", "\r"];
 

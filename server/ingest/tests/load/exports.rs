@@ -10,7 +10,7 @@ use retrograph_ingest::csv::CsvSource;
 use retrograph_ingest::jsonl::JsonLinesSource;
 use retrograph_ingest::{LoadOptions, export};
 
-use crate::support::{Watch, csv, one, query, run, write};
+use crate::load::support::{Watch, csv, one, query, run, write};
 
 fn from_lines(graph: &Arc<Graph>, history: bool) -> Arc<Graph> {
     let folder = tempfile::tempdir().unwrap();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use retrograph_ingest::LoadOptions;
 use retrograph_ingest::csv::{CsvOptions, CsvSource, DecimalMark, FileGroup, Pattern};
 
-use crate::support::{Watch, csv, load_text, one, query, write};
+use crate::load::support::{Watch, csv, load_text, one, query, write};
 
 /// Each file gives these values of `x`, in the order of the ids.
 #[test]

@@ -2,7 +2,7 @@
 
 use retrograph_ingest::csv::CsvOptions;
 
-use crate::support::import;
+use crate::load::support::import;
 
 fn refusal(nodes: &[&str], relationships: &[&str], options: &CsvOptions) -> String {
     let refused = import(nodes, relationships, options).err();

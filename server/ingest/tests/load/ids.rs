@@ -7,7 +7,7 @@ use retrograph_ingest::csv::CsvOptions;
 use retrograph_ingest::jsonl::JsonLinesSource;
 use retrograph_ingest::{ExistingSpace, LoadError, LoadOptions};
 
-use crate::support::{Watch, import, lenient, one, run, write};
+use crate::load::support::{Watch, import, lenient, one, run, write};
 
 #[test]
 fn ids_are_compared_by_column_and_by_type() {

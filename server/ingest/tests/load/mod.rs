@@ -1,11 +1,5 @@
 //! Imports into a graph in memory: what is loaded, rejected, resumed and read back.
 
-#![allow(
-    clippy::panic,
-    clippy::unwrap_used,
-    reason = "a test fails by panicking"
-)]
-
 mod both_axes;
 mod bulk;
 mod constraints;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use retrograph_ingest::csv::{Brackets, CsvOptions, DecimalMark, Pattern};
 
-use crate::support::import;
+use crate::load::support::import;
 
 /// The value of one cell, or the reason for which it is rejected.
 fn read(column: &str, cell: &str, options: &CsvOptions) -> Result<String, String> {

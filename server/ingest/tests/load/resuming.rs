@@ -15,7 +15,7 @@ use retrograph_ingest::{
     load, origin_of,
 };
 
-use crate::support::{Watch, csv, one, query, run, write};
+use crate::load::support::{Watch, csv, one, query, run, write};
 
 /// Writes people and who knows whom, as one of the formats has it.
 fn input(folder: &Path, format: &str, people: &[&str], knows: &[(&str, &str)]) -> Box<dyn Source> {

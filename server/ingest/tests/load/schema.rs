@@ -8,7 +8,7 @@ use retrograph_graph::Graph;
 use retrograph_ingest::csv::{CsvOptions, CsvSource};
 use retrograph_ingest::{LoadOptions, LoadReport};
 
-use crate::support::{Watch, csv, one, query, run, write};
+use crate::load::support::{Watch, csv, one, query, run, write};
 
 const SCRIPT: &str = "// People; one of each.
 CREATE CONSTRAINT one FOR (p:P)

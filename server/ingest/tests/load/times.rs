@@ -11,7 +11,7 @@ use retrograph_graph::{Graph, GraphOptions, ImageMemory};
 use retrograph_ingest::csv::CsvSource;
 use retrograph_ingest::{ExistingSpace, LoadOptions};
 
-use crate::support::{Watch, csv, query, run, write};
+use crate::load::support::{Watch, csv, query, run, write};
 
 /// Ten kinds of nodes: some hold for a while, from some time on, or with a gap.
 const NODES: [&str; 9] = [

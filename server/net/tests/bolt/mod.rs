@@ -1,22 +1,19 @@
 //! A Bolt server over a real socket: requests, results, transactions.
 
-#![allow(clippy::panic, clippy::unwrap_used, reason = "a failed test")]
-
-#[path = "bolt/clients.rs"]
 mod clients;
-mod fixture;
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use fixture::{Client, Fixture, bolt, numbers, open, options, pull, run, run_with};
 use retrograph_bolt::message::request::{Extra, Mode, NotificationFilter, Portion, Request, Route};
 use retrograph_bolt::message::response::Received;
 use retrograph_bolt::value::{Structure, map};
 use retrograph_bolt::{Value, Version};
 use retrograph_net::{ListenError, Server};
 use retrograph_server::{Database, OpenOptions};
+
+use crate::fixture::{Client, Fixture, bolt, numbers, open, options, pull, run, run_with};
 
 const COUNT: &str = "MATCH (n) RETURN count(*) AS n";
 

@@ -8,10 +8,10 @@ use retrograph_proto::v1::transactions_client::TransactionsClient;
 use tonic::service::interceptor::InterceptedService;
 use tonic::{Code, Status};
 
-use crate::call::{
+use crate::grpc::call::{
     Line, Shown, all_of, answer, basic, channel, integers, line_of, on, reason, run, with_users,
 };
-use crate::transactions::{begin, rollback, run_in};
+use crate::grpc::transactions::{begin, rollback, run_in};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_gets_in_who_does_not_belong() {

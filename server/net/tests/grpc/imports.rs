@@ -9,7 +9,7 @@ use retrograph_proto::v1::value::Kind;
 use retrograph_proto::{IMPORT_SHAPE_BYTES_MAX, v1};
 use tonic::Status;
 
-use crate::call::{Line, all, line, run, with_grpc};
+use crate::grpc::call::{Line, all, line, run, with_grpc};
 
 fn names(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()

@@ -7,7 +7,7 @@ use retrograph_proto::v1::jobs_client::JobsClient;
 use retrograph_proto::v1::query_client::QueryClient;
 use tonic::Code;
 
-use crate::call::{all_of, line, reason, run, with_grpc};
+use crate::grpc::call::{all_of, line, reason, run, with_grpc};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn jobs_are_listed_and_ended() {

@@ -7,7 +7,7 @@ use retrograph_proto::v1;
 use retrograph_proto::v1::query_client::QueryClient;
 use tonic::{Code, Request};
 
-use crate::call::{Line, all_of, answer, integers, line, reason, run, speaks, with_grpc};
+use crate::grpc::call::{Line, all_of, answer, integers, line, reason, run, speaks, with_grpc};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn deadlines_are_kept() {

@@ -6,7 +6,7 @@ use retrograph_proto::v1;
 use retrograph_proto::v1::value::Kind;
 use tonic::Code;
 
-use crate::call::{answer, integers, line, on, reason, run, run_at, with_grpc};
+use crate::grpc::call::{answer, integers, line, on, reason, run, run_at, with_grpc};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn queries_answer_with_typed_values_and_a_summary() {

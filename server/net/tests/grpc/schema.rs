@@ -4,7 +4,7 @@ use retrograph_proto::v1;
 use retrograph_proto::v1::schema_client::SchemaClient;
 use tonic::Code;
 
-use crate::call::{answer, line, run, with_grpc};
+use crate::grpc::call::{answer, line, run, with_grpc};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_schema_is_listed_in_pages_now_and_then() {

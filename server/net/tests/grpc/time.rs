@@ -11,8 +11,8 @@ use tonic::Code;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
 
-use crate::call::{Shown, answer, collect, line, on, reason, run, version, with_grpc};
 use crate::fixture::{self, listen, numbers, open, options};
+use crate::grpc::call::{Shown, answer, collect, line, on, reason, run, version, with_grpc};
 
 /// A property of a node, if there is the node.
 fn number(element: &Option<v1::Element>) -> Option<i64> {

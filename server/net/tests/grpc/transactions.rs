@@ -8,7 +8,7 @@ use retrograph_proto::v1::value::Kind;
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
 
-use crate::call::{Answer, Line, all, integers, line, reason, run, speaks, with_grpc};
+use crate::grpc::call::{Answer, Line, all, integers, line, reason, run, speaks, with_grpc};
 
 pub async fn begin(line: &Line, idle: Option<Duration>) -> v1::BeginResponse {
     let request = v1::BeginRequest {

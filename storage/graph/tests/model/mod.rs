@@ -1,7 +1,5 @@
 //! A naive model of a versioned graph: a full copy of everything for every version.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
-
 mod rules;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,0 +1,3 @@
+//! The integration tests of `retrograph-errors`, linked as one program.
+
+mod page;

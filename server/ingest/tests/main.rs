@@ -1,0 +1,9 @@
+//! The integration tests of `retrograph-ingest`, linked as one program.
+
+#![allow(
+    clippy::panic,
+    clippy::unwrap_used,
+    reason = "a test fails by panicking"
+)]
+
+mod load;

@@ -1,0 +1,23 @@
+//! The integration tests of `retrograph-net`, linked as one program.
+
+#![allow(
+    clippy::panic,
+    clippy::unwrap_used,
+    reason = "a test fails by panicking"
+)]
+
+mod administration;
+mod admission;
+mod bolt;
+mod client_certificates;
+mod fixture;
+mod grpc;
+mod http;
+mod log;
+mod rights;
+mod secrets;
+mod tenants;
+mod tls;
+mod tokens;
+mod traces;
+mod users;

@@ -1,0 +1,33 @@
+//! The integration tests of `retrograph-graph`, linked as one program.
+
+#![allow(
+    clippy::panic,
+    clippy::unwrap_used,
+    reason = "a test fails by panicking"
+)]
+
+mod beside_times;
+mod builds;
+mod bulk;
+mod bulk_beside;
+mod bulk_into;
+mod busy_pages;
+mod created;
+mod edited;
+mod fulltext;
+mod history;
+mod images;
+mod install;
+mod isolation;
+mod leadership;
+mod model;
+mod nearest;
+mod provenance;
+mod rule_seeks;
+mod rules;
+mod scattered;
+mod series;
+mod shapes;
+mod spilled;
+mod valid;
+mod verify;

@@ -1,0 +1,3 @@
+//! The integration tests of `retrograph-vector`, linked as one program.
+
+mod recall;

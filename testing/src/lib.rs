@@ -1,0 +1,4 @@
+//! What the tests of several crates share. It has no dependencies, so any crate can use it.
+
+pub mod process;
+pub mod skip;

@@ -1,0 +1,3 @@
+//! The integration tests of `retrograph-testing`, linked as one program.
+
+mod process;
