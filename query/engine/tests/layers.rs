@@ -36,7 +36,7 @@ fn imports(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let lines = text.lines().enumerate();
     let code = lines.filter(|(_, line)| !line.trim_start().starts_with("//"));
     code.flat_map(|(place, line)| {
-        line.split("crate::layers::").skip(1).map(move |path| {
+        line.split("crate::").skip(1).map(move |path| {
             let end = path.find(|c: char| !c.is_alphanumeric() && c != '_');
             (place + 1, &path[..end.unwrap_or(path.len())])
         })
