@@ -63,7 +63,7 @@ fn the_interface_among_members() {
     // Payloads are parts of the message that arrived, not copies.
     let builder = builder()
         .bytes(".")
-        .codec_path("crate::generated::codec::RoomyCodec")
+        .codec_path("crate::codec::RoomyCodec")
         .out_dir(made.path());
     builder.compile_fds(descriptors).unwrap();
     let name = "retrograph.members.v1.rs";
