@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_config::settings::Engine;
+use retrograph_engine::rules::UnknownRule;
 use retrograph_engine::{
-    AsOf, CancelToken, Control, OpenTransaction, Parameters, QueryError, RowSink, RunOptions,
-    Summary, Views,
+    AsOf, CancelToken, Control, OpenTransaction, Parameters, QueryError, RowSink, RuleSet,
+    RunOptions, Summary, Views,
 };
 use retrograph_graph::Graph;
 use retrograph_graph::commit::CommitInfo;
@@ -19,7 +20,7 @@ use retrograph_ingest::ImportFolder;
 use retrograph_server::{Database, OpenOptions, Receipt, Scope, Wanted};
 
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Proof, Ran, parameter};
-use crate::failure::Failure;
+use crate::failure::{Failure, Kind};
 use crate::interrupt::interruptible;
 use crate::moment::Moment;
 use crate::output::Printer;
@@ -36,7 +37,7 @@ pub fn open_to_look(data: &Path) -> Result<Arc<Database>, Failure> {
         return open(data);
     }
     let database = Database::open_to_read(data)?;
-    limit_queries(&database, &settings::of_engine()?);
+    limit_queries(&database, &settings::of_engine()?)?;
     Ok(database)
 }
 
@@ -47,14 +48,27 @@ pub fn open_or_create(data: &Path) -> Result<Arc<Database>, Failure> {
 
 fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<Database>, Failure> {
     let database = Database::open(data, options)?;
-    limit_queries(&database, engine);
+    limit_queries(&database, engine)?;
     Ok(database)
 }
 
 /// Holds queries to what the settings say.
-pub fn limit_queries(database: &Database, settings: &Engine) {
+pub fn limit_queries(database: &Database, settings: &Engine) -> Result<(), Failure> {
+    let rules = disabled_rules(settings)
+        .map_err(|error| Failure::of(Kind::Usage, format!("engine.disabled_rules: {error}")))?;
     let bytes_max = settings.memory_bytes_max.size();
     database.engine().limit_memory(bytes_max);
+    database.engine().disable_rules(rules);
+    Ok(())
+}
+
+/// The optimiser rules that the settings switch off.
+pub fn disabled_rules(settings: &Engine) -> Result<RuleSet, UnknownRule> {
+    settings
+        .disabled_rules
+        .as_deref()
+        .unwrap_or_default()
+        .parse()
 }
 
 /// Lets queries read the files of a folder.

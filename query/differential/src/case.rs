@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-use retrograph_engine::Parameters;
-use retrograph_engine::plan::Rewrites;
+use retrograph_engine::{Parameters, RuleSettings};
 
 /// Something to ask both sides.
 #[derive(Clone, Debug, PartialEq)]
@@ -16,8 +15,8 @@ pub struct Case {
     pub query: String,
     /// The parameters of all statements.
     pub parameters: Parameters,
-    /// The rewrites that the engine's planner makes.
-    pub rewrites: Rewrites,
+    /// The optimiser rules that the engine uses.
+    pub rules: RuleSettings,
     /// Whether the engine reads through images of the whole graph.
     pub has_images: bool,
 }
@@ -33,7 +32,7 @@ impl Case {
             pending: Vec::new(),
             query: String::new(),
             parameters,
-            rewrites: Rewrites::default(),
+            rules: RuleSettings::default(),
             has_images: false,
         };
         let mut open: Option<Vec<String>> = None;
@@ -91,8 +90,8 @@ impl fmt::Display for Case {
         if self.has_images {
             writeln!(f, "// with read images")?;
         }
-        if self.rewrites != Rewrites::default() {
-            writeln!(f, "// {:?}", self.rewrites)?;
+        if self.rules != RuleSettings::default() {
+            writeln!(f, "// {:?}", self.rules)?;
         }
         writeln!(f, "{};", self.query)
     }

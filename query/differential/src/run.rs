@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use retrograph_engine::plan::Rewrites;
+use retrograph_engine::rules::Stress;
+use retrograph_engine::{Rule, RuleSet, RuleSettings};
 
 use crate::case::Case;
 use crate::equivalent;
@@ -169,7 +170,7 @@ pub fn run(settings: Settings, progress: &mut dyn FnMut(&Report)) -> anyhow::Res
         for commit in graph.graph() {
             let verdict = world.commit(&commit)?;
             if let Verdict::Different(difference) = verdict {
-                let mut case = case_of(&world, String::new(), Rewrites::default());
+                let mut case = case_of(&world, String::new(), RuleSettings::default());
                 case.query = commit.last().cloned().unwrap_or_default();
                 case.pending = commit[..commit.len() - 1].to_vec();
                 report.find(settings, case, difference);
@@ -205,13 +206,13 @@ pub fn run(settings: Settings, progress: &mut dyn FnMut(&Report)) -> anyhow::Res
     Ok(report)
 }
 
-fn case_of(world: &World, query: String, rewrites: Rewrites) -> Case {
+fn case_of(world: &World, query: String, rules: RuleSettings) -> Case {
     Case {
         commits: world.commits().to_vec(),
         pending: Vec::new(),
         query,
         parameters: world.parameters().clone(),
-        rewrites,
+        rules,
         has_images: world.has_images(),
     }
 }
@@ -224,26 +225,26 @@ fn one(
     world: &mut World,
     generator: &mut Generator,
 ) -> anyhow::Result<bool> {
-    let rewrites = some_rewrites(generator);
-    let mut case = case_of(world, String::new(), Rewrites::default());
+    let rules = some_rules(generator);
+    let mut case = case_of(world, String::new(), RuleSettings::default());
     let mut verdict;
     match generator.below(20) {
         0 | 1 => {
             let time = past(world, generator);
             case.query = format!("{time} {}", generator.query());
-            case.rewrites = rewrites;
-            verdict = world.query(&case.query, rewrites)?;
+            case.rules = rules;
+            verdict = world.query(&case.query, rules)?;
         }
         2 | 3 => {
             case.pending = vec![generator.update()];
             case.query = generator.query();
             let pending = case.pending.clone();
-            verdict = world.transaction(&pending, Some(&case.query), case.rewrites, false)?;
+            verdict = world.transaction(&pending, Some(&case.query), case.rules, false)?;
         }
         4 | 5 => {
             case.query = generator.update();
-            case.rewrites = rewrites;
-            verdict = world.transaction(&[], Some(&case.query), rewrites, false)?;
+            case.rules = rules;
+            verdict = world.transaction(&[], Some(&case.query), rules, false)?;
         }
         6 if world.size() < 40 => {
             case.query = generator.update();
@@ -251,12 +252,12 @@ fn one(
         }
         _ => {
             case.query = generator.query();
-            verdict = world.query(&case.query, case.rewrites)?;
+            verdict = world.query(&case.query, case.rules)?;
             if !matches!(verdict, Verdict::Different(_))
-                && let Some(other) = world.query_otherwise(&case.query, rewrites)?
+                && let Some(other) = world.query_otherwise(&case.query, rules)?
             {
                 verdict = other;
-                case.rewrites = rewrites;
+                case.rules = rules;
             }
             if verdict == Verdict::Same
                 && generator.chance(1, 8)
@@ -302,21 +303,25 @@ fn past(world: &World, generator: &mut Generator) -> String {
     format!("{clause} datetime.fromEpoch({seconds}, {})", micros * 1_000)
 }
 
-/// One rewrite off, or all.
-fn some_rewrites(generator: &mut Generator) -> Rewrites {
-    let mut rewrites = Rewrites::default();
-    match generator.below(10) {
-        0 => rewrites.choose_order = false,
-        1 => rewrites.fold_constants = false,
-        2 => rewrites.drop_unused = false,
-        3 => rewrites.ends_only = false,
-        4 => rewrites.stored_counts = false,
-        5 => rewrites.top_n = false,
-        6 => rewrites.push_down = false,
-        7 | 8 => rewrites.cheapest_order = false,
-        _ => rewrites = Rewrites::none(),
-    }
-    rewrites
+/// Switches none, one, some or all of the rules off, and mostly lets the small graph reach the others.
+fn some_rules(generator: &mut Generator) -> RuleSettings {
+    let all = Rule::ALL.iter().copied();
+    let disabled = match generator.below(10) {
+        0 => RuleSet::all(),
+        1 | 2 => RuleSet::from_iter([Rule::ALL[generator.below(Rule::ALL.len())]]),
+        3..=6 => all.filter(|_| generator.chance(1, 4)).collect(),
+        _ => RuleSet::default(),
+    };
+    // Many nodes of a small degree, and many nodes of a large one.
+    let (node_doublings, relationship_doublings) =
+        [(0, 0), (0, 0), (12, 13), (12, 19)][generator.below(4)];
+    let stress = Stress {
+        lowers_thresholds: generator.chance(3, 4),
+        takes_last_order: generator.chance(1, 5),
+        node_doublings,
+        relationship_doublings,
+    };
+    RuleSettings { disabled, stress }
 }
 
 impl Report {

@@ -6,7 +6,7 @@
 use retrograph_differential::case::Case;
 use retrograph_differential::generate::parameters;
 use retrograph_differential::verdict::{Kind, Verdict};
-use retrograph_engine::plan::Rewrites;
+use retrograph_engine::{RuleSet, RuleSettings};
 
 fn case(block: &str) -> (Case, Vec<String>) {
     let (statements, rows) = block.split_once("\n----").unwrap();
@@ -21,9 +21,15 @@ fn what_once_differed_agrees() {
     let script = include_str!("regressions.txt");
     for block in script.trim().split("\n\n") {
         let (case, rows) = case(block);
-        for rewrites in [Rewrites::default(), Rewrites::none()] {
+        for rules in [
+            RuleSettings::default(),
+            RuleSettings {
+                disabled: RuleSet::all(),
+                ..RuleSettings::default()
+            },
+        ] {
             let mut case = case.clone();
-            case.rewrites = rewrites;
+            case.rules = rules;
             let (verdict, answer) = case.answer().unwrap_or_else(|e| panic!("{block}\n{e:#}"));
             let agrees = matches!(
                 verdict,

@@ -7,6 +7,7 @@
 //!
 //! | layer | subject |
 //! | --- | --- |
+//! | [`rules`] | the table of optimiser rules, and planner editions |
 //! | `base` | types, errors, results, what the caller and the program around the engine say |
 //! | [`functions`] | functions, procedures and what SHOW lists |
 //! | [`plan`] | plans and how they are made better |
@@ -20,8 +21,9 @@ pub mod engine;
 mod exec;
 pub mod functions;
 pub mod plan;
+pub mod rules;
 
-pub use base::answers::{Alternative, Answers, Edition};
+pub use base::answers::{Alternative, Answers};
 pub use base::authorizer::{Authorizer, Refusal, RequiredPrivileges, Rights, Shape};
 pub use base::csv::{CsvFile, CsvSource};
 pub use base::error::{QueryError, RuntimeError, RuntimeKind};
@@ -40,6 +42,9 @@ pub use engine::execution::{Listener, Listeners, Outcome, Report, Subject};
 pub use engine::options::{AsOf, CatchUp, Fence, Parameters, RunOptions};
 pub use engine::tickets::Tickets;
 pub use engine::trace::{PlanUsed, Span, Stage, Trace};
-pub use engine::{Engine, EngineSettings, OpenTransaction, PastAnswerStatistics, PlanStatistics};
-pub use engine::{execution, options, trace};
+pub use engine::{
+    Engine, EngineSettings, OpenTransaction, PastAnswerStatistics, PlanStatistics, execution,
+    options, trace,
+};
 pub use retrograph_admission::{CancelToken, Reservation, Ticket};
+pub use rules::{Edition, Rule, RuleSet, RuleSettings};

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
-use retrograph_engine::plan::Rewrites;
 use retrograph_engine::{
     Answers, Collected, Control, Engine, EngineSettings, Listener, Output, Parameters, QueryError,
-    Report, RowSink, RunOptions, StepProfile, Summary, Views,
+    Report, RowSink, RuleSet, RuleSettings, RunOptions, StepProfile, Summary, Views,
 };
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
@@ -117,7 +116,10 @@ impl Runner {
     /// One that keeps the order that is written.
     fn plain(&self) -> Self {
         self.with(EngineSettings {
-            rewrites: Rewrites::none(),
+            rules: RuleSettings {
+                disabled: RuleSet::all(),
+                ..RuleSettings::default()
+            },
             ..settings()
         })
     }

@@ -96,6 +96,9 @@ settings! {
         /// The memory that one query may take, if the limits of its user, its tenant and the server leave it that much.
         /// Commands that open the data directory themselves heed the variable too.
         memory_bytes_max: Bytes = "1GiB", from "1MiB" to "1024TiB";
+        /// The optimiser rules that are switched off, separated by commas, or `all`. Queries give the same rows without
+        /// them, but more slowly. Commands that open the data directory themselves heed the variable too.
+        disabled_rules: Option<String>;
     }
 
     /// Memory for what is kept at hand of all graphs, beside that of queries.

@@ -14,6 +14,7 @@ use retrograph_server::Database;
 
 use crate::args::ConfigAction;
 use crate::failure::{Failure, Kind, chain};
+use crate::session::disabled_rules;
 use crate::settings::SettingArguments;
 use crate::terminal;
 
@@ -61,6 +62,11 @@ fn surroundings(settings: &Settings, loaded: &Loaded, running: bool) -> Vec<Prob
             problems.push(Problem::new(loaded.place(key), message));
         }
     };
+    let rules = disabled_rules(&settings.engine).map(drop);
+    judge(
+        "engine.disabled_rules",
+        rules.map_err(|error| error.to_string()),
+    );
     let files = tls_files(settings);
     if let Some(files) = &files {
         let checked = files.check();

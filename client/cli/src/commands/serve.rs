@@ -57,7 +57,7 @@ pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failur
             (Arc::clone(&member.database), Some(member))
         }
     };
-    limit_queries(&database, &settings.engine);
+    limit_queries(&database, &settings.engine)?;
     database.trust_stale_users(settings.access.trust_stale_users);
     read_csv_from(&database, settings.general.import_dir.as_deref())?;
     if let Some(path) = &settings.receipts.passphrase_file {

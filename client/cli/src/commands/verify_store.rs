@@ -9,15 +9,13 @@ use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphError};
 use retrograph_ledger::verify_consistency;
 use retrograph_receipt::{Opening, ReceiptId, Statement};
-use retrograph_server::{Database, Verdict};
-use retrograph_server::{ReplayError, check_openings};
+use retrograph_server::{Database, ReplayError, Verdict, check_openings};
 use retrograph_verify::TreeHead;
 
 use crate::args::VerifyArguments;
-use crate::evidence;
 use crate::failure::{Failure, Kind, chain};
 use crate::session::limit_queries;
-use crate::terminal;
+use crate::{evidence, terminal};
 
 /// What is known of a ledger from elsewhere.
 struct Known {
@@ -78,7 +76,7 @@ pub fn verify_store(data: &Path, arguments: &VerifyArguments) -> Result<(), Fail
         .map(|path| Known::read(path, arguments));
     let known = known.transpose()?;
     let database = Database::open_to_read(data)?;
-    limit_queries(&database, &crate::settings::of_engine()?);
+    limit_queries(&database, &crate::settings::of_engine()?)?;
     let mut graphs = Vec::new();
     for info in database.graphs()? {
         graphs.push((Arc::clone(&info.name), database.graph(&info.name)?));

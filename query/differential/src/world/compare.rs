@@ -9,8 +9,7 @@ use std::time::Instant;
 use anyhow::anyhow;
 use retrograph_cypher::ast::{Clause, Query, Statement, StatementBody};
 use retrograph_cypher::parse;
-use retrograph_engine::Collected;
-use retrograph_engine::plan::Rewrites;
+use retrograph_engine::{Collected, RuleSettings};
 
 use super::{Found, World, engine_row};
 use crate::answer::{Lists, of_graph, of_value};
@@ -194,7 +193,7 @@ impl World {
     /// The text cannot be read.
     pub fn settled_rows(&mut self, text: &str) -> anyhow::Result<Option<Vec<String>>> {
         let statement = parse(text).map_err(|error| anyhow!("{}", error.render(text)))?;
-        let Found::Rows(rows) = self.ask(text, Rewrites::default(), None) else {
+        let Found::Rows(rows) = self.ask(text, RuleSettings::default(), None) else {
             return Ok(None);
         };
         let graph = Arc::clone(&self.latest);

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, anyhow, bail};
+use compare::{sorted, writes};
 use retrograph_cypher::ast::StatementBody;
 use retrograph_cypher::parse;
-use retrograph_engine::plan::Rewrites;
 use retrograph_engine::{
-    Collected, Engine, EngineSettings, OpenTransaction, Parameters, QueryError, RunOptions,
-    RuntimeKind,
+    Collected, Engine, EngineSettings, OpenTransaction, Parameters, QueryError, RuleSettings,
+    RunOptions, RuntimeKind,
 };
 use retrograph_graph::clock::{Clock, ManualClock};
 use retrograph_graph::ids::SystemTime;
@@ -25,7 +25,6 @@ use crate::case::Case;
 use crate::reference::graph::MemoryGraph;
 use crate::reference::{Eagerness, Instants, Stop, Versions};
 use crate::verdict::{Kind, Verdict, different};
-use compare::{sorted, writes};
 
 /// When graphs are made: the start of 2026, in microseconds since 1970.
 const FIRST_INSTANT: i64 = 1_767_225_600_000_000;
@@ -72,7 +71,7 @@ pub struct World {
     clock: Arc<ManualClock>,
     /// What the clock shows.
     instant: i64,
-    engines: Vec<(Rewrites, Engine)>,
+    engines: Vec<(RuleSettings, Engine)>,
     versions: Versions,
     instants: Instants,
     latest: Arc<MemoryGraph>,
@@ -215,16 +214,16 @@ impl World {
         &self.parameters
     }
 
-    fn engine(&mut self, rewrites: Rewrites) -> usize {
-        let known = self.engines.iter().position(|(of, _)| *of == rewrites);
+    fn engine(&mut self, rules: RuleSettings) -> usize {
+        let known = self.engines.iter().position(|(of, _)| *of == rules);
         known.unwrap_or_else(|| {
             let settings = EngineSettings {
-                rewrites,
+                rules,
                 timeout: Some(Duration::from_secs(2)),
                 memory_bytes_max: 256 << 20,
                 ..EngineSettings::default()
             };
-            self.engines.push((rewrites, Engine::new(settings)));
+            self.engines.push((rules, Engine::new(settings)));
             self.engines.len() - 1
         })
     }
@@ -233,11 +232,11 @@ impl World {
     pub fn ask(
         &mut self,
         text: &str,
-        rewrites: Rewrites,
+        rules: RuleSettings,
         transaction: Option<&OpenTransaction>,
     ) -> Found {
         let started = Instant::now();
-        let found = self.ask_now(text, rewrites, transaction);
+        let found = self.ask_now(text, rules, transaction);
         self.engine_time += started.elapsed();
         found
     }
@@ -245,10 +244,10 @@ impl World {
     fn ask_now(
         &mut self,
         text: &str,
-        rewrites: Rewrites,
+        rules: RuleSettings,
         transaction: Option<&OpenTransaction>,
     ) -> Found {
-        let place = self.engine(rewrites);
+        let place = self.engine(rules);
         let engine = &self.engines[place].1;
         let mut rows = Collected::default();
         let options = RunOptions::default();
@@ -289,14 +288,14 @@ impl World {
             && is_schema(statement)
         {
             if let Found::Error(_, text) | Found::Refused(text) | Found::Internal(text) =
-                self.ask(statement, Rewrites::default(), None)
+                self.ask(statement, RuleSettings::default(), None)
             {
                 self.commits.pop();
                 bail!("{statement}: {text}");
             }
             // An index that is still being built would be used by some queries and not by others.
             if let Found::Error(_, text) | Found::Refused(text) | Found::Internal(text) =
-                self.ask("CALL db.awaitIndexes()", Rewrites::default(), None)
+                self.ask("CALL db.awaitIndexes()", RuleSettings::default(), None)
             {
                 bail!("waiting for indexes: {text}");
             }
@@ -306,7 +305,7 @@ impl World {
             self.warm()?;
             return Ok(Verdict::Same);
         }
-        let verdict = self.transaction(statements, None, Rewrites::default(), true)?;
+        let verdict = self.transaction(statements, None, RuleSettings::default(), true)?;
         if verdict != Verdict::Same {
             self.commits.pop();
         }
@@ -317,7 +316,7 @@ impl World {
     ///
     /// # Errors
     /// The query could not be run, whether the engine is to blame or not.
-    pub fn query(&mut self, text: &str, rewrites: Rewrites) -> anyhow::Result<Verdict> {
+    pub fn query(&mut self, text: &str, rules: RuleSettings) -> anyhow::Result<Verdict> {
         let statement = match parse(text) {
             Ok(statement) => statement,
             Err(error) => return Ok(different(Kind::Refused, error.render(text), String::new())),
@@ -328,12 +327,12 @@ impl World {
         if let Err(Stop::TooMuch) = answer {
             return Ok(Verdict::Skipped(Stop::TooMuch.to_string()));
         }
-        let found = self.ask(text, rewrites, None);
+        let found = self.ask(text, rules, None);
         self.note(&found);
         Ok(self.compare(&statement, &found, &graph, answer, None)?.0)
     }
 
-    /// Asks a query that was compared before with other rewrites, and compares if that gives another
+    /// Asks a query that was compared before with other rules, and compares if that gives another
     /// sequence of rows; gives what differs.
     ///
     /// # Errors
@@ -341,9 +340,9 @@ impl World {
     pub fn query_otherwise(
         &mut self,
         text: &str,
-        rewrites: Rewrites,
+        rules: RuleSettings,
     ) -> anyhow::Result<Option<Verdict>> {
-        let found = self.ask(text, rewrites, None);
+        let found = self.ask(text, rules, None);
         if found.sequence() == self.sequence {
             return Ok(None);
         }
@@ -364,10 +363,10 @@ impl World {
         &mut self,
         statements: &[String],
         query: Option<&str>,
-        rewrites: Rewrites,
+        rules: RuleSettings,
         commits: bool,
     ) -> anyhow::Result<Verdict> {
-        let place = self.engine(rewrites);
+        let place = self.engine(rules);
         let engine = &self.engines[place].1;
         let transaction = engine.begin(&self.graph, RunOptions::default())?;
         let mut graph = Arc::clone(&self.latest);
@@ -384,7 +383,7 @@ impl World {
                 verdict = Verdict::Skipped(Stop::TooMuch.to_string());
                 break;
             }
-            let found = self.ask(text, rewrites, Some(&transaction));
+            let found = self.ask(text, rules, Some(&transaction));
             self.note(&found);
             if let (Ok(answer), Found::Rows(_)) = (&answer, &found)
                 && answer.graph.has_dangling_relationship()
@@ -443,7 +442,8 @@ impl World {
     fn state_in(&mut self, transaction: &OpenTransaction) -> anyhow::Result<Vec<String>> {
         let mut lines = Vec::new();
         for text in ["MATCH (n) RETURN n", "MATCH (a)-[r]->(b) RETURN a, r, b"] {
-            let Found::Rows(rows) = self.ask(text, Rewrites::default(), Some(transaction)) else {
+            let Found::Rows(rows) = self.ask(text, RuleSettings::default(), Some(transaction))
+            else {
                 bail!("cannot read the state: {text}");
             };
             for row in rows.rows {
@@ -498,7 +498,7 @@ impl Case {
             wrong.create_relationship(relationship);
         }
         world.latest = Arc::new(wrong);
-        world.query(&self.query, self.rewrites)
+        world.query(&self.query, self.rules)
     }
 
     fn check_in(&self, world: &mut World) -> anyhow::Result<Verdict> {
@@ -510,10 +510,10 @@ impl Case {
         }
         let statement = parse(&self.query).map_err(|error| anyhow!("{error}"))?;
         if self.pending.is_empty() && !writes(&statement) {
-            return world.query(&self.query, self.rewrites);
+            return world.query(&self.query, self.rules);
         }
         world
-            .transaction(&self.pending, Some(&self.query), self.rewrites, false)
+            .transaction(&self.pending, Some(&self.query), self.rules, false)
             .context("in the transaction")
     }
 }

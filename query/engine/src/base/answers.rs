@@ -14,7 +14,8 @@
 //! ```
 //!
 //! Format 1 has no ends, 2 no versions, 3 no edition. All three are of the first edition. Format 5 is written where there is an
-//! alternative, and 4 where there is none.
+//! alternative, and 4 where there is none. Format 6 is written only if rules of the planner were switched off. It is the
+//! byte 6, the length and the text of their names, and then format 4 or 5.
 
 use std::collections::BTreeMap;
 
@@ -23,53 +24,14 @@ use retrograph_graph::encoding::DecodeError;
 use retrograph_graph::encoding::varint::{Reader, put_u64};
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
 
+use crate::rules::{Edition, RuleSet};
+
 /// The numbers of the format without and with an alternative.
 const FORMAT: u8 = 4;
 const FORMAT_WITH_ALTERNATIVE: u8 = 5;
 
-/// The rules by which a planner chooses. Each change of them is an edition, and the former ones stay, so that the plans
-/// of old receipts are made again.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Edition {
-    /// Patterns are looked for in a greedy order.
-    Greedy = 0,
-    /// Other orders are weighed, too. Trails end at the labels of their relationships, and what steps and labels keep has a
-    /// lower bound.
-    Orders = 1,
-    /// Indexes serve OR and the first rows of an order. A pattern may begin at a list of nodes, and pairs no two lists. A hash
-    /// join is taken before a range with one end. Walks within OPTIONAL MATCH, CALL and unread paths may give each end once.
-    Seeks = 2,
-    /// Quantified patterns, walks of two relationships or more, and those of which the least length is wanted may give each end
-    /// once. A pattern may begin at a list of relationships, and the choice of its first part weighs the next one.
-    Ends = 3,
-    /// The starts of a large pattern are not played through. No path is built for its length alone.
-    Large = 4,
-    /// A search from both ends goes on at the other one where it has come to a hub.
-    Hubs = 5,
-    /// A pattern over a range of time may begin at ids, at a relationship that is known, or at a list of values of an index.
-    Ranges = 6,
-    /// It may also begin at an index on several properties, or on relationships.
-    Keys = 7,
-    /// A query about most relationships of a type begins where the steps behind its pattern have least to read. A
-    /// subquery that only counts relationships is a degree.
-    Reports = 8,
-    /// One that groups them by both ends walks from one of these. Counts by type or label are those that the store keeps.
-    Pairs = 9,
-    /// A pattern may begin at one in a condition, and be solved for each arm of an OR. Shortest paths of many rows share their
-    /// ends. An order by an entry of a map does not wait for the map.
-    Conditions = 10,
-    /// A hash join by the items of a list, or by the arms of an OR, is taken before a range with one end. The first rows of an
-    /// order are chosen before the OPTIONAL MATCH that adds to them.
-    Overlaps = 11,
-    /// Walks multiply by the lesser degree of their two directions, as in a tree. One between two known nodes begins where it
-    /// has fewer trails, and may give its end once if it is long and its least length is 2.
-    Hierarchies = 12,
-    /// A pattern is looked for by conditions in later clauses and behind its subquery, also under other names. An OPTIONAL MATCH
-    /// whose rows without a match are dropped is a MATCH. Ends of relationships and paths are the nodes of the pattern. A query
-    /// about most relationships of a type begins at the end by which it wants its first rows.
-    #[default]
-    Pushdown = 13,
-}
+/// The number of the format that begins with the rules that were switched off.
+const FORMAT_WITH_DISABLED_RULES: u8 = 6;
 
 /// The first two moves of the order of a pattern, each by its place among those that are possible then.
 pub type Opening = [u32; 2];
@@ -100,13 +62,22 @@ pub struct Answers {
     pub(crate) versions: BTreeMap<Option<LabelId>, u64>,
     pub(crate) alternative: Option<Alternative>,
     pub(crate) edition: Edition,
+    /// The rules of the planner that were switched off.
+    pub(crate) disabled: RuleSet,
 }
 
 impl Answers {
     /// Their bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = vec![self.alternative.map_or(FORMAT, |_| FORMAT_WITH_ALTERNATIVE)];
+        let mut out = Vec::new();
+        if !self.disabled.is_empty() {
+            let names = self.disabled.to_string();
+            out.push(FORMAT_WITH_DISABLED_RULES);
+            put_u64(names.len() as u64, &mut out);
+            out.extend(names.as_bytes());
+        }
+        out.push(self.alternative.map_or(FORMAT, |_| FORMAT_WITH_ALTERNATIVE));
         put_counts(
             self.nodes.iter().map(|(of, n)| (of.map(|of| of.0), *n)),
             &mut out,
@@ -176,7 +147,11 @@ impl Answers {
     /// # Errors
     /// It is something else.
     pub fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let found = reader.u8("format of answers")?;
+        let (mut found, mut disabled) = (reader.u8("format of answers")?, RuleSet::default());
+        if found == FORMAT_WITH_DISABLED_RULES {
+            disabled = read_rules(reader)?;
+            found = reader.u8("format of answers")?;
+        }
         if !(1..=FORMAT_WITH_ALTERNATIVE).contains(&found) {
             return Err(DecodeError::Unknown {
                 what: "format of answers",
@@ -244,12 +219,26 @@ impl Answers {
                 opening: [reader.varint_u32("move")?, reader.varint_u32("move")?],
             });
         }
+        answers.disabled = disabled;
         answers.edition = match found {
             ..4 => Edition::Greedy,
             _ => read_edition(reader)?,
         };
         Ok(answers)
     }
+}
+
+/// Reads the names of rules. A later release may have written one that is unknown here, and then the plan cannot be made.
+fn read_rules(reader: &mut Reader<'_>) -> Result<RuleSet, DecodeError> {
+    let what = "disabled rules";
+    let length = reader.count(1, what)?;
+    let names = (0..length).map(|_| reader.u8(what).map(char::from));
+    let names: String = names.collect::<Result<_, _>>()?;
+    names.parse().map_err(|_| DecodeError::Unknown {
+        what,
+        found: FORMAT_WITH_DISABLED_RULES,
+        offset: 0,
+    })
 }
 
 fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
@@ -318,6 +307,7 @@ mod tests {
             versions: [(Some(LabelId(0)), 90)].into(),
             alternative: None,
             edition: Edition::Orders,
+            disabled: RuleSet::default(),
         };
         let bytes = answers.encode();
         assert_eq!(bytes[..6], [4, 2, 0, 0xac, 2, 1]);
@@ -344,6 +334,15 @@ mod tests {
         let longer = [&[5], &bytes[1..bytes.len() - 1], &[2, 0xac, 2, 0, 1]].concat();
         assert_eq!(other.encode(), longer);
         assert_eq!(Answers::decode(&longer).expect("answers"), other);
+
+        let without_rules = Answers {
+            disabled: "top_n".parse().expect("a rule"),
+            ..answers.clone()
+        };
+        let named = [b"\x06\x05top_n", &bytes[..]].concat();
+        assert_eq!(without_rules.encode(), named);
+        assert_eq!(Answers::decode(&named).expect("answers"), without_rules);
+        assert!(Answers::decode(&[b"\x06\x05top_m", &bytes[..]].concat()).is_err());
 
         // As they were before.
         let older = |format: u8, less: usize| {

@@ -9,6 +9,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use super::access::Access;
 use super::answers::Answers;
 use super::repeats::{Circumstances, Drawn, Repeats};
+use crate::rules::RuleSet;
 
 /// What a query changed, counted by the operations it performed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -183,6 +184,8 @@ pub struct Summary {
     pub profile: Option<Vec<StepProfile>>,
     /// Which other orders were tried, if any. The plan, its profile and `answers` are those of the order that answered.
     pub trials: Option<TrialsProfile>,
+    /// The optimiser rules that have applied. For EXPLAIN these are only rules of the planner.
+    pub rules: RuleSet,
     /// Remarks on the text, such as names that do not exist.
     pub notifications: Vec<Arc<Notification>>,
     /// Whether the plan came from the cache.

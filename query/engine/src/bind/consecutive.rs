@@ -4,13 +4,13 @@
 //! spares a scan. A plan for a trial of one of them keeps them apart.
 
 use super::{Binder, Steps};
-use crate::base::answers::Edition;
 use crate::plan::Operator;
 use crate::plan::cost::DEPTH_ESTIMATED_MAX;
 use crate::plan::graph::{Length, QueryGraph};
 use crate::plan::purity::is_movable_test;
 use crate::plan::slots::Earlier;
 use crate::plan::solve::{self, Solution};
+use crate::rules::Rule;
 
 /// Planning takes time by the fourth power of the nodes, and comes again for each clause.
 const NODES_MAX: usize = 10;
@@ -87,7 +87,8 @@ impl Binder<'_> {
         if is_connected && let Some(joined) = self.joined(&clauses, steps.rows) {
             steps.steps.truncate(clauses.first_step);
             (clauses.cost, clauses.scans) = (0.0, 0);
-            clauses.push(joined, steps);
+            self.rules.note(Rule::MatchMerging);
+            clauses.push(self.adopt(joined), steps);
         }
         clauses.end = steps.steps.len();
         steps.matches = Some(clauses);
@@ -96,8 +97,8 @@ impl Binder<'_> {
     /// Whether a clause can be estimated, and finds the same and raises no other errors whenever its parts are looked at.
     fn may_join(&self, graph: &QueryGraph) -> bool {
         let (mut parts, mut predicates) = (graph.relationships.iter(), graph.predicates.iter());
-        self.rewrites.choose_order
-            && self.schema.edition() >= Edition::Conditions
+        self.rules.allows(Rule::JoinOrder)
+            && self.rules.allows(Rule::MatchMerging)
             && !graph.is_repeatable
             && graph.drawn.is_empty()
             && parts.all(|part| {

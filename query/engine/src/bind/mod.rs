@@ -53,24 +53,26 @@ use std::sync::Arc;
 use retrograph_cypher::ast::{self, StatementBody};
 use retrograph_cypher::{Concealed, Detail, Diagnostic, Span};
 use retrograph_graph::value::Map;
+use scope::Scope;
 
 use crate::base::repeats::Repeats;
 use crate::base::types::Type;
 use crate::functions::{Procedure, Procedures};
 use crate::plan::corrected::{self, Corrected};
 use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
-use crate::plan::rewrite::{self, Rewrites};
 use crate::plan::schema::{NameKind, Schema};
 use crate::plan::slots::Earlier;
 use crate::plan::solve::OtherOrder;
-use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
-use scope::Scope;
+use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause, rewrite};
+use crate::rules::{RuleSet, RuleSettings, Rules};
 
 /// The outcome of compiling a statement.
 #[derive(Debug)]
 pub struct Compiled {
     /// What to run.
     pub plan: Plan,
+    /// The rules that have shaped the plan.
+    pub rules: RuleSet,
     /// What is probably not as meant.
     pub warnings: Vec<Diagnostic>,
 }
@@ -89,10 +91,16 @@ pub fn compile(
     schema: &dyn Schema,
     procedures: &Procedures,
 ) -> Result<Compiled, Diagnostic> {
-    compile_with(statement, source, schema, procedures, Rewrites::default())
+    compile_with(
+        statement,
+        source,
+        schema,
+        procedures,
+        RuleSettings::default(),
+    )
 }
 
-/// Like [`compile`], with a choice of rewrites: plans with and without any of them give the same rows.
+/// Like [`compile`], with a choice of rules: plans with and without any of them give the same rows.
 ///
 /// # Errors
 ///
@@ -102,9 +110,9 @@ pub fn compile_with(
     source: &str,
     schema: &dyn Schema,
     procedures: &Procedures,
-    rewrites: Rewrites,
+    rules: RuleSettings,
 ) -> Result<Compiled, Diagnostic> {
-    compile_until(statement, source, schema, procedures, rewrites, &|| false)
+    compile_until(statement, source, schema, procedures, rules, &|| false)
 }
 
 /// The same, which fails soon after `is_stopped` has turned true.
@@ -113,10 +121,10 @@ pub(crate) fn compile_until(
     source: &str,
     schema: &dyn Schema,
     procedures: &Procedures,
-    rewrites: Rewrites,
+    rules: RuleSettings,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<Compiled, Diagnostic> {
-    let mut binder = Binder::new(source, schema, procedures, rewrites, is_stopped);
+    let mut binder = Binder::new(source, schema, procedures, rules, is_stopped);
     binder.remark_options(&statement.options);
     compile_in(binder, statement, source, Vec::new())
 }
@@ -127,11 +135,11 @@ pub(crate) fn other_orders(
     source: &str,
     schema: &dyn Schema,
     procedures: &Procedures,
-    rewrites: Rewrites,
+    rules: RuleSettings,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<Vec<Vec<OtherOrder>>, Diagnostic> {
     let found = RefCell::default();
-    let mut binder = Binder::new(source, schema, procedures, rewrites, is_stopped);
+    let mut binder = Binder::new(source, schema, procedures, rules, is_stopped);
     binder.other_orders = Some(&found);
     compile_in(binder, statement, source, Vec::new())?;
     Ok(found.into_inner())
@@ -148,9 +156,10 @@ pub(crate) fn compile_given(
     schema: &dyn Schema,
     procedures: &Procedures,
     given: &Map,
+    rules: RuleSettings,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<Compiled, Diagnostic> {
-    let mut binder = Binder::new(source, schema, procedures, Rewrites::default(), is_stopped);
+    let mut binder = Binder::new(source, schema, procedures, rules, is_stopped);
     binder.given = Some(given);
     let mut known = Vec::with_capacity(given.len());
     for (name, value) in given {
@@ -206,9 +215,10 @@ fn compile_in(
         slot_names: binder.slots,
     };
     corrected::find(&mut plan.pipeline, &mut plan.corrected);
-    rewrite::finish(&mut plan, binder.rewrites, binder.schema);
+    rewrite::finish(&mut plan, &binder.rules, binder.schema);
     Ok(Compiled {
         plan,
+        rules: binder.rules.applied(),
         warnings: remarks::first_of_each_kind(binder.warnings),
     })
 }
@@ -295,7 +305,7 @@ struct Binder<'a> {
     validates: bool,
     schema: &'a dyn Schema,
     procedures: &'a Procedures,
-    rewrites: Rewrites,
+    rules: Rules,
     /// Whether nobody waits for the plan any more. Once true it stays so.
     is_stopped: &'a dyn Fn() -> bool,
     /// How many patterns there were that have several orders.
@@ -363,7 +373,7 @@ impl<'a> Binder<'a> {
         source: &'a str,
         schema: &'a dyn Schema,
         procedures: &'a Procedures,
-        rewrites: Rewrites,
+        rules: RuleSettings,
         is_stopped: &'a dyn Fn() -> bool,
     ) -> Self {
         Self {
@@ -371,7 +381,7 @@ impl<'a> Binder<'a> {
             validates: pushdown::validates(source),
             schema,
             procedures,
-            rewrites,
+            rules: Rules::new(rules, schema.edition()),
             is_stopped,
             patterns: Cell::new(0),
             other_orders: None,

@@ -4,13 +4,14 @@ use super::Binder;
 use crate::plan::graph::QueryGraph;
 use crate::plan::slots::Earlier;
 use crate::plan::solve::{self, Setting, Solution};
+use crate::rules::Rule;
 
 impl Binder<'_> {
     /// Plans a query graph for the rows that come in.
     pub(super) fn solve(&self, graph: &QueryGraph, earlier: Earlier, rows: f64) -> Solution {
         let (bound, setting) = (graph.arguments(earlier), self.setting(rows));
-        if !setting.choose_order || !solve::has_other_orders(graph) {
-            return solve::solve(graph, &bound, setting, None);
+        if !solve::has_other_orders(graph) || !self.rules.applies(Rule::JoinOrder) {
+            return self.adopt(solve::solve(graph, &bound, setting, None));
         }
         let number = self.patterns.replace(self.patterns.get() + 1);
         let other_orders = || solve::other_orders(graph, &bound, setting);
@@ -18,11 +19,17 @@ impl Binder<'_> {
             of_patterns.borrow_mut().push(other_orders());
         }
         let alternative = self.schema.alternative().filter(|it| it.pattern == number);
-        let opening = match self.rewrites.cheapest_order {
-            true => alternative.map(|alternative| alternative.opening),
-            false => other_orders().last().map(|order| order.opening),
+        let opening = match self.rules.settings.stress.takes_last_order {
+            false => alternative.map(|alternative| alternative.opening),
+            true => other_orders().last().map(|order| order.opening),
         };
-        solve::solve(graph, &bound, setting, opening)
+        self.adopt(solve::solve(graph, &bound, setting, opening))
+    }
+
+    /// Records the rules of a solution that becomes a part of the plan.
+    pub(super) fn adopt(&self, solution: Solution) -> Solution {
+        solution.rules.iter().for_each(|rule| self.rules.note(rule));
+        solution
     }
 
     /// The same in the cheapest order, whichever is being tried.
@@ -35,7 +42,7 @@ impl Binder<'_> {
             schema: self.schema,
             clause: self.clause,
             rows,
-            choose_order: self.rewrites.choose_order,
+            rules: &self.rules,
             is_stopped: self.is_stopped,
         }
     }

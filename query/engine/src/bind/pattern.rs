@@ -18,6 +18,7 @@ use crate::plan::operator::Each;
 use crate::plan::slots::Earlier;
 use crate::plan::spellings::respell;
 use crate::plan::{Expression, Slot};
+use crate::rules::Rule;
 
 /// Whether a pattern may introduce variables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,8 +71,8 @@ impl Binder<'_> {
         for predicate in predicates {
             self.demand_predicate(Some(predicate), &mut graph)?;
         }
-        if self.reach() == Reach::Far {
-            respell(&mut graph, earlier);
+        if self.reach() == Reach::Far && self.rules.allows(Rule::PredicateNormalization) {
+            respell(&mut graph, earlier, &self.rules);
         }
         graph.absorb_quantifiers();
         // Over a range of time nothing is sought by a value that is drawn.

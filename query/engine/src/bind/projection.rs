@@ -18,14 +18,13 @@ use super::syntax::{
 };
 use super::typing::{check, check_boolean};
 use super::{Aggregates, Binder, Bound, Steps, Substitution, Typed};
-use crate::base::answers::Edition;
 use crate::base::types::Type;
 use crate::plan::expression::Arithmetic;
 use crate::plan::operator::SortKey;
 use crate::plan::purity::draws;
 use crate::plan::slots::{SlotSet, expression_reads};
-use crate::plan::{Expression, Operator, Slot};
-use crate::plan::{cost, top};
+use crate::plan::{Expression, Operator, Slot, cost, top};
+use crate::rules::Rule;
 
 /// A column of a projection.
 #[derive(Clone, Debug)]
@@ -475,7 +474,7 @@ impl Binder<'_> {
             None => None,
         };
         // The sort would draw a number of its own.
-        if self.rewrites.top_n
+        if self.rules.allows(Rule::TopN)
             && !skip.iter().chain(&limit).any(draws)
             && let (Some(limit), Some(step)) = (&limit, steps.steps.last_mut())
             && let Operator::Sort { limit: wanted, .. } = &mut step.operator
@@ -488,8 +487,9 @@ impl Binder<'_> {
                 ),
                 None => limit.clone(),
             });
-            if self.schema.edition() >= Edition::Seeks {
-                top::seek_in_place_of_scan(&mut steps.steps, self.schema);
+            self.rules.note(Rule::TopN);
+            if self.rules.allows(Rule::OrderedIndexSeek) {
+                top::seek_in_place_of_scan(&mut steps.steps, self.schema, &self.rules);
             }
         }
         if let Some(skip) = skip {

@@ -19,7 +19,7 @@ use self::conditions::{
 use super::Binder;
 use super::scope::Scope;
 use super::syntax::{contains_aggregate, mentions};
-use crate::base::answers::Edition;
+use crate::rules::{Edition, Rule};
 
 /// A condition is carried over so many clauses at most.
 const CLAUSES_MAX: usize = 16;
@@ -36,7 +36,7 @@ pub(super) enum Reach {
 impl Binder<'_> {
     /// How far that is at this place of the statement.
     pub(super) fn reach(&self) -> Reach {
-        if !self.rewrites.push_down || self.range.is_some() {
+        if !self.rules.allows(Rule::PredicatePushdown) || self.range.is_some() {
             Reach::Nowhere
         } else if self.schema.edition() < Edition::Pushdown || self.validates {
             Reach::NextClause

@@ -18,6 +18,7 @@ use crate::functions::apoc::running;
 use crate::plan::corrected::Corrected;
 use crate::plan::expression::Comparison;
 use crate::plan::{Access, Expression, Operator, Pipeline, Slot, ViewClause};
+use crate::rules::Rule;
 
 /// Where a query stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -243,6 +244,9 @@ impl Binder<'_> {
             match clause {
                 Clause::Match(clause) => {
                     let taken = pushdown.take(number, clause, &self.scope, self.reach());
+                    if !taken.conditions.is_empty() {
+                        self.rules.note(Rule::PredicatePushdown);
+                    }
                     self.match_clause(clause, &taken, &mut steps)?;
                 }
                 Clause::Unwind(clause) => self.unwind(clause, &mut steps)?,

@@ -27,17 +27,26 @@ pub mod trace;
 mod trials;
 mod view_schema;
 
-use std::sync::Arc;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use cache::PlanCache;
+pub use cache::PlanStatistics;
+use contended::{Contended, HONOURED_MAX, Opening};
+use execution::{Scope, TransactionScope};
+use options::{AsOf, Parameters, RunOptions};
 use parking_lot::{Mutex, RwLock};
-use retrograph_admission::Cores;
-use retrograph_admission::Reservation;
+pub use past_answers::PastAnswerStatistics;
+use past_answers::PastAnswers;
+use prepared::{Prepared, Request};
+use retrograph_admission::{Cores, Reservation};
 use retrograph_cypher::ast::StatementMode;
 use retrograph_graph::ids::Version;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
+use run::Run;
+pub use settings::EngineSettings;
+use trace::{Stage, measure};
 
 use crate::base::activity::Registration;
 use crate::base::answers::Answers;
@@ -53,17 +62,7 @@ use crate::base::summary::Summary;
 use crate::exec::context::{Limits, read_only};
 use crate::functions::{Procedure, Procedures};
 use crate::plan::Access;
-use cache::PlanCache;
-pub use cache::PlanStatistics;
-use contended::{Contended, HONOURED_MAX, Opening};
-use execution::{Scope, TransactionScope};
-use options::{AsOf, Parameters, RunOptions};
-pub use past_answers::PastAnswerStatistics;
-use past_answers::PastAnswers;
-use prepared::{Prepared, Request};
-use run::Run;
-pub use settings::EngineSettings;
-use trace::{Stage, measure};
+use crate::rules::{Edition, RuleSet, RuleSettings, Rules};
 
 /// How long others wait for a client whose transaction lost to begin another one, if that is told which version
 /// it reads: it has to read that one before it says what it does.
@@ -74,6 +73,8 @@ pub struct Engine {
     settings: EngineSettings,
     /// What the settings say, or what was set since.
     memory_bytes_max: AtomicUsize,
+    /// The rules that are switched off now.
+    disabled_rules: RwLock<RuleSet>,
     cache: PlanCache,
     past_answers: PastAnswers,
     cores: Cores,
@@ -248,6 +249,7 @@ impl Engine {
             past_answers: PastAnswers::new(settings.past_answers_bytes_max),
             cores: Cores::new(settings.cores),
             memory_bytes_max: AtomicUsize::new(settings.memory_bytes_max),
+            disabled_rules: RwLock::new(settings.rules.disabled),
             settings,
             cache,
             procedures: RwLock::new(Arc::new(procedures)),
@@ -283,14 +285,25 @@ impl Engine {
 
     /// Says how much memory one query may take from now on, in place of [`EngineSettings::memory_bytes_max`].
     pub fn limit_memory(&self, memory_bytes_max: usize) {
-        let settings = EngineSettings {
-            memory_bytes_max,
-            ..self.settings.clone()
-        };
-        let mut described = self.host.settings.write();
-        *described = settings.described();
         self.memory_bytes_max
             .store(memory_bytes_max, Ordering::Relaxed);
+        self.describe_settings();
+    }
+
+    /// Switches these optimiser rules off for the statements that begin from now on, and all others on.
+    pub fn disable_rules(&self, rules: RuleSet) {
+        *self.disabled_rules.write() = rules;
+        self.cache.clear();
+        self.describe_settings();
+    }
+
+    /// Updates what SHOW SETTINGS lists.
+    fn describe_settings(&self) {
+        let mut described = self.host.settings.write();
+        let mut settings = self.settings.clone();
+        settings.memory_bytes_max = self.memory_bytes_max.load(Ordering::Relaxed);
+        settings.rules.disabled = *self.disabled_rules.read();
+        *described = settings.described();
     }
 
     /// Lets LOAD CSV read the files of a source; none before.
@@ -386,6 +399,7 @@ impl Engine {
         let run = Run {
             engine: self,
             prepared: &prepared,
+            rules: Rules::new(prepared.rules, Edition::default()),
             parameters: &parameters,
             limits: &scope.limits,
             commits: prepared.plan.commits.then_some(graph),
@@ -516,6 +530,7 @@ impl Engine {
         let run = Run {
             engine: self,
             prepared: &prepared,
+            rules: Rules::new(prepared.rules, Edition::default()),
             parameters: &parameters,
             limits: &scope.limits,
             commits: None,
@@ -570,7 +585,11 @@ impl Engine {
     ) -> Result<(Arc<Prepared>, bool), QueryError> {
         let epoch = graph.schema_epoch();
         self.cache.get(graph, text, epoch, || {
-            self.compile(graph, text, epoch, &Answers::default(), options)
+            let told = Answers {
+                disabled: self.disabled_rules.read().of_planner(),
+                ..Answers::default()
+            };
+            self.compile(graph, text, epoch, &told, options)
         })
     }
 
@@ -602,7 +621,11 @@ impl Engine {
             text,
             read: &graph.read_latest(),
             procedures: &procedures,
-            rewrites: self.settings.rewrites,
+            // A replay plans by the rules of the first run, whichever are switched off now.
+            rules: RuleSettings {
+                disabled: told.disabled | self.disabled_rules.read().of_executor(),
+                stress: self.settings.rules.stress,
+            },
             told,
             limits,
             clock: &*self.settings.clock,

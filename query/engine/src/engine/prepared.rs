@@ -25,16 +25,15 @@ use crate::base::output::RowSink;
 use crate::base::repeats::Repeats;
 use crate::base::summary::Notification;
 use crate::bind::{self, compile_given, compile_until};
-use crate::exec::context::Limits;
-use crate::exec::context::Subqueries;
+use crate::exec::context::{Limits, Subqueries};
 use crate::exec::live::Live;
 use crate::exec::pipeline::{State, outermost_states};
 use crate::functions::Procedures;
 use crate::functions::apoc::running::{self, May, Task};
 use crate::plan::answers::NotedSchema;
-use crate::plan::repeats;
 use crate::plan::solve::OtherOrder;
-use crate::plan::{Access, Plan, Rewrites, Slot, explain};
+use crate::plan::{Access, Plan, Slot, explain, repeats};
+use crate::rules::{RuleSet, RuleSettings};
 
 /// How many sets of idle states are kept for one plan.
 const IDLE_STATES_MAX: usize = 8;
@@ -45,6 +44,10 @@ pub(crate) struct Prepared {
     pub(crate) text: Arc<str>,
     /// What to run.
     pub(crate) plan: Plan,
+    /// The rules with which it was planned and is run.
+    pub(crate) rules: RuleSettings,
+    /// The rules that have shaped the plan.
+    pub(crate) applied: RuleSet,
     /// EXPLAIN or PROFILE.
     pub(crate) mode: Option<StatementMode>,
     /// The names of the columns.
@@ -88,7 +91,7 @@ pub(super) struct Request<'r> {
     pub(super) text: &'r str,
     pub(super) read: &'r GraphRead,
     pub(super) procedures: &'r Procedures,
-    pub(super) rewrites: Rewrites,
+    pub(super) rules: RuleSettings,
     /// What it is told in place of what the graph says.
     pub(super) told: &'r Answers,
     pub(super) limits: &'r Limits,
@@ -101,14 +104,14 @@ impl Request<'_> {
         let Self {
             text,
             procedures,
-            rewrites,
+            rules,
             ..
         } = self;
         let statement = retrograph_cypher::parse(text)?;
-        let schema = ViewSchema::new(self.read);
+        let schema = ViewSchema::new(self.read, rules.stress);
         let schema = NotedSchema::new(&schema, self.told);
         Ok(within(self.limits, |is_stopped| {
-            bind::other_orders(&statement, text, &schema, procedures, rewrites, is_stopped)
+            bind::other_orders(&statement, text, &schema, procedures, rules, is_stopped)
         })??)
     }
 }
@@ -156,17 +159,17 @@ impl Prepared {
             text,
             read,
             procedures,
-            rewrites,
+            rules,
             told,
             limits,
             clock,
         } = request;
         let began_us = clock.now().0;
         let statement = retrograph_cypher::parse(text)?;
-        let schema = ViewSchema::new(read);
+        let schema = ViewSchema::new(read, rules.stress);
         let schema = NotedSchema::new(&schema, told);
         let compiled = within(limits, |is_stopped| {
-            compile_until(&statement, text, &schema, procedures, rewrites, is_stopped)
+            compile_until(&statement, text, &schema, procedures, rules, is_stopped)
         })??;
         let mut plan = compiled.plan;
         // The text may name the state by the time that it is.
@@ -209,6 +212,8 @@ impl Prepared {
                     Arc::new(Notification { diagnostic, shown })
                 })
                 .collect(),
+            rules,
+            applied: compiled.rules,
             plan,
             epoch,
             idle: Mutex::default(),
@@ -334,13 +339,14 @@ pub(crate) fn plan_given(
     task: &Task<'_>,
     read: &GraphRead,
     limits: &Limits,
+    rules: RuleSettings,
 ) -> Result<Plan, QueryError> {
     let refused = |message: &str| running::refused(task.text, message);
     let statement = retrograph_cypher::parse(task.text).map_err(|error| refused(&error.message))?;
     if !matches!(statement.body, StatementBody::Query(_)) {
         return Err(refused("it is not a query, but a command"));
     }
-    let schema = ViewSchema::new(read);
+    let schema = ViewSchema::new(read, rules.stress);
     let compiled = within(limits, |is_stopped| {
         compile_given(
             &statement,
@@ -348,6 +354,7 @@ pub(crate) fn plan_given(
             &schema,
             &PROCEDURES,
             task.given,
+            rules,
             is_stopped,
         )
     })?

@@ -1,8 +1,7 @@
 //! One statement as it runs: by itself or in an open transaction, reading a view or writing.
 
-use std::sync::Arc;
-use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use retrograph_admission::Reservation;
@@ -22,8 +21,7 @@ use super::{Engine, Inner, OpenTransaction, view_of};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
-use crate::base::repeats::Repeats;
-use crate::base::repeats::{Circumstances, Drawn};
+use crate::base::repeats::{Circumstances, Drawn, Repeats};
 use crate::base::summary::{Consistency, Counters, StepProfile, Summary, TrialsProfile};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
@@ -33,6 +31,7 @@ use crate::exec::result_rows::ResultRows;
 use crate::exec::transactions::{check_commit, within_transaction};
 use crate::exec::vector::value_bytes;
 use crate::plan::{Access, explain};
+use crate::rules::{Rule, Rules};
 
 /// The longest that others wait for an attempt of a statement that lost before.
 const HONOURED_MAX: Duration = Duration::from_secs(60);
@@ -54,6 +53,8 @@ fn deliver(
 pub(super) struct Run<'r> {
     pub engine: &'r Engine,
     pub prepared: &'r Prepared,
+    /// The rules of the executor, which all its contexts share.
+    pub rules: Rules,
     pub parameters: &'r [Value],
     pub limits: &'r Limits,
     /// For a plan that commits as it goes.
@@ -271,6 +272,7 @@ impl Run<'_> {
             &times,
             0,
             plan_given,
+            &self.rules,
         );
         context.last = self.circumstances.last;
         match resolve_view(clause, &mut context)? {
@@ -287,7 +289,7 @@ impl Run<'_> {
         sink: &mut dyn RowSink,
     ) -> Result<Outcome, QueryError> {
         let past = &self.engine.past_answers;
-        let question = match self.is_anew {
+        let question = match self.is_anew || !self.rules.allows(Rule::ResultCache) {
             true => None,
             false => Question::of(self.prepared, &read, self.parameters),
         };
@@ -295,7 +297,10 @@ impl Run<'_> {
             return self.execute(read, None, times, &mut deliver(sink));
         };
         let (answer, notes) = match past.get(&question, &read)? {
-            Lookup::Known(known) => return self.repeat(&known, read, sink),
+            Lookup::Known(known) => {
+                self.rules.note(Rule::ResultCache);
+                return self.repeat(&known, read, sink);
+            }
             Lookup::Unknown { answer, notes } => (answer, notes),
         };
         let read = notes.then(|| read.noting()).flatten().unwrap_or(read);
@@ -383,6 +388,7 @@ impl Run<'_> {
         let (alternative, trials) = (trials.winner(), trials.end());
         let mut outcome = ran?;
         if let Some(other) = &alternative {
+            self.rules.note(Rule::AdaptiveJoinOrder);
             let context = self.context(other, outcome.views.get(0).clone(), self.limits, &times);
             outcome = self.push_through(other, context, writer, None, consume)?;
         }
@@ -399,8 +405,15 @@ impl Run<'_> {
         times: &Times<'c>,
     ) -> Context<'c> {
         let plan = &prepared.plan;
-        let mut context =
-            Context::new(read, self.parameters, limits, times, plan.width, plan_given);
+        let mut context = Context::new(
+            read,
+            self.parameters,
+            limits,
+            times,
+            plan.width,
+            plan_given,
+            &self.rules,
+        );
         context.caller = Some(self.caller);
         context.last = self.circumstances.last;
         context.nests_deeply = plan.nests_deeply;
@@ -424,9 +437,13 @@ impl Run<'_> {
         }
         // Threads would wait for each other at the lock of own writes.
         let only_reads = prepared.repeats != Repeats::Never && !context.read().has_own_writes();
-        context.help = (only_reads && prepared.mode.is_none()).then_some(Help {
+        let may_share =
+            only_reads && prepared.mode.is_none() && self.rules.allows(Rule::ParallelScan);
+        context.help = may_share.then_some(Help {
             cores: &self.engine.cores,
-            after: self.engine.settings.shared_after,
+            after: self
+                .rules
+                .threshold(self.engine.settings.shared_after, Duration::ZERO),
         });
         let options = self.options;
         context.commits = self.commits.map(|graph| Commits {
@@ -635,9 +652,11 @@ impl Run<'_> {
             None => Default::default(),
         };
         let prepared = alternative.as_deref().unwrap_or(self.prepared);
-        let plan = prepared
-            .mode
-            .map(|_| explain::render_after(trials, &prepared.plan, profile.as_deref()));
+        let rules = prepared.applied | self.rules.applied();
+        let plan = prepared.mode.map(|_| {
+            let table = explain::render_after(trials, &prepared.plan, profile.as_deref());
+            explain::with_rules(table, rules)
+        });
         Summary {
             columns: Arc::clone(&prepared.columns),
             rows,
@@ -668,6 +687,7 @@ impl Run<'_> {
             plan,
             profile,
             trials,
+            rules,
             notifications: prepared.remarks(self.caller),
             is_plan_cached: self.is_plan_cached,
             compile_time: compiled - started,

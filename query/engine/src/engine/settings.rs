@@ -6,9 +6,9 @@ use std::time::Duration;
 use retrograph_graph::clock::{Clock, MachineClock};
 
 use crate::base::host_info::Setting;
-use crate::plan::Rewrites;
+use crate::rules::RuleSettings;
 
-/// The limits of an engine, its clock and its rewrites.
+/// The limits of an engine, its clock and its optimiser rules.
 #[derive(Clone)]
 pub struct EngineSettings {
     /// How much memory cached plans may take.
@@ -27,9 +27,8 @@ pub struct EngineSettings {
     pub shared_after: Duration,
     /// The source of `datetime()` and its kin.
     pub clock: Arc<dyn Clock>,
-    /// Which rewrites the planner makes. The rows are the same with any of them: leaving some out is
-    /// for tests and for finding out which one makes a plan what it is.
-    pub rewrites: Rewrites,
+    /// Which optimiser rules are switched off. The rows are the same with any of them.
+    pub rules: RuleSettings,
 }
 
 impl Default for EngineSettings {
@@ -43,7 +42,7 @@ impl Default for EngineSettings {
             cores: std::thread::available_parallelism().map_or(1, usize::from),
             shared_after: Duration::from_millis(1),
             clock: Arc::new(MachineClock),
-            rewrites: Rewrites::default(),
+            rules: RuleSettings::default(),
         }
     }
 }
@@ -68,6 +67,11 @@ impl EngineSettings {
                 "engine.memory_bytes_max",
                 |settings| settings.memory_bytes_max.to_string(),
                 "How much memory the blocking operators of one query may take, unless its caller says.",
+            ),
+            setting(
+                "engine.disabled_rules",
+                |settings| settings.rules.disabled.to_string(),
+                "The optimiser rules that are switched off.",
             ),
             setting(
                 "engine.timeout_ms",

@@ -21,6 +21,7 @@ use crate::base::summary::TrialsProfile;
 use crate::exec::batch::Batch;
 use crate::exec::context::{Context, Times};
 use crate::exec::pipeline::{Flow, run_nested};
+use crate::rules::Rule;
 
 /// The clock is not looked at before so many ticks.
 const TICKS_MIN: u64 = 16_384;
@@ -73,7 +74,9 @@ impl<'t> Trials<'t> {
         let alternatives = run.prepared.alternatives.as_ref();
         Some(Self {
             run,
-            alternatives: alternatives.filter(|_| run.options.answers.is_none())?,
+            alternatives: alternatives.filter(|_| {
+                run.options.answers.is_none() && run.rules.allows(Rule::AdaptiveJoinOrder)
+            })?,
             times,
             are_over: Cell::new(false),
             progress: RefCell::new(None),

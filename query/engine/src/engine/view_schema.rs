@@ -8,6 +8,7 @@ use retrograph_graph::ids::{KeyId, LabelId, TypeId};
 use retrograph_graph::{Estimates, GraphRead, IndexSort, ReadCatalog, RuleKind, Target};
 
 use crate::plan::schema::{IndexInfo, NameKind, RowsInfo, Schema};
+use crate::rules::Stress;
 
 /// The labels of some nodes, and what share of them has each.
 type Shares = BTreeMap<LabelId, f64>;
@@ -17,6 +18,7 @@ pub(super) struct ViewSchema {
     catalog: ReadCatalog,
     estimates: Estimates,
     read: GraphRead,
+    stress: Stress,
     /// Those of types that have been asked for, as a plan asks for the same ones time and again.
     end_labels: RefCell<BTreeMap<(TypeId, bool), Option<Shares>>>,
 }
@@ -28,8 +30,9 @@ const NEARLY_ALL: f64 = 0.95;
 const MISSED: f64 = 0.01;
 
 impl ViewSchema {
-    pub(super) fn new(read: &GraphRead) -> Self {
+    pub(super) fn new(read: &GraphRead, stress: Stress) -> Self {
         Self {
+            stress,
             catalog: read.catalog(),
             estimates: read.estimates(),
             read: read.clone(),
@@ -51,6 +54,10 @@ impl ViewSchema {
         });
         answer(labels.as_ref()?)
     }
+}
+
+fn doubled(count: u64, times: u8) -> u64 {
+    count.saturating_mul(2_u64.saturating_pow(times.into()))
 }
 
 impl Schema for ViewSchema {
@@ -96,8 +103,8 @@ impl Schema for ViewSchema {
             id: index.id,
             is_unique: index.kind.is_unique(),
             distinct_values: estimate
-                .and_then(|estimate| estimate.distinct.last().copied())
-                .unwrap_or_default(),
+                .and_then(|estimate| estimate.distinct.last())
+                .map_or(0, |count| doubled(*count, self.stress.node_doublings)),
         })
     }
 
@@ -127,7 +134,7 @@ impl Schema for ViewSchema {
     }
 
     fn nodes(&self, label: Option<LabelId>) -> u64 {
-        match label {
+        let count = match label {
             None => self.estimates.nodes,
             Some(label) => self
                 .estimates
@@ -135,7 +142,8 @@ impl Schema for ViewSchema {
                 .get(&label)
                 .copied()
                 .unwrap_or(0),
-        }
+        };
+        doubled(count, self.stress.node_doublings)
     }
 
     fn node_versions(&self, label: Option<LabelId>) -> u64 {
@@ -149,7 +157,7 @@ impl Schema for ViewSchema {
     }
 
     fn relationships(&self, type_id: Option<TypeId>) -> u64 {
-        match type_id {
+        let count = match type_id {
             None => self.estimates.relationships,
             Some(id) => self
                 .estimates
@@ -157,7 +165,8 @@ impl Schema for ViewSchema {
                 .get(&id)
                 .copied()
                 .unwrap_or(0),
-        }
+        };
+        doubled(count, self.stress.relationship_doublings)
     }
 
     fn end_share(&self, type_id: TypeId, label: LabelId, is_start: bool) -> Option<f64> {

@@ -10,6 +10,7 @@ use crate::base::error::QueryError;
 use crate::plan::expression::Comparison;
 use crate::plan::purity::{all_parts, is_movable_test};
 use crate::plan::{Expression, Step};
+use crate::rules::Rule;
 
 /// Ids among which are all that the filters at the beginning of some steps let pass, or for which one fails.
 pub(super) fn range(
@@ -18,12 +19,17 @@ pub(super) fn range(
     context: &mut Context<'_>,
 ) -> Result<Range<u64>, QueryError> {
     let mut ids = 0..u64::MAX;
-    if leading(steps).all(|test| all_parts(test, &|part| !element.is_call(part, "id"))) {
+    if !context.rules.allows(Rule::IdRangeScan)
+        || leading(steps).all(|test| all_parts(test, &|part| !element.is_call(part, "id")))
+    {
         return Ok(ids);
     }
     for test in leading(steps) {
         match range_by(test, element, context)? {
-            Some(own) => ids = ids.start.max(own.start)..ids.end.min(own.end),
+            Some(own) => {
+                context.rules.note(Rule::IdRangeScan);
+                ids = ids.start.max(own.start)..ids.end.min(own.end);
+            }
             None if is_movable_test(test) => {}
             None => break,
         }

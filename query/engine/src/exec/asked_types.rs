@@ -12,6 +12,7 @@ use crate::functions::internal::{HAS_LABELS, names_of};
 use crate::plan::Expression;
 use crate::plan::expression::Comparison;
 use crate::plan::purity::is_movable_test;
+use crate::rules::Rule;
 
 /// The relationships of each type are looked for by themselves. With more names it is quicker to read all.
 const NAMES_MAX: usize = 16;
@@ -25,11 +26,13 @@ pub(super) fn narrowed<'p>(
 ) -> Result<Option<Vec<TypeId>>, QueryError> {
     let names = match planned.as_deref() {
         None | Some([_]) => None,
+        Some(_) if !context.rules.allows(Rule::TypeNarrowing) => None,
         Some(_) => names_by_all(tests, relationship, context)?,
     };
     let (Some(names), Some(among)) = (names, &planned) else {
         return Ok(planned);
     };
+    context.rules.note(Rule::TypeNarrowing);
     let catalog = context.read().catalog();
     let known = names.iter().filter_map(|name| match name {
         Value::String(name) => catalog.relationship_type(name),

@@ -21,6 +21,7 @@ use super::vector::Vector;
 use crate::functions::Aggregator;
 use crate::plan::operator::{AggregateCall, SortKey};
 use crate::plan::{Expression, Operator, Step};
+use crate::rules::Rule;
 
 /// Fewer rows are sorted as quickly.
 const ROWS_MIN: usize = 32;
@@ -55,7 +56,9 @@ pub(super) fn candidates(
             )
         }
     };
-    (found.len() < rows.rows - rows.rows / LEFT_OUT_PART).then_some(found)
+    (found.len() < rows.rows - rows.rows / LEFT_OUT_PART
+        && context.rules.applies(Rule::Top1PerGroup))
+    .then_some(found)
 }
 
 /// The columns that tell the groups of some rows apart, if an operator takes nothing but the first row of each.
@@ -71,7 +74,8 @@ fn group_columns<'b>(
         return None;
     };
     let keys = keys.iter().map(|(_, key)| key);
-    let takes_firsts = rows.rows >= ROWS_MIN
+    let takes_firsts = rows.rows >= context.rules.threshold(ROWS_MIN, 2)
+        && context.rules.allows(Rule::Top1PerGroup)
         && keys.clone().all(|key| cannot_fail(key, rows, context))
         && aggregates
             .iter()

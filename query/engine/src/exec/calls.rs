@@ -20,6 +20,7 @@ use crate::functions::internal::HAS_LABELS;
 use crate::functions::{Function, operators};
 use crate::plan::Expression;
 use crate::plan::expression::{Arithmetic, KeyToken, StringTest};
+use crate::rules::Rule;
 
 /// `function(arguments)`.
 pub(super) fn call(
@@ -30,6 +31,7 @@ pub(super) fn call(
 ) -> Result<Vector, QueryError> {
     if batch.rows > 1
         && let Some(instants) = Instants::of(function, arguments)
+        && context.rules.applies(Rule::EpochKernel)
     {
         return instants.values(batch, context);
     }
@@ -64,6 +66,9 @@ pub(super) fn time_between(
     let (Some(unit), [from, to]) = (Unit::of(function.name, &key.name), &arguments[..]) else {
         return Ok(None);
     };
+    if !context.rules.applies(Rule::DurationKernel) {
+        return Ok(None);
+    }
     let times = [
         eval_part(from, batch, context)?,
         eval_part(to, batch, context)?,

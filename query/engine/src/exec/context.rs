@@ -15,6 +15,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use hashbrown::HashMap;
+pub(crate) use helpers::{Help, Helped};
 use retrograph_admission::{CancelToken, Reservation};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::{
@@ -23,6 +24,7 @@ use retrograph_graph::ids::{
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::{Value, ViewNumber};
 use retrograph_graph::{CommitInfo, Committed, Graph, GraphRead, Isolation, Sequence, Transaction};
+pub(crate) use work::Watcher;
 
 use super::account::Account;
 use super::inner::Planner;
@@ -32,8 +34,7 @@ use super::pipeline::State;
 use super::profiler::Profiler;
 use super::stated::StatedWrites;
 use crate::base::access::Access;
-use crate::base::authorizer::Authorizer;
-use crate::base::authorizer::RequiredPrivileges;
+use crate::base::authorizer::{Authorizer, RequiredPrivileges};
 use crate::base::csv::CsvSource;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
@@ -43,9 +44,7 @@ use crate::base::summary::{Counters, StepProfile};
 use crate::functions::{CallContext, Ending};
 use crate::plan::Step;
 use crate::plan::expression::{KeyToken, LabelToken, TypeToken};
-
-pub(crate) use helpers::{Help, Helped};
-pub(crate) use work::Watcher;
+use crate::rules::Rules;
 
 /// How long and how large an execution may become.
 #[derive(Debug, Default)]
@@ -147,6 +146,8 @@ pub(crate) struct Context<'a> {
     pub(crate) csv: Option<Arc<dyn CsvSource>>,
     /// Plans the queries that procedures are given as text.
     pub(crate) planner: Planner,
+    /// Which shortcuts may be taken, and which have been.
+    pub(crate) rules: &'a Rules,
     /// How subqueries in transactions of their own commit; `None` within a transaction.
     pub(crate) commits: Option<Commits<'a>>,
     /// The cores that its scans may ask for; none unless it only reads, and repeats.
@@ -298,6 +299,7 @@ impl<'a> Context<'a> {
         times: &Times<'a>,
         width: usize,
         planner: Planner,
+        rules: &'a Rules,
     ) -> Self {
         let mut views = Vec::with_capacity(2);
         views.push(read);
@@ -322,6 +324,7 @@ impl<'a> Context<'a> {
             width,
             csv: None,
             planner,
+            rules,
             nests_deeply: false,
             stacks: 0,
             commits: None,
@@ -400,6 +403,7 @@ impl<'a> Context<'a> {
             width: self.width,
             csv: self.csv.clone(),
             planner: self.planner,
+            rules: self.rules,
             nests_deeply: self.nests_deeply,
             stacks: self.stacks,
             commits: None,

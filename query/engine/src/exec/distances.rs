@@ -21,6 +21,7 @@ use super::memo::address;
 use crate::base::error::QueryError;
 use crate::plan::operator::Walk;
 use crate::plan::{Expression, Slot};
+use crate::rules::Rule;
 
 /// A step from the end is taken for so many of a search.
 const STEP_PRICE: u64 = 4;
@@ -75,7 +76,7 @@ impl Distances {
         context: &mut Context<'a>,
         work: impl FnOnce(Option<&mut Self>, &mut Context<'a>) -> T,
     ) -> T {
-        if !walk.into && filters.is_empty() {
+        if !walk.into && filters.is_empty() || !context.rules.allows(Rule::DistancePruning) {
             return work(None, context);
         }
         let mut distances = context
@@ -102,7 +103,7 @@ impl Distances {
         let aim = Some((end, steps.direction, context.read().stamp()));
         if self.aim != aim {
             context.resize_memo(&mut self.charged, 0);
-            (self.aim, self.credit, self.price) = (aim, 0, STEPS_MIN);
+            (self.aim, self.credit, self.price) = (aim, 0, context.rules.threshold(STEPS_MIN, 0));
             self.begin_at(end.as_slice());
             self.lacks_ends = end.is_none();
         }
@@ -236,7 +237,7 @@ impl Distances {
             {
                 degree += context.read().degree(node, Some(*one), steps.types)?;
             }
-            self.price = (LOOKUP_STEPS + degree) * STEP_PRICE;
+            self.price = (LOOKUP_STEPS + degree) * context.rules.threshold(STEP_PRICE, 1);
             let Some(credit) = self.credit.checked_sub(self.price) else {
                 break;
             };
@@ -254,6 +255,7 @@ impl Distances {
                         self.open.push_back((next, distance + 1));
                     }
                 })?;
+            context.rules.note(Rule::DistancePruning);
             self.open.pop_front();
             (self.credit, self.price) = (credit, 0);
             context.pass(degree as usize)?;

@@ -12,6 +12,7 @@ use super::memo::{address, view_of};
 use crate::base::error::QueryError;
 use crate::plan::expression::LabelToken;
 use crate::plan::operator::Walk;
+use crate::rules::Rule;
 
 /// The ends of a smaller batch are tested.
 const ROWS_MIN: usize = 256;
@@ -34,7 +35,9 @@ pub(super) fn are_implied(
     batch: &Batch,
     context: &mut Context<'_>,
 ) -> Result<bool, QueryError> {
-    let wanted = (batch.rows >= ROWS_MIN).then(|| wanted(walk, labels, context));
+    let is_due = batch.rows >= context.rules.threshold(ROWS_MIN, 1)
+        && context.rules.allows(Rule::LabelCheckElimination);
+    let wanted = is_due.then(|| wanted(walk, labels, context));
     let Some(wanted) = wanted.flatten() else {
         return Ok(false);
     };
@@ -51,6 +54,9 @@ pub(super) fn are_implied(
         .read()
         .check_ends(&mut check, types, &wanted, more)?;
     context.memo().end_checks.insert(key, (view, check));
+    if are_there {
+        context.rules.note(Rule::LabelCheckElimination);
+    }
     Ok(are_there)
 }
 

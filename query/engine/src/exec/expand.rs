@@ -18,7 +18,7 @@ use super::degree::count_only;
 use super::end_labels::are_implied;
 use super::filters::{Filters, leading};
 use super::join::hubs::source::{Origin, Source};
-use super::join::hubs::{HUB_HITS, Hubs, RUN_ROWS_MAX};
+use super::join::hubs::{Hubs, RUN_ROWS_MAX, hub_hits};
 use super::list_heads::{Head, first_head, last_hub, note_stop};
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
@@ -27,6 +27,7 @@ use super::vector::{NULL_ID, Vector};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::operator::Walk;
 use crate::plan::{self, Slot};
+use crate::rules::Rule;
 
 /// The relationships that a walk must not use again.
 pub(crate) struct Exclusions<'b> {
@@ -331,7 +332,7 @@ impl Step<'_> {
             }
             let head = head.and_then(|(place, head)| (place == 0).then_some(head));
             for part in head.iter().flat_map(Head::parts) {
-                if part.len() >= HUB_HITS / 2 {
+                if part.len() >= hub_hits(context) / 2 {
                     self.hubs
                         .visit(Origin::Node(nodes[0]), usize::MAX, context)?;
                 }
@@ -477,7 +478,7 @@ impl Step<'_> {
                 }
             }
             context.tick(self.found.len() - before)?;
-            if self.found.len() - before >= HUB_HITS {
+            if self.found.len() - before >= hub_hits(context) {
                 self.hubs
                     .visit(Origin::Pair(node, to), usize::MAX, context)?;
             }
@@ -571,13 +572,16 @@ impl Neighbours {
         context: &mut Context<'_>,
     ) -> Result<Option<Self>, QueryError> {
         let read = context.read();
-        if rows < SHARED_ROWS_MIN {
+        if rows < context.rules.threshold(SHARED_ROWS_MIN, 1)
+            || !context.rules.allows(Rule::ExpandIntersection)
+        {
             return Ok(None);
         }
         let degree_max = rows as u64 * SHARED_RELATIONSHIPS_PER_ROW;
         let Some(degree) = read.degree_within(node, direction, types, degree_max)? else {
             return Ok(None);
         };
+        context.rules.note(Rule::ExpandIntersection);
         let mut found = Vec::with_capacity(degree as usize);
         read.expand(node, direction, types, |neighbour, id, _| {
             found.push((neighbour, id));

@@ -9,14 +9,15 @@ use super::context::{Context, Limits};
 use super::live::Live;
 use super::pipeline::{Flow, run_nested, states_of};
 use super::write;
-
 use crate::base::error::QueryError;
 use crate::base::summary::Counters;
 use crate::functions::apoc::running::{May, Rows, Runner, Task};
 use crate::plan::{Plan, Slot};
+use crate::rules::RuleSettings;
 
 /// Plans such a query over the view that it is to read.
-pub(crate) type Planner = fn(&Task<'_>, &GraphRead, &Limits) -> Result<Plan, QueryError>;
+pub(crate) type Planner =
+    fn(&Task<'_>, &GraphRead, &Limits, RuleSettings) -> Result<Plan, QueryError>;
 
 /// The calling query, and the clause that calls.
 pub(crate) struct Inner<'c, 'a>(pub(crate) &'c mut Context<'a>, pub(crate) u16);
@@ -24,7 +25,7 @@ pub(crate) struct Inner<'c, 'a>(pub(crate) &'c mut Context<'a>, pub(crate) u16);
 impl Runner for Inner<'_, '_> {
     fn run(&mut self, task: &Task<'_>, rows: Rows<'_>) -> Result<(), QueryError> {
         let Self(context, _) = self;
-        let plan = (context.planner)(task, context.read(), context.limits)?;
+        let plan = (context.planner)(task, context.read(), context.limits, context.rules.settings)?;
         if let Some(caller) = context.caller {
             plan.authorize(caller, false)?;
         }

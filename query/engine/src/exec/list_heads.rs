@@ -13,6 +13,7 @@ use super::context::Context;
 use super::memo::{View, address, view_of};
 use crate::base::error::QueryError;
 use crate::plan::operator::Walk;
+use crate::rules::Rule;
 
 /// A head has so many relationships at most, of which so many go on first.
 const HEAD_LENGTH: usize = 256;
@@ -96,6 +97,9 @@ pub(super) fn note_stop(
     (node, length): (NodeId, usize),
     context: &mut Context<'_>,
 ) -> Result<(), QueryError> {
+    if !context.rules.allows(Rule::ListHeads) {
+        return Ok(());
+    }
     let view = view_of(context);
     let known = context.memo().list_heads.remove(&address(walk));
     let heads = match known.filter(|it| it.view == view && it.types == types) {
@@ -109,6 +113,7 @@ pub(super) fn note_stop(
                 head.extend((head.len() < HEAD_LENGTH).then_some((neighbour, id)));
             };
             context.read().expand(node, walk.direction, types, add)?;
+            context.rules.note(Rule::ListHeads);
             heads.by_node.insert(node, Head(head.into()));
             heads
         }

@@ -17,6 +17,7 @@ use super::shared_lists::SharedLists;
 use super::vector::{NULL_ID, Vector};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::plan::{Expression, Slot};
+use crate::rules::Rule;
 
 /// The items of the lists of a batch.
 pub(super) struct Items {
@@ -88,7 +89,8 @@ pub(super) fn unfold(
 ) -> Result<Items, QueryError> {
     let mut counts = Vec::with_capacity(batch.rows);
     let mut origins: Vec<u32> = Vec::new();
-    let items = if let Some(shared) = SharedLists::of_texts(lists, batch.rows) {
+    let items = if let Some(shared) = SharedLists::of_texts(lists, batch.rows, context.rules) {
+        context.rules.note(Rule::DictionaryLists);
         let mut codes = Vec::new();
         for (row, number) in (0..batch.rows).zip(0u32..) {
             codes.extend(shared.codes(row));

@@ -24,6 +24,7 @@ use super::scan_extremes::has_quick_ends;
 use crate::base::error::QueryError;
 use crate::plan::expression::Comparison;
 use crate::plan::{Expression, Step, top};
+use crate::rules::Rule;
 
 /// Fewer nodes are scanned sooner than their filters are looked at.
 const NODES_MIN: usize = 256;
@@ -55,10 +56,12 @@ pub(super) fn scan_or_look_up(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let nodes = usize::try_from(context.read().estimate_nodes(scan.label)).unwrap_or(usize::MAX);
-    if nodes < NODES_MIN {
+    if nodes < context.rules.threshold(NODES_MIN, 0)
+        || !context.rules.allows(Rule::RuntimeIndexLookup)
+    {
         return join::nodes::scan(scan, batch, context, rest);
     }
-    let (steps, most) = (rest.steps(), nodes / FOUND_PART);
+    let (steps, most) = (rest.steps(), nodes / context.rules.threshold(FOUND_PART, 1));
     let served = served(scan, batch, steps, context);
     let lookups_of = |row, context: &mut Context<'_>| {
         Analysis::new(scan, batch.row(row, &All), served, most).of_filters(leading(steps), context)
@@ -73,6 +76,7 @@ pub(super) fn scan_or_look_up(
             while next < batch.rows && only_label(lookups_of(next, context)?.as_deref()) == label {
                 next += 1;
             }
+            context.rules.note(Rule::RuntimeIndexLookup);
             let scan = NodeScan { label, ..*scan };
             if expander.flush(context, rest)? == Flow::Stop
                 || scan_or_look_up(&scan, &rows_of(row..next), context, rest)? == Flow::Stop
@@ -91,6 +95,7 @@ pub(super) fn scan_or_look_up(
                 }
             };
         };
+        context.rules.note(Rule::RuntimeIndexLookup);
         for id in found {
             expander.add_node(row as u32, id);
             if expander.flush_full(context, rest)? == Flow::Stop {

@@ -21,6 +21,7 @@ use crate::functions::operators;
 use crate::plan::expression::{Comparison, LoopId, Quantifier};
 use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Slot};
+use crate::rules::{Rule, Rules};
 
 /// Shorter lists are searched.
 const ITEMS_MIN: usize = 16;
@@ -52,7 +53,11 @@ pub(super) fn test(
     rows: usize,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
-    if matches!(list, Vector::Constant(Value::List(items)) if items.len() < ITEMS_MIN) {
+    let rules = context.rules;
+    let is_short = |items: &[Value]| items.len() < rules.threshold(ITEMS_MIN, 1);
+    if matches!(list, Vector::Constant(Value::List(items)) if is_short(items))
+        || !context.rules.allows(Rule::InListHashing)
+    {
         return kernels::is_in(item, list, rows);
     }
     let mut last = context
@@ -62,7 +67,7 @@ pub(super) fn test(
         .unwrap_or_default();
     let values = map_pairs(item, list, rows, |item, list| {
         let resize = |charged: &mut usize, bytes| context.resize_memo(charged, bytes);
-        last.find(item, list, resize)
+        last.find(item, list, rules, resize)
             .map_or_else(|| operators::is_in(item, list), Ok)
     });
     context.memo().lists.insert(address(expression), last);
@@ -133,10 +138,11 @@ impl Membership {
         &mut self,
         item: &Value,
         list: &Value,
+        rules: &Rules,
         mut resize: impl FnMut(&mut usize, usize) -> bool,
     ) -> Option<Value> {
         let items = match list {
-            Value::List(items) if items.len() >= ITEMS_MIN => items,
+            Value::List(items) if items.len() >= rules.threshold(ITEMS_MIN, 1) => items,
             _ => return None,
         };
         if !is_definite(item) {
@@ -151,19 +157,21 @@ impl Membership {
             self.items = Arc::clone(items);
         }
         self.searches += 1;
-        if self.searches == SEARCHES_MAX && !resize(&mut self.charged, items.len() * ITEM_BYTES) {
+        let searches_max = rules.threshold(SEARCHES_MAX, 1);
+        if self.searches == searches_max && !resize(&mut self.charged, items.len() * ITEM_BYTES) {
             self.searches = 0;
         }
-        if self.searches < SEARCHES_MAX {
+        if self.searches < searches_max {
             return None;
         }
+        rules.note(Rule::InListHashing);
         let hash = |value: &Value| {
             let mut state = self.hasher.build_hasher();
             value.hash_equivalent(&mut state);
             state.finish()
         };
         let is_at = |value: &Value, at: &usize| value.equals(&items[*at]) == Some(true);
-        if self.searches == SEARCHES_MAX {
+        if self.searches == searches_max {
             for (place, new) in items.iter().enumerate() {
                 if is_definite(new) {
                     let entry =
@@ -195,6 +203,11 @@ impl Membership {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::{Edition, RuleSettings};
+
+    fn rules() -> Rules {
+        Rules::new(RuleSettings::default(), Edition::default())
+    }
 
     #[test]
     fn a_list_is_searched_for_whose_table_there_is_no_room() {
@@ -202,7 +215,10 @@ mod tests {
             Membership::default(),
             Value::List((0..100).map(Value::Int).collect()),
         );
-        assert!((0..100).all(|item| last.find(&Value::Int(item), &list, |_, _| false).is_none()));
+        assert!((0..100).all(|item| {
+            last.find(&Value::Int(item), &list, &rules(), |_, _| false)
+                .is_none()
+        }));
     }
 
     #[test]
@@ -227,7 +243,7 @@ mod tests {
                 .chain((1..20).map(Value::Int));
             let list = Value::List(items.collect());
             for item in all.iter().cycle().take(3 * all.len()) {
-                if let Some(found) = last.find(item, &list, |_, _| true) {
+                if let Some(found) = last.find(item, &list, &rules(), |_, _| true) {
                     assert!(
                         found.same(&operators::is_in(item, &list).unwrap()),
                         "{item:?} IN {list:?}"

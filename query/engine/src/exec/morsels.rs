@@ -21,6 +21,7 @@ use super::live::Live;
 use super::pipeline::{Flow, Kind, Rest, State, kind_of};
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};
+use crate::rules::Rule;
 
 /// The stack of a helper: as much as the threads of a server have.
 const STACK_BYTES: usize = 8 << 20;
@@ -232,6 +233,7 @@ pub(super) fn scan(
         let blocks = left / BLOCK_IDS;
         let loans: Vec<_> = context.borrow_cores().take(blocks as usize).collect();
         if !loans.is_empty() {
+            context.rules.note(Rule::ParallelScan);
             let all = Mutex::new(vec![Morsel::of(next..end)]);
             return share(Morsels { all, top }, loans, steps, context, rest, draw);
         }

@@ -23,6 +23,7 @@ use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::apoc::running;
 use crate::functions::{Procedure, Rows};
 use crate::plan::{Expression, Pipeline, Slot, ViewClause};
+use crate::rules::Rule;
 
 /// The tags of a batch mapped to those of the batch around it.
 fn outer_tags(tags: &[u32], outer: &Batch) -> Option<Vec<u32>> {
@@ -196,7 +197,11 @@ pub(crate) fn apply(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let mut first = 0;
-    if mode == Mode::Groups && view.is_none() && batch.rows > 1 {
+    if mode == Mode::Groups
+        && view.is_none()
+        && batch.rows > 1
+        && context.rules.applies(Rule::SubqueryAggregateBatching)
+    {
         match per_row::apply(inner, states, &batch, context, rest)? {
             ControlFlow::Break(flow) => return Ok(flow),
             ControlFlow::Continue(row) => first = row,
@@ -226,7 +231,7 @@ pub(crate) fn apply(
             },
         )?;
     } else {
-        let mut runs = Runs::new(std::slice::from_ref(inner), &batch, first as usize);
+        let mut runs = Runs::new(std::slice::from_ref(inner), &batch, first as usize, context);
         let mut turns = context.begin_turns();
         while flow == Flow::More
             && let Some(run) = runs.next(&mut [&mut *states], context)?
@@ -273,7 +278,7 @@ pub(crate) fn union(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let mut runs = Runs::new(branches, batch, 0);
+    let mut runs = Runs::new(branches, batch, 0, context);
     while let Some(run) = runs.next(states, context)? {
         let row = match run {
             Run::Single(row) => row,

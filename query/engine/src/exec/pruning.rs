@@ -18,6 +18,7 @@ use crate::base::error::QueryError;
 use crate::plan::expression::{Arithmetic, PathPart, Quantifier};
 use crate::plan::purity::is_steady;
 use crate::plan::{self, Expression, Operator, Slot, visit};
+use crate::rules::Rule;
 
 /// Longer trails are left to the filter, if each step would go through all of them again.
 const WHOLE_LENGTH_MAX: usize = 32;
@@ -123,6 +124,7 @@ impl Pruning {
         let kept = eval(&self.test, &inner, context)
             .and_then(|truths| kernels::selected(&truths, inner.rows));
         if let Some(kept) = known(kept)? {
+            context.rules.note(Rule::PathPredicatePruning);
             kept.retain_from(steps, begin);
         }
         Ok(())

@@ -19,6 +19,7 @@ use super::row_expander::{RowExpander, node_vector, relationship_vector};
 use super::scan_relationships::RelationshipScan;
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Slot};
+use crate::rules::Rule;
 
 /// The filters behind a scan, as far as it can apply them.
 pub(super) struct Pushdown {
@@ -108,7 +109,11 @@ impl Pushdown {
         let Some(mut found) = read.select_relationships(types, conditions, &mut part.cursor) else {
             return Ok(None);
         };
-        for step in &rest.steps()[found.tested().len()..] {
+        let may_filter = context.rules.allows(Rule::ScanFilterPushdown);
+        for step in rest.steps()[found.tested().len()..]
+            .iter()
+            .take_while(|_| may_filter)
+        {
             match labels_of_end(&step.operator, scan, context) {
                 Some((end, labels)) if read.pass_labels_of_ends(&mut found, end, &labels) => {}
                 _ => break,
@@ -148,6 +153,9 @@ impl Pushdown {
     ) -> Result<bool, QueryError> {
         let (rows, filters) = (found.count(), found.tested().len());
         context.tick(found.tested().first().copied().unwrap_or(rows))?;
+        if filters > 0 {
+            context.rules.note(Rule::ScanFilterPushdown);
+        }
         // Labels may be left to test.
         let next = rest
             .steps()
@@ -172,6 +180,7 @@ impl Pushdown {
             self.aggregation = None;
             return Ok(false);
         }
+        context.rules.note(Rule::ScanAggregatePushdown);
         let entered: SmallVec<[_; 4]> = found.tested().iter().copied().chain([rows]).collect();
         rest.push_past(&entered, context, Batch::default())?;
         Ok(true)
@@ -185,12 +194,16 @@ impl Pushdown {
         context: &mut Context<'_>,
         rest: &Rest<'_>,
     ) -> Result<bool, QueryError> {
-        if !expander.is_between_full_batches() {
+        if !context.rules.threshold(
+            expander.is_between_full_batches(),
+            expander.origins.is_empty(),
+        ) {
             return Ok(false);
         }
         if self.conditions.is_none() {
             let (filters, mut conditions) = (Filters::on(self.slot), Vec::new());
-            for step in rest.steps() {
+            let may_filter = context.rules.allows(Rule::ScanFilterPushdown);
+            for step in rest.steps().iter().take_while(|_| may_filter) {
                 let Operator::Filter(test) = &step.operator else {
                     break;
                 };
@@ -202,8 +215,9 @@ impl Pushdown {
             let next = rest.steps()[conditions.len()..].iter().find(|step| {
                 scan.is_none_or(|scan| labels_of_end(&step.operator, scan, context).is_none())
             });
-            self.aggregation =
-                next.and_then(|step| BlockAggregation::of(&step.operator, self.slot, context));
+            self.aggregation = next
+                .filter(|_| context.rules.allows(Rule::ScanAggregatePushdown))
+                .and_then(|step| BlockAggregation::of(&step.operator, self.slot, context));
             self.conditions = Some(conditions);
         }
         Ok(true)

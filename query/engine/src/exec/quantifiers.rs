@@ -14,6 +14,7 @@ use crate::base::error::QueryError;
 use crate::plan::expression::Quantifier;
 use crate::plan::purity::{all_parts, draws};
 use crate::plan::{Expression, Slot};
+use crate::rules::Rule;
 
 /// What is asked of the items of a list.
 pub(super) struct Quantified<'p> {
@@ -71,10 +72,11 @@ impl Quantified<'_> {
         context: &mut Context<'_>,
     ) -> Result<Vector, QueryError> {
         // An error is raised by the first row that has one.
-        if let Some(shared) = SharedLists::of(lists, batch.rows)
+        if let Some(shared) = SharedLists::of(lists, batch.rows, context.rules)
             && self.may_go_by_items()
             && let Some(values) = known(self.by_items(&shared, batch, context))?
         {
+            context.rules.note(Rule::DictionaryLists);
             return Ok(values);
         }
         in_parts(lists, batch, context, &mut |lists, part, context| {

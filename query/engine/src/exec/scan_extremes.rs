@@ -15,6 +15,7 @@ use crate::plan::expression::KeyToken;
 use crate::plan::operator::AggregateCall;
 use crate::plan::top::NODES_MIN;
 use crate::plan::{Expression, Operator, Slot, Step};
+use crate::rules::Rule;
 
 /// Where an end has more nodes, the label is scanned.
 const TIES_MAX: usize = 256;
@@ -32,7 +33,7 @@ pub(super) fn nodes(
     let Some(ends) = ends_wanted(node, steps) else {
         return Ok(None);
     };
-    if !has_quick_ends(label, context) {
+    if !context.rules.allows(Rule::MinMaxIndex) || !has_quick_ends(label, context) {
         return Ok(None);
     }
     let mut all = Vec::new();
@@ -43,6 +44,7 @@ pub(super) fn nodes(
             Err(error) => return Err(error.into()),
         }
     }
+    context.rules.note(Rule::MinMaxIndex);
     context.tick(all.len())?;
     all.sort_unstable();
     all.dedup();
@@ -54,7 +56,7 @@ pub(super) fn has_quick_ends(label: LabelId, context: &Context<'_>) -> bool {
     let read = context.read();
     !read.is_dated()
         && read.valid_instant().is_none()
-        && read.estimate_nodes(Some(label)) >= NODES_MIN
+        && read.estimate_nodes(Some(label)) >= context.rules.threshold(NODES_MIN, 0)
 }
 
 /// The properties of which some steps take the least or greatest value, if they do nothing else.

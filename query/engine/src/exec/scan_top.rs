@@ -15,6 +15,7 @@ use super::scan::{NodeScan, node_expander};
 use super::scan_extremes::has_quick_ends;
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Slot, top};
+use crate::rules::Rule;
 
 /// One in so many of the nodes is read to see how many rows they give.
 const TRIED_PART: u64 = 256;
@@ -46,13 +47,17 @@ pub(super) fn draw(
     else {
         return Ok(false);
     };
-    if !sort.is_unused() || !has_quick_ends(label, context) {
+    if !context.rules.allows(Rule::OrderedIndexScan)
+        || !sort.is_unused()
+        || !has_quick_ends(label, context)
+    {
         return Ok(false);
     }
     let nodes = context.read().estimate_nodes(Some(label));
     // The sort tells of a limit that is none.
     let limit = row_count("LIMIT", limit, context).unwrap_or(u64::MAX);
-    if limit > nodes / READ_PART {
+    let read_max = nodes / context.rules.threshold(READ_PART, 1);
+    if limit > read_max {
         return Ok(false);
     }
     let Some(key) = context.key(top.key) else {
@@ -94,10 +99,11 @@ pub(super) fn draw(
         let last = sort.last_within_limit(keys, live, context);
         let is_full = last.inspect(|last| seek.end_at(last)).is_some();
         if (is_full || range.is_some()) && seek.is_done() {
+            context.rules.note(Rule::OrderedIndexScan);
             return Ok(true);
         }
         let held = limit.min(sort.rows_held() as u64);
-        let is_likely = read.saturating_mul(limit) <= held.saturating_mul(nodes / READ_PART);
+        let is_likely = read.saturating_mul(limit) <= held.saturating_mul(read_max);
         if page.is_none() || seek.is_done() || read > nodes / TRIED_PART && !is_likely {
             sort.forget(context);
             return Ok(false);

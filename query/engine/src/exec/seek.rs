@@ -19,7 +19,7 @@ use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
 use super::expression::{eval, used};
 use super::join::hubs::source::{Origin, Source};
-use super::join::hubs::{HUB_HITS, Hubs, RUN_ROWS_MAX};
+use super::join::hubs::{Hubs, RUN_ROWS_MAX, hub_hits};
 use super::live::Live;
 use super::pipeline::{Flow, Rest};
 use super::row_expander::RowExpander;
@@ -509,7 +509,7 @@ fn seek_value(
     };
     let test = |found: &Value| found.equals(value) == Some(true);
     let flow = sought.draw(expander, row, context, rest, seek, test)?;
-    if count.get() >= HUB_HITS {
+    if count.get() >= hub_hits(context) {
         // The row may have had enough after a small part of them.
         hubs.visit(origin(), 4 * count.get(), context)?;
     }

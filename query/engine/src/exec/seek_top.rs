@@ -12,6 +12,7 @@ use super::seek_rows::add_found;
 use crate::base::error::QueryError;
 use crate::plan::operator::Found;
 use crate::plan::{Operator, top};
+use crate::rules::Rule;
 
 /// Draws what an index has for a row; none if no such sort follows, or the index cannot serve it.
 pub(super) fn draw(
@@ -25,7 +26,9 @@ pub(super) fn draw(
         Found::Node(node) => node,
         Found::Relationship(found) => found.relationship,
     };
-    let Some(top) = top::behind(element, rest.steps()) else {
+    let Some(top) =
+        top::behind(element, rest.steps()).filter(|_| context.rules.allows(Rule::SeekEarlyStop))
+    else {
         return Ok(None);
     };
     let begin = |key| {
@@ -36,6 +39,7 @@ pub(super) fn draw(
     let Some(mut seek) = context.key(top.key).and_then(begin) else {
         return Ok(None);
     };
+    context.rules.note(Rule::SeekEarlyStop);
     let step = &rest.steps()[top.place];
     while !seek.is_done() {
         let page = seek.next_page(context.read(), expander.wanted())?;

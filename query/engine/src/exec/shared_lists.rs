@@ -8,6 +8,7 @@ use std::sync::Arc;
 use retrograph_graph::value::Value;
 
 use super::vector::{Vector, are_short_texts};
+use crate::rules::{Rule, Rules};
 
 /// It takes so many rows for each different value, on average, to be worth computing those of a value together.
 pub(super) const ROWS_PER_VALUE_MIN: usize = 16;
@@ -40,12 +41,14 @@ pub(super) fn rows_by_code(codes: &[u32], count: usize) -> Vec<Vec<u32>> {
 
 impl<'v> SharedLists<'v> {
     /// Those of a column of so many rows, if each has one.
-    pub(super) fn of(column: &'v Vector, rows: usize) -> Option<Self> {
+    pub(super) fn of(column: &'v Vector, rows: usize, rules: &Rules) -> Option<Self> {
         let (lists, places) = match column {
-            _ if rows < ROWS_MIN => return None,
+            _ if rows < rules.threshold(ROWS_MIN, 2) || !rules.allows(Rule::DictionaryLists) => {
+                return None;
+            }
             Vector::Constant(list) => (std::slice::from_ref(list), None),
             Vector::Dictionary { codes, values }
-                if values.len() <= rows / ROWS_PER_VALUE_MIN
+                if values.len() <= rows / rules.threshold(ROWS_PER_VALUE_MIN, 1)
                     && codes.iter().all(|code| (*code as usize) < values.len()) =>
             {
                 (&values[..], Some(&codes[..]))
@@ -68,8 +71,8 @@ impl<'v> SharedLists<'v> {
     }
 
     /// The same if their items are short strings. Numbers are quicker as a flat vector.
-    pub(super) fn of_texts(column: &'v Vector, rows: usize) -> Option<Self> {
-        Self::of(column, rows).filter(|lists| are_short_texts(&lists.items))
+    pub(super) fn of_texts(column: &'v Vector, rows: usize, rules: &Rules) -> Option<Self> {
+        Self::of(column, rows, rules).filter(|lists| are_short_texts(&lists.items))
     }
 
     /// The codes of the items of a row.

@@ -28,6 +28,7 @@ use crate::plan::expression::SubqueryResult;
 use crate::plan::operator::Walk;
 use crate::plan::slots::hops;
 use crate::plan::{Operator, Pipeline, Slot};
+use crate::rules::Rule;
 
 /// A row that has so many matches is at a hub. With so many relationships, a run of its own takes less than going through them.
 const HUB_MATCHES: usize = 64;
@@ -63,7 +64,10 @@ pub(crate) fn eval(
         .unwrap_or_else(|| states_of(pipeline, &Live::of(&live)));
     let standing = context.standing();
     let mut run_rows = |batch: &Batch, context: &mut Context<'_>| {
-        if batch.rows > 1 && runs_together(pipeline, result) {
+        if batch.rows > 1
+            && runs_together(pipeline, result)
+            && context.rules.applies(Rule::SubqueryBatching)
+        {
             let entry = batch.gather(&all_rows(batch.rows), &slots);
             return run_together(pipeline, &mut states, entry, result, context);
         }
@@ -88,7 +92,9 @@ pub(crate) fn eval(
         _ => run_rows(batch, context),
     };
     let values = match counted_walk(pipeline, result) {
-        Some(counted) if batch.rows > 1 => count_walks(&counted, result, batch, context),
+        Some(counted) if batch.rows > 1 && context.rules.applies(Rule::SubqueryDegree) => {
+            count_walks(&counted, result, batch, context)
+        }
         _ => memoize::values((pipeline, result), &slots, batch, context, &mut compute),
     };
     if values.is_err() {
@@ -252,7 +258,7 @@ fn run_in_parts(
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
     let mut answers = Answers::new(result, entry.rows);
-    let mut runs = Runs::new(std::slice::from_ref(pipeline), entry, 0);
+    let mut runs = Runs::new(std::slice::from_ref(pipeline), entry, 0, context);
     if matches!(result, SubqueryResult::Exists) {
         runs.end_early();
     }

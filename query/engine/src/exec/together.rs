@@ -20,6 +20,7 @@ use crate::base::error::QueryError;
 use crate::plan::operator::Seek;
 use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Operator, Pipeline, Step};
+use crate::rules::Rule;
 
 /// So many rows go together at first, so that a LIMIT wastes little. Fewer have a run each.
 const ROWS_FIRST: usize = 8;
@@ -59,8 +60,15 @@ pub(super) struct Runs<'b> {
 
 impl<'b> Runs<'b> {
     /// For the rows from one on.
-    pub(super) fn new(pipelines: &'b [Pipeline], batch: &'b Batch, next: usize) -> Self {
-        let count_max = (batch.rows >= ROWS_FIRST && pipelines.iter().all(suits)).then(|| {
+    pub(super) fn new(
+        pipelines: &'b [Pipeline],
+        batch: &'b Batch,
+        next: usize,
+        context: &Context<'_>,
+    ) -> Self {
+        let is_due = batch.rows >= context.rules.threshold(ROWS_FIRST, 2)
+            && context.rules.allows(Rule::SubqueryBatching);
+        let count_max = (is_due && pipelines.iter().all(suits)).then(|| {
             let found: f64 = pipelines.iter().map(rows_for_each).sum();
             (BATCH_ROWS_MAX as f64 / found) as usize
         });
@@ -100,6 +108,7 @@ impl<'b> Runs<'b> {
             let rows = self.next..self.batch.rows.min(self.next + self.count);
             let standing = context.standing();
             if let Some(found) = self.try_to_find(rows.clone(), states, context)? {
+                context.rules.note(Rule::SubqueryBatching);
                 self.spared = 0;
                 (self.next, self.count) = (rows.end, self.count_max.min(4 * self.count));
                 return Ok(Some(Run::Found(found)));

@@ -32,6 +32,7 @@ use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::plan::Slot;
 use crate::plan::operator::{Each, Walk};
+use crate::rules::Rule;
 
 /// Up to this depth trails read the lists of several nodes ahead. Each depth holds its own.
 const DEPTH_READ_AHEAD_MAX: usize = 16;
@@ -125,7 +126,7 @@ fn walk_rows(
         ..Reach::default()
     };
     let (mut search, mut first) = (DepthFirst::default(), FirstTrails::default());
-    if !are_ends_enough {
+    if !are_ends_enough && context.rules.allows(Rule::PathPredicatePruning) {
         search.prunings = Pruning::of(trails, rest.steps());
     }
     for (row, number) in (0..batch.rows).zip(0u32..) {

@@ -18,6 +18,7 @@ use super::vector::Vector;
 use crate::base::error::QueryError;
 use crate::functions::lists::range_items_unbounded;
 use crate::plan::{Expression, Slot};
+use crate::rules::Rule;
 
 /// What is unwound, for the rows of a batch.
 pub(crate) enum Items {
@@ -54,8 +55,9 @@ pub(crate) fn unwind(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     if let Items::Lists(lists) = items
-        && let Some(lists) = SharedLists::of_texts(lists, batch.rows)
+        && let Some(lists) = SharedLists::of_texts(lists, batch.rows, context.rules)
     {
+        context.rules.note(Rule::DictionaryLists);
         return shared(&lists, item, batch, live, context, rest);
     }
     let added = vec![Added::Values(item, Vec::new())];

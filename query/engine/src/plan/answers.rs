@@ -7,7 +7,8 @@ use retrograph_graph::Target;
 use retrograph_graph::ids::{KeyId, LabelId, TypeId};
 
 use super::schema::{IndexInfo, NameKind, RowsInfo, Schema};
-use crate::base::answers::{Alternative, Answers, Edition};
+use crate::base::answers::{Alternative, Answers};
+use crate::rules::Edition;
 
 /// A schema that notes what it is asked, and gives the answers it was given before the graph's own.
 pub(crate) struct NotedSchema<'s> {
@@ -24,6 +25,7 @@ impl<'s> NotedSchema<'s> {
             noted: RefCell::new(Answers {
                 alternative: given.alternative,
                 edition: given.edition,
+                disabled: given.disabled,
                 ..Answers::default()
             }),
         }

@@ -8,7 +8,7 @@ use super::graph::Length;
 use super::schema::Schema;
 use super::slots::SlotSet;
 use super::visit::children;
-use crate::base::answers::Edition;
+use crate::rules::Edition;
 
 /// A scan is taken to cost at least this, though it may find nothing now: plans are kept while the
 /// graph grows, and a seek that would have been as good then is better later.

@@ -11,12 +11,13 @@ use super::operator::{Operator, Pipeline, Step};
 use super::repeats;
 use super::slots::{SlotSet, Uses, expression_reads};
 use crate::base::repeats::Repeats;
+use crate::rules::{Rule, Rules};
 
 /// So many steps before an aggregation are looked at, each with all behind it.
 pub(super) const STEPS_MAX: usize = 32;
 
 /// Marks those of a pipeline.
-pub fn mark(Pipeline { steps }: &mut Pipeline) {
+pub(super) fn mark(Pipeline { steps }: &mut Pipeline, rules: &Rules) {
     for end in 0..steps.len() {
         if !matches!(&steps[end].operator, Operator::Aggregate { aggregates, .. } if aggregates.iter().all(ignores_duplicates))
             || repeats::of_step(&mut steps[end]) == Repeats::Never
@@ -32,6 +33,7 @@ pub fn mark(Pipeline { steps }: &mut Pipeline) {
                     read_with_matches(uses_of(&steps[at].operator), &steps[at + 1..=end])
                 && let Operator::Optional { alike_in, .. } = &mut steps[at].operator
             {
+                rules.note(Rule::OptionalFactorization);
                 *alike_in = Some(Vec::from_iter(slots));
             }
         }

@@ -13,9 +13,9 @@ use super::expression::{Expression, LabelToken, Slot, TypeToken};
 use super::operator::{AggregateCall, Operator, Pipeline, Step, Walk};
 use super::purity::is_steady;
 use super::rewrite::counts_rows;
-use super::single_rows;
 use super::slots::{SlotSet, expression_reads};
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
 /// A relationship that a row has used, and that a degree would count at one of its ends.
 #[derive(Clone, Copy, Debug)]
@@ -76,8 +76,12 @@ impl<'p> PlainWalk<'p> {
     }
 }
 
-/// Has degrees stand for the walks of a pipeline that are only counted.
-pub fn pipeline(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
+/// Has degrees stand for the walks of a pipeline that are only counted. Returns the slots of the degrees.
+pub(super) fn pipeline(
+    pipeline: &mut Pipeline,
+    names: &mut Vec<Arc<str>>,
+    rules: &Rules,
+) -> SlotSet {
     let (mut numbers, mut at) = (SlotSet::new(), 1);
     while let (Some((before, behind)), Ok(slot)) = (
         pipeline.steps.split_at_mut_checked(at),
@@ -87,6 +91,7 @@ pub fn pipeline(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
         let Some((length, degree)) = counted(before, behind, slot) else {
             continue;
         };
+        rules.note(Rule::CountToDegree);
         names.push("degree".into());
         numbers.insert(slot);
         add_up(behind, slot);
@@ -97,7 +102,7 @@ pub fn pipeline(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
         step.operator = degree;
         pipeline.steps.drain(first + 1..first + length);
     }
-    single_rows::pipeline(pipeline, &numbers);
+    numbers
 }
 
 /// How many of the last steps before some others can be replaced by a degree, and this with its number in a slot.
@@ -209,7 +214,13 @@ pub(super) fn add_up(steps: &mut [Step], degree: Slot) {
 }
 
 /// Puts the degree in the place of a subquery that returns nothing else.
-pub(super) fn unnest(step: &mut Step) {
+pub(super) fn unnest(pipeline: &mut Pipeline, rules: &Rules) {
+    for step in &mut pipeline.steps {
+        unnest_step(step, rules);
+    }
+}
+
+fn unnest_step(step: &mut Step, rules: &Rules) {
     if let Operator::Apply { inner, view: None } = &step.operator
         && let [argument, degree, sum] = &inner.steps[..]
         && let Operator::Argument = argument.operator
@@ -222,6 +233,7 @@ pub(super) fn unnest(step: &mut Step) {
         && let ([], [call]) = (&keys[..], &aggregates[..])
         && matches!(call.arguments[..], [Expression::Slot(added)] if added == *slot)
     {
+        rules.note(Rule::DegreeUnnesting);
         step.clause = degree.clause;
         step.operator = Operator::Degree {
             walk: walk.clone(),

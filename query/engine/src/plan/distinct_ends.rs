@@ -8,39 +8,38 @@ use super::purity::{draws, is_volatile};
 use super::rewrite::each_pipeline;
 use super::slots::{SlotSet, Uses, expression_reads};
 use super::{Plan, visit};
-use crate::base::answers::Edition;
 use crate::functions::Aggregator;
+use crate::rules::{Edition, Rule, Rules};
 
 /// A walk to a known end is enumerated if its least and its greatest length are closer than this.
 const GUIDED_LENGTHS: u32 = 6;
 
 /// Marks those of a plan, whose unused relationships have been dropped.
-pub(super) fn mark(plan: &mut Plan, edition: Edition) {
+pub(super) fn mark(plan: &mut Plan, rules: &Rules) {
     each_pipeline(&mut plan.pipeline, &mut |pipeline| {
-        ends_only(pipeline, false, edition)
+        ends_only(pipeline, false, rules)
     });
-    exists_ends_only(&mut plan.pipeline, edition);
-    if edition >= Edition::Ends {
+    exists_ends_only(&mut plan.pipeline, rules);
+    if rules.edition >= Edition::Ends {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| {
-            least_lengths(pipeline, None, edition);
-            split_walks(pipeline, &mut plan.slot_names, edition);
+            least_lengths(pipeline, None, rules);
+            split_walks(pipeline, &mut plan.slot_names, rules);
         });
-        plan.width = plan.slot_names.len();
     }
 }
 
 /// Marks the variable-length walks whose duplicates a later step drops: between the two stand only
 /// steps that treat equal rows alike, and nothing reads the relationships.
-fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, edition: Edition) {
+fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, rules: &Rules) {
     for step in pipeline.steps.iter_mut().rev() {
         if let Operator::Optional { inner, .. } | Operator::Apply { inner, .. } = &mut step.operator
             && drops_duplicates
-            && edition >= Edition::Seeks
+            && rules.edition >= Edition::Seeks
         {
-            ends_only(inner, true, edition);
+            ends_only(inner, true, rules);
         }
         if drops_duplicates {
-            mark_walk(&mut step.operator, edition, |_| false);
+            mark_walk(&mut step.operator, rules, |_| false);
         }
         drops_duplicates = match &step.operator {
             Operator::Distinct { .. } => true,
@@ -53,13 +52,13 @@ fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, edition: Editi
 }
 
 /// The pipeline of an EXISTS needs each end only once.
-fn exists_ends_only(pipeline: &mut Pipeline, edition: Edition) {
+fn exists_ends_only(pipeline: &mut Pipeline, rules: &Rules) {
     visit::all_expressions(pipeline, &mut |expression| {
         if let Expression::Subquery(inner, SubqueryResult::Exists) = expression {
             let mut drops_duplicates = true;
             for step in inner.steps.iter_mut().rev() {
                 if drops_duplicates {
-                    mark_walk(&mut step.operator, edition, |_| false);
+                    mark_walk(&mut step.operator, rules, |_| false);
                 }
                 drops_duplicates = match &step.operator {
                     Operator::Distinct { .. } => true,
@@ -71,8 +70,8 @@ fn exists_ends_only(pipeline: &mut Pipeline, edition: Edition) {
 }
 
 /// Marks a walk whose duplicates are dropped, if it fills no slot with its relationships or a shortest trail will do there.
-fn mark_walk(operator: &mut Operator, edition: Edition, takes_shortest: impl Fn(Slot) -> bool) {
-    match operator {
+fn mark_walk(operator: &mut Operator, rules: &Rules, takes_shortest: impl Fn(Slot) -> bool) {
+    let is_marked = match operator {
         Operator::ExpandVariable {
             relationships,
             ends_only,
@@ -80,22 +79,27 @@ fn mark_walk(operator: &mut Operator, edition: Edition, takes_shortest: impl Fn(
             ..
         } => {
             *ends_only |= relationships.is_none_or(|slot| *min <= 1 && takes_shortest(slot));
+            *ends_only
         }
         Operator::ExpandPath {
             relationships,
             ends_only,
             program,
             ..
-        } if edition >= Edition::Ends => {
+        } if rules.edition >= Edition::Ends => {
             *ends_only |=
                 relationships.is_none_or(takes_shortest) && program.is_reached_by_shortest_walks();
+            *ends_only
         }
-        _ => {}
+        _ => false,
+    };
+    if is_marked {
+        rules.note(Rule::Reachability);
     }
 }
 
 /// Marks the walks whose trails only `min(length(p))` reads. `read` has what else is read, where duplicates are dropped.
-fn least_lengths(pipeline: &mut Pipeline, mut read: Option<SlotSet>, edition: Edition) {
+fn least_lengths(pipeline: &mut Pipeline, mut read: Option<SlotSet>, rules: &Rules) {
     for step in pipeline.steps.iter_mut().rev() {
         match (&mut step.operator, &mut read) {
             (
@@ -119,9 +123,9 @@ fn least_lengths(pipeline: &mut Pipeline, mut read: Option<SlotSet>, edition: Ed
             }
             (operator, Some(read)) if treats_rows_alike(operator) => {
                 if let Operator::Optional { inner, .. } = operator {
-                    least_lengths(inner, Some(read.clone()), edition);
+                    least_lengths(inner, Some(read.clone()), rules);
                 }
-                mark_walk(operator, edition, |slot| !read.contains(&slot));
+                mark_walk(operator, rules, |slot| !read.contains(&slot));
                 let mut uses = Uses::default();
                 uses.operator(operator);
                 read.extend(uses.reads);
@@ -144,9 +148,9 @@ fn is_least_length(call: &AggregateCall) -> bool {
 }
 
 /// Makes two of each marked walk with a least length above 1, where that pays.
-fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, edition: Edition) {
+fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, rules: &Rules) {
     for at in (0..pipeline.steps.len()).rev() {
-        if let Some(operator) = split_walk(&mut pipeline.steps[at].operator, names, edition) {
+        if let Some(operator) = split_walk(&mut pipeline.steps[at].operator, names, rules) {
             pipeline.steps.insert(
                 at,
                 Step {
@@ -162,7 +166,7 @@ fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, edition: Edit
 fn split_walk(
     operator: &mut Operator,
     names: &mut Vec<Arc<str>>,
-    edition: Edition,
+    rules: &Rules,
 ) -> Option<Operator> {
     let Operator::ExpandVariable {
         walk,
@@ -179,7 +183,7 @@ fn split_walk(
     // Distances guide the trails to a known end, and few are in vain unless they are long. They would guide neither the
     // first relationships nor a breadth-first search with conditions.
     let is_better_split = || {
-        edition >= Edition::Hierarchies
+        rules.edition >= Edition::Hierarchies
             && *min == 2
             && each.is_empty()
             && !is_within(GUIDED_LENGTHS)

@@ -12,6 +12,7 @@ use super::slots::{SlotSet, Uses};
 use super::{repeats, visit};
 use crate::base::repeats::Repeats;
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
 /// So many matches are many, if they are also so many times those that matter.
 const MATCHES_MANY: f64 = 128.0;
@@ -21,12 +22,13 @@ const TIMES_MANY: f64 = 8.0;
 const STEPS_FEW: u32 = 3;
 
 /// Makes an EXISTS of each `COUNT { … }` that is only asked whether it is 0.
-pub fn exists(pipeline: &mut Pipeline) {
+pub(super) fn exists(pipeline: &mut Pipeline, rules: &Rules) {
     visit::all_expressions(pipeline, &mut |expression| {
         if let Some((count, is_positive)) = test_of_zero(expression)
             && let Expression::Subquery(inner, SubqueryResult::Count) = count
             && finds_more_than(1, &inner.steps)
         {
+            rules.note(Rule::CountToExists);
             let exists = Expression::Subquery(std::mem::take(inner), SubqueryResult::Exists);
             *expression = match is_positive {
                 true => exists,
@@ -37,7 +39,7 @@ pub fn exists(pipeline: &mut Pipeline) {
 }
 
 /// Has a LIMIT end each subquery whose list is read for its first items alone.
-pub fn limit_lists(pipeline: &mut Pipeline) {
+pub(super) fn limit_lists(pipeline: &mut Pipeline, rules: &Rules) {
     visit::all_expressions(pipeline, &mut |expression| {
         let Some((Expression::Subquery(..), count)) = items_read(expression) else {
             return;
@@ -48,6 +50,7 @@ pub fn limit_lists(pipeline: &mut Pipeline) {
                 && inner.steps.iter_mut().skip(1).all(may_stand_between)
                 && let Some(last) = inner.steps.last()
             {
+                rules.note(Rule::SubqueryLimit);
                 inner.steps.push(limit(count, last));
             }
         });
@@ -55,7 +58,7 @@ pub fn limit_lists(pipeline: &mut Pipeline) {
 }
 
 /// Has a LIMIT end the walks of a query whose only aggregate is such a count: `MATCH p = (a)-[*]-(b) RETURN count(p) > 0`.
-pub fn limit_count(pipeline: &mut Pipeline, columns: &SlotSet) {
+pub(super) fn limit_count(pipeline: &mut Pipeline, columns: &SlotSet, rules: &Rules) {
     let Some((place, count, argument)) = first_count(&pipeline.steps) else {
         return;
     };
@@ -91,6 +94,7 @@ pub fn limit_count(pipeline: &mut Pipeline, columns: &SlotSet) {
         ..*aggregation
     });
     let steps = Vec::from_iter(known.into_iter().chain([limit(1, aggregation)]));
+    rules.note(Rule::CountLimit);
     pipeline.steps.splice(place..place, steps);
 }
 

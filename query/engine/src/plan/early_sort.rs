@@ -11,14 +11,16 @@ use super::single_rows::{distinct_node, keeps_rows_distinct};
 use super::slots::{SlotSet, Uses, expression_reads};
 use super::{repeats, visit};
 use crate::base::repeats::Repeats;
+use crate::rules::{Rule, Rules};
 
 /// A sort is moved ahead of so many steps at most.
 const STEPS_MAX: usize = 64;
 
 /// Moves each sort with a limit ahead of the first such step that it can pass.
-pub fn pipeline(pipeline: &mut Pipeline) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, rules: &Rules) {
     for at in 0..pipeline.steps.len() {
         if let Some((place, moved)) = earliest(pipeline, at) {
+            rules.note(Rule::TopNPushdown);
             let steps = &mut pipeline.steps;
             steps[place..=at].rotate_right(1);
             steps[place].rows_estimated = steps[place - 1].rows_estimated;

@@ -10,6 +10,7 @@ use std::fmt::Write as _;
 use std::ops::Bound;
 use std::time::Duration;
 
+use changes::schema_change;
 use retrograph_graph::IndexSort;
 use retrograph_graph::ids::Direction;
 
@@ -20,12 +21,11 @@ use super::path::Select;
 use super::rows::{EqualTo, Next, RowSeek, RowsOf};
 use super::stored_counts::StoredCount;
 use super::text::{Texts, join, test_symbol};
-use super::versions::Axis;
-use super::versions::{Find, MatchVersions};
+use super::versions::{Axis, Find, MatchVersions};
 use super::{Plan, ViewClause, slots, visit};
 use crate::base::summary::{StepProfile, TrialsProfile};
 use crate::functions::{self, Aggregator};
-use changes::schema_change;
+use crate::rules::RuleSet;
 
 /// The greatest width of the column of details; longer ones are cut.
 const DETAILS_CHARS_MAX: usize = 100;
@@ -87,6 +87,14 @@ pub(crate) fn render_after(
         });
     }
     table.text()
+}
+
+/// Adds to the table of a plan, after an empty line, the optimiser rules that have applied.
+pub(crate) fn with_rules(table: String, rules: RuleSet) -> String {
+    match rules.is_empty() {
+        true => table,
+        false => format!("{table}\nRules: {rules}\n"),
+    }
 }
 
 fn milliseconds(time: Duration) -> String {

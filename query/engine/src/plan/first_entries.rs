@@ -11,12 +11,18 @@ use super::operator::AggregateCall;
 use super::slots::{SlotSet, Uses};
 use super::{Operator, Pipeline, visit};
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
 /// So many calls of a statement are tried, as each takes a pass over its plan.
 const CALLS_MAX: usize = 16;
 
 /// Replaces each such `collect` among the steps of the outermost pipeline.
-pub fn pipeline(pipeline: &mut Pipeline, columns: &SlotSet, names: &mut Vec<Arc<str>>) {
+pub(super) fn pipeline(
+    pipeline: &mut Pipeline,
+    columns: &SlotSet,
+    names: &mut Vec<Arc<str>>,
+    rules: &Rules,
+) {
     let calls = pipeline.steps.iter().flat_map(|step| match &step.operator {
         Operator::Aggregate { aggregates, .. } => &aggregates[..],
         _ => &[],
@@ -25,7 +31,10 @@ pub fn pipeline(pipeline: &mut Pipeline, columns: &SlotSet, names: &mut Vec<Arc<
     for list in Vec::from_iter(calls.map(|call| call.slot).take(CALLS_MAX)) {
         let known = names.len();
         match replaced(pipeline, list, columns, names) {
-            Some(replaced) => *pipeline = replaced,
+            Some(replaced) => {
+                rules.note(Rule::FirstEntries);
+                *pipeline = replaced;
+            }
             None => names.truncate(known),
         }
     }

@@ -10,9 +10,10 @@ use super::rewrite::each_pipeline;
 use super::slots::{SlotSet, Uses};
 use super::{Operator, Pipeline, visit};
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
 /// Tells each `collect` whose list is no column how many of its items are read, where that is known.
-pub fn mark(pipeline: &mut Pipeline, columns: &SlotSet) {
+pub(super) fn mark(pipeline: &mut Pipeline, columns: &SlotSet, rules: &Rules) {
     let mut lists = SlotSet::new();
     each_collect(pipeline, |call| _ = lists.insert(call.slot));
     let mut wanted = BTreeMap::<Slot, usize>::new();
@@ -36,6 +37,9 @@ pub fn mark(pipeline: &mut Pipeline, columns: &SlotSet) {
     });
     uses.pipeline(&without);
     wanted.retain(|list, _| !uses.reads.contains(list) && !columns.contains(list));
+    if !wanted.is_empty() {
+        rules.note(Rule::CollectLimit);
+    }
     each_collect(pipeline, |call| {
         call.items_read = wanted.get(&call.slot).copied()
     });

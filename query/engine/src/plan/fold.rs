@@ -9,23 +9,29 @@ use retrograph_graph::value::{Map, Value};
 use super::expression::{Arithmetic, Expression, SubqueryResult};
 use super::operator::{Operator, Pipeline};
 use super::visit;
+use crate::rules::{Rule, Rules};
 
 /// Folds the expressions of the steps of a pipeline and drops filters that keep everything.
-pub fn pipeline(pipeline: &mut Pipeline) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, rules: &Rules) {
     for step in &mut pipeline.steps {
-        visit::expressions(&mut step.operator, &mut expression);
+        visit::expressions(&mut step.operator, &mut |part| expression(part, rules));
     }
+    let count = pipeline.steps.len();
     pipeline.steps.retain(|step| {
         !matches!(
             &step.operator,
             Operator::Filter(Expression::Literal(Value::Bool(true)))
         )
     });
+    if pipeline.steps.len() < count {
+        rules.note(Rule::ConstantFolding);
+    }
 }
 
 /// Folds an expression whose parts are folded.
-fn expression(expression: &mut Expression) {
+fn expression(expression: &mut Expression, rules: &Rules) {
     if let Some(folded) = folded(expression) {
+        rules.note(Rule::ConstantFolding);
         *expression = folded;
     }
 }

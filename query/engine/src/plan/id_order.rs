@@ -4,9 +4,10 @@ use super::expression::Expression;
 use super::operator::{Operator, Pipeline};
 use super::single_rows::keeps_rows_distinct;
 use super::slots::SlotSet;
+use crate::rules::{Rule, Rules};
 
 /// Has a limit stand in place of such a sort, in the outermost pipeline of a query.
-pub fn pipeline(pipeline: &mut Pipeline) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, rules: &Rules) {
     let [_, scan, steps @ ..] = &mut pipeline.steps[..] else {
         return;
     };
@@ -35,6 +36,7 @@ pub fn pipeline(pipeline: &mut Pipeline) {
                 .first()
                 .is_some_and(|key| !key.descending && ascends(&key.expression, &ascending)) =>
             {
+                rules.note(Rule::SortElimination);
                 step.operator = Operator::Limit(limit.clone());
                 return;
             }

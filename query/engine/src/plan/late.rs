@@ -5,18 +5,19 @@ use super::expression::{Expression, Projection, Slot};
 use super::operator::{Operator, Pipeline, Step};
 use super::repeats;
 use super::slots::{SlotSet, expression_reads, may_raise};
-use crate::base::answers::Edition;
 use crate::base::repeats::Repeats;
 use crate::functions::Aggregator;
+use crate::rules::{Edition, Rule, Rules};
 
 /// Moves what a projection computes behind the ORDER BY with a LIMIT that follows it, as far as its keys do not need it.
 /// What would fail in a row that the limit drops then does not, as in Neo4j.
-pub fn pipeline(pipeline: &mut Pipeline, edition: Edition) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, rules: &Rules) {
     let mut elements = SlotSet::new();
     let mut at = 0;
     while at + 1 < pipeline.steps.len() {
         note_elements(&pipeline.steps[at].operator, &mut elements);
-        if let Some(late) = take_late(&mut pipeline.steps[at..at + 2], &elements, edition) {
+        if let Some(late) = take_late(&mut pipeline.steps[at..at + 2], &elements, rules.edition) {
+            rules.note(Rule::LateProjection);
             pipeline.steps.insert(at + 2, late);
             let is_empty = matches!(&pipeline.steps[at].operator, Operator::Project(items) if items.is_empty());
             if is_empty {
@@ -28,7 +29,7 @@ pub fn pipeline(pipeline: &mut Pipeline, edition: Edition) {
 }
 
 /// Moves each SKIP ahead of the projections between it and a sort with a limit, so that a late page costs no more of them than the first.
-pub fn skip_first(pipeline: &mut Pipeline) {
+pub(super) fn skip_first(pipeline: &mut Pipeline, rules: &Rules) {
     let mut first = None;
     for at in 0..pipeline.steps.len() {
         let step = &mut pipeline.steps[at];
@@ -38,6 +39,9 @@ pub fn skip_first(pipeline: &mut Pipeline) {
                 first.filter(|_| repeats::of_step(step) != Repeats::Never)
             }
             (Operator::Skip(_), Some(first)) => {
+                if first < at {
+                    rules.note(Rule::SkipPushdown);
+                }
                 pipeline.steps[first..=at].rotate_right(1);
                 None
             }

@@ -10,6 +10,7 @@ use super::operator::{Operator, Pipeline, Step};
 use super::slots::{SlotSet, Uses};
 use super::visit;
 use crate::functions;
+use crate::rules::{Rule, Rules};
 
 /// The variables of such a path.
 struct Path {
@@ -19,7 +20,7 @@ struct Path {
 }
 
 /// Moves each behind the steps that can do without it. One that nothing reads then is left to be dropped.
-pub fn pipeline(pipeline: &mut Pipeline) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, rules: &Rules) {
     // What this pipeline has found is seen in one view, as all of a path is.
     let (mut elements, mut walks) = (SlotSet::new(), SlotSet::new());
     for step in &pipeline.steps {
@@ -34,6 +35,9 @@ pub fn pipeline(pipeline: &mut Pipeline) {
             && elements.contains(&path.last)
         {
             let passed = path.spare(&mut pipeline.steps[at + 1..]);
+            if passed > 0 {
+                rules.note(Rule::LatePaths);
+            }
             pipeline.steps[at..=at + passed].rotate_left(1);
             let rows = pipeline.steps[at + passed - 1].rows_estimated;
             pipeline.steps[at + passed].rows_estimated = rows;

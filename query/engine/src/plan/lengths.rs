@@ -7,6 +7,7 @@ use super::rewrite::each_pipeline;
 use super::slots::SlotSet;
 use super::{Operator, Pipeline, visit};
 use crate::functions;
+use crate::rules::{Rule, Rules};
 
 /// The variable of `length(variable)`.
 fn measured(expression: &Expression) -> Option<Slot> {
@@ -20,7 +21,7 @@ fn measured(expression: &Expression) -> Option<Slot> {
 }
 
 /// Rewrites the lengths of paths that are one walk, and no columns.
-pub fn pipeline(pipeline: &mut Pipeline, columns: &SlotSet) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, columns: &SlotSet, rules: &Rules) {
     let mut other_reads = BTreeMap::<Slot, isize>::new();
     visit::all_expressions(
         pipeline,
@@ -39,6 +40,7 @@ pub fn pipeline(pipeline: &mut Pipeline, columns: &SlotSet) {
                 if let Some(walk) = measured(expression).and_then(|path| walks.get(&path))
                     && let Some(size) = functions::scalar("size")
                 {
+                    rules.note(Rule::PathLength);
                     *expression = Expression::Call(size, vec![Expression::Slot(*walk)]);
                 }
             });

@@ -8,12 +8,13 @@ use super::expression::{Expression, SubqueryResult};
 use super::operator::{Operator, Pipeline};
 use super::slots::{SlotSet, Uses, expression_reads};
 use super::visit;
+use crate::rules::{Rule, Rules};
 
 /// How many of the variables that a barrier holds are named in a plan.
 pub const SHOWN_MAX: usize = 32;
 
 /// Marks a pipeline, and turns the slots that are live behind it into those live before it.
-pub fn mark(pipeline: &mut Pipeline, live: &mut SlotSet, drop_unused: bool) {
+pub(super) fn mark(pipeline: &mut Pipeline, live: &mut SlotSet, rules: &Rules) {
     for step in pipeline.steps.iter_mut().rev() {
         visit::expressions(&mut step.operator, &mut |expression| {
             if let Expression::Subquery(inner, result) = expression {
@@ -21,26 +22,31 @@ pub fn mark(pipeline: &mut Pipeline, live: &mut SlotSet, drop_unused: bool) {
                     SubqueryResult::Collect(item) => expression_reads(item),
                     SubqueryResult::Exists | SubqueryResult::Count => SlotSet::new(),
                 };
-                mark(inner, &mut wanted, drop_unused);
+                mark(inner, &mut wanted, rules);
             }
         });
-        mark_operator(&mut step.operator, live, drop_unused);
+        mark_operator(&mut step.operator, live, rules);
     }
 }
 
-fn mark_operator(operator: &mut Operator, live: &mut SlotSet, drop_unused: bool) {
+fn mark_operator(operator: &mut Operator, live: &mut SlotSet, rules: &Rules) {
     match operator {
         Operator::Barrier { live: shown } => {
             *shown = live.iter().copied().take(SHOWN_MAX + 1).collect()
         }
-        Operator::Expand { relationship, .. } if drop_unused => {
-            *relationship = relationship.filter(|slot| live.contains(slot));
+        Operator::Expand {
+            relationship: found,
+            ..
         }
-        Operator::ExpandVariable { relationships, .. }
-        | Operator::ExpandPath { relationships, .. }
-            if drop_unused =>
-        {
-            *relationships = relationships.filter(|slot| live.contains(slot));
+        | Operator::ExpandVariable {
+            relationships: found,
+            ..
+        }
+        | Operator::ExpandPath {
+            relationships: found,
+            ..
+        } => {
+            found.take_if(|slot| !live.contains(slot) && rules.applies(Rule::UnusedRelationships));
         }
         _ => {}
     }
@@ -59,7 +65,7 @@ fn mark_operator(operator: &mut Operator, live: &mut SlotSet, drop_unused: bool)
     let wanted = &uses.fills & &*behind;
     visit::nested(operator, &mut |inner| {
         behind.extend(&wanted);
-        mark(inner, behind, drop_unused);
+        mark(inner, behind, rules);
     });
     for slot in &uses.fills {
         live.remove(slot);

@@ -13,6 +13,7 @@ use super::repeats;
 use super::slots::{SlotSet, Uses, expression_reads};
 use crate::base::repeats::Repeats;
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
 /// A part is expected to be given so many rows, and to make so many of them.
 const ROWS_BEFORE_MIN: f64 = 8.0;
@@ -25,23 +26,24 @@ const MATCHES_MIN: f64 = 2.0;
 const MATCHES_MANY: f64 = 64.0;
 
 /// Replaces each such part by one step.
-pub fn pipeline(Pipeline { steps }: &mut Pipeline) {
+pub(super) fn pipeline(Pipeline { steps }: &mut Pipeline, rules: &Rules) {
     let mut end = 0;
     while end < steps.len() {
         if drops_duplicates(&mut steps[end]) {
-            end = replace_before(steps, end);
+            end = replace_before(steps, end, rules);
         }
         end += 1;
     }
 }
 
 /// Replaces those before the step at a place, the last first, and gives its new place.
-fn replace_before(steps: &mut Vec<Step>, mut end: usize) -> usize {
+fn replace_before(steps: &mut Vec<Step>, mut end: usize, rules: &Rules) -> usize {
     for at in (end.saturating_sub(STEPS_MAX).max(1)..end).rev() {
         if !may_stand_between(&mut steps[at]) {
             break;
         }
         if let Some((count, step)) = Part::at(&steps[..=end], at).and_then(Part::replacement) {
+            rules.note(Rule::PatternFactorization);
             steps.splice(at..at + count, [step]);
             end -= count - 1;
         }

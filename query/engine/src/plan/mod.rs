@@ -36,7 +36,7 @@ pub(crate) mod path;
 mod privileges;
 pub(crate) mod purity;
 pub(crate) mod repeats;
-pub mod rewrite;
+pub(crate) mod rewrite;
 pub mod rows;
 pub mod schema;
 pub mod shared_ends;
@@ -57,14 +57,13 @@ mod whole_type;
 
 use std::sync::Arc;
 
+pub use expression::{Expression, Slot, Token};
+pub use operator::{Operator, Pipeline, Step};
 use retrograph_cypher::Span;
+pub use schema::{IndexInfo, NameKind, RowsInfo, Schema};
 
 pub use crate::base::access::Access;
 use crate::base::repeats::Repeats;
-pub use expression::{Expression, Slot, Token};
-pub use operator::{Operator, Pipeline, Step};
-pub use rewrite::Rewrites;
-pub use schema::{IndexInfo, NameKind, RowsInfo, Schema};
 
 /// A compiled query.
 #[derive(Debug)]

@@ -7,6 +7,7 @@ use super::expression::{Expression, Slot};
 use super::operator::{Operator, Pipeline};
 use super::single_rows::{distinct_node, keeps_rows_distinct};
 use super::slots::SlotSet;
+use crate::rules::{Rule, Rules};
 
 /// What is known of the rows of an aggregation.
 #[derive(Clone, Copy, Debug)]
@@ -18,7 +19,7 @@ pub struct Ordered {
 }
 
 /// Marks those of the outermost pipeline of a query. Each clause that writes has a barrier behind it.
-pub fn mark(pipeline: &mut Pipeline) {
+pub(super) fn mark(pipeline: &mut Pipeline, rules: &Rules) {
     let Some(node) = distinct_node(pipeline).filter(|_| pipeline.steps[1].rows_estimated > 1.0)
     else {
         return;
@@ -41,6 +42,7 @@ pub fn mark(pipeline: &mut Pipeline) {
                     break;
                 };
                 names = SlotSet::from_iter([slot]);
+                rules.note(Rule::StreamingAggregation);
                 *ordered = Some(Ordered {
                     by,
                     is_limited: false,
@@ -49,6 +51,9 @@ pub fn mark(pipeline: &mut Pipeline) {
             // A single node takes a bit.
             Operator::Distinct { slots, ordered_by } if slots.len() > 1 => {
                 *ordered_by = slots.iter().copied().find(|slot| names.contains(slot));
+                if ordered_by.is_some() {
+                    rules.note(Rule::StreamingAggregation);
+                }
             }
             operator if holds_all(operator) => break,
             _ => {}

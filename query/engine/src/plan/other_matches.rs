@@ -14,6 +14,7 @@ use super::purity::{all_parts, is_movable_test};
 use super::slots::expression_reads;
 use super::visit;
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
 /// With fewer matches expected for each row, they are found as quickly.
 const MATCHES_MIN: f64 = 64.0;
@@ -21,13 +22,14 @@ const MATCHES_MIN: f64 = 64.0;
 type Names = Vec<Arc<str>>;
 
 /// Replaces such steps of a pipeline, and of the patterns that its steps count.
-pub fn pipeline(Pipeline { steps }: &mut Pipeline, names: &mut Names) {
+pub(super) fn pipeline(Pipeline { steps }: &mut Pipeline, names: &mut Names, rules: &Rules) {
     let mut at = 1;
     while at < steps.len() {
         visit::expressions(&mut steps[at].operator, &mut |part| {
             if let Expression::Subquery(inner, SubqueryResult::Count) = part
                 && let Some(sum) = sum_of(inner, names)
             {
+                rules.note(Rule::CountSubtraction);
                 *part = sum;
             }
         });
@@ -36,6 +38,7 @@ pub fn pipeline(Pipeline { steps }: &mut Pipeline, names: &mut Names) {
             let is_aggregation = |step: &Step| matches!(step.operator, Operator::Aggregate { .. });
             let end = behind.iter().position(is_aggregation).unwrap_or(0);
             add_up(&mut behind[end..], count);
+            rules.note(Rule::CountSubtraction);
             steps.splice(at..at + length, replacement);
         }
         at += 1;

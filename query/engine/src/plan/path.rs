@@ -17,7 +17,7 @@ use super::cost;
 use super::expression::{Expression, Slot, TypeToken};
 use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
-use crate::base::answers::Edition;
+use crate::rules::Edition;
 
 /// What is to be found between two nodes.
 #[derive(Clone, Debug)]

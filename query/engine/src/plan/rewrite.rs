@@ -1,205 +1,164 @@
-//! Passes over a finished plan: each makes it cheaper and leaves its rows as they are.
+//! The passes over a finished plan, in their order. Each one makes the plan cheaper and leaves its rows as they are.
 //!
-//! A pass can be switched off, so that tests can compare the rows with and without it. What is not a
-//! matter of choice, the numbering of steps and the slots that blocking steps must keep, is done here
-//! as well.
+//! Each pass belongs to a [`Rule`]. What is no matter of choice, such as the numbering of the steps, is done here as well.
 
 use super::expression::{Expression, Slot};
-use super::liveness;
 use super::operator::{AggregateCall, Operator, Pipeline};
 use super::schema::Schema;
 use super::slots::{SlotSet, Uses};
 use super::{
     Access, Plan, crossed, degrees, distinct_ends, early_ends, early_sort, first_entries,
-    first_items, fold, id_order, late, late_paths, lengths, match_once, nesting, ordered,
-    other_matches, repeats, shared_ends, stored_counts, top_filter, unique_keys, unmatched, visit,
-    whole_type,
+    first_items, fold, id_order, late, late_paths, lengths, liveness, match_once, nesting, ordered,
+    other_matches, repeats, shared_ends, single_rows, stored_counts, top_filter, unique_keys,
+    unmatched, visit, whole_type,
 };
-use crate::base::answers::Edition;
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
-/// Which rewrites are made.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rewrites {
-    /// Weigh ways to find a pattern by estimates; else it is looked for in the order written.
-    pub choose_order: bool,
-    /// Take the cheapest of these ways; else the last of those that a long query would try.
-    pub cheapest_order: bool,
-    /// Look for a pattern by the conditions of later clauses, too.
-    pub push_down: bool,
-    /// Compute what is constant once.
-    pub fold_constants: bool,
-    /// Drop relationships that nothing reads.
-    pub drop_unused: bool,
-    /// Follow a variable-length pattern to its distinct ends where duplicates are dropped later.
-    pub ends_only: bool,
-    /// Answer plain counts from what the store keeps, and count rows in place of what no row lacks.
-    pub stored_counts: bool,
-    /// Add up degrees where relationships are only counted, and hold no group that is known to be complete.
-    pub degrees: bool,
-    /// Let ORDER BY know the LIMIT behind it.
-    pub top_n: bool,
-    /// Compute of the first rows of an order only what that does not need, and read no keys that a unique one implies.
-    pub late_columns: bool,
-}
-
-impl Default for Rewrites {
-    fn default() -> Self {
-        Self {
-            choose_order: true,
-            cheapest_order: true,
-            push_down: true,
-            fold_constants: true,
-            drop_unused: true,
-            ends_only: true,
-            stored_counts: true,
-            degrees: true,
-            top_n: true,
-            late_columns: true,
-        }
-    }
-}
-
-impl Rewrites {
-    /// No rewrite at all: the plan that tests compare others with.
-    #[must_use]
-    pub fn none() -> Self {
-        Self {
-            choose_order: false,
-            cheapest_order: false,
-            push_down: false,
-            fold_constants: false,
-            drop_unused: false,
-            ends_only: false,
-            stored_counts: false,
-            degrees: false,
-            top_n: false,
-            late_columns: false,
-        }
-    }
-}
-
-/// Completes a plan: makes the rewrites, finds what blocking steps keep, numbers the steps.
-pub fn finish(plan: &mut Plan, rewrites: Rewrites, schema: &dyn Schema) {
-    let edition = schema.edition();
-    plan.width = plan.slot_names.len();
-    if rewrites.fold_constants {
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| fold::pipeline(pipeline));
-    }
-    if rewrites.stored_counts {
-        each_pipeline(&mut plan.pipeline, &mut stored_counts::of_all);
-    }
-    if rewrites.stored_counts && edition >= Edition::Pairs {
-        stored_counts::of_each(&mut plan.pipeline, &mut plan.slot_names);
-        plan.width = plan.slot_names.len();
-    }
-    let may_begin_elsewhere = rewrites.choose_order && edition >= Edition::Reports;
-    if rewrites.degrees && may_begin_elsewhere {
-        whole_type::begin_at_groups(&mut plan.pipeline, schema);
-    }
-    if rewrites.degrees {
-        let names = &mut plan.slot_names;
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
-            degrees::pipeline(pipeline, names)
-        });
-        plan.width = plan.slot_names.len();
-    }
-    if rewrites.degrees && edition >= Edition::Reports {
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
-            pipeline.steps.iter_mut().for_each(degrees::unnest);
-        });
-    }
+/// Completes a plan: runs the passes, finds the slots that blocking steps keep, and numbers the steps.
+pub(crate) fn finish(plan: &mut Plan, rules: &Rules, schema: &dyn Schema) {
     let columns: SlotSet = plan.columns.iter().map(|(_, slot)| *slot).collect();
-    if rewrites.drop_unused {
-        first_entries::pipeline(&mut plan.pipeline, &columns, &mut plan.slot_names);
-        plan.width = plan.slot_names.len();
-    }
-    if rewrites.late_columns {
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
-            late::pipeline(pipeline, edition)
-        });
-    }
-    if may_begin_elsewhere {
-        whole_type::scan_relationships(&mut plan.pipeline, schema);
-    }
-    if rewrites.choose_order && edition >= Edition::Pushdown {
-        whole_type::begin_at_order(&mut plan.pipeline, schema);
-    }
-    if rewrites.stored_counts {
-        each_pipeline(&mut plan.pipeline, &mut count_rows);
-    }
-    if rewrites.drop_unused && edition >= Edition::Large {
-        lengths::pipeline(&mut plan.pipeline, &columns);
-    }
-    if rewrites.drop_unused && edition >= Edition::Seeks {
-        unused_paths(&mut plan.pipeline, &columns);
-    }
-    if rewrites.drop_unused {
-        first_items::mark(&mut plan.pipeline, &columns);
-    }
-    liveness::mark(
-        &mut plan.pipeline,
-        &mut columns.clone(),
-        rewrites.drop_unused,
-    );
-    if rewrites.ends_only {
-        early_ends::exists(&mut plan.pipeline);
-        distinct_ends::mark(plan, edition);
-    }
-    if rewrites.choose_order && edition >= Edition::Conditions {
-        shared_ends::mark(&mut plan.pipeline);
-    }
-    if rewrites.late_columns && edition >= Edition::Overlaps {
-        each_pipeline(&mut plan.pipeline, &mut early_sort::pipeline);
-    }
-    // These leave the order of rows as it is, and come behind all that may change it, so they need no edition of their own.
-    if rewrites.degrees {
-        each_pipeline(&mut plan.pipeline, &mut unmatched::pipeline);
-    }
-    if rewrites.drop_unused && edition >= Edition::Seeks {
-        each_pipeline(&mut plan.pipeline, &mut late_paths::pipeline);
-        unused_paths(&mut plan.pipeline, &columns);
-    }
-    if rewrites.ends_only {
-        each_pipeline(&mut plan.pipeline, &mut crossed::mark);
-    }
-    if rewrites.late_columns && plan.access == Access::Read {
-        top_filter::pipeline(&mut plan.pipeline);
-        unique_keys::pipeline(&mut plan.pipeline, &mut plan.slot_names, schema);
-        plan.width = plan.slot_names.len();
-    }
-    if rewrites.degrees && !plan.commits {
-        ordered::mark(&mut plan.pipeline);
-    }
-    if rewrites.late_columns {
-        each_pipeline(&mut plan.pipeline, &mut late::skip_first);
-    }
-    if rewrites.top_n && !plan.commits {
-        id_order::pipeline(&mut plan.pipeline);
-    }
-    if rewrites.ends_only && !plan.commits {
-        each_pipeline(&mut plan.pipeline, &mut match_once::pipeline);
-    }
+    reshape(plan, &columns, rules, schema);
+    liveness::mark(&mut plan.pipeline, &mut columns.clone(), rules);
+    drop_duplicates_early(plan, rules);
+    refine(plan, &columns, rules, schema);
     // The limits and lists that the last passes add leave no choice to the plan.
     plan.repeats = repeats::of(&mut plan.pipeline);
-    if rewrites.degrees {
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
-            other_matches::pipeline(pipeline, &mut plan.slot_names)
-        });
-        plan.width = plan.slot_names.len();
-    }
-    if rewrites.top_n && !plan.commits {
-        early_ends::limit_lists(&mut plan.pipeline);
-        early_ends::limit_count(&mut plan.pipeline, &columns);
-    }
+    count_less(plan, &columns, rules);
+    plan.width = plan.slot_names.len();
     plan.nests_deeply = nesting::of_pipeline(&mut plan.pipeline) > nesting::UNCHECKED_MAX;
     let mut next = 0;
     number(&mut plan.pipeline, &mut next);
     plan.step_count = next;
 }
 
+/// Runs a pass over all pipelines, if its rule is allowed.
+fn everywhere(
+    rule: Rule,
+    pipeline: &mut Pipeline,
+    rules: &Rules,
+    mut pass: impl FnMut(&mut Pipeline, &Rules),
+) {
+    if rules.allows(rule) {
+        each_pipeline(pipeline, &mut |pipeline| pass(pipeline, rules));
+    }
+}
+
+/// The passes that change which slots are read, and so come before the liveness analysis.
+fn reshape(plan: &mut Plan, columns: &SlotSet, rules: &Rules, schema: &dyn Schema) {
+    let (pipeline, names) = (&mut plan.pipeline, &mut plan.slot_names);
+    everywhere(Rule::ConstantFolding, pipeline, rules, fold::pipeline);
+    everywhere(Rule::CountStore, pipeline, rules, stored_counts::of_all);
+    if rules.allows(Rule::GroupedCountStore) {
+        stored_counts::of_each(pipeline, names, rules);
+    }
+    if rules.allows(Rule::StartAtGroupKey) {
+        whole_type::begin_at_groups(pipeline, schema, rules);
+    }
+    each_pipeline(pipeline, &mut |pipeline| {
+        let degrees = match rules.allows(Rule::CountToDegree) {
+            true => degrees::pipeline(pipeline, names, rules),
+            false => SlotSet::new(),
+        };
+        if rules.allows(Rule::AggregateElimination) {
+            single_rows::pipeline(pipeline, &degrees, rules);
+        }
+    });
+    everywhere(Rule::DegreeUnnesting, pipeline, rules, degrees::unnest);
+    if rules.allows(Rule::FirstEntries) {
+        first_entries::pipeline(pipeline, columns, names, rules);
+    }
+    everywhere(Rule::LateProjection, pipeline, rules, late::pipeline);
+    if rules.allows(Rule::RelationshipScan) {
+        whole_type::scan_relationships(pipeline, schema, rules);
+    }
+    if rules.allows(Rule::StartAtSortKey) {
+        whole_type::begin_at_order(pipeline, schema, rules);
+    }
+    everywhere(Rule::CountStar, pipeline, rules, count_rows);
+    if rules.allows(Rule::PathLength) {
+        lengths::pipeline(pipeline, columns, rules);
+    }
+    if rules.allows(Rule::UnusedPaths) {
+        unused_paths(pipeline, columns, rules);
+    }
+    if rules.allows(Rule::CollectLimit) {
+        first_items::mark(pipeline, columns, rules);
+    }
+}
+
+/// The passes that need to know which relationships nothing reads.
+fn drop_duplicates_early(plan: &mut Plan, rules: &Rules) {
+    if rules.allows(Rule::CountToExists) {
+        early_ends::exists(&mut plan.pipeline, rules);
+    }
+    if rules.allows(Rule::Reachability) {
+        distinct_ends::mark(plan, rules);
+    }
+    if rules.allows(Rule::SharedPathSearch) {
+        shared_ends::mark(&mut plan.pipeline, rules);
+    }
+    everywhere(
+        Rule::TopNPushdown,
+        &mut plan.pipeline,
+        rules,
+        early_sort::pipeline,
+    );
+}
+
+/// These passes keep the order of rows and come after all that may change it. So a new one needs no new edition.
+fn refine(plan: &mut Plan, columns: &SlotSet, rules: &Rules, schema: &dyn Schema) {
+    let (pipeline, names) = (&mut plan.pipeline, &mut plan.slot_names);
+    everywhere(Rule::AntiJoin, pipeline, rules, unmatched::pipeline);
+    everywhere(Rule::LatePaths, pipeline, rules, late_paths::pipeline);
+    if rules.allows(Rule::UnusedPaths) {
+        unused_paths(pipeline, columns, rules);
+    }
+    everywhere(Rule::OptionalFactorization, pipeline, rules, crossed::mark);
+    if rules.allows(Rule::TopNFilter) && plan.access == Access::Read {
+        top_filter::pipeline(pipeline, rules);
+    }
+    if rules.allows(Rule::GroupByUniqueKey) && plan.access == Access::Read {
+        unique_keys::pipeline(pipeline, names, schema, rules);
+    }
+    if rules.allows(Rule::StreamingAggregation) && !plan.commits {
+        ordered::mark(pipeline, rules);
+    }
+    everywhere(Rule::SkipPushdown, pipeline, rules, late::skip_first);
+    if rules.allows(Rule::SortElimination) && !plan.commits {
+        id_order::pipeline(pipeline, rules);
+    }
+    if !plan.commits {
+        everywhere(
+            Rule::PatternFactorization,
+            pipeline,
+            rules,
+            match_once::pipeline,
+        );
+    }
+}
+
+/// The passes that add limits and subqueries to counts.
+fn count_less(plan: &mut Plan, columns: &SlotSet, rules: &Rules) {
+    let (pipeline, names) = (&mut plan.pipeline, &mut plan.slot_names);
+    everywhere(
+        Rule::CountSubtraction,
+        pipeline,
+        rules,
+        |pipeline, rules| {
+            other_matches::pipeline(pipeline, names, rules);
+        },
+    );
+    if rules.allows(Rule::SubqueryLimit) && !plan.commits {
+        early_ends::limit_lists(pipeline, rules);
+    }
+    if rules.allows(Rule::CountLimit) && !plan.commits {
+        early_ends::limit_count(pipeline, columns, rules);
+    }
+}
+
 /// Builds no path that is named and never read, so that its relationships are not needed either.
-fn unused_paths(pipeline: &mut Pipeline, columns: &SlotSet) {
+fn unused_paths(pipeline: &mut Pipeline, columns: &SlotSet, rules: &Rules) {
     let mut uses = Uses::default();
     uses.pipeline(pipeline);
     let is_unused = |(slot, value): &(Slot, Expression)| {
@@ -208,15 +167,19 @@ fn unused_paths(pipeline: &mut Pipeline, columns: &SlotSet) {
             && !columns.contains(slot)
     };
     each_pipeline(pipeline, &mut |pipeline| {
+        let count = pipeline.steps.len();
         pipeline.steps.retain(|step| match &step.operator {
             Operator::Project(items) => items.is_empty() || !items.iter().all(is_unused),
             _ => true,
         });
+        if pipeline.steps.len() < count {
+            rules.note(Rule::UnusedPaths);
+        }
     });
 }
 
 /// Has rows counted where a scan has given each an element that is counted, or a pattern a path, which then need not be carried along.
-fn count_rows(pipeline: &mut Pipeline) {
+fn count_rows(pipeline: &mut Pipeline, rules: &Rules) {
     let mut found = Vec::new();
     for step in &mut pipeline.steps {
         match &mut step.operator {
@@ -235,7 +198,8 @@ fn count_rows(pipeline: &mut Pipeline) {
             }
             Operator::Aggregate { aggregates, .. } => {
                 for call in aggregates {
-                    if !call.distinct && counts_rows(call, &found) {
+                    if !call.distinct && !call.arguments.is_empty() && counts_rows(call, &found) {
+                        rules.note(Rule::CountStar);
                         (call.aggregator, call.arguments) = (Aggregator::CountRows, Vec::new());
                     }
                 }
@@ -256,7 +220,7 @@ pub(super) fn counts_rows(call: &AggregateCall, found: &[Slot]) -> bool {
 }
 
 /// Runs a pass over a pipeline and every pipeline within it, inner ones first.
-pub fn each_pipeline(pipeline: &mut Pipeline, pass: &mut dyn FnMut(&mut Pipeline)) {
+pub(crate) fn each_pipeline(pipeline: &mut Pipeline, pass: &mut dyn FnMut(&mut Pipeline)) {
     for step in &mut pipeline.steps {
         visit::nested(&mut step.operator, &mut |inner| each_pipeline(inner, pass));
         visit::expressions(&mut step.operator, &mut |expression| {

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
 use retrograph_graph::{IndexSort, Target};
 
-use crate::base::answers::{Alternative, Edition};
+use crate::base::answers::Alternative;
+use crate::rules::Edition;
 
 /// Which kind of name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -11,6 +11,7 @@ use super::purity::is_movable_test;
 use super::rewrite::each_pipeline;
 use super::slots::{SlotSet, Uses, expression_reads};
 use super::visit;
+use crate::rules::{Rule, Rules};
 
 /// Fewer rows have little to share.
 const ROWS_MIN: f64 = 10.0;
@@ -60,12 +61,14 @@ impl Sources {
     }
 
     /// Marks those of a pipeline, given the most rows that any step before has. What filters leave of these is a guess.
-    fn mark(&mut self, pipeline: &mut Pipeline, mut rows: f64) {
+    fn mark(&mut self, pipeline: &mut Pipeline, mut rows: f64, rules: &Rules) {
         for step in &mut pipeline.steps {
-            visit::nested(&mut step.operator, &mut |inner| self.mark(inner, rows));
+            visit::nested(&mut step.operator, &mut |inner| {
+                self.mark(inner, rows, rules)
+            });
             visit::expressions(&mut step.operator, &mut |expression| {
                 if let Expression::Subquery(inner, _) = expression {
-                    self.mark(inner, rows);
+                    self.mark(inner, rows, rules);
                 }
             });
             if let Operator::ShortestPath {
@@ -78,6 +81,9 @@ impl Sources {
                 *shares_ends = rows >= ROWS_MIN
                     && self.of(walk.from) != self.of(walk.to)
                     && each.iter().all(is_same_for_all_rows);
+                if *shares_ends {
+                    rules.note(Rule::SharedPathSearch);
+                }
             }
             self.note(&step.operator);
             rows = rows.max(step.rows_estimated);
@@ -86,14 +92,14 @@ impl Sources {
 }
 
 /// Marks those of a plan.
-pub fn mark(pipeline: &mut Pipeline) {
+pub(super) fn mark(pipeline: &mut Pipeline, rules: &Rules) {
     let mut has_any = false;
     each_pipeline(pipeline, &mut |pipeline| {
         let mut operators = pipeline.steps.iter().map(|step| &step.operator);
         has_any |= operators.any(|operator| matches!(operator, Operator::ShortestPath { .. }));
     });
     if has_any {
-        Sources::default().mark(pipeline, 1.0);
+        Sources::default().mark(pipeline, 1.0, rules);
     }
 }
 

@@ -9,10 +9,11 @@ use super::expression::{Expression, Slot};
 use super::operator::{AggregateCall, Operator, Pipeline};
 use super::slots::SlotSet;
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
 /// Replaces the first aggregation of a pipeline if its groups have one row each. `numbers` are slots that hold an
 /// integer in every row.
-pub fn pipeline(pipeline: &mut Pipeline, numbers: &SlotSet) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, numbers: &SlotSet, rules: &Rules) {
     let Some(node) = distinct_node(pipeline) else {
         return;
     };
@@ -31,6 +32,7 @@ pub fn pipeline(pipeline: &mut Pipeline, numbers: &SlotSet) {
                 if keys.iter().any(|(_, key)| is_key(key))
                     && let Some(values) = values
                 {
+                    rules.note(Rule::AggregateElimination);
                     let mut items = std::mem::take(keys);
                     items.extend(values);
                     step.operator = Operator::Project(items);

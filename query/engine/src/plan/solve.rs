@@ -12,14 +12,14 @@
 use retrograph_graph::ids::Direction;
 
 use super::access::{Access, Candidates};
-use super::cost;
 use super::expression::{Expression, LabelToken, LoopId, Slot};
 use super::graph::{Length, PatternRelationship, QueryGraph};
 use super::operator::{Operator, Pipeline, Step, Walk};
 use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
-use super::whole_path;
-use crate::base::answers::{Edition, Opening};
+use super::{cost, whole_path};
+use crate::base::answers::Opening;
+use crate::rules::{Edition, Rule, RuleSet, Rules};
 
 mod alternatives;
 mod arms;
@@ -49,6 +49,8 @@ pub struct Solution {
     pub rows: f64,
     /// What the steps cost, in rows walked.
     pub cost: f64,
+    /// The rules that have shaped the steps.
+    pub rules: RuleSet,
 }
 
 impl Solution {
@@ -76,10 +78,17 @@ pub struct Setting<'a> {
     pub clause: u16,
     /// The rows that come in.
     pub rows: f64,
-    /// Whether to weigh ways to begin; else the order written decides, for differential tests.
-    pub choose_order: bool,
+    /// Which rules may be used.
+    pub rules: &'a Rules,
     /// Whether nobody waits for the plan any more. It is then left unfinished.
     pub is_stopped: &'a dyn Fn() -> bool,
+}
+
+impl Setting<'_> {
+    /// Whether join orders are weighed, and a rule that is a part of that may be used.
+    pub fn weighs(&self, rule: Rule) -> bool {
+        self.rules.allows(Rule::JoinOrder) && self.rules.allows(rule)
+    }
 }
 
 /// Plans a query graph, given the slots that have values: in the order with an opening, or else in the cheapest.
@@ -104,6 +113,7 @@ pub fn solve(
         steps: solver.steps,
         rows: solver.rows,
         cost: solver.cost,
+        rules: solver.applied,
     }
 }
 
@@ -134,6 +144,8 @@ struct Solver<'a> {
     has_sought_list: bool,
     /// Whether any node that can be sought is taken to be a hub: it is sought only to be connected, and then is not walked to.
     avoids_hubs: bool,
+    /// The rules that have shaped the steps so far.
+    applied: RuleSet,
 }
 
 /// What to do next.
@@ -164,6 +176,7 @@ impl<'a> Solver<'a> {
             is_patient: true,
             has_sought_list: false,
             avoids_hubs: false,
+            applied: RuleSet::default(),
         };
         if !graph.drawn.is_empty() {
             solver
@@ -172,7 +185,7 @@ impl<'a> Solver<'a> {
             solver.push(Operator::Project(graph.drawn.clone()));
         }
         solver.check_bound_nodes();
-        if graph.is_merged && setting.choose_order {
+        if graph.is_merged && setting.weighs(Rule::JoinOrder) {
             solver.find_unique_neighbours();
         }
         solver
@@ -436,7 +449,9 @@ impl<'a> Solver<'a> {
                 continue;
             }
             let access = self.access(node);
-            if access.is_seek && self.setting.choose_order && !self.pairs_lists(node.slot, &access)
+            if access.is_seek
+                && self.setting.weighs(Rule::JoinOrder)
+                && !self.pairs_lists(node.slot, &access)
             {
                 let connecting = self.connecting(node.slot);
                 let cost = match self.avoids_hubs && access.is_unique && connecting <= 1.0 {
@@ -524,7 +539,7 @@ impl<'a> Solver<'a> {
 
     /// Plays each start through to where walking from it ends and takes the cheapest.
     fn best_start(&self, starts: Vec<Move>) -> Option<Move> {
-        if starts.len() < 2 || !self.setting.choose_order {
+        if starts.len() < 2 || !self.setting.weighs(Rule::JoinOrder) {
             return starts.into_iter().next();
         }
         let mut best: Option<(f64, Move)> = None;
@@ -574,6 +589,11 @@ impl<'a> Solver<'a> {
         }
         for solved in &access.solved {
             self.placed[*solved] = true;
+        }
+        match access.operator {
+            Operator::Union(_) => self.applied.insert(Rule::IndexUnion),
+            Operator::Apply { .. } => self.applied.insert(Rule::SemiJoinReordering),
+            _ => {}
         }
         self.push(access.operator);
         self.judge_narrowed(&access.narrowed);

@@ -8,9 +8,10 @@ use super::expression::{Comparison, Expression, PathPart, Slot};
 use super::graph::{Length, QueryGraph};
 use super::slots::Earlier;
 use super::visit::parts_first;
+use crate::rules::{Rule, Rules};
 
 /// Puts the conditions of a pattern in the plain words.
-pub fn respell(graph: &mut QueryGraph, earlier: Earlier) {
+pub(crate) fn respell(graph: &mut QueryGraph, earlier: Earlier, rules: &Rules) {
     for mut predicate in std::mem::take(&mut graph.predicates) {
         let mut is_changed = false;
         parts_first(&mut predicate.expression, &mut |part| {
@@ -19,7 +20,11 @@ pub fn respell(graph: &mut QueryGraph, earlier: Earlier) {
                 (*part, is_changed) = (Expression::Slot(node), true);
             }
         });
-        match alternatives(&predicate.expression) {
+        let either = alternatives(&predicate.expression);
+        if is_changed || either.is_some() {
+            rules.note(Rule::PredicateNormalization);
+        }
+        match either {
             Some(either) => graph.demand(either, predicate.in_where),
             None if is_changed => graph.demand(predicate.expression, predicate.in_where),
             None => graph.predicates.push(predicate),

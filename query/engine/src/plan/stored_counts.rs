@@ -7,6 +7,7 @@ use super::expression::{Expression, LabelToken, Slot, TypeToken};
 use super::operator::{Operator, Pipeline, Step};
 use super::rewrite::counts_rows;
 use super::visit;
+use crate::rules::{Rule, Rules};
 
 /// A count that the store keeps.
 #[derive(Clone, Debug)]
@@ -23,7 +24,7 @@ pub enum StoredCount {
 
 /// `MATCH (n:L) RETURN count(*)` and `MATCH ()-[r:T]->() RETURN count(r)`: nothing but a scan and a
 /// count of its rows.
-pub fn of_all(pipeline: &mut Pipeline) {
+pub(super) fn of_all(pipeline: &mut Pipeline, rules: &Rules) {
     let [unit, scan, aggregate, ..] = &pipeline.steps[..] else {
         return;
     };
@@ -62,12 +63,13 @@ pub fn of_all(pipeline: &mut Pipeline) {
         id: 0,
         rows_estimated: 1.0,
     };
+    rules.note(Rule::CountStore);
     pipeline.steps.splice(1..3, [step]);
 }
 
 /// `MATCH ()-[r]->() RETURN type(r), count(*)` and `MATCH (n) UNWIND labels(n) AS label RETURN DISTINCT label`: a query that wants no
 /// more of the elements than how many have each name.
-pub fn of_each(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
+pub(super) fn of_each(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, rules: &Rules) {
     let Ok(free) = u16::try_from(names.len() + 1) else {
         return;
     };
@@ -112,6 +114,7 @@ pub fn of_each(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
     if !only_count(&behind, name, &found, false) {
         return;
     }
+    rules.note(Rule::GroupedCountStore);
     add_up(&mut behind, number);
     names.extend(["count", "type"].map(Arc::from));
     let step = Step {

@@ -5,6 +5,7 @@ use std::ops::Bound;
 use super::expression::{Expression, KeyToken, LabelToken, Slot};
 use super::operator::{Operator, Seek, Step};
 use super::schema::{IndexInfo, Schema};
+use crate::rules::{Rule, Rules};
 
 /// Fewer nodes are scanned sooner than an index is entered.
 pub const NODES_MIN: u64 = 8192;
@@ -69,7 +70,7 @@ pub fn index_on(label: &LabelToken, key: &KeyToken, schema: &dyn Schema) -> Opti
 
 /// Has an index read in place of the scan, where steps end as those of `MATCH (n:L) WHERE n.key IS NOT NULL … ORDER BY n.key
 /// LIMIT …` do. With other filters it might be read to its end, which takes far longer than a scan.
-pub fn seek_in_place_of_scan(steps: &mut [Step], schema: &dyn Schema) {
+pub(crate) fn seek_in_place_of_scan(steps: &mut [Step], schema: &dyn Schema, rules: &Rules) {
     let is_before =
         |step: &Step| !matches!(step.operator, Operator::Project(_) | Operator::Sort { .. });
     if let Some(filter @ 1..) = steps.iter().rposition(is_before)
@@ -82,6 +83,7 @@ pub fn seek_in_place_of_scan(steps: &mut [Step], schema: &dyn Schema) {
         && behind(*node, &steps[filter..]).is_some_and(|top| top.key.name == key.name)
         && let Some(index) = index_on(label, key, schema)
     {
+        rules.note(Rule::OrderedIndexSeek);
         steps[filter - 1].operator = Operator::SeekNodes {
             node: *node,
             index: index.id,

@@ -12,6 +12,7 @@ use super::operator::{AggregateCall, Found, Operator, Pipeline, SortKey, Step};
 use super::purity::{is_movable, is_movable_test, is_steady};
 use super::slots::{SlotSet, expression_reads, may_raise};
 use crate::functions::Aggregator;
+use crate::rules::{Rule, Rules};
 
 /// Fewer rows are not worth it.
 const ROWS_MIN: f64 = 256.0;
@@ -20,7 +21,7 @@ const ROWS_MIN: f64 = 256.0;
 const STEPS_MAX: usize = 64;
 
 /// Puts a filter ahead of the first sort with a limit, in the outermost pipeline of a query that only reads.
-pub fn pipeline(pipeline: &mut Pipeline) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, rules: &Rules) {
     let mut sorts = pipeline.steps.iter().enumerate();
     let sort = sorts.find_map(|(at, step)| match &step.operator {
         Operator::Sort {
@@ -33,6 +34,7 @@ pub fn pipeline(pipeline: &mut Pipeline) {
         && is_steady(limit)
         && let Some((place, expression)) = earliest(&pipeline.steps[..at], &key.expression)
     {
+        rules.note(Rule::TopNFilter);
         let operator = Operator::TopFilter {
             key: SortKey {
                 expression,

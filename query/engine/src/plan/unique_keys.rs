@@ -14,6 +14,7 @@ use super::schema::Schema;
 use super::slots::Uses;
 use crate::functions::Aggregator;
 use crate::functions::internal::IS_UNIQUE;
+use crate::rules::{Rule, Rules};
 
 /// Fewer rows are hashed as quickly.
 const ROWS_MIN: f64 = 1_000.0;
@@ -47,7 +48,12 @@ impl Nodes {
 }
 
 /// Rewrites the aggregations of the outermost pipeline of a query that only reads.
-pub fn pipeline(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, schema: &dyn Schema) {
+pub(super) fn pipeline(
+    pipeline: &mut Pipeline,
+    names: &mut Vec<Arc<str>>,
+    schema: &dyn Schema,
+    rules: &Rules,
+) {
     let (mut nodes, mut at) = (Nodes::default(), 0);
     while let [before, step, ..] = &mut pipeline.steps[at..] {
         at += 1;
@@ -62,7 +68,10 @@ pub fn pipeline(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, schema: &dyn
             let taken = nodes.0.iter().filter_map(|(node, labels)| {
                 group_by_node((*node, labels), (keys, aggregates), names, schema)
             });
-            let taken = taken.flatten().collect();
+            let taken: Items = taken.flatten().collect();
+            if !taken.is_empty() {
+                rules.note(Rule::GroupByUniqueKey);
+            }
             read_late(taken, pipeline, at);
         }
     }

@@ -8,9 +8,10 @@ use super::expression::{Expression, Slot, SubqueryResult};
 use super::match_once::has_many_matches;
 use super::operator::{Operator, Pipeline};
 use super::slots::{expression_reads, hops};
+use crate::rules::{Rule, Rules};
 
 /// Replaces each such pair of steps, if the pattern is one step long, and cannot fail or looks for a later one among many.
-pub fn pipeline(pipeline: &mut Pipeline) {
+pub(super) fn pipeline(pipeline: &mut Pipeline, rules: &Rules) {
     for at in 1..pipeline.steps.len() {
         if let [optional, filter, ..] = &mut pipeline.steps[at - 1..]
             && let Operator::Optional {
@@ -20,6 +21,7 @@ pub fn pipeline(pipeline: &mut Pipeline) {
             && matches!(**of, Expression::Slot(slot) if finds(inner, slot))
             && (matches!(hops(inner), Some(0 | 1)) || asks_for_extreme(inner))
         {
+            rules.note(Rule::AntiJoin);
             let null = |slot: &Slot| (*slot, Expression::Literal(Value::Null));
             filter.operator = Operator::Project(introduced.iter().map(null).collect());
             let exists = Expression::Subquery(inner.clone().into(), SubqueryResult::Exists);

@@ -10,7 +10,7 @@ use super::expression::{Expression, LabelToken, Slot, TypeToken};
 use super::operator::{Operator, Pipeline, Step, Walk};
 use super::schema::Schema;
 use super::{cost, top, visit};
-use crate::base::answers::Edition;
+use crate::rules::{Edition, Rule, Rules};
 
 /// The part of the relationships that a walk has to find at least.
 const FOUND_MIN: f64 = 0.5;
@@ -166,7 +166,7 @@ impl End {
 
 /// Has a query walk from the end for which it counts, so that [degrees](super::degrees) can answer; and from either if it groups by
 /// both, so that its groups are [ordered](super::ordered).
-pub fn begin_at_groups(pipeline: &mut Pipeline, schema: &dyn Schema) {
+pub(super) fn begin_at_groups(pipeline: &mut Pipeline, schema: &dyn Schema, rules: &Rules) {
     let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
         return;
     };
@@ -191,12 +191,13 @@ pub fn begin_at_groups(pipeline: &mut Pipeline, schema: &dyn Schema) {
         (nodes * RELATIONSHIPS_PER_NODE_MIN <= all).then_some((direction, nodes))
     });
     if let Some((direction, nodes)) = chosen {
+        rules.note(Rule::StartAtGroupKey);
         pattern.walk(pipeline, direction, nodes);
     }
 }
 
 /// Has a query walk from the end by which it wants its first rows, if an index has that order and most of these nodes have a row.
-pub fn begin_at_order(pipeline: &mut Pipeline, schema: &dyn Schema) {
+pub(super) fn begin_at_order(pipeline: &mut Pipeline, schema: &dyn Schema, rules: &Rules) {
     let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
         return;
     };
@@ -218,12 +219,13 @@ pub fn begin_at_order(pipeline: &mut Pipeline, schema: &dyn Schema) {
         .then_some((direction, nodes))
     });
     if let Some((direction, nodes)) = chosen {
+        rules.note(Rule::StartAtSortKey);
         pattern.walk(pipeline, direction, nodes);
     }
 }
 
 /// Has a query scan the relationships, if it aggregates or sorts their properties. The lists of nodes name them in no order.
-pub fn scan_relationships(pipeline: &mut Pipeline, schema: &dyn Schema) {
+pub(super) fn scan_relationships(pipeline: &mut Pipeline, schema: &dyn Schema, rules: &Rules) {
     let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
         return;
     };
@@ -236,6 +238,7 @@ pub fn scan_relationships(pipeline: &mut Pipeline, schema: &dyn Schema) {
     {
         return;
     }
+    rules.note(Rule::RelationshipScan);
     let scan = Operator::ScanRelationships {
         relationship: pattern.relationship,
         start: pattern.ends[0].node,

@@ -11,7 +11,7 @@
 //! ```
 //!
 //! Here that is `ProduceResults ← Filter ← ScanNodes`. The table itself goes along as
-//! `string-representation`, which is what shells print.
+//! `string-representation`, which is what shells print. The optimiser rules that applied go along as `rules`.
 
 use std::iter::Peekable;
 
@@ -70,6 +70,8 @@ pub fn of(summary: &Summary) -> Option<(&'static str, Map)> {
         _ => Map::new(),
     };
     arguments.insert("string-representation".to_owned(), text.into());
+    let rules = summary.rules.iter().map(|rule| rule.name().into());
+    arguments.insert("rules".to_owned(), Value::List(rules.collect()));
     root.insert("args".to_owned(), arguments.into());
     Some((if is_profiled { "profile" } else { "plan" }, root))
 }
@@ -90,7 +92,7 @@ fn last_of(mut steps: Vec<Step>) -> Vec<Step> {
 
 /// Reads the table. Numbers stand under the end of their titles.
 fn read(text: &str) -> Vec<Step> {
-    let mut lines = text.lines();
+    let mut lines = text.lines().take_while(|line| !line.is_empty());
     let Some(head) = lines.next() else {
         return Vec::new();
     };

@@ -4,7 +4,6 @@ use retrograph_graph::ids::KeyId;
 use retrograph_graph::{IndexSort, Target};
 
 use super::Order;
-use crate::base::answers::Edition;
 use crate::plan::access::ids_of;
 use crate::plan::expression::Comparison;
 use crate::plan::graph::{Length, PatternNode, PatternRelationship};
@@ -13,6 +12,7 @@ use crate::plan::schema::RowsInfo;
 use crate::plan::slots::expression_reads;
 use crate::plan::versions::{Sought, SoughtBy};
 use crate::plan::{Expression, Slot};
+use crate::rules::Edition;
 
 impl Order<'_, '_, '_> {
     /// About how many versions of nodes a start has to look at, and what it is sought by.

@@ -16,6 +16,7 @@ use crate::exec::number_map::NumberMap;
 use crate::exec::vector::Vector;
 use crate::plan::purity::is_steady;
 use crate::plan::{Expression, Slot};
+use crate::rules::Rule;
 
 /// Fewer groups are found as quickly by their keys.
 const GROUPS_MIN: usize = 256;
@@ -62,7 +63,11 @@ impl NodeGroups {
         let count = groups.count();
         match self {
             Self::Waiting(rows)
-                if count < GROUPS_MIN || *rows <= count + count / GROUPS_PER_REPEAT_MAX =>
+                if count < context.rules.threshold(GROUPS_MIN, 0)
+                    || !context.rules.allows(Rule::GroupByNode)
+                    || context
+                        .rules
+                        .threshold(*rows <= count + count / GROUPS_PER_REPEAT_MAX, false) =>
             {
                 *rows += batch.rows;
             }
@@ -75,7 +80,10 @@ impl NodeGroups {
             Self::Kept(_) | Self::Unused => {}
         }
         match self {
-            Self::Kept(known) => known.of_rows(keys, groups, batch, context),
+            Self::Kept(known) => {
+                context.rules.note(Rule::GroupByNode);
+                known.of_rows(keys, groups, batch, context)
+            }
             _ => Ok(None),
         }
     }

@@ -71,6 +71,7 @@ impl<'a> Context<'a> {
             parameters,
             width,
             planner,
+            rules,
             caller,
             drops_failing_rows,
             nests_deeply,
@@ -86,7 +87,7 @@ impl<'a> Context<'a> {
         };
         move |limits, run| {
             let read = views.reads[0].clone();
-            let mut context = Context::new(read, parameters, limits, &times, width, planner);
+            let mut context = Context::new(read, parameters, limits, &times, width, planner, rules);
             context.views = Views {
                 reads: views.reads.iter().map(GraphRead::noting_apart).collect(),
                 deleted: Arc::clone(&views.deleted),

@@ -18,9 +18,15 @@ use crate::exec::context::Context;
 use crate::exec::made::if_possible;
 use crate::plan::purity::{all_parts, reads_ends};
 use crate::plan::{Operator, Step};
+use crate::rules::Rule;
 
 /// A hub has about so many hits or more.
-pub(in crate::exec) const HUB_HITS: usize = 64;
+const HUB_HITS: usize = 64;
+
+/// That number, or the lowered one of tests.
+pub(in crate::exec) fn hub_hits(context: &Context<'_>) -> usize {
+    context.rules.threshold(HUB_HITS, 2)
+}
 
 /// Between hubs with tables, so many rows at most are read at once.
 pub(in crate::exec) const RUN_ROWS_MAX: usize = 64;
@@ -97,7 +103,9 @@ impl<'b> Hubs<'b> {
             Some(join) => join.due.is_some(),
             None => {
                 let next = self.steps.first().map(|step| &step.operator);
-                matches!(next, Some(Operator::Filter(_))) && context.ticks() > TICKS_MIN
+                matches!(next, Some(Operator::Filter(_)))
+                    && context.ticks() > context.rules.threshold(TICKS_MIN, 0)
+                    && context.rules.allows(Rule::HubHashJoin)
             }
         }
     }
@@ -109,10 +117,11 @@ impl<'b> Hubs<'b> {
         rows: impl ExactSizeIterator<Item = u32> + Clone,
         context: &Context<'_>,
     ) -> Vec<u32> {
-        if rows.len() <= HUB_HITS / 2 || !self.takes_visits(context) {
+        let step = hub_hits(context) / 2;
+        if rows.len() <= step || !self.takes_visits(context) {
             return Vec::new();
         }
-        let some = rows.step_by(HUB_HITS / 2);
+        let some = rows.step_by(step);
         let pairs = some.clone().zip(some.skip(1));
         let mut rows = Vec::from_iter(pairs.filter_map(|(row, next)| (row == next).then_some(row)));
         rows.dedup();
@@ -185,6 +194,7 @@ impl<'b> Hubs<'b> {
         let Some(hits) = table.find(hashes[at].1) else {
             return Ok(None);
         };
+        context.rules.note(Rule::HubHashJoin);
         context.tick(hits.len())?;
         match tables.has_changed && !hits.is_empty() {
             true => self.source.still_found(origin, hits, context).map(Some),
@@ -234,7 +244,7 @@ impl HubJoin {
         }
         let visits = self.visits.entry(hub.clone()).or_default();
         *visits = visits.saturating_add(1);
-        let is_due = *visits >= due && visits.is_power_of_two();
+        let is_due = *visits >= context.rules.threshold(due, 1) && visits.is_power_of_two();
         if is_due && !self.build((hub, hits_max), source, context)? && self.tables.is_none() {
             self.put_off(context);
         }

@@ -23,6 +23,7 @@ use crate::exec::scan::{NodeScan, node_expander};
 use crate::functions::internal::HAS_LABELS;
 use crate::plan::slots::SlotSet;
 use crate::plan::{Expression, Operator, Slot, Step};
+use crate::rules::Rule;
 
 /// What a hash of a node takes in a table, and while that is built.
 const NODE_BYTES: usize = 40;
@@ -54,7 +55,7 @@ pub(in crate::exec) fn scan(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    if batch.width() == 0 {
+    if batch.width() == 0 || !context.rules.allows(Rule::NodeHashJoin) {
         return scan.draw(batch, context, rest);
     }
     let key = (address(rest.steps()), scan.label);
@@ -87,6 +88,7 @@ fn draw_rows(
             .conditions
             .row_hashes(table.nodes.len(), batch, context)?
     {
+        context.rules.note(Rule::NodeHashJoin);
         return table.draw(&hashes, scan, batch, context, rest);
     }
     if batch.rows == 1 || is_small {
@@ -142,7 +144,8 @@ impl NodeJoin {
         context: &mut Context<'_>,
     ) -> Result<bool, QueryError> {
         let Some(table) = &mut self.table else {
-            let cost = ROW_TICKS * context.read().estimate_nodes(scan.label);
+            let cost =
+                context.rules.threshold(ROW_TICKS, 0) * context.read().estimate_nodes(scan.label);
             return Ok(self.spent <= cost || self.build(scan, context)?);
         };
         let Some(changed) = table.watch.advance(context.read()) else {

@@ -22,6 +22,7 @@ use crate::exec::memo::{View, address, view_of};
 use crate::exec::pipeline::{Flow, Rest, State, run_nested, states_of};
 use crate::exec::vector::Vector;
 use crate::plan::{Operator, Slot, Step};
+use crate::rules::Rule;
 
 /// No table is tried before so much work.
 const TICKS_MIN: u64 = 1024;
@@ -57,22 +58,26 @@ struct Table {
 /// Whether it is worth a look if a step begins a join.
 #[inline]
 pub(in crate::exec) fn may_begin(step: &Step, batch: &Batch, context: &Context<'_>) -> bool {
-    let coming = batch.rows as u64 * RUN_TICKS;
-    match step.operator {
-        Operator::ScanNodes { .. }
-        | Operator::ScanLabels { .. }
-        | Operator::SeekNodes { .. }
-        | Operator::SeekRows(_)
-        | Operator::SeekNodeIds { .. }
-        | Operator::ScanRelationships { .. }
-        | Operator::Union(_)
-        | Operator::Apply { .. } => coming + context.ticks() > TICKS_MIN,
-        _ => {
-            coming > TICKS_MIN
-                && anchor(step)
-                    .is_some_and(|slot| matches!(batch.column(slot), Vector::Constant(_)))
+    let (coming, ticks_min) = (
+        batch.rows as u64 * RUN_TICKS,
+        context.rules.threshold(TICKS_MIN, RUN_TICKS),
+    );
+    context.rules.allows(Rule::PatternHashJoin)
+        && match step.operator {
+            Operator::ScanNodes { .. }
+            | Operator::ScanLabels { .. }
+            | Operator::SeekNodes { .. }
+            | Operator::SeekRows(_)
+            | Operator::SeekNodeIds { .. }
+            | Operator::ScanRelationships { .. }
+            | Operator::Union(_)
+            | Operator::Apply { .. } => coming + context.ticks() > ticks_min,
+            _ => {
+                coming > ticks_min
+                    && anchor(step)
+                        .is_some_and(|slot| matches!(batch.column(slot), Vector::Constant(_)))
+            }
         }
-    }
 }
 
 /// Runs a step for the rows of a batch: as a join, if it begins one and that pays.
@@ -141,6 +146,7 @@ impl PatternJoin {
                     .conditions
                     .row_hashes(table.hashes.len(), &batch, context)?
         {
+            context.rules.note(Rule::PatternHashJoin);
             return self.draw(table, &hashes, &batch, context, rest);
         }
         if batch.rows > 1 && self.due < u64::MAX {
@@ -172,10 +178,21 @@ impl PatternJoin {
             context.resize_memo(&mut self.charged, 0);
             (self.table, self.spent) = (None, 0);
         }
-        if self.table.is_some() || self.spent < self.due {
+        let is_first_try = self.due == TICKS_MIN;
+        let due = if is_first_try {
+            context.rules.threshold(TICKS_MIN, RUN_TICKS)
+        } else {
+            self.due
+        };
+        if self.table.is_some() || self.spent < due {
             return Ok(());
         }
-        let (ticks, room) = (self.spent / TRIED_PART, context.memo_room());
+        let (ticks, room) = (
+            self.spent
+                .max(context.rules.threshold(0, TICKS_MIN * TRIED_PART))
+                / TRIED_PART,
+            context.memo_room(),
+        );
         let built = context.attempt(self.part.width, ticks, |context| {
             self.build(ticks / ROW_TICKS, room, context)
         });

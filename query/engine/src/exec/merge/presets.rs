@@ -10,6 +10,7 @@ use crate::exec::made::if_possible;
 use crate::plan::operator::Update;
 use crate::plan::purity::all_parts;
 use crate::plan::{Expression, Slot};
+use crate::rules::Rule;
 
 /// A new element, a key, and its value.
 type Setting<'p> = (Slot, &'p str, &'p Expression);
@@ -23,7 +24,9 @@ impl<'p> Merge<'p> {
         context: &mut Context<'_>,
     ) -> Result<Vec<Preset<'p>>, QueryError> {
         // At a stated time a null is a change, too.
-        let Some(settings) = self.settings().filter(|_| context.stated.valid.is_none()) else {
+        let Some(settings) = self.settings().filter(|_| {
+            context.stated.valid.is_none() && context.rules.allows(Rule::OnCreateFolding)
+        }) else {
             return Ok(Vec::new());
         };
         let mut presets = Vec::with_capacity(settings.len());
@@ -36,6 +39,9 @@ impl<'p> Merge<'p> {
                 key,
                 values: values.into_owned(),
             });
+        }
+        if !presets.is_empty() {
+            context.rules.note(Rule::OnCreateFolding);
         }
         Ok(presets)
     }

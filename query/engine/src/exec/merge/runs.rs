@@ -19,6 +19,7 @@ use crate::exec::vector::Vector;
 use crate::plan::operator::{CreatedType, Update};
 use crate::plan::purity::{all_parts, is_local};
 use crate::plan::{Expression, Slot};
+use crate::rules::Rule;
 
 /// The rows of a batch, in runs.
 pub(super) struct Runs {
@@ -41,7 +42,9 @@ struct Given<'p> {
 impl Runs {
     pub(super) fn of(merge: &Merge<'_>, batch: &Batch, context: &mut Context<'_>) -> Self {
         let count = batch.rows as u32;
-        let given = (count > 1).then(|| Given::of(merge)).flatten();
+        let given = (count > 1 && context.rules.allows(Rule::MergeBatching))
+            .then(|| Given::of(merge))
+            .flatten();
         // An error is raised in the turn of its row.
         let found = (given.filter(|given| given.stays_apart(merge)))
             .and_then(|given| Some((given.columns(batch, context)?, given)));
@@ -51,6 +54,7 @@ impl Runs {
                 firsts: (0..count).collect(),
             };
         };
+        context.rules.note(Rule::MergeBatching);
         let keys = given.keys(&columns, batch.rows);
         // What is made for a time need not be found at its beginning.
         let may_repeat = context.stated.valid.is_none();

@@ -10,6 +10,7 @@ use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::vector::Vector;
 use crate::plan::{Operator, Pipeline};
+use crate::rules::Rule;
 
 const ROWS_MAX: usize = 64;
 
@@ -26,7 +27,11 @@ pub(super) fn exist(
     else {
         return Ok(None);
     };
-    if batch.rows > ROWS_MAX || !walk.into || !walk.distinct_from.is_empty() {
+    if !context.rules.allows(Rule::NeighbourTest)
+        || batch.rows > ROWS_MAX
+        || !walk.into
+        || !walk.distinct_from.is_empty()
+    {
         return Ok(None);
     }
     let (node, direction, others) = match [walk.from, walk.to].map(|end| batch.column(end)) {
@@ -50,6 +55,7 @@ pub(super) fn exist(
     let Some(found) = found else {
         return Ok(None);
     };
+    context.rules.note(Rule::NeighbourTest);
     context.count_rows(Some(first.id), batch.rows);
     context.count_rows(
         Some(step.id),

@@ -16,6 +16,7 @@ use crate::exec::filters::Filters;
 use crate::exec::id_set::IdSet;
 use crate::plan::Slot;
 use crate::plan::versions::{Axis, Find, VersionsNode, VersionsWalk};
+use crate::rules::Rule;
 
 /// A search that has looked at fewer elements is not narrowed.
 const LOOKS_MIN: usize = 64;
@@ -94,7 +95,14 @@ impl Search<'_, '_, '_, '_> {
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         self.narrowing.looks += count;
-        match self.narrowing.looks >= self.narrowing.due.max(LOOKS_MIN) && !self.sees_own_writes() {
+        let due = self
+            .narrowing
+            .due
+            .max(context.rules.threshold(LOOKS_MIN, 1));
+        match self.narrowing.looks >= due
+            && !self.sees_own_writes()
+            && context.rules.applies(Rule::HistoryNarrowing)
+        {
             true => self.narrow(context),
             false => Ok(()),
         }

@@ -6,11 +6,11 @@
 use super::exists::{all_conditions, is_plain};
 use super::finding::none_holds;
 use super::{RUN_COST, Solution, Solver, is_scan, orders};
-use crate::base::answers::Edition;
 use crate::plan::expression::Expression;
 use crate::plan::graph::{Length, QueryGraph};
 use crate::plan::operator::{Operator, Step};
 use crate::plan::purity::is_steady;
+use crate::rules::Rule;
 
 /// Planning takes time by the product of the arms, the relationships, and the conditions that are weighed.
 const ARMS_MAX: usize = 8;
@@ -23,9 +23,7 @@ const GAIN_MIN: f64 = 2.0;
 impl Solver<'_> {
     /// A union from here on, if that costs clearly less than so much.
     pub(super) fn by_arms(&self, planned: f64) -> Option<Solution> {
-        let is_weighed = self.setting.choose_order
-            && self.setting.schema.edition() >= Edition::Conditions
-            && !self.is_large();
+        let is_weighed = self.setting.weighs(Rule::OrExpansion) && !self.is_large();
         let places = (0..self.graph.predicates.len()).filter(|_| is_weighed);
         let ors = places.filter_map(|place| Some((place, self.arms(place)?)));
         let unions = (ors.take(CONDITIONS_MAX))
@@ -72,7 +70,12 @@ impl Solver<'_> {
             id: 0,
             rows_estimated: rows,
         }];
-        (cost < limit).then_some(Solution { steps, rows, cost })
+        (cost < limit).then_some(Solution {
+            steps,
+            rows,
+            cost,
+            rules: [Rule::OrExpansion].into_iter().collect(),
+        })
     }
 }
 

@@ -5,7 +5,6 @@ use std::ops::Bound;
 use retrograph_graph::value::Value;
 
 use super::Solver;
-use crate::base::answers::Edition;
 use crate::plan::access::{self, Access, Candidates};
 use crate::plan::expression::{Comparison, Expression, Slot};
 use crate::plan::graph::{PatternNode, QueryGraph};
@@ -13,6 +12,7 @@ use crate::plan::operator::{Ids, Operator, Pipeline, Seek, Step};
 use crate::plan::overlap::Overlap;
 use crate::plan::purity::{is_movable_test, is_steady};
 use crate::plan::slots::expression_reads;
+use crate::rules::{Edition, Rule};
 
 /// An OR of more arms is left to a filter: each branch of a union tests all arms before its own.
 const ARMS_MAX: usize = 32;
@@ -31,7 +31,7 @@ impl Solver<'_> {
     pub(super) fn access(&self, node: &PatternNode) -> Access {
         let schema = self.setting.schema;
         let mut best = access::best(schema, node, &self.candidates());
-        if !self.setting.choose_order || schema.edition() < Edition::Seeks {
+        if !self.setting.weighs(Rule::JoinOrder) || schema.edition() < Edition::Seeks {
             return best;
         }
         let is_joined = self.is_joined(node.slot);
@@ -47,6 +47,9 @@ impl Solver<'_> {
             };
             best = access::best(schema, node, &others);
         }
+        if !self.setting.weighs(Rule::IndexUnion) {
+            return best;
+        }
         for place in self.testing(node.slot) {
             // A scan within a union does not see the filter that would make it a join.
             let union = self
@@ -60,8 +63,7 @@ impl Solver<'_> {
     /// The same where a pattern begins. There a [pattern in a condition](super::exists) serves too.
     pub(super) fn start(&self, node: &PatternNode) -> Access {
         let best = self.access_or_list(node);
-        if !self.setting.choose_order
-            || self.setting.schema.edition() < Edition::Conditions
+        if !self.setting.weighs(Rule::SemiJoinReordering)
             || !best.is_seek && self.is_joined(node.slot)
         {
             return best;
@@ -78,7 +80,7 @@ impl Solver<'_> {
     fn access_or_list(&self, node: &PatternNode) -> Access {
         let best = self.access(node);
         if best.is_seek
-            || !self.setting.choose_order
+            || !self.setting.weighs(Rule::JoinOrder)
             || self.setting.schema.edition() < Edition::Seeks
         {
             return best;

@@ -2,7 +2,7 @@
 //! the starts are ranked once, by what their first step costs.
 
 use super::{Move, Solver};
-use crate::base::answers::Edition;
+use crate::rules::{Edition, Rule};
 
 /// A pattern with more nodes is large.
 const NODES_MAX: usize = 48;
@@ -10,7 +10,7 @@ const NODES_MAX: usize = 48;
 impl Solver<'_> {
     pub(super) fn is_large(&self) -> bool {
         self.graph.nodes.len() > NODES_MAX
-            && self.setting.choose_order
+            && self.setting.weighs(Rule::JoinOrder)
             && self.setting.schema.edition() >= Edition::Large
     }
 

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use super::Solver;
-use crate::base::answers::Edition;
 use crate::plan::graph::{Length, QueryGraph};
 use crate::plan::slots::SlotSet;
+use crate::rules::Rule;
 
 /// Patterns with more relationships keep their greedy order.
 const RELATIONSHIPS_MAX: usize = 12;
@@ -26,7 +26,7 @@ type Reached = (Vec<bool>, SlotSet);
 pub(super) fn cheapest(start: Solver<'_>) -> Solver<'_> {
     let (setting, mut greedy) = (start.setting, start.clone());
     greedy.run();
-    match setting.choose_order && setting.schema.edition() >= Edition::Orders && !start.is_large() {
+    match setting.weighs(Rule::JoinEnumeration) && !start.is_large() {
         true => cheaper(start, &greedy).unwrap_or(greedy),
         false => greedy,
     }
@@ -47,6 +47,7 @@ fn cheaper<'a>(mut start: Solver<'a>, greedy: &Solver<'a>) -> Option<Solver<'a>>
                 order.run();
                 if order.total() < limit {
                     limit = order.total();
+                    order.applied.insert(Rule::JoinEnumeration);
                     best = Some(order);
                 }
                 continue;

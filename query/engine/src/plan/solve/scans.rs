@@ -3,12 +3,12 @@
 use retrograph_graph::ids::Direction;
 
 use super::Solver;
-use crate::base::answers::Edition;
 use crate::plan::expression::{Comparison, Expression, Slot};
 use crate::plan::graph::{Length, PatternRelationship};
 use crate::plan::operator::{Found, FoundRelationship, Ids, Operator, SeekRows};
 use crate::plan::rows::{self, RowAccess, RowsOf};
 use crate::plan::{access, cost};
+use crate::rules::{Edition, Rule};
 
 /// How many relationships a demand on ids is taken to find.
 const IDS_ESTIMATED: f64 = 1.0;
@@ -40,8 +40,8 @@ impl Solver<'_> {
         (self.candidates().about(slot))
             .find_map(|(_, predicate)| access::ids_of(&predicate.expression, slot, &self.bound))
             .or_else(|| {
-                let takes_lists =
-                    self.setting.choose_order && self.setting.schema.edition() >= Edition::Ends;
+                let takes_lists = self.setting.weighs(Rule::JoinOrder)
+                    && self.setting.schema.edition() >= Edition::Ends;
                 self.listed(slot)
                     .filter(|_| takes_lists)
                     .map(|(ids, _)| ids)

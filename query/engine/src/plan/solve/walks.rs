@@ -3,10 +3,10 @@
 use retrograph_graph::ids::Direction;
 
 use super::Solver;
-use crate::base::answers::Edition;
 use crate::plan::expression::{LabelToken, Slot};
 use crate::plan::graph::{Length, PatternRelationship};
 use crate::plan::{cost, whole_path};
+use crate::rules::{Edition, Rule};
 
 /// A walk between known nodes begins at the right one if the left one has so many times as many trails.
 const TURNING_GAIN_MIN: f64 = 2.0;
@@ -126,7 +126,7 @@ impl Solver<'_> {
             self.open_on(&own).next().is_some()
         };
         matches!(part.length, Length::Variable { .. })
-            && self.setting.choose_order
+            && self.setting.weighs(Rule::JoinOrder)
             && self.setting.schema.edition() >= Edition::Hierarchies
             && self.fan_out(part, part.left) > TURNING_GAIN_MIN * self.fan_out(part, part.right)
             && !has_conditions()
