@@ -2,7 +2,14 @@
 
 use std::fmt;
 
+use retrograph_engine::rules::Stress;
 use retrograph_engine::{Parameters, RuleSettings};
+
+/// The comment that says that the engine reads through images.
+const IMAGES: &str = "// with read images";
+
+/// How the comment begins that gives the settings of the rules.
+const RULES: &str = "// rules: ";
 
 /// Something to ask both sides.
 #[derive(Clone, Debug, PartialEq)]
@@ -24,9 +31,11 @@ pub struct Case {
 impl Case {
     /// Reads a case as it is printed: one statement a line, each a transaction of its own, but those
     /// between `:begin` and `:commit`, which share one; those behind a `:begin` without `:commit` stay
-    /// open when the last, the query, runs. Lines that begin with `#`, `//` or `:param` say nothing.
-    #[must_use]
-    pub fn read(text: &str, parameters: Parameters) -> Self {
+    /// open when the last, the query, runs. Other lines that begin with `#`, `//` or `:param` say nothing.
+    ///
+    /// # Errors
+    /// The comment with the settings of the rules cannot be read.
+    pub fn read(text: &str, parameters: Parameters) -> anyhow::Result<Self> {
         let mut case = Self {
             commits: Vec::new(),
             pending: Vec::new(),
@@ -38,6 +47,10 @@ impl Case {
         let mut open: Option<Vec<String>> = None;
         for line in text.lines() {
             let line = line.trim().trim_end_matches(';');
+            case.has_images |= line == IMAGES;
+            if let Some(rules) = line.strip_prefix(RULES) {
+                case.rules = read_rules(rules)?;
+            }
             if line.is_empty()
                 || ["#", "//", ":param"]
                     .iter()
@@ -57,8 +70,46 @@ impl Case {
             None => case.commits.pop().unwrap_or_default().concat(),
         };
         case.pending = open.unwrap_or_default();
-        case
+        Ok(case)
     }
+
+    fn rules_text(&self) -> String {
+        let RuleSettings { disabled, stress } = self.rules;
+        format!(
+            "lowered {} last-order {} doublings {} {} disabled {disabled}",
+            stress.lowers_thresholds,
+            stress.takes_last_order,
+            stress.node_doublings,
+            stress.relationship_doublings
+        )
+    }
+}
+
+fn read_rules(text: &str) -> anyhow::Result<RuleSettings> {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    let [
+        "lowered",
+        lowered,
+        "last-order",
+        last,
+        "doublings",
+        nodes,
+        relationships,
+        "disabled",
+        disabled @ ..,
+    ] = &words[..]
+    else {
+        anyhow::bail!("these are no settings of rules: {text}");
+    };
+    Ok(RuleSettings {
+        disabled: disabled.join(" ").parse()?,
+        stress: Stress {
+            lowers_thresholds: lowered.parse()?,
+            takes_last_order: last.parse()?,
+            node_doublings: nodes.parse()?,
+            relationship_doublings: relationships.parse()?,
+        },
+    })
 }
 
 impl fmt::Display for Case {
@@ -88,10 +139,10 @@ impl fmt::Display for Case {
             }
         }
         if self.has_images {
-            writeln!(f, "// with read images")?;
+            writeln!(f, "{IMAGES}")?;
         }
         if self.rules != RuleSettings::default() {
-            writeln!(f, "// {:?}", self.rules)?;
+            writeln!(f, "{RULES}{}", self.rules_text())?;
         }
         writeln!(f, "{};", self.query)
     }

@@ -37,7 +37,7 @@ struct Arguments {
 fn main() -> anyhow::Result<ExitCode> {
     let arguments = Arguments::parse();
     if let Some(path) = arguments.case {
-        let case = Case::read(&std::fs::read_to_string(path)?, parameters());
+        let case = Case::read(&std::fs::read_to_string(path)?, parameters())?;
         let (verdict, rows) = case.answer()?;
         println!("{}", rows.join("\n"));
         println!("-- {verdict:#?}");

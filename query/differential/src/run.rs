@@ -10,12 +10,23 @@ use retrograph_engine::{Rule, RuleSet, RuleSettings};
 use crate::case::Case;
 use crate::equivalent;
 use crate::generate::{Generator, parameters};
+use crate::reference::time::{Axis, instant_text, state_at};
 use crate::shrink::shrink;
 use crate::verdict::{Difference, Kind, Verdict};
 use crate::world::{BETWEEN_COMMITS, World};
 
 /// How many queries are asked of one graph.
 const QUERIES_PER_WORLD: u64 = 100;
+
+/// The forms of the language that the report counts, by words that only they have.
+const FORMS: [&str; 6] = [
+    "THEN {",
+    "NEXT",
+    "FOR VALID_TIME AS OF",
+    "valid_from()",
+    "system_from()",
+    "AS OF VERSION",
+];
 
 /// What to run.
 #[derive(Clone, Copy, Debug)]
@@ -50,6 +61,10 @@ pub struct Finding {
 pub struct Report {
     /// Queries by outcome.
     pub outcomes: BTreeMap<String, u64>,
+    /// For each optimiser rule, the queries to which it applied.
+    pub applied: BTreeMap<Rule, u64>,
+    /// For each of some forms of the language, the queries that had it and were compared.
+    pub forms: BTreeMap<&'static str, u64>,
     /// The differences.
     pub findings: Vec<Finding>,
     /// Queries compared.
@@ -119,6 +134,22 @@ impl Report {
         *self.outcomes.entry(outcome).or_default() += 1;
     }
 
+    fn count_forms(&mut self, query: &str, verdict: &Verdict) {
+        for form in FORMS {
+            let is_compared = query.contains(form) && *verdict == Verdict::Same;
+            *self.forms.entry(form).or_default() += u64::from(is_compared);
+        }
+    }
+
+    /// The optimiser rules that applied to no query, so that the run says nothing about them.
+    #[must_use]
+    pub fn never_applied(&self) -> RuleSet {
+        let rules = Rule::ALL.iter().copied();
+        rules
+            .filter(|rule| !self.applied.contains_key(rule))
+            .collect()
+    }
+
     /// The numbers, without the differences themselves.
     #[must_use]
     pub fn summary(&self) -> String {
@@ -138,6 +169,16 @@ impl Report {
             let share = *count as f64 * 100.0 / self.queries.max(1) as f64;
             text.push_str(&format!("{count:>10}  {share:>5.1} %  {outcome}\n"));
         }
+        for (form, count) in &self.forms {
+            text.push_str(&format!("{count:>10}  the same, with {form}\n"));
+        }
+        for (rule, count) in &self.applied {
+            text.push_str(&format!("{count:>10}  with the rule {}\n", rule.name()));
+        }
+        text.push_str(&format!(
+            "rules that never applied: {}\n",
+            self.never_applied()
+        ));
         text
     }
 
@@ -167,7 +208,11 @@ pub fn run(settings: Settings, progress: &mut dyn FnMut(&Report)) -> anyhow::Res
         let begun = Instant::now();
         let mut world = World::new(parameters(), has_images)?;
         report.worlds += 1;
-        for commit in graph.graph() {
+        let commits = match graph.chance(1, 4) {
+            true => graph.timed_graph(),
+            false => graph.graph(),
+        };
+        for commit in commits {
             let verdict = world.commit(&commit)?;
             if let Verdict::Different(difference) = verdict {
                 let mut case = case_of(&world, String::new(), RuleSettings::default());
@@ -228,8 +273,13 @@ fn one(
     let rules = some_rules(generator);
     let mut case = case_of(world, String::new(), RuleSettings::default());
     let mut verdict;
-    match generator.below(20) {
-        0 | 1 => {
+    match generator.below(24) {
+        20 | 21 => {
+            case.query = range_query(world, generator);
+            case.rules = rules;
+            verdict = world.query(&case.query, rules)?;
+        }
+        0 | 1 | 22 | 23 => {
             let time = past(world, generator);
             case.query = format!("{time} {}", generator.query());
             case.rules = rules;
@@ -238,6 +288,7 @@ fn one(
         2 | 3 => {
             case.pending = vec![generator.update()];
             case.query = generator.query();
+            case.rules = rules;
             let pending = case.pending.clone();
             verdict = world.transaction(&pending, Some(&case.query), case.rules, false)?;
         }
@@ -246,7 +297,8 @@ fn one(
             case.rules = rules;
             verdict = world.transaction(&[], Some(&case.query), rules, false)?;
         }
-        6 if world.size() < 40 => {
+        // A plain write would change the labels of the past in valid time, too.
+        6 if world.size() < 40 && !world.is_timed() => {
             case.query = generator.update();
             verdict = world.commit(std::slice::from_ref(&case.query))?;
         }
@@ -268,6 +320,10 @@ fn one(
         }
     }
     report.count(&verdict, world);
+    for rule in std::mem::take(&mut world.applied).iter() {
+        *report.applied.entry(rule).or_default() += 1;
+    }
+    report.count_forms(&case.query, &verdict);
     let Verdict::Different(difference) = verdict else {
         return Ok(true);
     };
@@ -282,6 +338,9 @@ fn first_line(text: &str) -> String {
 
 /// A time clause that names a state of the past; the generator looks at that state.
 fn past(world: &World, generator: &mut Generator) -> String {
+    if generator.chance(1, if world.is_timed() { 2 } else { 4 }) {
+        return valid_instant(world, generator);
+    }
     if generator.chance(1, 2) {
         let versions = world.versions();
         let version = versions[generator.below(versions.len())];
@@ -298,9 +357,42 @@ fn past(world: &World, generator: &mut Generator) -> String {
     };
     let instant = instants[place] + later;
     generator.look_at(world.state_at(instant));
-    let (seconds, micros) = (instant / 1_000_000, instant % 1_000_000);
+
     let clause = generator.pick(&["AS OF", "FOR SYSTEM_TIME AS OF"]);
-    format!("{clause} datetime.fromEpoch({seconds}, {})", micros * 1_000)
+    format!("{clause} {}", instant_text(instant))
+}
+
+/// A time clause that names an instant of valid time, now and then as an earlier version knew it.
+fn valid_instant(world: &World, generator: &mut Generator) -> String {
+    let versions = world.versions();
+    let version = (world.is_timed() && generator.chance(1, 3))
+        .then(|| versions[generator.below(versions.len())]);
+    let timeline = world.valid_timeline(version.unwrap_or(u64::MAX));
+    let instant = generator.near(&Vec::from_iter(timeline.keys().copied()));
+    generator.look_at(state_at(timeline, instant));
+    let known = version.map(|version| format!(" AS OF VERSION {version}"));
+    format!(
+        "FOR VALID_TIME AS OF {}{}",
+        instant_text(instant),
+        known.unwrap_or_default()
+    )
+}
+
+/// A query over a range of time. A range of system time shows what was recorded whenever it holds, which is no state of a
+/// graph with stated times.
+fn range_query(world: &World, generator: &mut Generator) -> String {
+    let axis = match world.is_timed() || generator.chance(1, 3) {
+        true => Axis::Valid,
+        false => Axis::System,
+    };
+    let timeline = world.valid_timeline(u64::MAX);
+    let instants = Vec::from_iter(timeline.keys().copied());
+    // A range of system time begins neither before the graph nor after its last commit.
+    let instant = generator
+        .near(&instants)
+        .clamp(instants[0], instants[instants.len() - 1]);
+    generator.look_at(state_at(timeline, instant));
+    generator.range_query(axis, &instants, instant)
 }
 
 /// Switches none, one, some or all of the rules off, and mostly lets the small graph reach the others.

@@ -10,7 +10,7 @@ use retrograph_engine::{RuleSet, RuleSettings};
 
 fn case(block: &str) -> (Case, Vec<String>) {
     let (statements, rows) = block.split_once("\n----").unwrap();
-    let case = Case::read(statements, parameters());
+    let case = Case::read(statements, parameters()).unwrap();
     let mut rows: Vec<String> = rows.lines().skip(1).map(str::to_owned).collect();
     rows.sort();
     (case, rows)
@@ -22,7 +22,7 @@ fn what_once_differed_agrees() {
     for block in script.trim().split("\n\n") {
         let (case, rows) = case(block);
         for rules in [
-            RuleSettings::default(),
+            case.rules,
             RuleSettings {
                 disabled: RuleSet::all(),
                 ..RuleSettings::default()

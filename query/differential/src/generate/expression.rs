@@ -251,7 +251,7 @@ impl Generator {
                 None => format!("-({})", self.int(less)),
             },
             8 => {
-                let (total, item) = (self.name("s"), self.name("x"));
+                let (total, item) = (self.new_name("s"), self.loop_name());
                 let list = self.list(&Kind::Int, less);
                 let step = self.scoped(|g| {
                     g.bind(item.clone(), Kind::Int);
@@ -368,7 +368,7 @@ impl Generator {
         let less = depth - 1;
         match self.below(6) {
             0 => {
-                let name = self.name("x");
+                let name = self.loop_name();
                 let list = self.list(item, less);
                 let test = self.scoped(|g| {
                     g.bind(name.clone(), item.clone());
@@ -377,7 +377,7 @@ impl Generator {
                 format!("[{name} IN {list} WHERE {test}]")
             }
             1 => {
-                let name = self.name("x");
+                let name = self.loop_name();
                 let list = self.list(&Kind::Int, less);
                 let mapped = self.scoped(|g| {
                     g.bind(name.clone(), Kind::Int);
@@ -509,7 +509,7 @@ impl Generator {
                 format!("({subject} {operator} {})", self.text(less))
             }
             12 => {
-                let name = self.name("x");
+                let name = self.loop_name();
                 let quantifier = self.pick(&["all", "any", "none", "single"]);
                 let list = if self.chance(1, 3) {
                     self.bag()

@@ -42,7 +42,7 @@ impl Generator {
     }
 
     /// Properties in braces: the number, if any, and some others.
-    fn properties(&mut self, number: Option<usize>) -> String {
+    pub(super) fn properties(&mut self, number: Option<usize>) -> String {
         let mut parts: Vec<String> = number.map(|n| format!("i: {n}")).into_iter().collect();
         for key in ["a", "b", "c", "d", "e", "l", "t", "u", "h", "w", "p"] {
             let odds = match key {
@@ -116,7 +116,7 @@ impl Generator {
         commits
     }
 
-    fn indexes(&mut self) -> Vec<Vec<String>> {
+    pub(super) fn indexes(&mut self) -> Vec<Vec<String>> {
         let mut commands = Vec::new();
         for label in &LABELS[..2] {
             for key in ["a", "b", "c", "i"] {

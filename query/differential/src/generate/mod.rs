@@ -17,17 +17,18 @@ mod pattern;
 mod predicate;
 mod query;
 mod temporal;
+mod time;
 mod update;
 
 use std::sync::Arc;
 
-use rand::RngExt as _;
-use rand::SeedableRng as _;
+use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use retrograph_engine::Parameters;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::text::float_text;
 
+pub use self::time::BOUNDARIES;
 use crate::reference::graph::MemoryGraph;
 
 /// What a variable holds, as far as the generator needs to know.
@@ -87,6 +88,8 @@ pub struct Generator {
     scope: Vec<Variable>,
     /// The number of names handed out.
     names: usize,
+    /// Names that have left the scope, and may be given to new variables.
+    retired: Vec<String>,
     /// Whether properties of one name have values of several types.
     is_mixed: bool,
     /// What is asked about.
@@ -115,6 +118,7 @@ impl Generator {
             rng,
             scope: Vec::new(),
             names: 0,
+            retired: Vec::new(),
             is_mixed,
             graph: Arc::default(),
             used: Vec::new(),
@@ -148,7 +152,25 @@ impl Generator {
         of[self.below(of.len())]
     }
 
+    /// A name that is not in scope. It may be one that meant something else before.
     fn name(&mut self, start: &str) -> String {
+        if !self.retired.is_empty() && self.chance(1, 2) {
+            let place = self.below(self.retired.len());
+            return self.retired.swap_remove(place);
+        }
+        self.new_name(start)
+    }
+
+    /// The name of a loop's variable. It may shadow a variable in scope.
+    fn loop_name(&mut self) -> String {
+        let shadows = self.chance(1, 4);
+        match self.variable(|_| shadows) {
+            Some(name) => name,
+            None => self.new_name("x"),
+        }
+    }
+
+    fn new_name(&mut self, start: &str) -> String {
         self.names += 1;
         format!("{start}{}", self.names)
     }
@@ -158,6 +180,7 @@ impl Generator {
     }
 
     fn bind_element(&mut self, name: String, kind: Kind, witness: Option<u64>) {
+        self.scope.retain(|variable| variable.name != name);
         self.scope.push(Variable {
             name,
             kind,

@@ -7,6 +7,7 @@ impl Generator {
     pub(super) fn begin(&mut self) {
         self.scope.clear();
         self.names = 0;
+        self.retired.clear();
         self.used.clear();
         self.is_made_up = false;
         self.is_bounded = false;
@@ -55,7 +56,7 @@ impl Generator {
         format!("{clauses}RETURN {items}")
     }
 
-    fn column_items(&mut self, columns: usize) -> String {
+    pub(super) fn column_items(&mut self, columns: usize) -> String {
         let items: Vec<String> = (0..columns)
             .map(|column| format!("{} AS c{column}", self.any(1)))
             .collect();
@@ -72,7 +73,7 @@ impl Generator {
     }
 
     /// NEXT and what stands behind it.
-    fn next(&mut self, columns: usize) -> String {
+    pub(super) fn next(&mut self, columns: usize) -> String {
         self.scope = self.columns_of(columns);
         self.used.clear();
         let clauses = if self.chance(1, 2) {
@@ -274,12 +275,21 @@ impl Generator {
         };
         let list: Vec<String> = names.iter().map(|variable| variable.name.clone()).collect();
         let outside = self.scope.clone();
+        let retired = std::mem::take(&mut self.retired);
         let (text, column) = self.scoped(|g| {
             let is_all = g.chance(1, 6);
+            if !is_all {
+                // What is not imported is unknown within the subquery, which may use its names.
+                let others = outside
+                    .iter()
+                    .filter(|variable| !list.contains(&variable.name));
+                g.retired
+                    .extend(others.map(|variable| variable.name.clone()));
+            }
             g.scope = if is_all { outside } else { names };
             if g.chance(1, 8) {
                 // Branches for each row.
-                let column = g.name("c");
+                let column = g.new_name("c");
                 let branches = g.branches(1).replace(" AS k0", &format!(" AS {column}"));
                 let scope = if is_all {
                     "*".to_owned()
@@ -289,7 +299,7 @@ impl Generator {
                 return (format!("CALL ({scope}) {{ {branches} }}"), column);
             }
             let clauses = g.reading(1);
-            let column = g.name("c");
+            let column = g.new_name("c");
             let result = match g.below(4) {
                 0 => format!("count(*) AS {column}"),
                 1 => format!("max({}) AS {column}", g.any(1)),
@@ -329,6 +339,7 @@ impl Generator {
             };
             (text, column)
         });
+        self.retired = retired;
         self.bind(column, Kind::Any);
         text
     }
@@ -379,15 +390,16 @@ impl Generator {
                 witness,
             });
         };
+        let mut free = self.of_kind(|_| true);
         if groups {
             for _ in 0..self.below(3) {
                 let (text, kind) = self.plain_item();
-                let name = self.name("g");
+                let name = self.column_name("g", &mut free);
                 add(&mut items, text, name, kind);
             }
             for _ in 0..1 + self.below(2) {
                 let (text, kind) = self.aggregate();
-                let name = self.name("v");
+                let name = self.column_name("v", &mut free);
                 add(&mut items, text, name, kind);
             }
             return (items, columns, true);
@@ -396,6 +408,7 @@ impl Generator {
         for variable in kept {
             let odds = if is_result { 3 } else { 7 };
             if self.chance(odds, 10) {
+                free.retain(|name| *name != variable.name);
                 add(
                     &mut items,
                     variable.name.clone(),
@@ -406,10 +419,18 @@ impl Generator {
         }
         for _ in 0..self.below(3) + usize::from(items.is_empty()) {
             let (text, kind) = self.plain_item();
-            let name = self.name("v");
+            let name = self.column_name("v", &mut free);
             add(&mut items, text, name, kind);
         }
         (items, columns, false)
+    }
+
+    /// The name of a column. It may be one of `free`, the names in scope that no column has yet, and then shadows that.
+    fn column_name(&mut self, start: &str, free: &mut Vec<String>) -> String {
+        match !free.is_empty() && self.chance(1, 4) {
+            true => free.swap_remove(self.below(free.len())),
+            false => self.new_name(start),
+        }
     }
 
     fn plain_item(&mut self) -> (String, Kind) {
@@ -509,10 +530,15 @@ impl Generator {
             text.push_str(&self.order_by(&columns));
             text.push_str(&self.limits());
         }
-        self.scope = columns;
+        let before = std::mem::replace(&mut self.scope, columns);
         if self.chance(1, 3) {
             text.push_str(&format!(" WHERE {}", self.condition(2)));
         }
+        // The predicate still sees the variables that were dropped.
+        let kept = self.of_kind(|_| true);
+        let dropped = before.into_iter().map(|variable| variable.name);
+        self.retired
+            .extend(dropped.filter(|name| !kept.contains(name)));
         text
     }
 
@@ -525,6 +551,9 @@ impl Generator {
             text.push_str(&self.limits());
         } else if !groups && distinct.is_empty() && self.chance(1, 12) {
             // A key that is no column.
+            for column in columns {
+                self.bind_element(column.name, column.kind, column.witness);
+            }
             let key = self.any(1);
             text.push_str(&format!(" ORDER BY {key}"));
         } else if self.chance(1, 20) {

@@ -15,10 +15,10 @@ impl Generator {
             self.reading(1)
         };
         for _ in 0..1 + self.below(2) {
-            let clause = if self.chance(1, 10) {
-                self.writing_call()
-            } else {
-                self.write_clause()
+            let clause = match self.below(10) {
+                0 => self.writing_call(),
+                1 => self.conditional_write(),
+                _ => self.write_clause(),
             };
             text.push_str(&clause);
             text.push(' ');
@@ -37,6 +37,10 @@ impl Generator {
                 text.push_str(&format!(
                     "MATCH {pattern} RETURN {item} AS c0, count(*) AS c1"
                 ));
+            }
+            7 if self.chance(1, 2) => {
+                let items = self.column_items(1);
+                text.push_str(&format!("RETURN {items} {}", self.next(1)));
             }
             2..=6 => {
                 let items: Vec<String> = (0..1 + self.below(2))
@@ -80,6 +84,16 @@ impl Generator {
             _ => g.create_clause(&nodes),
         });
         format!("CALL ({}) {{ {inner} }}", names.join(", "))
+    }
+
+    /// A subquery in which a predicate decides for each row what is written.
+    fn conditional_write(&mut self) -> String {
+        let test = self.predicate(1);
+        let mut text = format!("WHEN {test} THEN {{ {} }}", self.scoped(Self::write_clause));
+        if self.chance(1, 2) {
+            text.push_str(&format!(" ELSE {{ {} }}", self.scoped(Self::write_clause)));
+        }
+        format!("CALL (*) {{ {text} }}")
     }
 
     fn values(&mut self) -> String {

@@ -13,9 +13,7 @@ impl Evaluator<'_> {
     fn inner_query(&mut self, query: &ast::Query, base: &Row, imported: Row) -> Evaluated<Table> {
         let view = self.view;
         if let Some(time) = &query.time {
-            let Some(state) = self.state_of(time)? else {
-                return Err(Stop::Unsupported("a subquery without a state".to_owned()));
-            };
+            let state = self.state_of(time)?;
             let known = self
                 .views
                 .iter()

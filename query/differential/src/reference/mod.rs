@@ -23,6 +23,7 @@ pub mod path;
 pub mod pattern;
 pub mod projection;
 pub mod regex;
+pub mod time;
 pub mod types;
 pub mod value;
 pub mod write;
@@ -31,12 +32,11 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use graph::MemoryGraph;
 use retrograph_cypher::ast::{self, StatementBody};
 use retrograph_engine::Parameters;
 use retrograph_graph::GraphRead;
-use retrograph_graph::value::{Value, ViewNumber, temporal};
-
-use graph::MemoryGraph;
+use retrograph_graph::value::{Value, ViewNumber};
 
 /// A row of a table in the making.
 pub type Row = BTreeMap<Arc<str>, Value>;
@@ -70,6 +70,9 @@ pub type Versions = BTreeMap<u64, Arc<MemoryGraph>>;
 /// The states of a graph by the instant of their commit, in microseconds since 1970.
 pub type Instants = BTreeMap<i64, Arc<MemoryGraph>>;
 
+/// For each version that stated a valid time, the states by the instant from which they held in the world.
+pub type Timelines = BTreeMap<u64, Instants>;
+
 /// What a query is evaluated on.
 #[derive(Clone, Copy)]
 pub struct Surroundings<'a> {
@@ -77,6 +80,8 @@ pub struct Surroundings<'a> {
     pub versions: &'a Versions,
     /// The same states by instant.
     pub instants: &'a Instants,
+    /// The states in valid time.
+    pub valid: &'a Timelines,
     /// The state that the query sees and changes.
     pub graph: &'a MemoryGraph,
     /// The parameters.
@@ -115,6 +120,7 @@ struct Table {
 pub struct Evaluator<'a> {
     versions: &'a Versions,
     instants: &'a Instants,
+    valid: &'a Timelines,
     parameters: &'a Parameters,
     read: &'a GraphRead,
     graph: Cow<'a, MemoryGraph>,
@@ -151,28 +157,8 @@ pub fn evaluate(
     let StatementBody::Query(query) = &statement.body else {
         return Err(Stop::Unsupported("schema commands".to_owned()));
     };
-    let mut evaluator = Evaluator {
-        versions: surroundings.versions,
-        instants: surroundings.instants,
-        parameters: surroundings.parameters,
-        read: surroundings.read,
-        graph: Cow::Borrowed(surroundings.graph),
-        before: None,
-        views: Vec::new(),
-        view: 0,
-        errors: BTreeSet::new(),
-        is_tainted: false,
-        budget: BUDGET,
-        order,
-        eagerness,
-        imported: Row::new(),
-    };
-    if let Some(time) = &query.time
-        && let Some(state) = evaluator.state_of(time)?
-    {
-        evaluator.graph = Cow::Owned((*state).clone());
-    }
-    let table = evaluator.parts(query, vec![Row::new()])?;
+    let mut evaluator = Evaluator::new(surroundings, order, eagerness);
+    let table = evaluator.in_time(query)?;
     if evaluator.graph.has_dangling_relationship() {
         evaluator.fail("ConstraintVerificationFailed");
         // What is left hanging may have been met on the way.
@@ -199,7 +185,38 @@ pub fn evaluate(
     })
 }
 
-impl Evaluator<'_> {
+/// The period of valid time for which a statement writes, and the statement without it. None if it states no period.
+///
+/// # Errors
+/// The evaluator gives up.
+pub fn stated_period(
+    statement: &ast::Statement,
+    surroundings: Surroundings<'_>,
+) -> Evaluated<Option<(time::Period, ast::Statement)>> {
+    Evaluator::new(surroundings, 0, Eagerness::Whole).stated_period(statement)
+}
+
+impl<'a> Evaluator<'a> {
+    fn new(surroundings: Surroundings<'a>, order: u64, eagerness: Eagerness) -> Self {
+        Self {
+            versions: surroundings.versions,
+            instants: surroundings.instants,
+            valid: surroundings.valid,
+            parameters: surroundings.parameters,
+            read: surroundings.read,
+            graph: Cow::Borrowed(surroundings.graph),
+            before: None,
+            views: Vec::new(),
+            view: 0,
+            errors: BTreeSet::new(),
+            is_tainted: false,
+            budget: BUDGET,
+            order,
+            eagerness,
+            imported: Row::new(),
+        }
+    }
+
     /// Counts a step.
     fn step(&mut self) -> Evaluated<()> {
         self.budget = self.budget.checked_sub(1).ok_or(Stop::TooMuch)?;
@@ -263,41 +280,5 @@ impl Evaluator<'_> {
         #[allow(clippy::cast_possible_truncation)]
         let drawn = (self.order >> 33) as usize % below;
         drawn
-    }
-
-    /// The state that a time clause names; none if an error took its place.
-    fn state_of(&mut self, time: &ast::TimeClause) -> Evaluated<Option<Arc<MemoryGraph>>> {
-        let version = match &time.system {
-            Some(ast::SystemTime::Version(version)) => version,
-            Some(ast::SystemTime::AsOf(instant)) => return self.state_at(instant),
-            _ => return Err(Stop::Unsupported("this time clause".to_owned())),
-        };
-        match self.eval(version, &Row::new())? {
-            Value::Int(version) => {
-                let known = u64::try_from(version).ok();
-                match known.and_then(|version| self.versions.get(&version)) {
-                    Some(state) => Ok(Some(Arc::clone(state))),
-                    None => Err(Stop::Unsupported(format!("version {version}"))),
-                }
-            }
-            _ => Err(Stop::Unsupported("a version that is no integer".to_owned())),
-        }
-    }
-
-    /// The state left by the last commit at or before an instant.
-    fn state_at(&mut self, instant: &ast::Expression) -> Evaluated<Option<Arc<MemoryGraph>>> {
-        let instant = match self.eval(instant, &Row::new())? {
-            Value::String(text) => temporal::DateTime::parse(&text).ok(),
-            Value::DateTime(instant) => Some((*instant).clone()),
-            _ => None,
-        };
-        let Some(instant) = instant else {
-            return Err(Stop::Unsupported("an instant that is none".to_owned()));
-        };
-        let micros = instant.epoch_second * 1_000_000 + i64::from(instant.nanosecond / 1_000);
-        match self.instants.range(..=micros).next_back() {
-            Some((_, state)) => Ok(Some(Arc::clone(state))),
-            None => Err(Stop::Unsupported("an instant before the graph".to_owned())),
-        }
     }
 }

@@ -10,6 +10,7 @@ use anyhow::anyhow;
 use retrograph_cypher::ast::{Clause, Query, Statement, StatementBody};
 use retrograph_cypher::parse;
 use retrograph_engine::{Collected, RuleSettings};
+use retrograph_graph::GraphRead;
 
 use super::{Found, World, engine_row};
 use crate::answer::{Lists, of_graph, of_value};
@@ -25,6 +26,21 @@ const ORDERS: u64 = 12;
 const ORDERS_MAX: u64 = 150;
 
 impl World {
+    pub(super) fn surroundings<'a>(
+        &'a self,
+        graph: &'a MemoryGraph,
+        read: &'a GraphRead,
+    ) -> Surroundings<'a> {
+        Surroundings {
+            versions: &self.versions,
+            instants: &self.instants,
+            valid: &self.valid,
+            graph,
+            parameters: &self.parameters,
+            read,
+        }
+    }
+
     pub(super) fn reference(
         &self,
         statement: &Statement,
@@ -32,13 +48,8 @@ impl World {
         order: u64,
         eagerness: Eagerness,
     ) -> Evaluated<Answer> {
-        let surroundings = Surroundings {
-            versions: &self.versions,
-            instants: &self.instants,
-            graph,
-            parameters: &self.parameters,
-            read: &self.graph.read_latest(),
-        };
+        let read = self.graph.read_latest();
+        let surroundings = self.surroundings(graph, &read);
         let started = Instant::now();
         let answer = evaluate(statement, surroundings, order, eagerness);
         let spent = self.reference_time.get() + started.elapsed();
@@ -70,6 +81,9 @@ impl World {
         let theirs = || show_answer(&answer, &statement.body);
         let verdict = match found {
             Found::Limit => Verdict::Skipped("the engine reached a limit".to_owned()),
+            Found::NeedsOneState => {
+                Verdict::Skipped("a range of time has what needs one state".to_owned())
+            }
             Found::Panic(text) => different(Kind::Panic, text.clone(), theirs()),
             Found::Internal(text) => different(Kind::Internal, text.clone(), theirs()),
             Found::Refused(text) => different(Kind::Refused, text.clone(), theirs()),

@@ -1,6 +1,7 @@
 //! A graph in the engine and its twin in the reference, and the comparison of what they answer.
 
 mod compare;
+mod valid_time;
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,8 +13,8 @@ use compare::{sorted, writes};
 use retrograph_cypher::ast::StatementBody;
 use retrograph_cypher::parse;
 use retrograph_engine::{
-    Collected, Engine, EngineSettings, OpenTransaction, Parameters, QueryError, RuleSettings,
-    RunOptions, RuntimeKind,
+    Collected, Engine, EngineSettings, OpenTransaction, Parameters, QueryError, RuleSet,
+    RuleSettings, RunOptions, RuntimeKind,
 };
 use retrograph_graph::clock::{Clock, ManualClock};
 use retrograph_graph::ids::SystemTime;
@@ -23,7 +24,7 @@ use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
 use crate::answer::{Lists, of_graph, of_output};
 use crate::case::Case;
 use crate::reference::graph::MemoryGraph;
-use crate::reference::{Eagerness, Instants, Stop, Versions};
+use crate::reference::{Eagerness, Instants, Stop, Timelines, Versions, stated_period};
 use crate::verdict::{Kind, Verdict, different};
 
 /// When graphs are made: the start of 2026, in microseconds since 1970.
@@ -42,6 +43,8 @@ pub enum Found {
     Refused(String),
     /// Any other error.
     Internal(String),
+    /// A query over a range of time has a part that can read only one state, which the language refuses.
+    NeedsOneState,
     /// It ran out of time or memory.
     Limit,
     /// It panicked.
@@ -59,6 +62,7 @@ impl Found {
             Self::Error(kind, _) => vec![format!("error {kind}")],
             Self::Refused(text) | Self::Internal(text) | Self::Panic(text) => vec![text.clone()],
             Self::Limit => vec!["limit".to_owned()],
+            Self::NeedsOneState => vec!["needs one state".to_owned()],
         }
     }
 }
@@ -74,6 +78,7 @@ pub struct World {
     engines: Vec<(RuleSettings, Engine)>,
     versions: Versions,
     instants: Instants,
+    valid: Timelines,
     latest: Arc<MemoryGraph>,
     parameters: Parameters,
     commits: Vec<Vec<String>>,
@@ -85,6 +90,8 @@ pub struct World {
     error: Option<String>,
     /// Whether the last statement has columns.
     returns: bool,
+    /// The rules that have applied since the caller last took them.
+    pub applied: RuleSet,
     /// The time that the engine took.
     pub engine_time: Duration,
     /// The time that the reference took.
@@ -120,6 +127,8 @@ impl World {
             engines: Vec::new(),
             versions: Versions::from([(version, Arc::clone(&latest))]),
             instants: Instants::from([(FIRST_INSTANT, Arc::clone(&latest))]),
+            valid: Timelines::new(),
+            applied: RuleSet::default(),
             latest,
             parameters,
             commits: Vec::new(),
@@ -223,6 +232,9 @@ impl World {
                 memory_bytes_max: 256 << 20,
                 ..EngineSettings::default()
             };
+            // Only the usual engine is kept: other settings hardly ever come again.
+            self.engines
+                .retain(|(of, _)| *of == RuleSettings::default());
             self.engines.push((rules, Engine::new(settings)));
             self.engines.len() - 1
         })
@@ -258,9 +270,17 @@ impl World {
             None => engine.run(&self.graph, text, &self.parameters, &options, &mut rows),
         });
         match catch_unwind(run) {
-            Ok(Ok(_)) => Found::Rows(rows),
+            Ok(Ok(summary)) => {
+                self.applied = self.applied | summary.rules;
+                Found::Rows(rows)
+            }
             Ok(Err(QueryError::Runtime(error))) => {
                 Found::Error(format!("{:?}", error.kind), error.message)
+            }
+            Ok(Err(QueryError::Compile(diagnostic)))
+                if diagnostic.message.contains("reads one state") =>
+            {
+                Found::NeedsOneState
             }
             Ok(Err(QueryError::Compile(diagnostic))) => Found::Refused(diagnostic.render(text)),
             Ok(Err(QueryError::TimedOut { .. } | QueryError::OutOfMemory { .. })) => Found::Limit,
@@ -299,13 +319,20 @@ impl World {
             {
                 bail!("waiting for indexes: {text}");
             }
-            let version = self.graph.read_latest().version().0;
-            self.versions.insert(version, Arc::clone(&self.latest));
-            self.instants.insert(self.instant, Arc::clone(&self.latest));
-            self.warm()?;
+            self.note_version()?;
             return Ok(Verdict::Same);
         }
-        let verdict = self.transaction(statements, None, RuleSettings::default(), true)?;
+        let stated = match statements {
+            [text] => parse(text).ok(),
+            _ => None,
+        };
+        let read = self.graph.read_latest();
+        let stated = stated
+            .map(|statement| stated_period(&statement, self.surroundings(&self.latest, &read)));
+        let verdict = match stated.transpose()?.flatten() {
+            Some((period, plain)) => self.commit_for_period(&statements[0], period, &plain)?,
+            None => self.transaction(statements, None, RuleSettings::default(), true)?,
+        };
         if verdict != Verdict::Same {
             self.commits.pop();
         }
@@ -417,15 +444,15 @@ impl World {
             return Ok(different(Kind::State, ours.join("\n"), theirs.join("\n")));
         }
         self.latest = Arc::new(after);
-        self.versions
-            .insert(read.version().0, Arc::clone(&self.latest));
-        self.instants.insert(self.instant, Arc::clone(&self.latest));
-        self.warm()?;
+        self.note_version()?;
         Ok(Verdict::Same)
     }
 
-    /// Builds the read images of the latest version.
-    fn warm(&self) -> anyhow::Result<()> {
+    /// Keeps the state of the version that was just committed, and builds its read images.
+    fn note_version(&mut self) -> anyhow::Result<()> {
+        self.versions
+            .insert(self.graph.latest().0, Arc::clone(&self.latest));
+        self.instants.insert(self.instant, Arc::clone(&self.latest));
         if self.has_images {
             self.graph.warm()?;
         }
