@@ -14,12 +14,11 @@ use smallvec::SmallVec;
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
-use super::liveness::pipeline_slots;
 use super::made::if_possible;
 use super::vector::{LONG_TEXT_BYTES, Vector};
 use crate::base::error::QueryError;
 use crate::base::repeats::Repeats;
-use crate::plan::slots::Uses;
+use crate::plan::slots::{Uses, pipeline_slots};
 use crate::plan::{Expression, Operator, Pipeline, Slot, Step, repeats, visit};
 
 /// A value that nothing tells from an equal one, as something does 1.0 from 1.

@@ -7,7 +7,6 @@
 //! `coalesce`) run on a batch gathered from the rows still undecided.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use retrograph_graph::value::{Map, Value};
@@ -17,7 +16,6 @@ use super::alike::Alike;
 use super::batch::{Batch, all_rows};
 use super::conditional::{case, coalesce};
 use super::context::Context;
-use super::liveness::expression_slots;
 use super::quantifiers::Quantified;
 use super::repeated::of_loop;
 use super::scan::known;
@@ -27,6 +25,7 @@ use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::types::is_of_type;
 use crate::functions::{operators, property};
 use crate::plan::expression::{Arithmetic, Projection};
+use crate::plan::slots::Uses;
 use crate::plan::{Expression, Slot};
 
 /// Shorthand for the result of evaluating over a batch.
@@ -379,9 +378,9 @@ pub(super) fn cannot_fail(expression: &Expression, batch: &Batch, context: &Cont
 
 /// The slots that an expression reads.
 pub(crate) fn used(expression: &Expression) -> Vec<Slot> {
-    let mut slots = BTreeSet::new();
-    expression_slots(expression, &mut slots);
-    slots.into_iter().collect()
+    let mut uses = Uses::default();
+    uses.expression(expression);
+    Vec::from_iter(uses.carried())
 }
 
 /// AND (`decisive` false) and OR (`decisive` true).

@@ -6,10 +6,10 @@ use super::batch::{BATCH_ROWS_MAX, Batch, all_rows};
 use super::context::Context;
 use super::held::Held;
 use super::live::Live;
-use super::liveness::pipeline_slots;
 use super::pipeline::{Flow, Rest, State, begin, finish, push, states_of};
 use crate::base::error::QueryError;
 use crate::plan::Pipeline;
+use crate::plan::slots::pipeline_slots;
 
 /// What the step keeps between batches.
 pub(crate) struct ForkState {

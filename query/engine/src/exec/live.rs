@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 
-use crate::plan::Slot;
+use crate::plan::slots::Uses;
+use crate::plan::{Operator, Slot, Step};
 
 /// A set of slots that can be asked, but not gone through.
 #[derive(Clone, Default)]
@@ -41,10 +42,7 @@ impl Live {
     }
 
     /// This set after each of some additions.
-    pub(super) fn growing(
-        &self,
-        additions: impl IntoIterator<Item: IntoIterator<Item = Slot>>,
-    ) -> Vec<Self> {
+    fn growing(&self, additions: impl IntoIterator<Item: IntoIterator<Item = Slot>>) -> Vec<Self> {
         let (mut first, mut ranks, mut sizes) = (self.first, HashMap::default(), Vec::new());
         for slots in additions {
             for slot in slots {
@@ -84,6 +82,30 @@ impl Live {
     pub(crate) const fn is_empty(&self) -> bool {
         self.first == 0 && self.others.is_none()
     }
+}
+
+/// For each step the slots that are needed behind it, given those needed at the end.
+pub(crate) fn live_after(steps: &[Step], end: &Live) -> Vec<Live> {
+    let is_aggregate = |step: &Step| matches!(step.operator, Operator::Aggregate { .. });
+    let reads = |step: &Step| {
+        let mut uses = Uses::default();
+        uses.operator(&step.operator);
+        uses.carried()
+    };
+    let (mut sets, none) = (vec![end.clone()], Live::default());
+    for part in steps.split_inclusive(is_aggregate).rev() {
+        // What is neither key nor aggregate comes from the row that entered the pipeline.
+        let behind = if part.last().is_some_and(is_aggregate) {
+            &none
+        } else {
+            end
+        };
+        sets.extend(behind.growing(part.iter().rev().map(reads)));
+    }
+    // The last is what the first step needs.
+    sets.pop();
+    sets.reverse();
+    sets
 }
 
 #[cfg(test)]

@@ -69,7 +69,7 @@ mod key_table;
 mod list_heads;
 mod lists;
 pub(crate) mod live;
-mod liveness;
+
 mod lookup;
 mod made;
 mod match_once;

@@ -3,19 +3,17 @@
 //! As with SQL's `FOR PORTION OF`, the element is read piece by piece within the period: `SET n.v = n.v + 5` adds to
 //! the value of each time. All else that the value reads is of the present.
 
-use std::collections::BTreeSet;
-
 use retrograph_graph::value::{NodeRef, RelationshipRef, Value};
 
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
-use super::liveness::expression_slots;
 use super::moment::Moment;
 use super::vector::Vector;
 use super::write::{apply_update, element_in, target};
 use crate::base::error::QueryError;
 use crate::plan::operator::Update;
+use crate::plan::slots::Uses;
 
 /// Applies an update to one row.
 pub(super) fn apply_by_pieces(
@@ -33,10 +31,9 @@ pub(super) fn apply_by_pieces(
         Update::Replace(of, value) | Update::Extend(of, value) => (one.get(*of, 0), [value, value]),
         _ => return apply_update(update, clause, one, context),
     };
-    let mut slots = BTreeSet::new();
-    for part in read {
-        expression_slots(part, &mut slots);
-    }
+    let mut uses = Uses::default();
+    read.into_iter().for_each(|part| uses.expression(part));
+    let mut slots = uses.carried();
     let element = target(&of, context)?;
     slots.retain(|slot| element.is_some() && element_in(&one.get(*slot, 0)) == element);
     let pieces = match element.filter(|_| !slots.is_empty()) {

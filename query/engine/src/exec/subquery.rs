@@ -16,7 +16,6 @@ use super::context::Context;
 use super::degree::degrees;
 use super::expression::{eval as eval_expression, per_row, used};
 use super::live::Live;
-use super::liveness::pipeline_slots;
 use super::memo::address;
 use super::pipeline::{Flow, State, begin, is_rowwise, push, run_nested, states_of};
 use super::reuse::extremes;
@@ -26,7 +25,7 @@ use crate::base::error::QueryError;
 use crate::plan::degrees::PlainWalk;
 use crate::plan::expression::SubqueryResult;
 use crate::plan::operator::Walk;
-use crate::plan::slots::hops;
+use crate::plan::slots::{hops, pipeline_slots};
 use crate::plan::{Operator, Pipeline, Slot};
 use crate::rules::Rule;
 

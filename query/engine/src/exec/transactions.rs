@@ -18,7 +18,6 @@ use super::context::Context;
 use super::expression::eval_single;
 use super::held::Held;
 use super::live::Live;
-use super::liveness::pipeline_slots;
 use super::nested::{attach, entry};
 use super::pipeline::{Flow, Rest, State, run_nested, states_of};
 use super::vector::Vector;
@@ -26,6 +25,7 @@ use crate::base::authorizer::RequiredPrivileges;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::summary::Counters;
 use crate::plan::operator::{InTransactions, Operator};
+use crate::plan::slots::pipeline_slots;
 use crate::plan::{Access, Expression, Pipeline};
 
 /// How many rows go into one transaction if the query does not say.

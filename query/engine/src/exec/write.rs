@@ -5,7 +5,6 @@
 
 use std::borrow::Cow;
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId};
@@ -15,7 +14,6 @@ use retrograph_graph::{ElementState, GraphError, Transaction};
 use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
-use super::liveness::expression_slots;
 use super::portions::apply_by_pieces;
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
@@ -23,6 +21,7 @@ use crate::functions::internal::names_of;
 use crate::functions::property;
 use crate::plan::expression::{KeyToken, LabelToken};
 use crate::plan::operator::Update;
+use crate::plan::slots::Uses;
 use crate::plan::{Expression, Slot};
 
 /// A property value as it may be stored.
@@ -135,31 +134,9 @@ pub(super) fn past_element() -> QueryError {
 
 /// The slots that updates read.
 pub(crate) fn update_slots(updates: &[Update]) -> Vec<Slot> {
-    let mut slots = BTreeSet::new();
-    for update in updates {
-        match update {
-            Update::Property(target, _, value) => {
-                expression_slots(target, &mut slots);
-                expression_slots(value, &mut slots);
-            }
-            Update::Dynamic(target, key, value) => {
-                expression_slots(target, &mut slots);
-                expression_slots(key, &mut slots);
-                expression_slots(value, &mut slots);
-            }
-            Update::AddDynamicLabels(target, value)
-            | Update::RemoveDynamicLabels(target, value)
-            | Update::Replace(target, value)
-            | Update::Extend(target, value) => {
-                slots.insert(*target);
-                expression_slots(value, &mut slots);
-            }
-            Update::AddLabels(target, _) | Update::RemoveLabels(target, _) => {
-                slots.insert(*target);
-            }
-        }
-    }
-    slots.into_iter().collect()
+    let mut uses = Uses::default();
+    updates.iter().for_each(|update| uses.update(update));
+    Vec::from_iter(uses.carried())
 }
 
 /// SET and REMOVE, row by row.

@@ -23,6 +23,8 @@ pub struct Uses {
     pub reads: SlotSet,
     /// Filled.
     pub fills: SlotSet,
+    /// Read only to save work. The rows are the same without them, so the planner does not count them as read.
+    hints: SlotSet,
 }
 
 /// The slots of the surrounding row that an expression reads.
@@ -32,7 +34,20 @@ pub fn expression_reads(expression: &Expression) -> SlotSet {
     uses.outside()
 }
 
+/// The slots that the rows have to carry for a pipeline. Those that it fills itself may be among them.
+pub fn pipeline_slots(pipeline: &Pipeline) -> SlotSet {
+    let mut uses = Uses::default();
+    uses.pipeline(pipeline);
+    uses.carried()
+}
+
 impl Uses {
+    /// What the executor reads of the rows, whether or not it was filled within.
+    pub fn carried(mut self) -> SlotSet {
+        self.reads.append(&mut self.hints);
+        self.reads
+    }
+
     /// What is read and not filled within.
     pub fn outside(&self) -> SlotSet {
         self.reads.difference(&self.fills).copied().collect()
@@ -56,6 +71,7 @@ impl Uses {
     fn walk(&mut self, walk: &Walk) {
         self.read(walk.from);
         self.reads.extend(&walk.distinct_from);
+        self.hints.extend(&walk.repeats_from);
         if walk.into {
             self.read(walk.to);
         } else {
@@ -87,7 +103,8 @@ impl Uses {
         }
     }
 
-    fn update(&mut self, update: &Update) {
+    /// Adds an item of SET or REMOVE.
+    pub fn update(&mut self, update: &Update) {
         match update {
             Update::Property(target, _, value) => {
                 self.expression(target);
