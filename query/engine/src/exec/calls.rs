@@ -12,7 +12,8 @@ use super::epochs::Instants;
 use super::expression::{eval_part, map_pairs, map_rows, per_row, per_unlike_row};
 use super::made::{self, Made};
 use super::memo::address;
-use super::repeated::{Subject, of_call};
+use super::memoize::Site;
+use super::memoize::expressions::of_call;
 use super::vector::Vector;
 use super::{element_calls, elements, flat_calls, kernels};
 use crate::base::error::QueryError;
@@ -35,7 +36,7 @@ pub(super) fn call(
     {
         return instants.values(batch, context);
     }
-    let subject = Subject::Call {
+    let site = Site::Call {
         function: address(function),
         address: address(arguments),
     };
@@ -50,7 +51,7 @@ pub(super) fn call(
     if !function.is_deterministic || matches!(function.name, "size" | "head" | "last") {
         return compute(&arguments, batch.rows, context);
     }
-    of_call(subject, &arguments, batch.rows, context, compute)
+    of_call(site, &arguments, batch.rows, context, compute)
 }
 
 /// `of.key`, if that is [a number of days or seconds](super::durations) between two times.
@@ -166,11 +167,9 @@ pub(super) fn slice(
         eval_part(bounds[0].unwrap_or(&ends[0]), batch, context)?,
         eval_part(bounds[1].unwrap_or(&ends[1]), batch, context)?,
     ];
-    let subject = Subject::Slice {
-        address: address(of),
-    };
+    let site = Site::Slice(address(of));
     of_call(
-        subject,
+        site,
         &arguments,
         batch.rows,
         context,
@@ -202,11 +201,11 @@ pub(super) fn string_test(
     rows: usize,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
-    let subject = Subject::Test {
+    let site = Site::StringTest {
         test: test as u8,
         address: address(expression),
     };
-    of_call(subject, &sides, rows, context, |sides, rows, _| {
+    of_call(site, &sides, rows, context, |sides, rows, _| {
         map_pairs(&sides[0], &sides[1], rows, |left, right| {
             operators::string_test(test, left, right)
         })
@@ -221,10 +220,8 @@ pub(super) fn add(
     rows: usize,
     context: &mut Context<'_>,
 ) -> Result<Vector, QueryError> {
-    let subject = Subject::Join {
-        address: address(expression),
-    };
-    of_call(subject, &sides, rows, context, |sides, rows, context| {
+    let site = Site::Concatenation(address(expression));
+    of_call(site, &sides, rows, context, |sides, rows, context| {
         let bytes = joinable_bytes(&sides[0], rows).saturating_add(joinable_bytes(&sides[1], rows));
         made::check_ahead(rows, bytes)?;
         check_joined_bytes(bytes, context)?;

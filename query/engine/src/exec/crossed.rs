@@ -7,8 +7,8 @@ use std::iter::repeat_n;
 use super::batch::{Batch, all_rows};
 use super::context::Context;
 use super::live::Live;
+use super::memoize::expressions::changes_at;
 use super::pipeline::{Flow, Rest};
-use super::repeated::changes_at;
 use crate::base::error::QueryError;
 use crate::plan::Slot;
 

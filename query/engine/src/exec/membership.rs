@@ -13,7 +13,8 @@ use super::expression::{eval, map_pairs, used};
 use super::kernels;
 use super::lists::{comprehension, in_parts};
 use super::memo::address;
-use super::repeated::{Subject, is_large, of_call};
+use super::memoize::Site;
+use super::memoize::expressions::{is_large, of_call};
 use super::scan::known;
 use super::vector::Vector;
 use crate::base::error::QueryError;
@@ -103,23 +104,17 @@ pub(super) fn quantified(
         if is_item(key) {
             return test(predicate, &sought, list, batch.rows, context);
         }
-        let (subject, lists) = (Subject::Keys(id.number()), [Cow::Borrowed(list)]);
-        let keys = of_call(
-            subject,
-            &lists,
-            batch.rows,
-            context,
-            |lists, rows, context| {
-                in_parts(
-                    &lists[0],
-                    &Batch::of_rows(rows),
-                    context,
-                    &mut |lists, part, context| {
-                        comprehension(item, lists, None, Some(key), part, context)
-                    },
-                )
-            },
-        )?;
+        let (site, lists) = (Site::LoopKeys(id.number()), [Cow::Borrowed(list)]);
+        let keys = of_call(site, &lists, batch.rows, context, |lists, rows, context| {
+            in_parts(
+                &lists[0],
+                &Batch::of_rows(rows),
+                context,
+                &mut |lists, part, context| {
+                    comprehension(item, lists, None, Some(key), part, context)
+                },
+            )
+        })?;
         test(predicate, &sought, &keys, batch.rows, context)
     });
     known(match quantifier {

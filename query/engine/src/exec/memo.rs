@@ -10,14 +10,10 @@ use super::distances::Distances;
 use super::join::hubs::HubJoin;
 use super::join::nodes::NodeJoin;
 use super::join::patterns::PatternJoin;
-use super::kept::KeptNodes;
 use super::list_heads::Heads;
 use super::membership::Membership;
-use super::repeated::{Last, Subject};
-use super::reuse::extremes::ExtremeReuse;
-use super::reuse::steps::StepReuse;
+use super::memoize::{Memoize, Site};
 use super::shared_ends::SharedEnds;
-use super::subquery::memoize::Memoized;
 use super::versions::Narrowing;
 use crate::plan::Slot;
 
@@ -42,15 +38,9 @@ pub(super) struct Memo {
     /// For a pattern over a range of time.
     pub(super) narrowings: ByAddress<Narrowing>,
     pub(super) lists: ByAddress<Membership>,
-    pub(super) subqueries: ByAddress<Memoized>,
-    /// For a step, and for the pipeline of an EXISTS; none if nothing of it can be reused.
-    pub(super) reused_steps: ByAddress<Option<Box<StepReuse>>>,
-    pub(super) reused_extremes: ByAddress<Option<Box<ExtremeReuse>>>,
-    /// For the steps behind a scan, and its label.
-    pub(super) kept_nodes: ByAddress<KeptNodes, (usize, Option<LabelId>)>,
-    /// What these three take. It is not charged.
-    pub(super) recorded_bytes: usize,
-    pub(super) last: ByAddress<Last, Subject>,
+    pub(super) memoized: ByAddress<Box<Memoize>, Site>,
+    /// The part of `bytes` that these take.
+    pub(super) memoized_bytes: usize,
     /// The long list or map of a variable that was held back last, and its bytes.
     pub(super) sizes: ByAddress<(Value, usize), Slot>,
     /// The parameters of the last inner query.

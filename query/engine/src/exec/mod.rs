@@ -24,7 +24,7 @@
 pub(crate) mod account;
 mod aggregate;
 mod alike;
-mod arguments;
+
 mod asked_ids;
 mod asked_types;
 pub(crate) mod batch;
@@ -62,7 +62,7 @@ mod held;
 mod id_set;
 mod inner;
 mod join;
-mod kept;
+
 mod kernels;
 mod key_hasher;
 mod key_table;
@@ -75,11 +75,13 @@ mod made;
 mod match_once;
 mod membership;
 mod memo;
+mod memoize;
 mod merge;
 mod moment;
 mod morsels;
 mod neighbours;
 mod nested;
+mod node_filters;
 mod number_map;
 mod ordering;
 mod path;
@@ -91,9 +93,9 @@ mod pushdown;
 mod quantifiers;
 mod read_ahead;
 mod reduce;
-mod repeated;
+
 pub(crate) mod result_rows;
-mod reuse;
+
 mod row_expander;
 mod runs;
 mod scan;

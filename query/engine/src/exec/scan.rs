@@ -11,14 +11,13 @@ use super::batch::Batch;
 use super::context::Context;
 use super::expression::eval;
 use super::filters::Filters;
-use super::kept::KeptScan;
 use super::live::Live;
 use super::morsels::{self, Part};
 use super::pipeline::{Flow, Rest};
 use super::pushdown::Pushdown;
 use super::row_expander::{Added, RowExpander};
 use super::vector::Vector;
-use super::{asked_ids, lookup, scan_extremes, scan_top};
+use super::{asked_ids, lookup, memoize, scan_extremes, scan_top};
 use crate::base::error::QueryError;
 use crate::functions::internal::names_of;
 use crate::plan::expression::LabelToken;
@@ -87,7 +86,7 @@ fn draw_page(
 }
 
 /// Draws one page of the nodes of a label, or of all.
-pub(super) fn draw_page_of(
+fn draw_page_of(
     label: Option<LabelId>,
     expander: &mut RowExpander<'_>,
     row: u32,
@@ -287,20 +286,31 @@ impl NodeScan<'_> {
                 }
             });
         }
-        let mut expander = node_expander(node, batch, live, context);
-        let mut kept = KeptScan::begin((node, label), rest.steps(), context);
-        // The nodes of a label come quickly enough unless few of them are kept.
-        let plain = label.filter(|_| !kept.has_filters());
+        memoize::scan::run(self, batch, context, rest)
+    }
+
+    /// Scans once for each row.
+    pub(super) fn draw_for_each(
+        &self,
+        batch: &Batch,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        let mut expander = node_expander(self.node, batch, self.live, context);
         for (_, row) in (0..batch.rows).zip(0u32..) {
-            let flow = match plain {
-                Some(label) => draw_label(&mut expander, row, node, label, context, rest)?,
-                None => kept.draw(&mut expander, row, context, rest)?,
-            };
-            if flow == Flow::Stop {
+            let whole = &mut Part::whole();
+            if draw_part(
+                (&mut expander, row),
+                self.node,
+                self.label,
+                whole,
+                context,
+                rest,
+            )? == Flow::Stop
+            {
                 return Ok(Flow::Stop);
             }
         }
-        kept.end(context);
         expander.flush(context, rest)
     }
 }

@@ -3,11 +3,10 @@
 //! The pipeline runs once for each row, with the row's values as constants. EXISTS stops it at its
 //! first row. A pipeline that treats each row by itself runs for all rows of the batch together, unless stopping early
 //! saves much, and where only the relationships of a node are counted, their numbers are read. A small one that sorts or groups,
-//! or an EXISTS that goes further, runs for [some together](super::together). Rows that give it the same arguments [share a run](memoize), and those that
+//! or an EXISTS that goes further, runs for [some together](super::together). Rows that give it the same arguments [share a run](values), and those that
 //! only differ in a limit [share an extreme](extremes).
 
 mod connections;
-pub(super) mod memoize;
 
 use retrograph_graph::value::Value;
 
@@ -17,8 +16,8 @@ use super::degree::degrees;
 use super::expression::{eval as eval_expression, per_row, used};
 use super::live::Live;
 use super::memo::address;
+use super::memoize::{extremes, values};
 use super::pipeline::{Flow, State, begin, is_rowwise, push, run_nested, states_of};
-use super::reuse::extremes;
 use super::together::{Run, Runs, tags_of};
 use super::vector::Vector;
 use crate::base::error::QueryError;
@@ -94,7 +93,7 @@ pub(crate) fn eval(
         Some(counted) if batch.rows > 1 && context.rules.applies(Rule::SubqueryDegree) => {
             count_walks(&counted, result, batch, context)
         }
-        _ => memoize::values((pipeline, result), &slots, batch, context, &mut compute),
+        _ => values::of_subquery((pipeline, result), &slots, batch, context, &mut compute),
     };
     if values.is_err() {
         context.return_to(&standing);

@@ -1,4 +1,4 @@
-//! Partial aggregates: what the matches of a pattern for one row come to, so that [other rows](crate::exec::reuse::steps) need not find them.
+//! Partial aggregates: what the matches of a pattern for one row come to, so that [other rows](crate::exec::memoize::steps) need not find them.
 //!
 //! Matches that are alike in all keys of the aggregation are a *part*. The aggregation is given the first match of each part, with the
 //! number of the part, and merges its accumulators in place of that row.

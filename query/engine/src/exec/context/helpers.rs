@@ -45,9 +45,13 @@ impl<'a> Context<'a> {
         self.rows_kept += helped.rows_kept.swap(0, Ordering::Relaxed);
     }
 
-    /// The cores that are free for it now. None once it has a large memo, which each would have to build again.
+    /// The cores that are free for it now. None once it has large tables of joins, which each would have to build again.
     pub(crate) fn borrow_cores(&self) -> impl Iterator<Item = Loan<'a>> + use<'a> {
-        let help = self.help.filter(|_| self.memo_bytes() <= MEMO_BYTES_MAX);
+        let tables = self
+            .memo
+            .as_ref()
+            .map_or(0, |memo| memo.bytes - memo.memoized_bytes);
+        let help = self.help.filter(|_| tables <= MEMO_BYTES_MAX);
         let ticket = self.limits.account.ticket().cloned();
         std::iter::from_fn(move || help?.cores.lend(ticket.as_ref()))
     }

@@ -5,7 +5,6 @@ use retrograph_admission::Reservation;
 use super::Context;
 use crate::base::error::QueryError;
 use crate::exec::memo::Memo;
-use crate::exec::repeated::Subject;
 
 /// The memo takes this part at most of the memory that the query has left.
 const MEMO_PART: usize = 4;
@@ -20,13 +19,6 @@ impl Context<'_> {
     #[inline]
     pub(in crate::exec) fn memo_if_any(&mut self) -> Option<&mut Memo> {
         self.memo.as_deref_mut()
-    }
-
-    /// Whether the last arguments of a loop or call are among that.
-    pub(in crate::exec) fn has_last(&self, subject: Subject) -> bool {
-        self.memo
-            .as_ref()
-            .is_some_and(|memo| memo.last.contains_key(&subject))
     }
 
     /// What the memo is charged.

@@ -1,12 +1,13 @@
 //! An EXISTS that asks for a greater or a less value: `NOT EXISTS { (a)-[:DID]->(later) WHERE later.at > e.at }`.
 //!
-//! Some match has a greater value exactly if the greatest has. So that is [recorded](super) for each `a`, and compared with the rows.
+//! Some match has a greater value exactly if the greatest has. So that is [recorded](super::rows) for each `a`, and compared with the rows.
 
 use retrograph_graph::value::Value;
 
-use super::{Bounds, Reuse, Work, is_due};
+use super::key::Arguments;
+use super::rows::{Bounds, Work, is_due};
+use super::{Shape, Site, at};
 use crate::base::error::QueryError;
-use crate::exec::arguments::Arguments;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::expression::{eval, used};
@@ -22,18 +23,13 @@ use crate::plan::expression::Comparison;
 use crate::plan::purity::is_steady;
 use crate::plan::slots::{Uses, expression_reads};
 use crate::plan::{Expression, Operator, Pipeline, Slot};
+use crate::rules::Rule;
 
 /// Where a record has its value.
 const EXTREME: Slot = Slot(0);
 
-/// What is kept for such a subquery.
-pub(in crate::exec) struct ExtremeReuse {
-    reuse: Reuse,
-    test: Test,
-}
-
 /// The filter `own comparison limit`. The limit reads only the row.
-struct Test {
+pub(super) struct Test {
     place: usize,
     comparison: Comparison,
     own: Expression,
@@ -99,31 +95,37 @@ pub(in crate::exec) fn values(
     context: &mut Context<'_>,
     compute: &mut Compute<'_>,
 ) -> Result<Vector, QueryError> {
-    if batch.rows < 2 || !is_due(context, || batch.rows as f64 * rows_for_each(pipeline)) {
+    if batch.rows < 2
+        || !is_due(Rule::MemoizeExtreme, context, || {
+            batch.rows as f64 * rows_for_each(pipeline)
+        })
+    {
         return compute(batch, context);
     }
-    let kept = context.memo().reused_extremes.entry(address(pipeline));
-    let kept = kept.or_insert_with(|| {
-        let (reuse, test) = (Reuse::default(), Test::of(pipeline)?);
-        Some(Box::new(ExtremeReuse { reuse, test }))
-    });
-    let Some(mut kept) = kept.take() else {
-        return compute(batch, context);
-    };
-    let mut work = ExtremeWork {
-        pipeline,
-        test: &kept.test,
-        compute,
-        answers: Vec::with_capacity(batch.rows),
-    };
-    let mut own = Batch::of_rows(batch.rows);
-    for (slot, column) in batch.columns(slots) {
-        own.set(*slot, column.clone());
-    }
-    let done = kept.reuse.run(&mut work, own, context);
-    let values = done.map(|_| Vector::bools(work.answers));
-    (context.memo().reused_extremes).insert(address(pipeline), Some(kept));
-    values
+    at(
+        Site::Extreme(address(pipeline)),
+        context,
+        |memoize, context| {
+            let (shape, rows) = memoize.rows();
+            let Some(Shape::Extreme(test)) =
+                shape.get_or_init(|| Test::of(pipeline).map(Shape::Extreme))
+            else {
+                return compute(batch, context);
+            };
+            let mut work = ExtremeWork {
+                pipeline,
+                test,
+                compute,
+                answers: Vec::with_capacity(batch.rows),
+            };
+            let mut own = Batch::of_rows(batch.rows);
+            for (slot, column) in batch.columns(slots) {
+                own.set(*slot, column.clone());
+            }
+            rows.run(&mut work, own, context)?;
+            Ok(Vector::bools(work.answers))
+        },
+    )
 }
 
 /// Such a subquery at work on a batch. Each record has one row, so answers come in the order of the rows.
@@ -161,6 +163,8 @@ impl ExtremeWork<'_, '_> {
 }
 
 impl Work for ExtremeWork<'_, '_> {
+    const RULE: Rule = Rule::MemoizeExtreme;
+
     fn arguments(&self) -> Option<Arguments> {
         let (before, others) = self.pipeline.steps.split_at(self.test.place);
         Arguments::of(before.iter().chain(&others[1..]), [&self.test.own])

@@ -2,22 +2,24 @@
 //!
 //! Of a variable that is read for its properties alone, the key has these. So `MATCH (o) WHERE o.city = p.city` has one key for each city.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::hash::{Hash, Hasher};
+use std::sync::{Arc, Weak};
 
 use hashbrown::HashMap;
 use retrograph_graph::ids::ElementId;
 use retrograph_graph::value::temporal::{Date, DateTime, LocalDateTime};
-use retrograph_graph::value::{Value, ViewNumber};
+use retrograph_graph::value::{Map, Value, ViewNumber};
 use smallvec::SmallVec;
 
-use super::batch::Batch;
-use super::context::Context;
-use super::expression::eval;
-use super::made::if_possible;
-use super::vector::{LONG_TEXT_BYTES, Vector};
 use crate::base::error::QueryError;
 use crate::base::repeats::Repeats;
+use crate::exec::batch::Batch;
+use crate::exec::context::Context;
+use crate::exec::expression::eval;
+use crate::exec::made::if_possible;
+use crate::exec::vector::{LONG_TEXT_BYTES, Vector, are_shared};
 use crate::plan::slots::{Uses, pipeline_slots};
 use crate::plan::{Expression, Operator, Pipeline, Slot, Step, repeats, visit};
 
@@ -35,6 +37,53 @@ pub(super) enum Argument {
     Element(ElementId, ViewNumber),
     /// A property of an element that is of another type, or long.
     PropertyOf(ElementId, ViewNumber),
+    /// A value of any type.
+    Identical(Identity),
+}
+
+/// A value that is compared without a look at its items: lists and maps are the same if they share their memory. A weak
+/// reference lets the items go, and keeps another list or map from getting the address.
+pub(super) enum Identity {
+    List(Weak<[Value]>),
+    Map(Weak<Map>),
+    Other(Value),
+}
+
+impl PartialEq for Identity {
+    fn eq(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::List(one), Self::List(other)) => std::ptr::eq(one.as_ptr(), other.as_ptr()),
+            (Self::Map(one), Self::Map(other)) => one.ptr_eq(other),
+            (Self::Other(one), Self::Other(other)) => are_shared(one, other) || one.same(other),
+            _ => false,
+        }
+    }
+}
+
+impl Eq for Identity {}
+
+impl Hash for Identity {
+    /// A table has one such key at a time, so there is nothing to tell apart.
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+/// The key of some values by their identity, and the bytes that it keeps.
+pub(super) fn identity_key<'v>(values: impl Iterator<Item = Cow<'v, Value>>) -> (Key, usize) {
+    let mut bytes = 0;
+    let arguments = values.map(|value| {
+        let (identity, own) = match &*value {
+            Value::List(items) => (
+                Identity::List(Arc::downgrade(items)),
+                size_of_val(&items[..]),
+            ),
+            Value::Map(map) => (Identity::Map(Arc::downgrade(map)), 0),
+            other => (Identity::Other(other.clone()), other.heap_bytes()),
+        };
+        bytes += own;
+        (Slot(0), Argument::Identical(identity))
+    });
+    let key = arguments.collect();
+    (key, bytes)
 }
 
 impl Argument {
@@ -66,7 +115,7 @@ impl Argument {
 
 pub(super) type Key = SmallVec<[(Slot, Argument); 1]>;
 
-/// Its hashes also tell [which keys were seen](super::reuse), which takes last bits that are well mixed.
+/// Its hashes also tell [which keys were seen](super::rows), which takes last bits that are well mixed.
 pub(super) type ByKey<T> = HashMap<Key, T, foldhash::quality::RandomState>;
 
 /// About what a key takes in a table.
@@ -78,7 +127,8 @@ pub(super) fn key_bytes(key: &Key) -> usize {
     2 * size_of::<Key>() + each.sum::<usize>()
 }
 
-/// See the module.
+/// What makes the key of a row. The default gives all rows the same key.
+#[derive(Default)]
 pub(super) struct Arguments {
     /// The variables that are read whole. Those that the steps fill themselves are among them, and in no row that enters.
     whole: Vec<Slot>,

@@ -16,8 +16,8 @@ const RECORD_TICKS: i64 = 1024;
 const EARNED_PART: i64 = 32;
 const CREDIT_MIN: i64 = 4096;
 
-/// The rows of the first sample. Later ones are longer, up to a batch, unless stretches have taken this part of the work at most.
-const SAMPLE_ROWS_FIRST: usize = 8;
+/// Each sample is longer than the last, up to a batch, unless stretches have taken this part of the work at most.
+
 const SMALL_PART: u64 = 8;
 const GROWTH: u64 = 4;
 
@@ -28,7 +28,7 @@ struct Cost {
     ticks: u64,
 }
 
-/// See the module.
+/// Decides for one site which rows are looked up.
 pub(super) struct Budget {
     credit: i64,
     is_sampling: bool,
@@ -40,15 +40,26 @@ pub(super) struct Budget {
     allowed: u64,
 }
 
-impl Default for Budget {
-    fn default() -> Self {
+impl Budget {
+    /// A budget whose first sample has so many rows.
+    pub(super) fn new(sample_rows: usize) -> Self {
         Self {
             credit: 0,
             is_sampling: true,
             sample: Cost::default(),
-            sample_rows: SAMPLE_ROWS_FIRST,
+            sample_rows,
             stretches: Cost::default(),
             allowed: 0,
+        }
+    }
+
+    /// A budget for tests, with which all rows are looked up.
+    pub(super) fn unlimited() -> Self {
+        Self {
+            credit: i64::from(i32::MAX),
+            is_sampling: false,
+            allowed: u32::MAX.into(),
+            ..Self::new(1)
         }
     }
 }
@@ -148,7 +159,7 @@ mod tests {
 
     /// How many of a million rows are looked up. They take so much in a sample; `stretch` notes one that is looked up.
     fn looked_up(row_ticks: u64, stretch: impl Fn(&mut Budget)) -> usize {
-        let (mut budget, mut rows, mut count) = (Budget::default(), 0, 0);
+        let (mut budget, mut rows, mut count) = (Budget::new(8), 0, 0);
         while rows < 1_000_000 {
             if budget.looks_up() {
                 stretch(&mut budget);

@@ -1,43 +1,47 @@
-//! Steps that are run again and again for the same [key](super::arguments): what they give is recorded, and used for later rows.
+//! Memoisation of parts that give rows: what a part gives for a key is recorded, and used for later rows.
 //!
 //! The first row with a key is run as usual. The second one is recorded, and it and all later ones are answered from the record. A
 //! batch is cut into *stretches* of rows of one kind, which go on in their order. So rows and errors are those of a usual run.
 
-mod budget;
-pub(super) mod extremes;
-pub(super) mod steps;
-
+use std::cell::OnceCell;
 use std::hash::BuildHasher;
 use std::ops::Range;
 
-use self::budget::Budget;
-use super::arguments::{Arguments, ByKey, Key, Keys, key_bytes};
-use super::batch::{All, BATCH_ROWS_MAX, Batch};
-use super::context::Context;
-use super::memo::{View, view_of};
-use super::pipeline::Flow;
+use super::budget::Budget;
+use super::key::{Arguments, Key, Keys, key_bytes};
+use super::{Entry, Memoize, Shape, Table};
 use crate::base::error::QueryError;
+use crate::exec::batch::{All, BATCH_ROWS_MAX, Batch};
+use crate::exec::context::Context;
+use crate::exec::pipeline::Flow;
+use crate::rules::Rule;
 
 /// Nothing is looked for before an execution has done so much work, unless much is expected.
 const TICKS_MIN: u64 = 1 << 16;
 
-/// What the records of all steps of an execution may take. It counts towards no limit, so that no query fails for it.
+/// What the records of one site may take, if the query has that much room.
 const BYTES_MAX: usize = 8 << 20;
 
 /// A record has so many rows at most.
-const ROWS_MAX: usize = 4 * BATCH_ROWS_MAX;
+pub(super) const ROWS_MAX: usize = 4 * BATCH_ROWS_MAX;
 
 /// So many keys are remembered that have no record yet.
 const SEEN_KEYS: usize = 4096;
 
 /// Whether an execution has worked so long, or expects so many rows of a step, that records may pay.
 #[inline]
-fn is_due(context: &Context<'_>, expected: impl FnOnce() -> f64) -> bool {
-    context.ticks() >= TICKS_MIN || expected() >= TICKS_MIN as f64
+pub(super) fn is_due(rule: Rule, context: &Context<'_>, expected: impl FnOnce() -> f64) -> bool {
+    let ticks_min = context.rules.threshold(TICKS_MIN, 0);
+    (context.ticks() >= ticks_min || expected() >= ticks_min as f64) && context.rules.allows(rule)
 }
 
 /// What is recorded and reused.
-trait Work {
+pub(super) trait Work {
+    /// The rule that it belongs to.
+    const RULE: Rule;
+    /// How many rows are run at first to learn what a row costs.
+    const SAMPLE_ROWS_FIRST: usize = 8;
+
     /// What decides its results; none if they must not be reused.
     fn arguments(&self) -> Option<Arguments>;
 
@@ -67,145 +71,150 @@ trait Work {
 
 /// What making a record may take.
 #[derive(Clone, Copy)]
-struct Bounds {
-    bytes: usize,
+pub(super) struct Bounds {
+    pub(super) bytes: usize,
     /// Work that has run to its end for the key need not heed it.
-    ticks: u64,
+    pub(super) ticks: u64,
 }
 
 /// The places of the rows of a key, and the ticks that it took to find them.
 #[derive(Clone)]
-struct Record {
+pub(super) struct Record {
     places: Range<u32>,
     ticks: u64,
 }
 
-/// What is kept for one [`Work`].
+/// The recorded rows of a table.
 #[derive(Default)]
-struct Reuse {
-    budget: Budget,
-    /// None until keys are first looked at, and if they never are.
-    arguments: Option<Arguments>,
-    records: Records,
-}
-
-#[derive(Default)]
-struct Records {
-    view: Option<View>,
+pub(super) struct Records {
     /// Hashes of keys that have had a run, each in a place that its last bits tell.
     seen: Vec<u64>,
-    /// None for a key that is to be run each time.
-    of_keys: ByKey<Option<Record>>,
     rows: Batch,
-    bytes: usize,
+    /// Whether the last thing that was to be stored found no room.
+    is_full: bool,
 }
 
-impl Reuse {
+/// The operator of a site, as it gives rows.
+pub(super) struct Rows<'m> {
+    arguments: &'m OnceCell<Option<Arguments>>,
+    table: &'m mut Table,
+    budget: &'m mut Option<Budget>,
+}
+
+impl Memoize {
+    /// The shape of its site, which the work needs, and the rest, which runs that work.
+    pub(super) fn rows(&mut self) -> (&mut OnceCell<Option<Shape>>, Rows<'_>) {
+        let rows = Rows {
+            arguments: &self.arguments,
+            table: &mut self.table,
+            budget: &mut self.budget,
+        };
+        (&mut self.shape, rows)
+    }
+}
+
+impl Rows<'_> {
     /// Has the work done for the rows of a batch.
-    fn run(
-        &mut self,
-        work: &mut impl Work,
+    pub(super) fn run<W: Work>(
+        self,
+        work: &mut W,
         mut batch: Batch,
         context: &mut Context<'_>,
     ) -> Result<Flow, QueryError> {
-        if self.records.view != Some(view_of(context)) {
-            self.records.clear(work, context);
+        let Self {
+            arguments,
+            table,
+            budget,
+        } = self;
+        let budget = budget.get_or_insert_with(|| {
+            context
+                .rules
+                .threshold(Budget::new(W::SAMPLE_ROWS_FIRST), Budget::unlimited())
+        });
+        if !table.is_current(context) {
+            table.clear_records(work, context);
         }
         let (count, mut next, mut flow) = (batch.rows, 0, Flow::More);
         while next < count && flow == Flow::More {
-            let first = next;
-            if self.budget.looks_up() {
-                (next, flow) = self.by_keys(work, &batch, first, context)?;
+            if budget.looks_up() {
+                let keys = arguments
+                    .get_or_init(|| work.arguments())
+                    .as_ref()
+                    .map(|arguments| arguments.keys(&batch, context));
+                let Some(keys) = keys.transpose()?.flatten() else {
+                    budget.give_up();
+                    continue;
+                };
+                let mut stretches = Stretches {
+                    budget,
+                    table,
+                    batch: &batch,
+                    keys,
+                };
+                while next < count && flow == Flow::More && stretches.budget.looks_up() {
+                    (next, flow) = stretches.next(work, next, context)?;
+                }
                 continue;
             }
-            next += self.budget.part(count - first);
+            let first = next;
+            next += budget.part(count - first);
             let part = match next - first == count {
                 true => std::mem::take(&mut batch),
                 false => batch.part(first..next, &All),
             };
             let before = context.ticks();
             flow = work.run(part, context)?;
-            let ticks = context.ticks().saturating_sub(before);
-            self.budget.measure(next - first, ticks);
+            budget.measure(next - first, context.ticks().saturating_sub(before));
         }
         // What later steps have written meanwhile is not seen here.
-        self.records.view = Some(view_of(context));
+        table.follow(context);
         Ok(flow)
-    }
-
-    /// Does it for the rows from one on, for as long as the budget lasts. Gives the row behind them.
-    fn by_keys(
-        &mut self,
-        work: &mut impl Work,
-        batch: &Batch,
-        mut next: usize,
-        context: &mut Context<'_>,
-    ) -> Result<(usize, Flow), QueryError> {
-        if self.arguments.is_none() {
-            self.arguments = work.arguments();
-        }
-        let keys = self.arguments.as_ref().map(|it| it.keys(batch, context));
-        let Some(keys) = keys.transpose()?.flatten() else {
-            self.budget.give_up();
-            return Ok((next, Flow::More));
-        };
-        let mut stretches = Stretches {
-            budget: &mut self.budget,
-            records: &mut self.records,
-            batch,
-            keys,
-        };
-        let mut flow = Flow::More;
-        while next < batch.rows && flow == Flow::More && stretches.budget.looks_up() {
-            (next, flow) = stretches.next(work, next, context)?;
-        }
-        Ok((next, flow))
     }
 }
 
-impl Records {
-    fn clear(&mut self, work: &mut impl Work, context: &mut Context<'_>) {
-        context.memo().recorded_bytes -= self.bytes;
-        *self = Self::default();
+impl Table {
+    fn clear_records(&mut self, work: &mut impl Work, context: &mut Context<'_>) {
+        self.clear(context);
         work.forget();
     }
 
-    fn take_room(&mut self, bytes: usize, context: &mut Context<'_>) {
-        self.bytes += bytes;
-        context.memo().recorded_bytes += bytes;
+    /// Takes memory for records. If there is none, all are dropped before the next stretch.
+    fn take_room(&mut self, bytes: usize, context: &mut Context<'_>) -> bool {
+        self.records.is_full |= self.charged >= BYTES_MAX || !self.charge(bytes, context);
+        !self.records.is_full
     }
 
     /// The place of a key among those that were seen, and its hash.
     fn place_of(&self, key: &Key) -> (usize, u64) {
-        let hash = self.of_keys.hasher().hash_one(key);
+        let hash = self.entries.hasher().hash_one(key);
         (hash as usize % SEEN_KEYS, hash)
     }
 
     fn has_seen(&self, key: &Key) -> bool {
         let (place, hash) = self.place_of(key);
-        self.seen.get(place) == Some(&hash)
+        self.records.seen.get(place) == Some(&hash)
     }
 
     /// Whether a key is to be run as usual. From then on it has been seen.
-    fn needs_run(&mut self, key: &Key) -> bool {
-        if let Some(record) = self.of_keys.get(key) {
-            return record.is_none();
+    fn needs_run(&mut self, key: &Key, context: &mut Context<'_>) -> bool {
+        if let Some(entry) = self.entries.get(key) {
+            return !matches!(entry, Entry::Rows(_));
+        }
+        if self.records.seen.is_empty() {
+            if !self.take_room(SEEN_KEYS * size_of::<u64>(), context) {
+                return true;
+            }
+            self.records.seen.resize(SEEN_KEYS, 0);
         }
         let (place, hash) = self.place_of(key);
-        self.seen.resize(SEEN_KEYS, 0);
-        std::mem::replace(&mut self.seen[place], hash) != hash
+        std::mem::replace(&mut self.records.seen[place], hash) != hash
     }
-}
-
-/// The bytes that records may still take.
-pub(super) fn room(context: &mut Context<'_>) -> usize {
-    (BYTES_MAX.min(context.memo_room())).saturating_sub(context.memo().recorded_bytes)
 }
 
 /// A batch whose keys are looked up.
 struct Stretches<'s> {
     budget: &'s mut Budget,
-    records: &'s mut Records,
+    table: &'s mut Table,
     batch: &'s Batch,
     keys: Keys<'s>,
 }
@@ -218,8 +227,8 @@ impl Stretches<'_> {
         first: usize,
         context: &mut Context<'_>,
     ) -> Result<(usize, Flow), QueryError> {
-        if room(context) == 0 {
-            self.records.clear(work, context);
+        if self.table.records.is_full {
+            self.table.clear_records(work, context);
         }
         let mut found = Vec::new();
         while first + found.len() < self.batch.rows
@@ -236,7 +245,7 @@ impl Stretches<'_> {
         self.budget.end_stretch();
         if !matches!(done, Ok((_, Flow::More))) {
             // A run that was cut short may have no end.
-            self.records.seen.clear();
+            self.table.records.seen.fill(0);
         }
         done
     }
@@ -251,11 +260,10 @@ impl Stretches<'_> {
         let Some(key) = self.keys.of(row) else {
             return Ok(None);
         };
-        if let Some(record) = self.records.of_keys.get(&key) {
-            return Ok(record.clone());
-        }
-        if !self.records.has_seen(&key) || room(context) == 0 {
-            return Ok(None);
+        match self.table.entries.get(&key) {
+            Some(Entry::Rows(record)) => return Ok(Some(record.clone())),
+            None if self.table.has_seen(&key) && !self.table.records.is_full => {}
+            _ => return Ok(None),
         }
         let bounds = Bounds {
             bytes: BYTES_MAX.min(context.memo_room()),
@@ -268,19 +276,27 @@ impl Stretches<'_> {
         if made.is_none() && ticks > bounds.ticks {
             return Ok(None);
         }
-        let record = made.map(|(rows, bytes)| {
-            let first = self.records.rows.rows as u32;
+        let bytes = made.as_ref().map_or(0, |(_, bytes)| *bytes);
+        if !self
+            .table
+            .take_room(bytes + key_bytes(&key) + size_of::<Entry>(), context)
+        {
+            return Ok(None);
+        }
+        let record = made.map(|(rows, _)| {
+            let all = &mut self.table.records.rows;
+            let first = all.rows as u32;
             if rows.rows > 0 {
-                self.records.rows.append(&rows, &All);
+                all.append(&rows, &All);
             }
-            self.records.take_room(bytes, context);
             Record {
                 places: first..first + rows.rows as u32,
                 ticks,
             }
         });
-        (self.records).take_room(key_bytes(&key) + size_of::<Record>(), context);
-        self.records.of_keys.insert(key, record.clone());
+        self.table
+            .entries
+            .insert(key, record.clone().map_or(Entry::Seen, Entry::Rows));
         Ok(record)
     }
 
@@ -293,7 +309,7 @@ impl Stretches<'_> {
     ) -> Result<(usize, Flow), QueryError> {
         let mut end = first;
         while end < self.batch.rows && self.budget.looks_up() {
-            if (self.keys.of(end)).is_some_and(|key| !self.records.needs_run(&key)) {
+            if (self.keys.of(end)).is_some_and(|key| !self.table.needs_run(&key, context)) {
                 break;
             }
             self.budget.look_up();
@@ -307,13 +323,14 @@ impl Stretches<'_> {
     }
 
     /// Gives the rows from one on the recorded rows at some places each.
-    fn reuse(
+    fn reuse<W: Work>(
         &self,
-        work: &mut impl Work,
+        work: &mut W,
         first: usize,
         places: Vec<Range<u32>>,
         context: &mut Context<'_>,
     ) -> Result<Flow, QueryError> {
+        context.rules.note(W::RULE);
         context.tick(places.len())?;
         let each = (first as u32..).zip(places);
         let mut pairs = each.flat_map(|(row, places)| places.map(move |place| (row, place)));
@@ -322,7 +339,7 @@ impl Stretches<'_> {
             if rows.is_empty() {
                 return Ok(Flow::More);
             }
-            let recorded = self.records.rows.gather_all(&places);
+            let recorded = self.table.records.rows.gather_all(&places);
             if work.reuse(self.batch, &rows, recorded, context)? == Flow::Stop {
                 return Ok(Flow::Stop);
             }

@@ -1,12 +1,13 @@
-//! Steps of a pipeline whose rows are [reused](super): a `CALL { … }`, or the end of a pattern before an aggregation.
+//! Steps of a pipeline whose rows are [reused](super::rows): a `CALL { … }`, or the end of a pattern before an aggregation.
 //!
 //! The record of a subquery has its rows. That of a pattern has one row for each group, with [partial aggregates](Partials).
 
 use super::budget::spares_work;
-use super::{Bounds, ROWS_MAX, Reuse, Work, is_due};
+use super::key::Arguments;
+use super::rows::{Bounds, ROWS_MAX, Work, is_due};
+use super::{Shape, Site, at};
 use crate::base::error::QueryError;
 use crate::exec::aggregate::Partials;
-use crate::exec::arguments::Arguments;
 use crate::exec::batch::{All, Batch};
 use crate::exec::context::Context;
 use crate::exec::made::if_possible;
@@ -16,6 +17,7 @@ use crate::exec::together::rows_for_each;
 use crate::plan::distinct_ends::treats_rows_alike;
 use crate::plan::slots::Uses;
 use crate::plan::{Operator, Slot, Step};
+use crate::rules::Rule;
 
 /// An aggregation is so many steps away at most.
 const STEPS_MAX: usize = 16;
@@ -24,14 +26,8 @@ const STEPS_MAX: usize = 16;
 const BATCH_ROWS_MIN: usize = 8;
 const ROWS_ESTIMATED_MIN: f64 = 128.0;
 
-/// What is kept for a step.
-pub(in crate::exec) struct StepReuse {
-    reuse: Reuse,
-    part: Part,
-}
-
 /// The step and those behind it that are recorded with it.
-struct Part {
+pub(super) struct Part {
     /// How many these are, and how many a recorded row passes by.
     behind: usize,
     passed: usize,
@@ -50,12 +46,14 @@ pub(in crate::exec) fn may_begin(
     context: &Context<'_>,
 ) -> bool {
     if let Operator::Apply { inner, .. } = &step.operator {
-        return is_due(context, || (batch.rows - 1) as f64 * rows_for_each(inner));
+        return is_due(Rule::MemoizeRows, context, || {
+            (batch.rows - 1) as f64 * rows_for_each(inner)
+        });
     }
     may_find_many(&step.operator)
-        && (batch.rows >= BATCH_ROWS_MIN
+        && (batch.rows >= context.rules.threshold(BATCH_ROWS_MIN, 2)
             || step.rows_estimated >= ROWS_ESTIMATED_MIN && !rest.is_behind_first())
-        && is_due(context, || step.rows_estimated)
+        && is_due(Rule::MemoizeRows, context, || step.rows_estimated)
         && aggregation(rest.steps()).is_some()
 }
 
@@ -88,25 +86,24 @@ pub(in crate::exec) fn run(
     batch: Batch,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let width = context.width;
-    let kept = context.memo().reused_steps.entry(address(step));
-    let kept = kept.or_insert_with(|| {
-        let (reuse, part) = (Reuse::default(), Part::of(step, rest.steps(), width)?);
-        Some(Box::new(StepReuse { reuse, part }))
-    });
-    let is_new = |slot: &Slot| batch.column(*slot).is_absent();
-    let Some(mut kept) = kept.take_if(|kept| kept.part.own.iter().all(is_new)) else {
-        return run_step(step, state, context, batch, rest);
-    };
-    let mut work = StepWork {
-        step,
-        state,
-        rest,
-        part: &mut kept.part,
-    };
-    let flow = kept.reuse.run(&mut work, batch, context);
-    (context.memo().reused_steps).insert(address(step), Some(kept));
-    flow
+    at(Site::Step(address(step)), context, |memoize, context| {
+        let (shape, rows) = memoize.rows();
+        shape.get_or_init(|| Part::of(step, rest.steps(), context.width).map(Shape::Steps));
+        let is_new = |slot: &Slot| batch.column(*slot).is_absent();
+        match shape.get_mut() {
+            Some(Some(Shape::Steps(part))) if part.own.iter().all(is_new) => rows.run(
+                &mut StepWork {
+                    step,
+                    state,
+                    rest,
+                    part,
+                },
+                batch,
+                context,
+            ),
+            _ => run_step(step, state, context, batch, rest),
+        }
+    })
 }
 
 impl Part {
@@ -180,6 +177,8 @@ impl StepWork<'_, '_> {
 }
 
 impl Work for StepWork<'_, '_> {
+    const RULE: Rule = Rule::MemoizeRows;
+
     fn arguments(&self) -> Option<Arguments> {
         let (Part { behind, passed, .. }, steps) = (&*self.part, self.rest.steps());
         let own = std::iter::once(self.step).chain(&steps[..*behind]);
