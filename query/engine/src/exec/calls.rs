@@ -7,7 +7,6 @@ use smallvec::SmallVec;
 
 use super::batch::Batch;
 use super::context::Context;
-use super::durations::Unit;
 use super::epochs::Instants;
 use super::expression::{eval_part, map_pairs, map_rows, per_row, per_unlike_row};
 use super::made::{self, Made};
@@ -20,7 +19,7 @@ use crate::base::error::QueryError;
 use crate::functions::internal::HAS_LABELS;
 use crate::functions::{Function, operators};
 use crate::plan::Expression;
-use crate::plan::expression::{Arithmetic, KeyToken, StringTest};
+use crate::plan::expression::{Arithmetic, StringTest};
 use crate::rules::Rule;
 
 /// `function(arguments)`.
@@ -52,37 +51,6 @@ pub(super) fn call(
         return compute(&arguments, batch.rows, context);
     }
     of_call(site, &arguments, batch.rows, context, compute)
-}
-
-/// `of.key`, if that is [a number of days or seconds](super::durations) between two times.
-pub(super) fn time_between(
-    of: &Expression,
-    key: &KeyToken,
-    batch: &Batch,
-    context: &mut Context<'_>,
-) -> Result<Option<Vector>, QueryError> {
-    let Expression::Call(function, arguments) = of else {
-        return Ok(None);
-    };
-    let (Some(unit), [from, to]) = (Unit::of(function.name, &key.name), &arguments[..]) else {
-        return Ok(None);
-    };
-    if !context.rules.applies(Rule::DurationKernel) {
-        return Ok(None);
-    }
-    let times = [
-        eval_part(from, batch, context)?,
-        eval_part(to, batch, context)?,
-    ];
-    if times
-        .iter()
-        .any(|times| matches!(**times, Vector::Temporal { .. }))
-        && let Some(counts) = unit.between(&times[0], &times[1], batch.rows)
-    {
-        return Ok(Some(counts));
-    }
-    let durations = apply(function, &times, batch.rows, context)?;
-    elements::property(&durations, key, batch.rows, context).map(Some)
 }
 
 /// The values of a function for so many rows.

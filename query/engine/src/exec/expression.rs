@@ -66,11 +66,6 @@ pub(super) fn eval_part<'b>(
             Cow::Borrowed(column)
         }
         Expression::Property(of, key) => {
-            if matches!(**of, Expression::Call(..))
-                && let Some(counts) = calls::time_between(of, key, batch, context)?
-            {
-                return Ok(Cow::Owned(counts));
-            }
             let of = eval_part(of, batch, context)?;
             Cow::Owned(elements::property(&of, key, batch.rows, context)?)
         }

@@ -45,7 +45,7 @@ mod depth;
 mod dispatch;
 mod distances;
 mod distinct;
-mod durations;
+
 mod element_calls;
 mod elements;
 mod end_labels;

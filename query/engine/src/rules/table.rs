@@ -205,8 +205,6 @@ rules! {
             "Builds a hash table of a long list that many rows search with `IN`.";
         DictionaryLists "dictionary_lists"
             "Evaluates an expression once for each item of the short lists that many rows share.";
-        DurationKernel "duration_kernel"
-            "Computes `duration.inDays(a, b).days` without a duration for each row.";
         EpochKernel "epoch_kernel"
             "Computes `datetime({epochMillis: x})` without a map for each row.";
         MergeBatching "merge_batching"
