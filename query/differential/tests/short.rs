@@ -1,6 +1,7 @@
 //! A short run with a fixed seed.
 
 use retrograph_differential::run::{Settings, run};
+use retrograph_engine::Rule;
 
 #[test]
 fn engine_and_reference_agree() {
@@ -14,6 +15,8 @@ fn engine_and_reference_agree() {
     assert!(report.findings.is_empty(), "{report}");
     // A run that compares nothing proves nothing.
     assert!(report.of("same rows: ") > 450, "{report}");
+    assert!(report.forms.values().all(|count| *count >= 10), "{report}");
+    assert!(report.applied.len() > Rule::ALL.len() / 2, "{report}");
 }
 
 #[test]

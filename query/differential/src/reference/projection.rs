@@ -134,7 +134,11 @@ impl Evaluator<'_> {
             let columns = items.iter().map(|(name, _)| name.clone());
             scope.extend(columns.zip(row.columns.iter().cloned()));
             for key in keys {
-                let repeated = items.iter().position(|(_, item)| *item == key.expression);
+                // The name of a column means that column, even if another item repeats the variable that it shadows.
+                let is_column = matches!(&key.expression.kind, ExpressionKind::Variable(own) if items.iter().any(|(name, _)| *name == own.name));
+                let repeated = items
+                    .iter()
+                    .position(|(_, item)| !is_column && *item == key.expression);
                 let value = match repeated {
                     Some(column) => row.columns[column].clone(),
                     None => self.eval(&key.expression, &scope)?,

@@ -81,8 +81,8 @@ impl World {
         let theirs = || show_answer(&answer, &statement.body);
         let verdict = match found {
             Found::Limit => Verdict::Skipped("the engine reached a limit".to_owned()),
-            Found::NeedsOneState => {
-                Verdict::Skipped("a range of time has what needs one state".to_owned())
+            Found::NotAllowed(reason) => {
+                Verdict::Skipped(format!("refused, as expected: {reason}"))
             }
             Found::Panic(text) => different(Kind::Panic, text.clone(), theirs()),
             Found::Internal(text) => different(Kind::Internal, text.clone(), theirs()),

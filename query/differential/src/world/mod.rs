@@ -32,6 +32,10 @@ const FIRST_INSTANT: i64 = 1_767_225_600_000_000;
 /// The microseconds from one commit to the next.
 pub const BETWEEN_COMMITS: i64 = 1_000_000;
 
+/// The limits of the language that the generator does not keep track of: a subquery in a query over a range of time, and a
+/// shortest path between two names of one variable.
+const EXPECTED_REFUSALS: [&str; 2] = ["reads one state", "not back to the same"];
+
 /// What the engine answers.
 #[derive(Clone, Debug)]
 pub enum Found {
@@ -43,8 +47,8 @@ pub enum Found {
     Refused(String),
     /// Any other error.
     Internal(String),
-    /// A query over a range of time has a part that can read only one state, which the language refuses.
-    NeedsOneState,
+    /// One of the [`EXPECTED_REFUSALS`].
+    NotAllowed(&'static str),
     /// It ran out of time or memory.
     Limit,
     /// It panicked.
@@ -62,7 +66,7 @@ impl Found {
             Self::Error(kind, _) => vec![format!("error {kind}")],
             Self::Refused(text) | Self::Internal(text) | Self::Panic(text) => vec![text.clone()],
             Self::Limit => vec!["limit".to_owned()],
-            Self::NeedsOneState => vec!["needs one state".to_owned()],
+            Self::NotAllowed(reason) => vec![(*reason).to_owned()],
         }
     }
 }
@@ -277,12 +281,15 @@ impl World {
             Ok(Err(QueryError::Runtime(error))) => {
                 Found::Error(format!("{:?}", error.kind), error.message)
             }
-            Ok(Err(QueryError::Compile(diagnostic)))
-                if diagnostic.message.contains("reads one state") =>
-            {
-                Found::NeedsOneState
+            Ok(Err(QueryError::Compile(diagnostic))) => {
+                match EXPECTED_REFUSALS
+                    .into_iter()
+                    .find(|reason| diagnostic.message.contains(reason))
+                {
+                    Some(reason) => Found::NotAllowed(reason),
+                    None => Found::Refused(diagnostic.render(text)),
+                }
             }
-            Ok(Err(QueryError::Compile(diagnostic))) => Found::Refused(diagnostic.render(text)),
             Ok(Err(QueryError::TimedOut { .. } | QueryError::OutOfMemory { .. })) => Found::Limit,
             Ok(Err(other)) => Found::Internal(other.to_string()),
             Err(panic) => {
