@@ -27,6 +27,7 @@ use crate::{bolt, comparison, grpc};
 mod answers;
 mod clearing;
 mod clocks;
+pub(crate) mod forwarding;
 mod leaders;
 mod orders;
 mod outcomes;
@@ -34,7 +35,7 @@ mod states;
 
 pub(crate) use clearing::STALE_USERS;
 pub(crate) use leaders::Located;
-pub(crate) use outcomes::{Leadership, Outcome, Sent, Tag, commits_once};
+pub(crate) use outcomes::{Leadership, Tag};
 pub(crate) use states::MemberState;
 
 /// How often members exchange words.
@@ -273,12 +274,6 @@ impl Cluster {
     pub(crate) fn is_down(&self, member: MemberId) -> bool {
         let is_silent = self.silent.lock().contains(&member);
         is_silent || !self.is_up(member) && self.peer(member).is_err()
-    }
-
-    /// Whether a member that led a graph is cut off or paused, of which it says nothing, and has been replaced. One that has
-    /// only handed the lead on can still end what it has begun.
-    pub(crate) fn is_lost(&self, member: MemberId, graph: &Located) -> bool {
-        self.is_led_by_other_than(graph, member) && self.is_down(member)
     }
 
     fn status(&self) -> Status {

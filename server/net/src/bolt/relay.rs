@@ -3,11 +3,10 @@
 //!
 //! The worker hands over what its client wants as Bolt, to a connection that the other member serves like that of any
 //! client, and passes on what comes back. Who the client is was found out here; the other member is told. If that
-//! member is lost before it has answered a commit, it is [found out](Cluster::find_out) here what became of that.
+//! member is lost before it has answered a commit, it is [found out](Forwarded::settle) here what became of that.
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use retrograph_bolt::client::{Client, ClientError, anonymous};
@@ -20,15 +19,12 @@ use retrograph_members::MemberStream;
 use retrograph_raft::MemberId;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::timeout;
 
 use super::worker::{Client as Caller, Command, Outbox, Reply};
 use super::{extra, summaries};
-use crate::cluster::{self, About, Cluster, Leadership, Located, Sent, Tag};
+use crate::cluster::forwarding::{Addressee, AtStake, Forwarded, unreachable};
+use crate::cluster::{About, Cluster, Leadership, Located, Tag};
 use crate::identity::Recognised;
-
-/// How often it is looked whether the client still wants an answer.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// How many bytes of rows are passed on at once.
 const ROWS_BYTES: usize = 64 << 10;
@@ -56,30 +52,18 @@ enum Open {
 
 /// A way to another member for one client.
 pub struct Relay {
-    leader: MemberId,
     link: Client<Blocking>,
     open: Open,
     /// That of the graph that the next transaction is about.
     leadership: Option<Leadership>,
-    at_stake: AtStake,
-}
-
-/// What may have been committed if the way is lost now.
-enum AtStake {
-    Nothing,
-    /// A transaction is open, which commits when that is asked for.
-    Later(Option<Tag>),
-    Commit(Option<Sent>),
-    /// A statement by itself, with its text. It commits at some time between RUN and its last row.
-    Statement(Option<Sent>, String),
+    /// Whether the open transaction may write, and its tag.
+    writes: Option<Option<Tag>>,
 }
 
 /// A stream as a thread reads and writes it, until the client does not want it any more.
 struct Blocking {
     stream: MemberStream,
-    cluster: Arc<Cluster>,
-    leader: MemberId,
-    graph: Located,
+    forwarded: Forwarded,
     cancel: CancelToken,
 }
 
@@ -92,22 +76,19 @@ impl Blocking {
 
     fn wait<T>(
         &mut self,
-        mut io: impl AsyncFnMut(&mut MemberStream) -> io::Result<T>,
+        io: impl AsyncFnOnce(&mut MemberStream) -> io::Result<T>,
     ) -> io::Result<T> {
-        loop {
-            let stream = &mut self.stream;
-            let tried = async { timeout(LOOK_EVERY, io(stream)).await };
-            match self.cluster.runtime().block_on(tried) {
-                Ok(done) => return done,
-                Err(_) if self.cancel.is_cancelled() => {
-                    return Err(io::Error::other("it is not wanted any more"));
-                }
-                Err(_) if self.cluster.is_lost(self.leader, &self.graph) => {
-                    return Err(io::Error::other("another member leads"));
-                }
-                Err(_) => {}
-            }
-        }
+        let Self {
+            stream,
+            forwarded,
+            cancel,
+        } = self;
+        let heard = forwarded.hear(io(stream), || cancel.is_cancelled());
+        forwarded
+            .cluster
+            .runtime()
+            .block_on(heard)
+            .unwrap_or_else(|| Err(io::Error::other("another member leads")))
     }
 }
 
@@ -152,23 +133,24 @@ impl Relay {
         graph: &Located,
         caller: &Caller,
     ) -> Result<Self, Failure> {
-        let unreachable = |reason: String| {
-            let message =
-                format!("member {leader}, which leads the graph, is not reached: {reason}");
-            Failure::new(ErrorCode::Unavailable, message)
-        };
         let introduction = Introduction {
             client: caller.caller.identity.recognised()?,
             connection: format!("{} {}", caller.caller.connection, caller.caller.peer),
         };
         let about = About::Bolt(introduction);
         let stream = cluster.stream_to(leader, &about);
-        let stream = cluster.runtime().block_on(stream).map_err(unreachable)?;
+        let stream = cluster
+            .runtime()
+            .block_on(stream)
+            .map_err(|reason| unreachable(leader, reason))?;
         let stream = Blocking {
             stream,
-            cluster: Arc::clone(cluster),
-            leader,
-            graph: graph.clone(),
+            forwarded: Forwarded {
+                cluster: Arc::clone(cluster),
+                member: leader,
+                addressee: Addressee::Leader(graph.clone()),
+                at_stake: AtStake::Nothing,
+            },
             cancel: CancelToken::new(),
         };
         let hello = Hello {
@@ -182,20 +164,20 @@ impl Relay {
         };
         let link = Client::agree(stream, caller.version)
             .and_then(|link| link.introduce(hello, anonymous()))
-            .map_err(|error| unreachable(error.to_string()))?;
+            .map_err(|error| unreachable(leader, error))?;
         Ok(Self {
-            leader,
             link,
             open: Open::Nothing,
             leadership: None,
-            at_stake: AtStake::Nothing,
+            writes: None,
         })
     }
 
     /// The same way, if it leads to this member and is still there.
     pub fn usable(mut self, leader: MemberId, graph: &Located) -> Option<Self> {
-        self.link.stream().graph = graph.clone();
-        (self.leader == leader && self.link.stream().is_alive()).then_some(self)
+        let stream = self.link.stream();
+        stream.forwarded.addressee = Addressee::Leader(graph.clone());
+        (stream.forwarded.member == leader && stream.is_alive()).then_some(self)
     }
 
     /// The same, for a transaction that is to commit under a leadership.
@@ -228,7 +210,13 @@ impl Relay {
                 let failure = Failure::new(ErrorCode::Terminated, "the request was interrupted");
                 (Outcome::Failed(failure), false)
             }
-            Lost::Gone(error) => (self.find_out(&error), false),
+            Lost::Gone(error) => match self.link.stream().forwarded.settle(error) {
+                Ok(commit) => (
+                    Outcome::Done(summaries::of_commit(commit.version, commit.bookmark)),
+                    false,
+                ),
+                Err(failure) => (Outcome::Failed(failure), false),
+            },
         };
         outbox.send(Vec::new(), Some(outcome))?;
         Ok(is_usable)
@@ -236,25 +224,25 @@ impl Relay {
 
     /// Notes what is at stake with a command, and tags what it begins.
     fn note(&mut self, command: &mut Command) {
-        let cluster = Arc::clone(&self.link.stream().cluster);
-        let sending = |tag| cluster.sending(tag);
-        self.at_stake = match (command, &self.at_stake) {
-            (Command::Run { run, .. }, _) if self.open != Open::Transaction => {
-                match run.extra.mode {
-                    Mode::Read => AtStake::Nothing,
-                    Mode::Write => {
-                        let sent = self.tag(&mut run.extra).map(sending);
-                        AtStake::Statement(sent, run.query.clone())
-                    }
-                }
-            }
-            (Command::Begin(extra), _) => match extra.mode {
+        let cluster = Arc::clone(&self.link.stream().forwarded.cluster);
+        let at_stake = match command {
+            Command::Run { run, .. } if self.open != Open::Transaction => match run.extra.mode {
                 Mode::Read => AtStake::Nothing,
-                Mode::Write => AtStake::Later(self.tag(extra)),
+                Mode::Write => {
+                    AtStake::statement(&cluster, self.tag(&mut run.extra), run.query.clone())
+                }
             },
-            (Command::Commit, AtStake::Later(tag)) => AtStake::Commit(tag.map(sending)),
+            Command::Begin(extra) => {
+                self.writes = (extra.mode == Mode::Write).then(|| self.tag(extra));
+                AtStake::Nothing
+            }
+            Command::Commit => self
+                .writes
+                .take()
+                .map_or(AtStake::Nothing, |tag| AtStake::commit(&cluster, tag)),
             _ => return,
         };
+        self.link.stream().forwarded.at_stake = at_stake;
     }
 
     fn tag(&self, extra: &mut Extra) -> Option<Tag> {
@@ -266,29 +254,6 @@ impl Relay {
         let text = Value::String(tag.to_string());
         extra.metadata.insert(extra::TAG.to_owned(), text);
         Some(tag)
-    }
-
-    /// What the client is told when the way is gone.
-    fn find_out(&mut self, error: &ClientError) -> Outcome {
-        let reason = format!(
-            "member {}, which led the graph, was lost: {error}",
-            self.leader
-        );
-        let cluster = Arc::clone(&self.link.stream().cluster);
-        let found = |sent: Option<Sent>| {
-            sent.map_or(cluster::Outcome::Unknown, |sent| cluster.find_out(sent))
-        };
-        let outcome = match &self.at_stake {
-            AtStake::Nothing | AtStake::Later(_) => cluster::Outcome::Never,
-            AtStake::Statement(sent, text) => found(sent.filter(|_| cluster::commits_once(text))),
-            AtStake::Commit(sent) => match found(*sent) {
-                cluster::Outcome::Committed {
-                    version, bookmark, ..
-                } => return Outcome::Done(summaries::of_commit(version, bookmark)),
-                outcome => outcome,
-            },
-        };
-        Outcome::Failed(outcome.failure(&reason))
     }
 
     fn try_pass(

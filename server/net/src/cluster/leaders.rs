@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use retrograph_bolt::Failure;
-use retrograph_errors::ErrorCode;
 use retrograph_graph::Graph;
 use retrograph_raft::MemberId;
 use retrograph_server::Leader;
@@ -36,16 +34,20 @@ impl Cluster {
         match self.leadership_of(graph) {
             Leader::Here => Some(self.member),
             // Whoever was the last one counts for the library until there is another.
-            Leader::Elsewhere(leader) => {
-                let heard = self.heard.lock();
-                let is_down = heard.get(&leader).is_some_and(|heard| !heard.is_up);
-                (!is_down).then_some(leader)
-            }
+            Leader::Elsewhere(leader) => (!self.was_heard_down(leader)).then_some(leader),
             Leader::Unknown => None,
         }
     }
 
-    fn leadership_of(&self, graph: &Located) -> Leader {
+    /// Whether a member that was heard of before has stopped answering.
+    pub(super) fn was_heard_down(&self, member: MemberId) -> bool {
+        self.heard
+            .lock()
+            .get(&member)
+            .is_some_and(|heard| !heard.is_up)
+    }
+
+    pub(super) fn leadership_of(&self, graph: &Located) -> Leader {
         match graph {
             Located::Here(graph) => match self.database.leader(graph) {
                 Leader::Here if !graph.is_leading() => Leader::Unknown,
@@ -77,34 +79,6 @@ impl Cluster {
                 let leaders: Vec<_> = self.leaders_elsewhere(name).collect();
                 !leaders.is_empty() && !leaders.contains(&member)
             }
-        }
-    }
-
-    /// Does something with the member that leads a graph, if that is another one. While nobody leads, and while that
-    /// member cannot be reached, it waits for another to be elected, though not for ever.
-    pub(crate) fn reach_leader<T>(
-        &self,
-        graph: &Located,
-        reach: impl Fn(MemberId) -> Result<T, Failure>,
-    ) -> Result<Option<T>, Failure> {
-        let begun = Instant::now();
-        loop {
-            let failure = match self.leadership_of(graph) {
-                Leader::Here => return Ok(None),
-                Leader::Elsewhere(leader) => match reach(leader) {
-                    Err(failure) if failure.code == ErrorCode::Unavailable => failure,
-                    reached => return reached.map(Some),
-                },
-                Leader::Unknown => Failure::new(
-                    ErrorCode::NotLeading,
-                    "no member leads the graph, as a majority of the members cannot be reached: it can only be read, \
-                     as of a moment or behind a bookmark",
-                ),
-            };
-            if begun.elapsed() > ELECTION_TIME {
-                return Err(failure);
-            }
-            std::thread::sleep(PAUSE);
         }
     }
 

@@ -21,6 +21,7 @@ use retrograph_members::AskError;
 use retrograph_raft::{GroupId, MemberId};
 use serde::{Deserialize, Serialize};
 
+use super::forwarding::unreachable;
 use super::{Cluster, ELECTION_TIME, PATIENCE, topic};
 use crate::bookmark;
 
@@ -77,20 +78,24 @@ pub(crate) struct Sent {
 /// What became of a write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Outcome {
-    Committed {
-        version: u64,
-        time: i64,
-        bookmark: Option<String>,
-    },
+    Committed(Commit),
     Never,
     Unknown,
+}
+
+/// A commit that has taken place.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Commit {
+    pub version: u64,
+    pub time: i64,
+    pub bookmark: Option<String>,
 }
 
 impl Outcome {
     /// What a client is told in place of the answer that was lost for a reason.
     pub(crate) fn failure(&self, reason: &str) -> Failure {
         match self {
-            Self::Committed { version, .. } => Failure::new(
+            Self::Committed(Commit { version, .. }) => Failure::new(
                 ErrorCode::CommitOutcomeUnknown,
                 format!(
                     "{reason}; the statement was committed as version {version}, but its result is lost"
@@ -153,11 +158,9 @@ impl Cluster {
         if let Some((leadership, _)) = known.filter(is_fresh) {
             return Ok(leadership);
         }
-        let leadership = self.ask_leadership(member, graph).map_err(|reason| {
-            let message =
-                format!("member {member}, which leads the graph, is not reached: {reason}");
-            Failure::new(ErrorCode::Unavailable, message)
-        })?;
+        let leadership = self
+            .ask_leadership(member, graph)
+            .map_err(|reason| unreachable(member, reason))?;
         let mut all = self.leaderships.0.lock();
         all.retain(|_, told| is_fresh(told));
         all.insert(key, (leadership, Instant::now()));
@@ -248,7 +251,7 @@ impl Cluster {
             return Outcome::Unknown;
         };
         match graph.outcome(&tag.fence.token, tag.fence.leadership, at) {
-            Ok(CommitOutcome::Committed(committed)) => Outcome::Committed {
+            Ok(CommitOutcome::Committed(committed)) => Outcome::Committed(Commit {
                 version: committed.version.0,
                 time: committed.time.0,
                 // The client's own token may name a commit before those that it has seen since.
@@ -256,7 +259,7 @@ impl Cluster {
                     true => bookmark::of(&graph, graph.latest()),
                     false => bookmark::of(&graph, committed.version),
                 },
-            },
+            }),
             Ok(CommitOutcome::Never) => Outcome::Never,
             // A store that cannot be read says so to whoever uses it next.
             Ok(CommitOutcome::Unknown) | Err(_) => Outcome::Unknown,

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -26,9 +25,9 @@ use tonic::body::Body;
 use tonic::codegen::http;
 
 use super::api::{self, Api};
-use super::awaited::{AtStake, Awaited};
-use super::{limits, status};
-use crate::cluster::{About, Cluster, Located, Tag};
+use super::{awaited, limits, status};
+use crate::cluster::forwarding::{Addressee, AtStake, Forwarded, Search};
+use crate::cluster::{About, Cluster, Tag};
 use crate::identity::Recognised;
 use crate::target::{Caller, Found, Targets};
 
@@ -37,11 +36,6 @@ const HEADER: &str = "retrograph-caller";
 
 /// The header with the [tag](Tag) of a call that may write.
 const TAG_HEADER: &str = "retrograph-tag";
-
-/// How long a call waits for a member that leads.
-const ELECTION_TIME: Duration = Duration::from_secs(5);
-
-const PAUSE: Duration = Duration::from_millis(5);
 
 /// The bytes before a message of gRPC.
 const PREFIX_BYTES: usize = 5;
@@ -93,16 +87,6 @@ pub enum Passed {
     Answered(http::Response<Body>),
 }
 
-/// Who has to answer a call.
-enum Addressee {
-    /// This member can.
-    Here,
-    /// Whoever leads a graph.
-    Leader(Located),
-    /// The one where the transaction or query is that it is about.
-    Member(MemberId),
-}
-
 impl Relay {
     /// Passes a call on if another member has to answer it.
     pub async fn pass(
@@ -145,29 +129,26 @@ impl Relay {
                 found.map_err(|_| super::responses::lost())?
             }
         };
-        let begun = Instant::now();
+        let Some(addressee) = addressee else {
+            return here(parts, body);
+        };
+        let search = Search::new(cluster, &addressee);
         let (member, mut link) = loop {
-            let member = match &addressee {
-                Addressee::Here => return here(parts, body),
-                Addressee::Leader(graph) => cluster.leader_of(graph),
-                Addressee::Member(member) => Some(*member),
-            };
-            if member == Some(cluster.member()) {
-                return here(parts, body);
+            match search.candidate() {
+                Ok(None) => return here(parts, body),
+                Ok(Some(member)) => {
+                    if let Some(link) = self.link(cluster, member).await {
+                        break (member, link);
+                    }
+                }
+                Err(_) if is_about_system => return here(parts, body),
+                Err(_) => {}
             }
-            if let Some(member) = member
-                && let Some(link) = self.link(cluster, member).await
-            {
-                break (member, link);
-            }
-            // What only a member had that is gone is gone, too.
-            let is_gone =
-                matches!(&addressee, Addressee::Member(member) if cluster.is_down(*member));
-            if is_gone || begun.elapsed() > ELECTION_TIME || member.is_none() && is_about_system {
+            match search.pause() {
+                Some(pause) => tokio::time::sleep(pause).await,
                 // What can be answered without a leader is.
-                return here(parts, body);
+                None => return here(parts, body),
             }
-            tokio::time::sleep(PAUSE).await;
         };
         let introduction = Introduction::write(caller).ok_or_else(super::responses::lost)?;
         parts.headers.insert(HEADER, introduction);
@@ -185,21 +166,20 @@ impl Relay {
         if let Some(tag) = tag.and_then(|tag| tag.to_string().try_into().ok()) {
             parts.headers.insert(TAG_HEADER, tag);
         }
-        let awaited = Awaited {
+        let call = Forwarded {
             cluster: Arc::clone(cluster),
             member,
-            led: match addressee {
-                Addressee::Leader(graph) => Some(graph),
-                _ => None,
-            },
+            addressee,
             at_stake,
         };
         let answer = link.send_request(http::Request::from_parts(parts, body));
-        match awaited.beginning(answer).await {
-            Ok(answer) => Ok(Passed::Answered(answer.map(|body| awaited.rest(body)))),
+        match awaited::beginning(&call, answer).await {
+            Ok(answer) => Ok(Passed::Answered(
+                answer.map(|body| awaited::rest(call, body)),
+            )),
             Err(reason) => {
                 self.0.lock().remove(&member);
-                awaited.lost(&reason).await.map(Passed::Answered)
+                awaited::lost(call, reason).await.map(Passed::Answered)
             }
         }
     }
@@ -312,13 +292,13 @@ impl Method {
         })
     }
 
-    /// Who has to answer a message, where one member leads all graphs.
-    fn addressee(self, cluster: &Cluster, api: &Api, body: &Bytes) -> Addressee {
+    /// Who has to answer a message, where one member leads all graphs; none if this member can.
+    fn addressee(self, cluster: &Cluster, api: &Api, body: &Bytes) -> Option<Addressee> {
         let message = body.get(PREFIX_BYTES..).unwrap_or_default();
         match self.member(message) {
-            Some(member) => Addressee::Member(member),
-            None if self.is_for_leader(api, message) => Addressee::Leader(cluster.system()),
-            None => Addressee::Here,
+            Some(member) => Some(Addressee::Member(member)),
+            None if self.is_for_leader(api, message) => Some(Addressee::Leader(cluster.system())),
+            None => None,
         }
     }
 
@@ -339,10 +319,10 @@ impl Method {
         api: &Arc<Api>,
         caller: &Caller,
         body: &Bytes,
-    ) -> Addressee {
+    ) -> Option<Addressee> {
         let message = body.get(PREFIX_BYTES..).unwrap_or_default();
         if let Some(member) = self.member(message) {
-            return Addressee::Member(member);
+            return Some(Addressee::Member(member));
         }
         let is_for_leader = self.is_for_leader(api, message);
         let graph = match self {
@@ -361,11 +341,11 @@ impl Method {
         let found = Targets::new(Arc::clone(&api.shared)).locate(named, &caller.identity);
         match found {
             Ok(found) if is_for_leader || matches!(found, Found::Elsewhere(_)) => {
-                Addressee::Leader(found.located())
+                Some(Addressee::Leader(found.located()))
             }
             // An import may be about to make it.
-            Err(_) if is_for_leader => Addressee::Leader(cluster.system()),
-            _ => Addressee::Here,
+            Err(_) if is_for_leader => Some(Addressee::Leader(cluster.system())),
+            _ => None,
         }
     }
 
@@ -434,8 +414,7 @@ impl Method {
                     return Ok((None, AtStake::Nothing));
                 }
                 let tag = tag(&options)?;
-                let statement = |tag| AtStake::Statement(cluster.sending(tag), run.query);
-                (tag, tag.map_or(AtStake::Untagged, statement))
+                (tag, AtStake::statement(cluster, tag, run.query))
             }
             Self::Begin => {
                 let begin = v1::BeginRequest::decode(message).unwrap_or_default();
@@ -446,11 +425,14 @@ impl Method {
             }
             Self::Commit => {
                 let commit = v1::CommitRequest::decode(message).unwrap_or_default();
-                let sent = api::tag_of(&commit.transaction_id).map(|tag| cluster.sending(tag));
-                (None, sent.map_or(AtStake::Untagged, AtStake::Commit))
+                (
+                    None,
+                    AtStake::commit(cluster, api::tag_of(&commit.transaction_id)),
+                )
             }
             Self::Other => (None, AtStake::Untagged),
             // An import that is begun again goes on.
+            Self::Import => (None, AtStake::Repeatable),
             _ => (None, AtStake::Nothing),
         })
     }
