@@ -10,13 +10,6 @@ use std::time::Duration;
 
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
-
-use crate::demo::Size;
-use crate::moment::Moment;
-use crate::output::Format;
-use crate::past::{self, Point};
-use crate::settings::SettingArguments;
-
 pub use import::{
     CsvArguments, ExportArguments, ExportFormat, ImportArguments, ImportSource, Neo4jArguments,
 };
@@ -26,6 +19,12 @@ pub use receipt::{
     AuditArguments, DiscloseArguments, ManifestArguments, ManifestForm, ReceiptsAction,
     ReplayArguments, VerifyArguments, WitnessArguments,
 };
+
+use crate::demo::Size;
+use crate::moment::Moment;
+use crate::output::Format;
+use crate::past::{self, Point};
+use crate::settings::SettingArguments;
 
 /// Where data is when neither the command line nor the environment says so.
 const DATA_DEFAULT: &str = "retrograph-data";
@@ -167,7 +166,7 @@ pub enum Command {
         #[command(subcommand)]
         action: ConfigAction,
     },
-    /// Serve graphs to Bolt drivers
+    /// Serve graphs to drivers over Bolt and gRPC
     #[command(visible_alias = "start")]
     Serve(ServeArguments),
 }

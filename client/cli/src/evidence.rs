@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use retrograph_heads::SignedHead;
-use retrograph_keys::{Passphrase, VerifierKey};
+use retrograph_keys::VerifierKey;
 use retrograph_verify::{Checked, PublicKey, TreeHead, check};
 
 use crate::conversation::Proof;
@@ -56,18 +56,6 @@ pub fn read_text(path: &Path) -> Result<String, Failure> {
 /// Says why a file is of no use.
 pub fn worthless<E: Display>(path: &Path) -> impl Fn(E) -> Failure {
     move |reason| Failure::new(format!("{} proves nothing: {reason}", path.display()))
-}
-
-/// The passphrase in the first line of a file.
-pub fn passphrase(path: &Path) -> Result<Passphrase, Failure> {
-    let line = read_text(path)?.lines().next().map(str::to_owned);
-    let empty = || {
-        Failure::new(format!(
-            "{} has no passphrase in its first line",
-            path.display()
-        ))
-    };
-    line.and_then(Passphrase::new).ok_or_else(empty)
 }
 
 /// The public keys in a file, one a line.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use retrograph_daemon::DaemonError;
 use retrograph_engine::QueryError;
 pub use retrograph_errors::chain;
 use retrograph_graph::GraphError;
@@ -157,6 +158,20 @@ impl From<DatabaseError> for Failure {
             | DatabaseError::NoTime
             | DatabaseError::TooShort => Kind::Request,
             _ => Kind::Data,
+        };
+        Self::of(kind, chain(&error))
+    }
+}
+
+impl From<DaemonError> for Failure {
+    fn from(error: DaemonError) -> Self {
+        let kind = match error {
+            DaemonError::Database(error) => return error.into(),
+            DaemonError::FormatLevel | DaemonError::Rules(_) | DaemonError::MemberAddress(_) => {
+                Kind::Usage
+            }
+            DaemonError::MemberNetwork(_) => Kind::Data,
+            _ => Kind::Request,
         };
         Self::of(kind, chain(&error))
     }

@@ -17,7 +17,6 @@ mod interrupt;
 mod json;
 mod log;
 mod manifest;
-mod member;
 mod moment;
 mod output;
 mod parameters;

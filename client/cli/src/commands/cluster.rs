@@ -4,6 +4,7 @@ use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use retrograph_daemon::member::{CREDENTIALS, FOLDER};
 use retrograph_members::{Authority, Credentials, ask_once};
 use retrograph_raft::MemberId;
 use retrograph_server::{Database, MemberIdentity, OpenOptions as Opening};
@@ -16,14 +17,8 @@ use crate::past::literal;
 use crate::remote::Place;
 use crate::terminal;
 
-/// The folder of the data directory with what proves that it belongs to the cluster.
-const FOLDER: &str = "cluster";
-
 /// Who holds it can join.
 const AUTHORITY: &str = "authority.pem";
-
-/// What this member shows to the others.
-const CREDENTIALS: &str = "credentials.pem";
 
 /// The graph on which what is about all of them is asked.
 const SYSTEM: &str = "system";
@@ -211,16 +206,6 @@ fn check_address(address: &str) -> Result<(), Failure> {
 
 fn path_of(data: &Path, file: &str) -> PathBuf {
     data.join(FOLDER).join(file)
-}
-
-/// What a member shows to the others.
-pub fn credentials(data: &Path) -> Result<Credentials, Failure> {
-    let path = path_of(data, CREDENTIALS);
-    let read = fs::read_to_string(&path);
-    let text =
-        read.map_err(|error| Failure::new(format!("cannot read {}: {error}", path.display())))?;
-    Credentials::read(&text)
-        .map_err(|error| Failure::new(format!("{}: {}", path.display(), chain(&error))))
 }
 
 /// Leaves in the data directory what proves that it belongs to the cluster, for its owner to read.

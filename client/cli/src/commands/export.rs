@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::sync::Arc;
 
+use retrograph_daemon::actor;
 use retrograph_engine::Output;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
@@ -22,7 +23,7 @@ use crate::failure::{Failure, Kind, chain};
 use crate::moment::Moment;
 use crate::output::warn_of_formulas;
 use crate::remote::{self, Connection, Place, Remote, Server};
-use crate::session::{Session, actor, open, open_to_look};
+use crate::session::{Session, open, open_to_look};
 use crate::terminal;
 
 /// How many bytes of lines are fetched from a server before they are written.

@@ -9,10 +9,9 @@ use crate::conversation::ListedGraph;
 use crate::failure::Failure;
 use crate::moment::format_instant;
 use crate::output::{Format, Printer};
-use crate::past;
 use crate::remote::{Connection, Place};
 use crate::session::{list, open, open_or_create, open_to_look};
-use crate::terminal;
+use crate::{past, terminal};
 
 /// Runs the action.
 pub fn run(place: &Place, action: &GraphAction) -> Result<(), Failure> {

@@ -8,6 +8,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use rejects::Rejects;
+use retrograph_daemon::{actor, index_builds};
 use retrograph_engine::Output;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
@@ -22,15 +24,13 @@ use retrograph_ingest::{
 use retrograph_server::{Database, DatabaseError};
 
 use crate::args::{CsvArguments, ImportArguments, ImportSource};
-use crate::builds;
 use crate::failure::{Failure, Kind, chain};
 use crate::interrupt::interruptible;
 use crate::output::{Format, Printer};
 use crate::progress::Progress;
 use crate::remote::{Connection, Place};
-use crate::session::{actor, open_or_create};
-use crate::terminal;
-use rejects::Rejects;
+use crate::session::open_or_create;
+use crate::{builds, terminal};
 
 /// Opens the source, then loads it.
 pub fn run(place: &Place, source: ImportSource) -> Result<(), Failure> {
@@ -134,7 +134,7 @@ fn import_here<S: Source + 'static>(
         progress: Progress::new(&format!("importing {}", source.describe())),
         rejects: Rejects::new(arguments.rejects.clone(), &job, source.files()),
     };
-    let failed_indexes = builds::failed(&graph);
+    let failed_indexes = index_builds::failed(&graph);
     let cancelled = Arc::new(AtomicBool::new(false));
     let stop = cancelled.clone();
     let interruptible = interruptible(move || stop.store(true, Ordering::Relaxed));
@@ -150,7 +150,9 @@ fn import_here<S: Source + 'static>(
     }
     // An earlier run may have left an index unfinished.
     if report.schema_created > 0 || report.events_resumed > 0 {
-        builds::finish(&database, &graph, &failed_indexes)?;
+        builds::with_progress(|watcher| {
+            index_builds::wait(&database, &graph, &failed_indexes, watcher)
+        })?;
     }
     database.flush()?;
     Ok(Destination::Here(database, graph))

@@ -70,7 +70,7 @@ fn failed(error: impl std::error::Error) -> Failure {
 }
 
 fn open_root(folder: &Path, passphrase: &Path) -> Result<FileKeys, Failure> {
-    let seal = Seal::Passphrase(evidence::passphrase(passphrase)?);
+    let seal = Seal::Passphrase(retrograph_daemon::read_passphrase(passphrase)?);
     FileKeys::open(&folder.join(KEYS), seal).map_err(failed)
 }
 

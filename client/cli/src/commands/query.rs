@@ -5,18 +5,17 @@ use std::path::Path;
 use std::sync::Arc;
 
 use retrograph_cypher::split_statements;
+use retrograph_daemon::{actor, read_csv_from};
 use retrograph_server::Wanted;
 
 use super::query_job;
 use crate::args::QueryArguments;
 use crate::conversation::{Conversation, Origin, Ran, choose};
-use crate::evidence;
 use crate::failure::{Failure, Kind};
 use crate::output::{Format, Printer};
 use crate::remote::{Place, Remote};
-use crate::session::open_to_look;
-use crate::session::{Session, actor, open, read_csv_from};
-use crate::terminal;
+use crate::session::{Session, open, open_to_look};
+use crate::{evidence, terminal};
 
 /// Runs the statements one after the other, up to the first that fails.
 pub fn run(place: &Place, arguments: QueryArguments) -> Result<(), Failure> {

@@ -4,11 +4,12 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 
+use retrograph_daemon::actor;
 use retrograph_identity::{Directory, Secret, reset_password};
 
 use crate::args::UserAction;
 use crate::failure::{Failure, Kind, chain};
-use crate::session::{actor, open};
+use crate::session::open;
 use crate::terminal;
 
 /// Runs the action.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use retrograph_daemon::limit_queries;
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphError};
@@ -14,7 +15,6 @@ use retrograph_verify::TreeHead;
 
 use crate::args::VerifyArguments;
 use crate::failure::{Failure, Kind, chain};
-use crate::session::limit_queries;
 use crate::{evidence, terminal};
 
 /// What is known of a ledger from elsewhere.

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 
+use retrograph_daemon::actor;
 use retrograph_engine::{Control, QueryError, RowSink, Summary, Views};
 use retrograph_graph::Graph;
 use retrograph_graph::ids::SystemTime;
@@ -17,7 +18,7 @@ use crate::conversation::{Conversation, Origin};
 use crate::failure::Failure;
 use crate::moment::format_instant;
 use crate::output::{Format, Printer};
-use crate::session::{Session, actor};
+use crate::session::Session;
 use crate::terminal;
 
 /// A question of the tour.

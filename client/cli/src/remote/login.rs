@@ -12,13 +12,12 @@
 use std::path::{Path, PathBuf};
 
 use retrograph_client::{Client, ClientBuilder};
+use retrograph_daemon::address_file;
 use retrograph_identity::{Credentials, read_credential};
 
 use crate::args::ServerArguments;
 use crate::failure::{Failure, Kind, chain};
 use crate::terminal;
-
-use super::local;
 
 /// The environment variable that names the server.
 const SERVER_VARIABLE: &str = "RETROGRAPH_SERVER";
@@ -68,7 +67,7 @@ impl Place {
             Self::Here(data) => data,
             there @ Self::There(_) => return there,
         };
-        let Some(endpoint) = local::find(&data) else {
+        let Some(endpoint) = address_file::find(&data) else {
             return Self::Here(data);
         };
         if terminal::is_watched() {

@@ -1,7 +1,6 @@
 //! A conversation with one graph at a time of a server: the same as with a data directory, over the network.
 
 mod failures;
-pub mod local;
 mod login;
 mod port;
 mod values;
@@ -9,6 +8,8 @@ mod values;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+pub use failures::failure;
+pub use login::{Place, Server};
 use retrograph_client::{Client, Error, Graph, Query, Rows, Statement, Timestamp, Transaction};
 use retrograph_engine::Parameters;
 use retrograph_errors::ErrorCode;
@@ -17,16 +18,13 @@ use retrograph_graph::value::Value;
 use retrograph_server::Wanted;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
+pub use values::{sent, shown};
 
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Ran, parameter};
 use crate::failure::{Failure, Kind, chain};
 use crate::interrupt::interruptible;
 use crate::moment::Moment;
 use crate::output::Printer;
-
-pub use failures::failure;
-pub use login::{Place, Server};
-pub use values::{sent, shown};
 
 /// A connection to a server, for code that waits.
 pub struct Connection {

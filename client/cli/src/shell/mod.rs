@@ -10,7 +10,10 @@ mod script;
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
 
+use command::{Command, TransactionStep};
+use completion::{Assistant, Vocabulary};
 use retrograph_cypher::{Concealed, split_statements};
+use retrograph_daemon::{actor, read_csv_from};
 use retrograph_engine::Output;
 use rustyline::config::Configurer;
 use rustyline::error::ReadlineError;
@@ -23,10 +26,8 @@ use crate::failure::Failure;
 use crate::moment::Moment;
 use crate::output::{Format, Printer};
 use crate::remote::{Place, Remote};
-use crate::session::{Session, actor, open, read_csv_from};
+use crate::session::{Session, open};
 use crate::terminal;
-use command::{Command, TransactionStep};
-use completion::{Assistant, Vocabulary};
 
 /// Where the lines typed are kept, unless this variable says where.
 const HISTORY_VARIABLE: &str = "RETROGRAPH_HISTORY";

@@ -1,26 +1,33 @@
 //! A data directory that belongs to a member of a cluster, open to the others.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_config::Settings;
-use retrograph_members::{MemberNetwork, Options};
+use retrograph_members::{Credentials, MemberNetwork, Options};
 use retrograph_net::Cluster;
 use retrograph_raft::{GroupOptions, MemberId};
 use retrograph_server::{Database, MemberIdentity, OpenOptions};
 use tokio::runtime::Runtime;
 use tracing::warn;
 
-use crate::commands::cluster::credentials;
-use crate::commands::serve::caches;
-use crate::failure::{Failure, Kind, chain};
+use crate::DaemonError;
+use crate::database::read_text;
+use crate::options::caches;
+
+/// The folder of a data directory that has the keys of its cluster.
+pub const FOLDER: &str = "cluster";
+
+/// The file in that folder with what this member shows to the others.
+pub const CREDENTIALS: &str = "credentials.pem";
 
 /// How long connections to other members may take to end.
 const STOP_TIME: Duration = Duration::from_secs(2);
 
 /// The member that this process is.
-pub struct Member {
+pub(crate) struct Member {
     pub id: MemberId,
     pub database: Arc<Database>,
     pub cluster: Arc<Cluster>,
@@ -30,13 +37,13 @@ pub struct Member {
 
 impl Member {
     /// Opens the data directory as the member that it belongs to, and takes part from now on.
-    pub fn open(settings: &Settings, identity: MemberIdentity) -> Result<Self, Failure> {
+    pub fn open(settings: &Settings, identity: MemberIdentity) -> Result<Self, DaemonError> {
         let data = &settings.general.data;
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .thread_name("retrograph-member")
             .enable_all()
             .build()
-            .map_err(|error| Failure::new(format!("cannot start a thread: {error}")))?;
+            .map_err(DaemonError::Thread)?;
         let address = settings.cluster.address.as_deref();
         let address = address.unwrap_or(&identity.address).to_owned();
         let listen = match settings.cluster.listen {
@@ -49,7 +56,7 @@ impl Member {
             member: identity.id,
         };
         let network = MemberNetwork::listen(options, runtime.handle())
-            .map_err(|error| Failure::of(Kind::Data, chain(&error)))?;
+            .map_err(|error| DaemonError::MemberNetwork(error.into()))?;
         let member = retrograph_server::Member {
             id: identity.id,
             transport: network.transport(),
@@ -103,19 +110,23 @@ impl Member {
     }
 }
 
+/// What the member of a data directory shows to the others.
+fn credentials(data: &Path) -> Result<Credentials, DaemonError> {
+    let path = data.join(FOLDER).join(CREDENTIALS);
+    Credentials::read(&read_text(&path)?).map_err(|error| DaemonError::Credentials {
+        path,
+        source: error.into(),
+    })
+}
+
 /// Where to listen for members that know an address.
-fn listen_for(address: &str) -> Result<SocketAddr, Failure> {
+fn listen_for(address: &str) -> Result<SocketAddr, DaemonError> {
     if let Ok(address) = address.parse::<SocketAddr>() {
         return Ok(address);
     }
     let port = address
         .rsplit_once(':')
         .and_then(|(_, port)| port.parse().ok());
-    let port = port.ok_or_else(|| {
-        Failure::of(
-            Kind::Usage,
-            format!("`{address}` is no address of a member"),
-        )
-    })?;
+    let port = port.ok_or_else(|| DaemonError::MemberAddress(address.to_owned()))?;
     Ok(SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), port))
 }

@@ -12,7 +12,7 @@ const ADDRESS_FILE: &str = "server.address";
 const LOCK_FILE: &str = "LOCK";
 
 /// Says where this process serves a data directory.
-pub fn leave(data: &Path, address: SocketAddr) -> io::Result<()> {
+pub(crate) fn leave(data: &Path, address: SocketAddr) -> io::Result<()> {
     let new = data.join(format!("{ADDRESS_FILE}.new"));
     let text = format!("{} http://{address}\n", std::process::id());
     std::fs::write(&new, text)?;
@@ -20,12 +20,13 @@ pub fn leave(data: &Path, address: SocketAddr) -> io::Result<()> {
 }
 
 /// Says it no more.
-pub fn withdraw(data: &Path) {
+pub(crate) fn withdraw(data: &Path) {
     // What is left counts no longer than the lock.
     let _ = std::fs::remove_file(data.join(ADDRESS_FILE));
 }
 
 /// Where the server listens that has a data directory open, if one has.
+#[must_use]
 pub fn find(data: &Path) -> Option<String> {
     let text = std::fs::read_to_string(data.join(ADDRESS_FILE)).ok()?;
     let (process, endpoint) = text.trim().split_once(' ')?;

@@ -1,0 +1,88 @@
+//! Applies settings to an open database, for a server and for a session alike.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use retrograph_config::settings::Engine;
+use retrograph_engine::RuleSet;
+use retrograph_engine::rules::UnknownRule;
+use retrograph_ingest::ImportFolder;
+use retrograph_keys::Passphrase;
+use retrograph_server::Database;
+
+use crate::DaemonError;
+
+/// Holds queries to what the settings say.
+///
+/// # Errors
+/// The settings name an unknown rule.
+pub fn limit_queries(database: &Database, settings: &Engine) -> Result<(), DaemonError> {
+    database.engine().disable_rules(disabled_rules(settings)?);
+    database
+        .engine()
+        .limit_memory(settings.memory_bytes_max.size());
+    Ok(())
+}
+
+/// The optimiser rules that the settings switch off.
+pub(crate) fn disabled_rules(settings: &Engine) -> Result<RuleSet, UnknownRule> {
+    settings
+        .disabled_rules
+        .as_deref()
+        .unwrap_or_default()
+        .parse()
+}
+
+/// Lets queries read the files of a folder.
+///
+/// # Errors
+/// The folder cannot be used.
+pub fn read_csv_from(database: &Database, folder: Option<&Path>) -> Result<(), DaemonError> {
+    if let Some(path) = folder {
+        database
+            .engine()
+            .read_csv_from(Arc::new(import_folder(path)?));
+    }
+    Ok(())
+}
+
+pub(crate) fn import_folder(path: &Path) -> Result<ImportFolder, DaemonError> {
+    ImportFolder::new(path).map_err(|source| DaemonError::ImportFolder {
+        path: path.to_owned(),
+        source,
+    })
+}
+
+/// Reads the passphrase in the first line of a file, which an editor may have given a byte order mark.
+///
+/// # Errors
+/// The file cannot be read, or its first line is empty.
+pub fn read_passphrase(path: &Path) -> Result<Passphrase, DaemonError> {
+    let text = read_text(path)?;
+    let line = text.trim_start_matches('\u{feff}').lines().next();
+    line.and_then(|line| Passphrase::new(line.to_owned()))
+        .ok_or_else(|| DaemonError::NoPassphrase(path.to_owned()))
+}
+
+pub(crate) fn read_text(path: &Path) -> Result<String, DaemonError> {
+    std::fs::read_to_string(path).map_err(|source| DaemonError::Unreadable {
+        path: path.to_owned(),
+        source,
+    })
+}
+
+/// Who acts when nobody is named: the user of the system.
+#[must_use]
+pub fn actor(named: Option<&str>) -> Arc<str> {
+    let user = || {
+        ["USER", "LOGNAME", "USERNAME"]
+            .iter()
+            .find_map(|name| std::env::var(name).ok())
+    };
+    match named {
+        Some(name) => name.into(),
+        None => user()
+            .filter(|user| !user.is_empty())
+            .map_or("local".into(), Arc::from),
+    }
+}
