@@ -13,6 +13,7 @@ mod conversation;
 mod demo;
 mod evidence;
 mod failure;
+mod help;
 mod interrupt;
 mod json;
 mod log;
@@ -31,16 +32,14 @@ mod terminal;
 
 use std::process::ExitCode;
 
-use clap::Parser;
-
-use args::{Arguments, Command, ServerArguments};
+use args::{Command, ServerArguments};
 use remote::Place;
 
 /// Does what the arguments of the process ask for, and gives its exit code.
 pub fn run() -> ExitCode {
     interrupt::outlive_terminal();
     retrograph_net::allow_most_open_files();
-    let arguments = Arguments::parse();
+    let arguments = help::parse();
     let data = arguments.data();
     let data_flag = arguments.data_flag().map(ToOwned::to_owned);
     let place = |server: &ServerArguments| Place::of(server, data.clone(), data_flag.is_some());
