@@ -562,7 +562,9 @@ impl Worker {
             None => Servers::only(address),
             Some(cluster) => cluster.servers(address, found.graph_name()),
         };
-        Ok(routing::table(&servers, is_named.then_some(&**name)).into())
+        // A driver looks the table up by the name that it asked for, which may stand for another.
+        let name = route.database.as_deref().unwrap_or(name);
+        Ok(routing::table(&servers, is_named.then_some(name)).into())
     }
 
     /// Runs a query by itself or in the open transaction.

@@ -195,6 +195,14 @@ fn the_name_that_tools_use_unless_told_another_means_the_graph_of_clients_that_n
     };
     let (_, summary) = client.query_with("CREATE (:N)", usual.clone());
     assert_eq!(summary["db"], "g".into());
+    client.send(&[Request::Route(Route {
+        database: usual.database.clone(),
+        ..Route::default()
+    })]);
+    let Value::Map(table) = &client.success()["rt"] else {
+        panic!("there is no table");
+    };
+    assert_eq!(table["db"], "neo4j".into());
     // A graph that has the name is the one meant, as soon as it is there.
     fixture.database.create_graph("neo4j").unwrap();
     let (_, summary) = client.query_with("RETURN 1", usual);
