@@ -90,7 +90,9 @@ pub(super) struct Records {
     /// Hashes of keys that have had a run, each in a place that its last bits tell.
     seen: Vec<u64>,
     rows: Batch,
-    /// Whether the last thing that was to be stored found no room.
+    /// The bytes of the last record.
+    last_bytes: usize,
+    /// Whether there is no room for the next record.
     is_full: bool,
 }
 
@@ -178,6 +180,15 @@ impl Table {
         work.forget();
     }
 
+    /// Drops the records, and goes on knowing which keys have been seen.
+    fn make_room(&mut self, work: &mut impl Work, context: &mut Context<'_>) {
+        let seen = std::mem::take(&mut self.records.seen);
+        self.clear_records(work, context);
+        if self.take_room(size_of_val(&seen[..]), context) {
+            self.records.seen = seen;
+        }
+    }
+
     /// Takes memory for records. If there is none, all are dropped before the next stretch.
     fn take_room(&mut self, bytes: usize, context: &mut Context<'_>) -> bool {
         self.records.is_full |= self.charged >= BYTES_MAX || !self.charge(bytes, context);
@@ -228,7 +239,7 @@ impl Stretches<'_> {
         context: &mut Context<'_>,
     ) -> Result<(usize, Flow), QueryError> {
         if self.table.records.is_full {
-            self.table.clear_records(work, context);
+            self.table.make_room(work, context);
         }
         let mut found = Vec::new();
         while first + found.len() < self.batch.rows
@@ -260,6 +271,10 @@ impl Stretches<'_> {
         let Some(key) = self.keys.of(row) else {
             return Ok(None);
         };
+        // A record that is unlikely to fit is not made.
+        let records = &mut self.table.records;
+        records.is_full |=
+            records.last_bytes > context.memo_room() && !self.table.entries.contains_key(&key);
         match self.table.entries.get(&key) {
             Some(Entry::Rows(record)) => return Ok(Some(record.clone())),
             None if self.table.has_seen(&key) && !self.table.records.is_full => {}
@@ -277,6 +292,7 @@ impl Stretches<'_> {
             return Ok(None);
         }
         let bytes = made.as_ref().map_or(0, |(_, bytes)| *bytes);
+        self.table.records.last_bytes = bytes;
         if !self
             .table
             .take_room(bytes + key_bytes(&key) + size_of::<Entry>(), context)
