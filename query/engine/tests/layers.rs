@@ -8,7 +8,7 @@ fn layers() -> Vec<Vec<String>> {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/architecture.md");
     let page = std::fs::read_to_string(page).expect("the page can be read");
     let mut lines = page.lines().map(str::trim);
-    let drawn = lines.find(|line| line.starts_with("base ──►"));
+    let drawn = lines.find(|line| line.starts_with("rules ──►"));
     let layers = drawn.expect("the page draws the layers").split("──►");
     layers
         .map(|layer| {

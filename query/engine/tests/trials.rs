@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use retrograph_engine::{
     Answers, Collected, Control, Engine, EngineSettings, Listener, Output, Parameters, QueryError,
-    Report, RowSink, RuleSet, RuleSettings, RunOptions, StepProfile, Summary, Views,
+    Report, RowSink, Rule, RuleSet, RuleSettings, RunOptions, StepProfile, Summary, Views,
 };
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
@@ -182,6 +182,8 @@ fn whatever_follows_a_wrong_order_has_the_rows_of_a_right_one() {
     ] {
         let (rows, summary) = runner.with(settings()).run(&text);
         assert!(given_up_after(&summary).is_some(), "{text}");
+        assert!(summary.rules.contains(Rule::AdaptiveJoinOrder), "{text}");
+        assert!(runner.plain().run(&text).1.trials.is_none(), "{text}");
         assert_eq!(summary.rows, rows.len() as u64, "{text}");
         assert_eq!(sorted(rows), sorted(runner.plain().run(&text).0), "{text}");
     }
