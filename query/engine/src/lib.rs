@@ -10,7 +10,8 @@
 //! | [`rules`] | the table of optimiser rules, and planner editions |
 //! | `base` | types, errors, results, what the caller and the program around the engine say |
 //! | [`functions`] | functions, procedures and what SHOW lists |
-//! | [`plan`] | plans and how they are made better |
+//! | [`plan`] | the operators and expressions of a plan, and EXPLAIN |
+//! | `optimize` | join order, index selection and the rewrites of a plan |
 //! | [`bind`] | from syntax tree to plan, with the errors that are told before anything runs |
 //! | `exec` | running plans |
 //! | [`engine`] | statements and transactions of callers, the plan cache |
@@ -20,12 +21,13 @@ pub mod bind;
 pub mod engine;
 mod exec;
 pub mod functions;
+mod optimize;
 pub mod plan;
 pub mod rules;
 
-pub use base::answers::{Alternative, Answers};
 pub use base::authorizer::{Authorizer, Refusal, RequiredPrivileges, Rights, Shape};
 pub use base::csv::{CsvFile, CsvSource};
+pub use base::determinism::{Circumstances, Drawn, Repeats, Source};
 pub use base::error::{QueryError, RuntimeError, RuntimeKind};
 pub use base::host_info::{
     Caller, DatabaseDescription, HostInfo, Origin, ServedDatabase, ServerDescription, Servers,
@@ -33,7 +35,7 @@ pub use base::host_info::{
 };
 pub use base::needs::{Effect, Needs, Right};
 pub use base::output::{Collected, Control, Output, RowSink, Views};
-pub use base::repeats::{Circumstances, Drawn, Repeats, Source};
+pub use base::planner_statistics::{Alternative, Answers};
 pub use base::schema_items::schema_statements;
 pub use base::summary::{Consistency, Counters, Notification, StepProfile, Summary, TrialsProfile};
 pub use base::{authorizer, csv, error, error_codes, host_info, output, summary, types};

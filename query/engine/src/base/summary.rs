@@ -7,8 +7,8 @@ use retrograph_cypher::Diagnostic;
 use retrograph_graph::ids::{SystemTime, Version};
 
 use super::access::Access;
-use super::answers::Answers;
-use super::repeats::{Circumstances, Drawn, Repeats};
+use super::determinism::{Circumstances, Drawn, Repeats};
+use super::planner_statistics::Answers;
 use crate::rules::RuleSet;
 
 /// What a query changed, counted by the operations it performed.

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use retrograph_cypher::ast::{Identifier, ProcedureCall, Yield, YieldItems};
 use retrograph_cypher::{Detail, Diagnostic};
 
+use super::expression::typing::check;
 use super::projection::Column;
-use super::typing::check;
 use super::{Binder, Bound, Steps};
 use crate::base::needs::Effect;
 use crate::functions::Procedure;

@@ -3,11 +3,12 @@
 use retrograph_cypher::ast::{Filter, Let, LoadCsv, Page, Projection};
 use retrograph_cypher::{Detail, Diagnostic};
 
+use super::expression::typing::check;
 use super::syntax::contains_aggregate;
-use super::typing::check;
 use super::{Binder, Bound, Steps};
 use crate::base::types::Type;
-use crate::plan::{Operator, cost, operator};
+use crate::optimize::cost;
+use crate::plan::{Operator, operator};
 
 impl Binder<'_> {
     pub(super) fn filter(&mut self, clause: &Filter, steps: &mut Steps) -> Bound<()> {

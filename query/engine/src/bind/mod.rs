@@ -3,48 +3,30 @@
 //!
 //! Binding walks the clauses of a query once, from left to right, with a [`Scope`] that says what each
 //! name means at this place. Every clause appends its steps to a [`Steps`]; a MATCH first becomes a
-//! query graph, which [`crate::plan::solve`] orders. Each variable gets a slot of its own, so a slot
-//! never changes its meaning and the passes of [`crate::plan::rewrite`] can follow it through the
+//! query graph, which [`crate::optimize::join_order`] orders. Each variable gets a slot of its own, so a slot
+//! never changes its meaning and the passes of [`crate::optimize::passes`] can follow it through the
 //! finished plan.
 //!
 //! What can be known to be wrong before a query runs is refused here, with the openCypher detail that
 //! belongs to it; what depends on values is left to the executor.
 
-mod administration;
 mod call;
-mod case;
-mod commits;
-mod consecutive;
-mod creation;
-mod draws;
+mod command;
 mod expression;
-mod function;
-mod graph_reference;
-mod index_options;
-mod length;
 mod linear;
-mod merge_procedure;
-mod orders;
-mod path;
+mod notifications;
 mod pattern;
-mod pattern_expression;
 mod projection;
 mod pushdown;
 mod query;
-mod remarks;
-mod schema_command;
+mod query_procedure;
 mod scope;
-mod set_order;
+mod size_limit;
 mod subquery;
 mod syntax;
 mod time;
-mod types;
-mod typing;
-mod updating;
-mod vector_index;
-mod vector_property;
-mod versions;
-mod written_procedure;
+mod time_range;
+mod write;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,15 +37,18 @@ use retrograph_cypher::{Concealed, Detail, Diagnostic, Span};
 use retrograph_graph::value::Map;
 use scope::Scope;
 
-use crate::base::repeats::Repeats;
+use self::pattern::match_merging;
+use self::write::after_commits;
+use crate::base::determinism::Repeats;
 use crate::base::types::Type;
 use crate::functions::{Procedure, Procedures};
+use crate::optimize::join_order::OtherOrder;
+use crate::optimize::passes;
 use crate::plan::corrected::{self, Corrected};
 use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
 use crate::plan::schema::{NameKind, Schema};
 use crate::plan::slots::Earlier;
-use crate::plan::solve::OtherOrder;
-use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause, rewrite};
+use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
 use crate::rules::{RuleSet, RuleSettings, Rules};
 
 /// The outcome of compiling a statement.
@@ -215,11 +200,11 @@ fn compile_in(
         slot_names: binder.slots,
     };
     corrected::find(&mut plan.pipeline, &mut plan.corrected);
-    rewrite::finish(&mut plan, &binder.rules, binder.schema);
+    passes::finish(&mut plan, &binder.rules, binder.schema);
     Ok(Compiled {
         plan,
         rules: binder.rules.applied(),
-        warnings: remarks::first_of_each_kind(binder.warnings),
+        warnings: notifications::first_of_each_kind(binder.warnings),
     })
 }
 
@@ -244,7 +229,7 @@ impl Typed {
 struct Steps {
     steps: Vec<Step>,
     rows: f64,
-    matches: Option<Box<consecutive::Consecutive>>,
+    matches: Option<Box<match_merging::Consecutive>>,
 }
 
 impl Steps {
@@ -346,7 +331,7 @@ struct Binder<'a> {
     /// Whether a subquery commits as it goes.
     commits: bool,
     /// The places of the statement after such subqueries.
-    after_commits: Vec<commits::AfterCommits>,
+    after_commits: Vec<after_commits::AfterCommits>,
     /// Whether a CSV file is read.
     reads_csv: bool,
     /// How many queries in expressions are around what is bound.
@@ -365,7 +350,7 @@ struct Binder<'a> {
     /// The line and the file of the LOAD CSV that the rows come from.
     csv: Option<(Slot, Slot)>,
     /// The versions that the clauses read, if not those of one state.
-    range: Option<versions::Range>,
+    range: Option<time_range::Range>,
 }
 
 impl<'a> Binder<'a> {

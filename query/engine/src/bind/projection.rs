@@ -12,18 +12,20 @@ use retrograph_cypher::ast::{self, ExpressionKind, Projection, ProjectionItem, S
 use retrograph_cypher::{Detail, Diagnostic, Span};
 use retrograph_graph::value::Value;
 
+use super::expression::typing::{check, check_boolean};
 use super::scope::{Scope, Variable};
 use super::syntax::{
     contains_aggregate, is_simple, may_read_per_group, mentions, mentions_beside_aggregate,
 };
-use super::typing::{check, check_boolean};
 use super::{Aggregates, Binder, Bound, Steps, Substitution, Typed};
 use crate::base::types::Type;
+use crate::optimize::cost;
+use crate::optimize::limit::ordered_index;
 use crate::plan::expression::Arithmetic;
 use crate::plan::operator::SortKey;
 use crate::plan::purity::draws;
 use crate::plan::slots::{SlotSet, expression_reads};
-use crate::plan::{Expression, Operator, Slot, cost, top};
+use crate::plan::{Expression, Operator, Slot};
 use crate::rules::Rule;
 
 /// A column of a projection.
@@ -489,7 +491,7 @@ impl Binder<'_> {
             });
             self.rules.note(Rule::TopN);
             if self.rules.allows(Rule::OrderedIndexSeek) {
-                top::seek_in_place_of_scan(&mut steps.steps, self.schema, &self.rules);
+                ordered_index::seek_in_place_of_scan(&mut steps.steps, self.schema, &self.rules);
             }
         }
         if let Some(skip) = skip {

@@ -6,12 +6,12 @@ use retrograph_cypher::ast::{self, Clause, Conditional, Match, SingleQuery, Unwi
 use retrograph_cypher::{Detail, Diagnostic, Span};
 use retrograph_graph::value::Value;
 
+use super::expression::typing::item_of;
 use super::pattern::Names;
 use super::projection::{Column, variable};
 use super::pushdown::{Pushdown, Taken};
 use super::syntax::{clause_is_updating, is_updating};
-use super::typing::item_of;
-use super::versions::Range;
+use super::time_range::Range;
 use super::{Binder, Bound, Steps};
 use crate::base::types::Type;
 use crate::functions::apoc::running;
@@ -158,7 +158,7 @@ impl Binder<'_> {
                 bound.steps.push(Operator::Project(items), self.clause);
             }
             for (column, other) in columns.iter_mut().zip(&bound.columns) {
-                column.ty = super::typing::join(&column.ty, &other.ty);
+                column.ty = super::expression::typing::join(&column.ty, &other.ty);
             }
             rows += bound.steps.rows;
             if parts == Parts::EachRow {
@@ -378,7 +378,7 @@ impl Binder<'_> {
                 bound.steps.push(Operator::Project(items), self.clause);
             }
             for (column, other) in columns.iter_mut().zip(&bound.columns) {
-                column.ty = super::typing::join(&column.ty, &other.ty);
+                column.ty = super::expression::typing::join(&column.ty, &other.ty);
             }
             rows = rows.max(bound.steps.rows);
             self.leave_subquery(range);

@@ -3,11 +3,11 @@
 use retrograph_cypher::ast::{self, SystemTime, ValidTime};
 use retrograph_cypher::{Detail, Diagnostic};
 
+use super::expression::typing::check;
 use super::syntax::is_updating;
-use super::typing::check;
 use super::{Binder, Bound, Steps};
 use crate::base::types::Type;
-use crate::plan::versions::Axis;
+use crate::plan::time_range::Axis;
 use crate::plan::{Expression, ViewClause};
 
 impl Binder<'_> {

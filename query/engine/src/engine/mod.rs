@@ -11,34 +11,26 @@
 //!
 //! All of it happens on the caller's thread.
 
-mod alternatives;
-mod cache;
-mod contended;
+mod adaptive;
+mod contention;
 pub mod execution;
-mod first_rows;
 pub mod options;
-mod past_answers;
+mod plan_cache;
 mod prepared;
+mod result_cache;
 mod run;
-mod schedule;
 mod settings;
 pub mod tickets;
 pub mod trace;
-mod trials;
 mod view_schema;
 
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use cache::PlanCache;
-pub use cache::PlanStatistics;
-use contended::{Contended, HONOURED_MAX, Opening};
 use execution::{Scope, TransactionScope};
 use options::{AsOf, Parameters, RunOptions};
 use parking_lot::{Mutex, RwLock};
-pub use past_answers::PastAnswerStatistics;
-use past_answers::PastAnswers;
 use prepared::{Prepared, Request};
 use retrograph_admission::{Cores, Reservation};
 use retrograph_cypher::ast::StatementMode;
@@ -48,16 +40,21 @@ use run::Run;
 pub use settings::EngineSettings;
 use trace::{Stage, measure};
 
+use self::contention::{Contended, HONOURED_MAX, Opening};
+use self::plan_cache::PlanCache;
+pub use self::plan_cache::PlanStatistics;
+pub use self::result_cache::PastAnswerStatistics;
+use self::result_cache::PastAnswers;
 use crate::base::activity::Registration;
-use crate::base::answers::Answers;
 use crate::base::authorizer::RequiredPrivileges;
 use crate::base::csv::CsvSource;
+use crate::base::determinism::{Circumstances, Drawn};
 use crate::base::error::QueryError;
 use crate::base::host::Host;
 use crate::base::host_info::{Caller, HostInfo, Servers};
 use crate::base::needs::Effect;
 use crate::base::output::RowSink;
-use crate::base::repeats::{Circumstances, Drawn};
+use crate::base::planner_statistics::Answers;
 use crate::base::summary::Summary;
 use crate::exec::context::{Limits, read_only};
 use crate::functions::{Procedure, Procedures};

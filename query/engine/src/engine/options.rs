@@ -13,10 +13,10 @@ use retrograph_graph::{CommitError, CommitInfo, Isolation, Transaction};
 use super::execution::Listeners;
 use super::tickets::Tickets;
 use super::trace::Trace;
-use crate::base::answers::Answers;
 use crate::base::authorizer::Authorizer;
 use crate::base::error::QueryError;
 use crate::base::host_info::Origin;
+use crate::base::planner_statistics::Answers;
 use crate::base::summary::Consistency;
 
 /// The parameters of a query by name, without the dollar sign.
@@ -91,7 +91,7 @@ pub struct RunOptions {
     /// Whether a constraint that the statement creates is not checked against the past of valid time; for copies of graphs.
     pub spares_past: bool,
     /// What else an earlier run was told; for repeating its answer.
-    pub circumstances: Option<crate::base::repeats::Circumstances>,
+    pub circumstances: Option<crate::base::determinism::Circumstances>,
     /// What the planner is told of the graph in place of how it is, so that it makes a plan again; for repeating an
     /// answer that follows from it.
     pub answers: Option<Arc<Answers>>,

@@ -15,24 +15,24 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
-use super::alternatives::Alternatives;
+use super::adaptive::alternatives::Alternatives;
 use super::options::Parameters;
 use super::view_schema::ViewSchema;
-use crate::base::answers::Answers;
+use crate::base::determinism::Repeats;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
 use crate::base::output::RowSink;
-use crate::base::repeats::Repeats;
+use crate::base::planner_statistics::Answers;
 use crate::base::summary::Notification;
 use crate::bind::{self, compile_given, compile_until};
 use crate::exec::context::{Limits, Subqueries};
-use crate::exec::live::Live;
+use crate::exec::live_slots::Live;
 use crate::exec::pipeline::{State, outermost_states};
 use crate::functions::Procedures;
 use crate::functions::apoc::running::{self, May, Task};
-use crate::plan::answers::NotedSchema;
-use crate::plan::solve::OtherOrder;
-use crate::plan::{Access, Plan, Slot, explain, repeats};
+use crate::optimize::join_order::OtherOrder;
+use crate::plan::recorded_schema::NotedSchema;
+use crate::plan::{Access, Plan, Slot, determinism, explain};
 use crate::rules::{RuleSet, RuleSettings};
 
 /// How many sets of idle states are kept for one plan.
@@ -179,7 +179,7 @@ impl Prepared {
         };
         let of_state = plan.repeats;
         // Values that sort alike may differ, as 1 and 1.0 do: which comes first follows the plan.
-        let is_ordered = repeats::is_ordered(&statement);
+        let is_ordered = determinism::is_ordered(&statement);
         let repeats = match is_ordered {
             true => of_state.max(Repeats::WithSamePlan),
             false => of_state.max(least),
@@ -194,7 +194,7 @@ impl Prepared {
             is_ordered,
             follows_from_state: of_state == Repeats::Always,
             alternatives: may_be_replaced.then(|| Alternatives::new(Arc::clone(&answers), took_us)),
-            reading: repeats::steps_that_repeat(&mut plan.pipeline),
+            reading: determinism::steps_that_repeat(&mut plan.pipeline),
             answers: (repeats == Repeats::WithSamePlan).then_some(answers),
             text: Concealed::of(text).text().into(),
             mode: statement.mode,

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use retrograph_graph::value::Value;
 
-use super::live::Live;
+use super::live_slots::Live;
 use super::vector::Vector;
 use crate::plan::Slot;
 

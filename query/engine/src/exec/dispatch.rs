@@ -2,20 +2,22 @@
 
 use std::borrow::Cow;
 
-use super::aggregate::OrderedStep;
 use super::batch::Batch;
 use super::context::Context;
-use super::degree;
-use super::expression::eval;
-use super::kernels::Selected;
+use super::expressions::kernels::Selected;
+use super::expressions::{elements, eval, kernels};
+use super::operators::aggregate::OrderedStep;
+use super::operators::expand::{bound_relationships, degree};
+use super::operators::join::optional_factorization;
+use super::operators::path::{quantified, shortest, variable_length};
+use super::operators::scan::relationships::RelationshipScan;
+use super::operators::scan::{composite_seek, count_store, relationships, seek};
+use super::operators::subquery::apply;
+use super::operators::temporal::time_range;
+use super::operators::write::{create, foreach, merge, schema, schema_errors};
+use super::operators::{expand, load_csv, scan, unwind, write};
 use super::pipeline::{Flow, Kind, Rest, State, row_count};
-use super::scan_relationships::{self, RelationshipScan};
 use super::vector::Vector;
-use super::{
-    bound, create, crossed, csv, elements, expand, foreach, kernels, merge, nested, path, scan,
-    schema, schema_errors, seek, seek_rows, shortest, stored_counts, trail, unwind, versions,
-    write,
-};
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};
 
@@ -29,7 +31,7 @@ fn in_parts(
     batch: &Batch,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    let may_fit = batch.rows > 1 && super::made::are_too_large(&error);
+    let may_fit = batch.rows > 1 && super::expressions::size_limit::are_too_large(&error);
     if !may_fit && !matches!(error, QueryError::Runtime(_)) {
         return Err(error);
     }
@@ -80,13 +82,13 @@ pub(super) fn operate(
             };
             seek::seek(&sought, seek, &batch, live, context, rest)
         }
-        Operator::SeekRows(seek) => seek_rows::seek(seek, &batch, live, context, rest),
+        Operator::SeekRows(seek) => composite_seek::seek(seek, &batch, live, context, rest),
         Operator::ScanLabels { node, names, any } => {
             scan::labelled(*node, names, *any, &batch, live, context, rest)
         }
         Operator::SeekNodeIds { node, ids } => scan::by_id(*node, ids, &batch, live, context, rest),
         Operator::CountStore { slot, count } => {
-            let batch = stored_counts::counted(count, *slot, batch, context)?;
+            let batch = count_store::counted(count, *slot, batch, context)?;
             rest.push(context, batch)
         }
         Operator::ScanRelationships {
@@ -102,7 +104,7 @@ pub(super) fn operate(
                 end: *end,
                 is_directed: *directed,
             };
-            scan_relationships::relationships(&scan, types, &batch, live, context, rest)
+            relationships::relationships(&scan, types, &batch, live, context, rest)
         }
         Operator::SeekRelationshipIds {
             ids,
@@ -118,7 +120,7 @@ pub(super) fn operate(
                 end: *end,
                 is_directed: *directed,
             };
-            scan_relationships::relationships_by_id(&scan, ids, types, &batch, live, context, rest)
+            relationships::relationships_by_id(&scan, ids, types, &batch, live, context, rest)
         }
         Operator::Degree {
             walk,
@@ -150,11 +152,11 @@ pub(super) fn operate(
             each,
             ends_only,
         } => {
-            let range = trail::Range {
+            let range = variable_length::Range {
                 min: *min,
                 max: max.unwrap_or(u32::MAX),
             };
-            let trails = trail::Trails {
+            let trails = variable_length::Trails {
                 walk,
                 relationships: *relationships,
                 is_reversed: *reversed,
@@ -162,13 +164,13 @@ pub(super) fn operate(
                 each,
                 only_ends: *ends_only,
             };
-            trail::expand(&trails, &batch, live, context, rest)
+            variable_length::expand(&trails, &batch, live, context, rest)
         }
         Operator::BindEnds {
             relationship,
             walk,
             from_bound,
-        } => bound::bind_ends(
+        } => bound_relationships::bind_ends(
             *relationship,
             walk,
             *from_bound,
@@ -183,11 +185,11 @@ pub(super) fn operate(
             min,
             max,
         } => {
-            let range = trail::Range {
+            let range = variable_length::Range {
                 min: *min,
                 max: max.unwrap_or(u32::MAX),
             };
-            bound::bind_walk(*relationships, walk, range, &batch, live, context, rest)
+            bound_relationships::bind_walk(*relationships, walk, range, &batch, live, context, rest)
         }
         Operator::ShortestPath {
             walk,
@@ -205,7 +207,7 @@ pub(super) fn operate(
                 weighs_ends: *weighs_ends,
                 walk,
                 relationships: *relationships,
-                range: trail::Range {
+                range: variable_length::Range {
                     min: *min,
                     max: max.unwrap_or(u32::MAX),
                 },
@@ -223,7 +225,7 @@ pub(super) fn operate(
             reversed,
             ends_only,
         } => {
-            let paths = path::Paths {
+            let paths = quantified::Paths {
                 weighs_ends: *weighs_ends,
                 only_ends: *ends_only,
                 walk,
@@ -231,13 +233,17 @@ pub(super) fn operate(
                 relationships: *relationships,
                 is_reversed: *reversed,
             };
-            path::expand(&paths, &batch, live, context, rest)
+            quantified::expand(&paths, &batch, live, context, rest)
         }
-        Operator::VersionRange(range) => versions::range(range, batch, context, rest),
-        Operator::Stating(stated) => {
-            super::stated::state(stated.as_deref(), batch, live, context, rest)
-        }
-        Operator::MatchVersions(pattern) => versions::find(pattern, &batch, live, context, rest),
+        Operator::VersionRange(range) => time_range::range(range, batch, context, rest),
+        Operator::Stating(stated) => super::operators::temporal::valid_period::state(
+            stated.as_deref(),
+            batch,
+            live,
+            context,
+            rest,
+        ),
+        Operator::MatchVersions(pattern) => time_range::find(pattern, &batch, live, context, rest),
         Operator::Filter(_) if state.is_passed => rest.push(context, batch),
         Operator::Filter(predicate) => {
             let keep = match eval(predicate, &batch, context) {
@@ -388,12 +394,12 @@ pub(super) fn operate(
             };
             let states = &mut states[0];
             let mut run = |batch: &Batch, context: &mut Context<'_>, rest: &mut Rest<'_>| {
-                nested::optional(inner, states, *mode, introduced, batch, live, context, rest)
+                apply::optional(inner, states, *mode, introduced, batch, live, context, rest)
             };
             match alike_in {
-                Some(slots) => {
-                    crossed::in_succession(slots, introduced, &batch, live, context, rest, run)
-                }
+                Some(slots) => optional_factorization::in_succession(
+                    slots, introduced, &batch, live, context, rest, run,
+                ),
                 None => run(&batch, context, rest),
             }
         }
@@ -411,7 +417,7 @@ pub(super) fn operate(
             else {
                 return Ok(Flow::More);
             };
-            nested::apply(
+            apply::apply(
                 inner,
                 &mut states[0],
                 *mode,
@@ -422,7 +428,7 @@ pub(super) fn operate(
                 rest,
             )
         }
-        Operator::LoadCsv(load) => csv::load(load, &batch, live, context, rest),
+        Operator::LoadCsv(load) => load_csv::load(load, &batch, live, context, rest),
         Operator::InTransactions(call) => {
             let Kind::Transactions(state) = kind else {
                 return Ok(Flow::More);
@@ -439,7 +445,7 @@ pub(super) fn operate(
             let Kind::Nested { inner: states, .. } = kind else {
                 return Ok(Flow::More);
             };
-            nested::union(branches, states, &batch, live, context, rest)
+            apply::union(branches, states, &batch, live, context, rest)
         }
         Operator::CallProcedure {
             procedure,
@@ -447,15 +453,15 @@ pub(super) fn operate(
             yields,
             is_void,
         } => {
-            let call = nested::ProcedureCall {
+            let call = apply::ProcedureCall {
                 procedure,
                 arguments,
                 yields,
                 is_void: *is_void,
                 clause: step.clause,
             };
-            match nested::arguments(&call, &batch, context) {
-                Ok(given) => nested::call_procedure(&call, &given, batch, live, context, rest),
+            match apply::arguments(&call, &batch, context) {
+                Ok(given) => apply::call_procedure(&call, &given, batch, live, context, rest),
                 Err(error) => in_parts(error, step, state, context, &batch, rest),
             }
         }

@@ -17,7 +17,7 @@ use retrograph_admission::{CancelToken, Loan};
 use retrograph_graph::{BLOCK_IDS, GraphRead, ScanCursor};
 
 use super::context::{Context, Helped, Limits};
-use super::live::Live;
+use super::live_slots::Live;
 use super::pipeline::{Flow, Kind, Rest, State, kind_of};
 use crate::base::error::QueryError;
 use crate::plan::{Operator, Step};

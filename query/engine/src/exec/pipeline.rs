@@ -12,28 +12,28 @@
 //!
 //! Nested pipelines (OPTIONAL MATCH, subqueries, MERGE) have states of their own inside the state of
 //! their step. A pipeline whose steps all treat each row by itself (*rowwise*) takes whole batches,
-//! tagged with the outer row. Any other runs once for each row, unless it is small ([`super::together`]).
+//! tagged with the outer row. Any other runs once for each row, unless it is small ([`super::operators::subquery::batching`]).
 
 use retrograph_graph::value::Value;
 
-use super::aggregate::{AggregateState, per_row};
 use super::batch::Batch;
 use super::context::Context;
 use super::dispatch::operate;
-use super::distinct::DistinctState;
-use super::expression::eval_single;
-use super::fork::ForkState;
-use super::held::Held;
-use super::join::patterns;
-use super::live::{Live, live_after};
-use super::match_once::MatchOnce;
+use super::expressions::eval_single;
+use super::live_slots::{Live, live_after};
 use super::memoize::steps as reused;
-use super::nested::Mode;
-use super::sort::SortState;
-use super::top_filter::TopFilter;
-use super::transactions::TransactionsState;
+use super::operators::aggregate::distinct::DistinctState;
+use super::operators::aggregate::{AggregateState, per_row};
+use super::operators::join::pattern_factorization::MatchOnce;
+use super::operators::join::patterns;
+use super::operators::sort::SortState;
+use super::operators::sort::top_n_filter::TopFilter;
+use super::operators::subquery::apply::Mode;
+use super::operators::subquery::fork::ForkState;
+use super::operators::subquery::in_transactions::TransactionsState;
+use super::operators::write;
+use super::row_buffer::Held;
 use super::vector::Vector;
-use super::write;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::apoc;
 use crate::plan::expression::Arithmetic;

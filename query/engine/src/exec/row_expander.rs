@@ -7,10 +7,10 @@ use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
 
 use super::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use super::context::Context;
-use super::live::Live;
+use super::live_slots::Live;
 use super::pipeline::{Flow, Rest};
-use super::trail_list::TrailBuilder;
 use super::vector::Vector;
+use super::vector::trails::TrailBuilder;
 use crate::base::error::QueryError;
 use crate::plan::operator::Creation;
 use crate::plan::{Operator, Slot, Step};

@@ -239,7 +239,7 @@ pub static IS_OWN_GRAPH: LazyLock<Function> = LazyLock::new(|| {
     )
 });
 
-/// Whether a constraint vouches for a property of the nodes of a label, for [groups by it](crate::plan::unique_keys).
+/// Whether a constraint vouches for a property of the nodes of a label, for [groups by it](crate::optimize::aggregate::unique_key).
 pub static IS_UNIQUE: LazyLock<Function> = LazyLock::new(|| {
     function(
         "unique",

@@ -10,21 +10,15 @@
 
 mod algorithms;
 pub(crate) mod apoc;
-mod awaiting;
 pub(crate) mod boxes;
 mod conversion;
 pub mod exact_sum;
-mod fulltext;
 pub mod graph;
-mod in_use;
 pub mod internal;
 mod interval;
-mod listing;
 pub mod lists;
 pub(crate) mod math;
 pub(crate) mod merging;
-mod meta;
-mod nearest;
 pub mod operators;
 mod past;
 pub(crate) mod percentile;
@@ -39,7 +33,6 @@ pub(crate) mod temporal;
 #[cfg(test)]
 pub(crate) mod testing;
 pub mod types;
-mod upkeep;
 pub(crate) mod vector;
 
 use std::sync::Arc;
@@ -48,12 +41,11 @@ use std::time::Duration;
 pub use past::{CHANGE, compare, instant_named, version_named};
 pub use procedures::Procedures;
 pub use registry::{AggregateFunction, aggregate, aggregates, all, scalar};
-pub use spatial::point_of;
-pub use temporal::instant_utc;
-
 use retrograph_admission::CancelToken;
 use retrograph_graph::GraphRead;
 use retrograph_graph::value::{Value, ViewNumber};
+pub use spatial::point_of;
+pub use temporal::instant_utc;
 
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
@@ -71,7 +63,7 @@ pub struct CallContext<'a> {
     /// See `statement_time_us`.
     pub transaction_time_us: i64,
     /// Where it is noted that these times were read.
-    pub drawn: &'a crate::base::repeats::Drawn,
+    pub drawn: &'a crate::base::determinism::Drawn,
     /// The clock, for `datetime.realtime()` and its kin.
     pub now_us: &'a dyn Fn() -> i64,
     /// The source of `rand()` and `randomUUID()`.

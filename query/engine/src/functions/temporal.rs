@@ -15,8 +15,8 @@ use retrograph_graph::value::{Map, Value};
 
 use super::registry::{function, parameter};
 use super::{CallContext, Function, Parameter, ScalarBody, overflow, wrong_type};
+use crate::base::determinism::Source;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
-use crate::base::repeats::Source;
 use crate::base::types::Type;
 
 type Outcome = Result<Value, QueryError>;

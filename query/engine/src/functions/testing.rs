@@ -34,7 +34,7 @@ pub(crate) fn with_context<T>(read: &GraphRead, body: impl FnOnce(&mut CallConte
         read,
         views: std::slice::from_ref(read),
         statement_time_us: STATEMENT_TIME_US,
-        drawn: &crate::base::repeats::Drawn::default(),
+        drawn: &crate::base::determinism::Drawn::default(),
         transaction_time_us: TRANSACTION_TIME_US,
         now_us: &|| NOW_US,
         random: &mut random,

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use super::expression::Expression;
 use super::operator::{Operator, Pipeline};
-use super::{rewrite, visit};
+use super::visit;
+use super::visit::each_pipeline;
 
 /// Grows with each release that corrects answers. Receipts state it.
 pub const SEMANTICS: u8 = 1;
@@ -50,7 +51,7 @@ pub fn find(pipeline: &mut Pipeline, found: &mut BTreeSet<Corrected>) {
         "apoc.text.sorensenDiceSimilarity",
         "apoc.text.jaroWinklerDistance",
     ];
-    rewrite::each_pipeline(pipeline, &mut |pipeline| {
+    each_pipeline(pipeline, &mut |pipeline| {
         found.extend(
             pipeline
                 .steps

@@ -6,54 +6,21 @@
 //! rows that reach it. Plans are immutable and know no version: the same plan runs now and in the
 //! past.
 
-pub(crate) mod access;
-pub(crate) mod answers;
+pub mod composite_seek;
 pub mod corrected;
-pub(crate) mod cost;
-pub(crate) mod crossed;
-pub mod degrees;
-pub(crate) mod distinct_ends;
-mod early_ends;
-mod early_sort;
+pub(crate) mod determinism;
 pub mod explain;
 pub mod expression;
-mod first_entries;
-mod first_items;
-mod fold;
-pub(crate) mod graph;
-mod id_order;
-mod late;
-mod late_paths;
-mod lengths;
-mod liveness;
-pub(crate) mod match_once;
 pub(crate) mod nesting;
 pub mod operator;
-pub mod ordered;
-mod other_matches;
-pub(crate) mod overlap;
-pub(crate) mod path;
+pub(crate) mod path_program;
 mod privileges;
 pub(crate) mod purity;
-pub(crate) mod repeats;
-pub(crate) mod rewrite;
-pub mod rows;
+pub(crate) mod recorded_schema;
 pub mod schema;
-pub mod shared_ends;
-mod single_rows;
 pub(crate) mod slots;
-pub(crate) mod solve;
-pub(crate) mod spellings;
-pub mod stored_counts;
-mod text;
-pub(crate) mod top;
-mod top_filter;
-pub(crate) mod unique_keys;
-mod unmatched;
-pub(crate) mod versions;
+pub(crate) mod time_range;
 pub(crate) mod visit;
-mod whole_path;
-mod whole_type;
 
 use std::sync::Arc;
 
@@ -63,7 +30,7 @@ use retrograph_cypher::Span;
 pub use schema::{IndexInfo, NameKind, RowsInfo, Schema};
 
 pub use crate::base::access::Access;
-use crate::base::repeats::Repeats;
+use crate::base::determinism::Repeats;
 
 /// A compiled query.
 #[derive(Debug)]

@@ -1,7 +1,7 @@
 //! How much deeper a plan can nest the lists and maps that it is given.
 
-use super::rewrite::each_pipeline;
 use super::{Expression, Operator, Pipeline, visit};
+use crate::plan::visit::each_pipeline;
 
 /// So many levels may be added to a value before its depth is looked at.
 pub const UNCHECKED_MAX: usize = 512;

@@ -8,14 +8,11 @@ use retrograph_graph::RuleKind;
 use retrograph_graph::ids::{Direction, IndexId};
 
 use super::ViewClause;
-use super::degrees::Used;
+use super::composite_seek::RowSeek;
 use super::expression::{Comparison, Expression, KeyToken, LabelToken, Slot, TypeToken};
-use super::ordered::Ordered;
-use super::path::PathProgram;
-use super::rows::RowSeek;
+use super::path_program::PathProgram;
 use super::slots::{SlotSet, expression_reads};
-use super::stored_counts::StoredCount;
-use super::versions::{MatchVersions, VersionRange};
+use super::time_range::{MatchVersions, VersionRange};
 use crate::functions::{Aggregator, Procedure};
 
 /// Steps in a line. Rows enter at the first, which is [`Operator::Unit`] at the top of a query and
@@ -791,4 +788,35 @@ impl Operator {
             _ => None,
         }
     }
+}
+
+/// A count that the store keeps.
+#[derive(Clone, Debug)]
+pub enum StoredCount {
+    /// The number of nodes, or of nodes with a label.
+    Nodes(Option<LabelToken>),
+    /// The number of relationships, or of those of these types (all different, all known by name).
+    Relationships(Vec<TypeToken>),
+    /// That of the nodes of each label that has any, in a row each, with its name in a slot.
+    EachLabel(Slot),
+    /// The same for the relationships of each of these types, or of all.
+    EachType(Vec<TypeToken>, Slot),
+}
+
+/// A relationship that a row has used, and that a degree would count at one of its ends.
+#[derive(Clone, Copy, Debug)]
+pub struct Used {
+    /// That end, and the other.
+    pub ends: [Slot; 2],
+    /// Whether it would be counted at the other as well.
+    pub is_either: bool,
+}
+
+/// What is known of the rows of an aggregation.
+#[derive(Clone, Copy, Debug)]
+pub struct Ordered {
+    /// The key whose rows come one after the other.
+    pub by: Slot,
+    /// Whether a LIMIT may have enough before all groups are made.
+    pub is_limited: bool,
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
 use retrograph_graph::{IndexSort, Target};
 
-use crate::base::answers::Alternative;
+use crate::base::planner_statistics::Alternative;
 use crate::rules::Edition;
 
 /// Which kind of name.

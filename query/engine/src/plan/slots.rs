@@ -1,14 +1,14 @@
 //! Which slots an expression or a step reads and fills.
 //!
 //! A slot is filled in one place of a plan only, or else (a grouping key that is a variable) by itself, or with null
-//! [right behind that place](super::unmatched). So what a pipeline takes from outside is what its steps read less what they fill.
+//! [right behind that place](crate::optimize::anti_join). So what a pipeline takes from outside is what its steps read less what they fill.
 
 use std::collections::BTreeSet;
 
 use super::expression::{Expression, PathPart, Slot, SubqueryResult};
 use super::operator::{Creation, Each, Found, Ids, Operator, Pipeline, Seek, Update, Walk};
-use super::stored_counts::StoredCount;
 use super::visit::{children, updated};
+use crate::plan::operator::StoredCount;
 
 /// A set of slots, in order so that plans are deterministic.
 pub type SlotSet = BTreeSet<Slot>;

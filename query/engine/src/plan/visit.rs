@@ -273,3 +273,16 @@ pub fn updated<'o>(update: &'o Update, f: &mut dyn FnMut(&'o Expression)) {
 fn updated_mut(update: &mut Update, f: &mut dyn FnMut(&mut Expression)) {
     each_updated!(update, f);
 }
+
+/// Runs a pass over a pipeline and every pipeline within it, inner ones first.
+pub(crate) fn each_pipeline(pipeline: &mut Pipeline, pass: &mut dyn FnMut(&mut Pipeline)) {
+    for step in &mut pipeline.steps {
+        nested(&mut step.operator, &mut |inner| each_pipeline(inner, pass));
+        expressions(&mut step.operator, &mut |expression| {
+            if let Expression::Subquery(inner, _) = expression {
+                each_pipeline(inner, pass);
+            }
+        });
+    }
+    pass(pipeline);
+}

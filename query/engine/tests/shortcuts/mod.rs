@@ -2,52 +2,19 @@
 //!
 //! Each test asks a question twice: as people write it, and in words that leave no shortcut.
 
-mod asked_ids;
-mod asked_types;
-mod best_rows;
-mod blocks;
-mod calls;
-mod chains;
-mod conditions;
-mod connections;
-mod draws;
-mod early_ends;
-mod end_labels;
-mod first_items;
+mod aggregate;
+mod expand;
+mod expressions;
 mod foreach;
-mod groups;
-mod hierarchies;
-mod hubs;
-mod index_pages;
-mod joins;
-mod label_sets;
-mod late_columns;
-mod list_heads;
-mod lists;
+mod late_projection;
+mod limit;
 mod long;
-mod lookups;
-mod match_once;
-mod optional;
-mod other_matches;
-mod pushdown;
-mod ranges;
+mod path;
 mod reports;
-mod reuse;
-mod searches;
-mod seeks;
+mod scan;
 mod shapes;
-mod shared_ends;
-mod shared_lists;
-mod stated;
-mod system_times;
-mod texts;
-mod times;
-mod together;
-mod top_filter;
-mod trails;
-mod unique_keys;
-mod unmatched;
-mod values;
+mod subquery;
+mod valid_time;
 
 use std::sync::Arc;
 

@@ -4,20 +4,20 @@ use retrograph_admission::Reservation;
 
 use super::Context;
 use crate::base::error::QueryError;
-use crate::exec::memo::Memo;
+use crate::exec::caches::Memo;
 
 /// The memo takes this part at most of the memory that the query has left.
 const MEMO_PART: usize = 4;
 
 impl Context<'_> {
     /// What is kept for later rows.
-    pub(in crate::exec) fn memo(&mut self) -> &mut Memo {
+    pub(crate) fn memo(&mut self) -> &mut Memo {
         self.memo.get_or_insert_default()
     }
 
     /// The same, unless nothing has been kept.
     #[inline]
-    pub(in crate::exec) fn memo_if_any(&mut self) -> Option<&mut Memo> {
+    pub(crate) fn memo_if_any(&mut self) -> Option<&mut Memo> {
         self.memo.as_deref_mut()
     }
 
@@ -27,12 +27,12 @@ impl Context<'_> {
     }
 
     /// By how much it may grow.
-    pub(in crate::exec) fn memo_room(&self) -> usize {
+    pub(crate) fn memo_room(&self) -> usize {
         (self.memory_left() / MEMO_PART).saturating_sub(self.memo_bytes())
     }
 
     /// Has a part of the memo be charged so many bytes in place of those that it is; false, and as before, if there is no room.
-    pub(in crate::exec) fn resize_memo(&mut self, charged: &mut usize, bytes: usize) -> bool {
+    pub(crate) fn resize_memo(&mut self, charged: &mut usize, bytes: usize) -> bool {
         let all = self.memo_bytes() - *charged + bytes;
         if bytes <= *charged {
             self.release(*charged - bytes);
@@ -47,7 +47,7 @@ impl Context<'_> {
     }
 
     /// Drops all that the memo is charged for. No step may be running, as those hold their parts of it.
-    pub(in crate::exec) fn clear_memo(&mut self) {
+    pub(crate) fn clear_memo(&mut self) {
         let bytes = self.memo_bytes();
         if bytes > 0 {
             self.release(bytes);

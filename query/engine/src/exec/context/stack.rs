@@ -13,7 +13,7 @@ const STACKS_FREE: u32 = 2;
 impl Context<'_> {
     /// Does work that may come here again, any number of times.
     #[inline]
-    pub(in crate::exec) fn deeper<T>(
+    pub(crate) fn deeper<T>(
         &mut self,
         work: impl FnOnce(&mut Self) -> Result<T, QueryError>,
     ) -> Result<T, QueryError> {

@@ -34,7 +34,7 @@ impl Context<'_> {
 
     /// Does what is due once in a while.
     #[cold]
-    pub(in crate::exec) fn check(&mut self) -> Result<(), QueryError> {
+    pub(crate) fn check(&mut self) -> Result<(), QueryError> {
         self.note_work();
         if self.ticks() > self.ticks_max {
             return Err(QueryError::Cancelled);
@@ -89,11 +89,7 @@ impl Context<'_> {
     }
 
     /// Has some work cancelled after about so many ticks.
-    pub(in crate::exec) fn for_ticks<T>(
-        &mut self,
-        ticks: u64,
-        run: impl FnOnce(&mut Self) -> T,
-    ) -> T {
+    pub(crate) fn for_ticks<T>(&mut self, ticks: u64, run: impl FnOnce(&mut Self) -> T) -> T {
         let ticks_max = self.ticks_max;
         self.ticks_max = ticks_max.min(self.ticks() + ticks);
         let ran = run(self);

@@ -13,7 +13,7 @@ use super::{Site, at};
 use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
-use crate::exec::expression::used;
+use crate::exec::expressions::used;
 use crate::exec::vector::{LONG_TEXT_BYTES, Vector, are_shared};
 use crate::plan::Expression;
 use crate::plan::expression::LoopId;
@@ -30,7 +30,7 @@ fn are_identical(left: &Value, right: &Value) -> bool {
 
 /// Whether the first or the last row has a large value.
 #[inline]
-pub(in crate::exec) fn is_large(column: &Vector, rows: usize) -> bool {
+pub(crate) fn is_large(column: &Vector, rows: usize) -> bool {
     let is_large = |row| match &*column.value(row) {
         Value::List(items) => items.len() >= ITEMS_MIN,
         Value::Map(map) => map.len() >= ITEMS_MIN,
@@ -48,7 +48,7 @@ pub(in crate::exec) fn is_large(column: &Vector, rows: usize) -> bool {
 
 /// The values of a deterministic function or operator, which `compute` gives for the arguments of so many rows.
 #[inline]
-pub(in crate::exec) fn of_call(
+pub(crate) fn of_call(
     site: Site,
     arguments: &[Cow<'_, Vector>],
     rows: usize,
@@ -76,7 +76,7 @@ pub(in crate::exec) fn of_call(
 }
 
 /// The values of a loop, which `compute` gives for a batch.
-pub(in crate::exec) fn of_loop(
+pub(crate) fn of_loop(
     (id, expression): (&LoopId, &Expression),
     batch: &Batch,
     context: &mut Context<'_>,
@@ -120,7 +120,7 @@ type Compute<'c, Rows> = dyn FnMut(&Rows, &mut Context<'_>) -> Result<Vector, Qu
 
 /// Whether a row may differ from the one before it.
 #[inline]
-pub(in crate::exec) fn changes_at(columns: &[&Vector], row: usize) -> bool {
+pub(crate) fn changes_at(columns: &[&Vector], row: usize) -> bool {
     columns.iter().any(|column| match column {
         Vector::Absent | Vector::Constant(_) => false,
         Vector::Trails { .. } | Vector::NodeRange { .. } => true,

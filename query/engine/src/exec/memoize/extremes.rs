@@ -9,14 +9,14 @@ use super::rows::{Bounds, Work, is_due};
 use super::{Shape, Site, at};
 use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
+use crate::exec::caches::address;
 use crate::exec::context::Context;
-use crate::exec::expression::{eval, used};
-use crate::exec::live::Live;
-use crate::exec::made::if_possible;
-use crate::exec::memo::address;
+use crate::exec::expressions::size_limit::if_possible;
+use crate::exec::expressions::{eval, used};
+use crate::exec::live_slots::Live;
+use crate::exec::operators::subquery::Compute;
+use crate::exec::operators::subquery::batching::rows_for_each;
 use crate::exec::pipeline::{Flow, is_rowwise, push, states_of};
-use crate::exec::subquery::Compute;
-use crate::exec::together::rows_for_each;
 use crate::exec::vector::{Vector, value_bytes};
 use crate::functions::operators::compare;
 use crate::plan::expression::Comparison;
@@ -89,7 +89,7 @@ fn holds(comparison: Comparison, left: &Value, right: &Value) -> bool {
 }
 
 /// The values of an EXISTS for the rows of a batch. `compute` runs it for those that no record serves.
-pub(in crate::exec) fn values(
+pub(crate) fn values(
     (pipeline, slots): (&Pipeline, &[Slot]),
     batch: &Batch,
     context: &mut Context<'_>,

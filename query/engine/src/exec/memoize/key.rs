@@ -13,15 +13,15 @@ use retrograph_graph::value::temporal::{Date, DateTime, LocalDateTime};
 use retrograph_graph::value::{Map, Value, ViewNumber};
 use smallvec::SmallVec;
 
+use crate::base::determinism::Repeats;
 use crate::base::error::QueryError;
-use crate::base::repeats::Repeats;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
-use crate::exec::expression::eval;
-use crate::exec::made::if_possible;
+use crate::exec::expressions::eval;
+use crate::exec::expressions::size_limit::if_possible;
 use crate::exec::vector::{LONG_TEXT_BYTES, Vector, are_shared};
 use crate::plan::slots::{Uses, pipeline_slots};
-use crate::plan::{Expression, Operator, Pipeline, Slot, Step, repeats, visit};
+use crate::plan::{Expression, Operator, Pipeline, Slot, Step, determinism, visit};
 
 /// A value that nothing tells from an equal one, as something does 1.0 from 1.
 #[derive(PartialEq, Eq, Hash)]
@@ -149,7 +149,7 @@ impl Arguments {
             ..*steps.last()?
         });
         let mut pipeline = Pipeline { steps };
-        if repeats::of(&mut pipeline) == Repeats::Never {
+        if determinism::of(&mut pipeline) == Repeats::Never {
             return None;
         }
         let (mut uses, mut properties) = (Uses::default(), BTreeMap::new());

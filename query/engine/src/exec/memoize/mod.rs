@@ -23,11 +23,11 @@ use retrograph_graph::ids::LabelId;
 use retrograph_graph::value::Value;
 
 use self::key::{Arguments, ByKey};
+use super::caches::{View, view_of};
 use super::context::Context;
-use super::memo::{View, view_of};
-use super::moment::Moment;
+use super::operators::temporal::time_clause::Moment;
 
-/// Names the part of a plan that is memoised, mostly by its [address](super::memo::address).
+/// Names the part of a plan that is memoised, mostly by its [address](super::caches::address).
 ///
 /// Copies of expressions come and go, so another call may get the address of one. That is harmless, because the key of a
 /// call has all its arguments.

@@ -8,16 +8,16 @@ use super::rows::{Bounds, Work, is_due};
 use super::{Site, at};
 use crate::base::error::QueryError;
 use crate::exec::batch::{BATCH_ROWS_MAX, Batch};
+use crate::exec::caches::address;
 use crate::exec::context::Context;
-use crate::exec::memo::address;
-use crate::exec::node_filters::{batch_of, filters_on, passing};
+use crate::exec::operators::scan::NodeScan;
+use crate::exec::operators::scan::node_filters::{batch_of, filters_on, passing};
 use crate::exec::pipeline::{Flow, Rest};
-use crate::exec::scan::NodeScan;
 use crate::plan::Expression;
 use crate::rules::Rule;
 
 /// Runs a scan for the rows of a batch.
-pub(in crate::exec) fn run(
+pub(crate) fn run(
     scan: &NodeScan<'_>,
     batch: &Batch,
     context: &mut Context<'_>,

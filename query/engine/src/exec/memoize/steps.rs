@@ -7,14 +7,14 @@ use super::key::Arguments;
 use super::rows::{Bounds, ROWS_MAX, Work, is_due};
 use super::{Shape, Site, at};
 use crate::base::error::QueryError;
-use crate::exec::aggregate::Partials;
 use crate::exec::batch::{All, Batch};
+use crate::exec::caches::address;
 use crate::exec::context::Context;
-use crate::exec::made::if_possible;
-use crate::exec::memo::address;
+use crate::exec::expressions::size_limit::if_possible;
+use crate::exec::operators::aggregate::Partials;
+use crate::exec::operators::subquery::batching::rows_for_each;
 use crate::exec::pipeline::{Flow, Kind, Rest, Sink, State, run_step, spans_rows};
-use crate::exec::together::rows_for_each;
-use crate::plan::distinct_ends::treats_rows_alike;
+use crate::optimize::path::reachability::treats_rows_alike;
 use crate::plan::slots::Uses;
 use crate::plan::{Operator, Slot, Step};
 use crate::rules::Rule;
@@ -39,7 +39,7 @@ pub(super) struct Part {
 
 /// Whether it is worth a look if a step begins such a part.
 #[inline]
-pub(in crate::exec) fn may_begin(
+pub(crate) fn may_begin(
     step: &Step,
     batch: &Batch,
     rest: &Rest<'_>,
@@ -79,7 +79,7 @@ fn aggregation(steps: &[Step]) -> Option<usize> {
 }
 
 /// Runs a step for the rows of a batch, but for those that a record serves.
-pub(in crate::exec) fn run(
+pub(crate) fn run(
     step: &Step,
     state: &mut State,
     context: &mut Context<'_>,

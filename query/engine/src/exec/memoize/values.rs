@@ -6,9 +6,9 @@ use super::key::{Arguments, ByKey, Key, key_bytes};
 use super::{Entry, Memoize, Site, Table, at};
 use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
+use crate::exec::caches::address;
 use crate::exec::context::Context;
-use crate::exec::memo::address;
-use crate::exec::subquery::Compute;
+use crate::exec::operators::subquery::Compute;
 use crate::exec::vector::{Vector, value_bytes};
 use crate::plan::expression::SubqueryResult;
 use crate::plan::purity::is_steady;
@@ -40,7 +40,7 @@ pub(super) struct Hits {
 }
 
 /// The values of a subquery that reads some slots.
-pub(in crate::exec) fn of_subquery(
+pub(crate) fn of_subquery(
     (pipeline, result): (&Pipeline, &SubqueryResult),
     slots: &[Slot],
     batch: &Batch,

@@ -4,7 +4,7 @@ use retrograph_graph::value::Value;
 
 use super::{entry, str_at};
 use crate::base::types::Type;
-use crate::functions::listing::Listed;
+use crate::functions::procedures::listing::Listed;
 use crate::functions::procedures::with_arguments;
 use crate::functions::{Function, Procedure, all};
 

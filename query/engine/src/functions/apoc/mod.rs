@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 use retrograph_graph::value::{Map, Value};
 
-use super::listing::Listed;
+use super::procedures::listing::Listed;
 use super::registry::{function, parameter};
 use super::{Function, Parameter, Procedure, ScalarBody};
 use crate::base::error::{QueryError, RuntimeError};

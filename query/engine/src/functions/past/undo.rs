@@ -24,7 +24,7 @@ const UNDONE: &[(&str, Type)] = &[
     ("reason", Type::String),
 ];
 
-pub(in crate::functions) static ENTRIES: &[Entry] = &[
+pub(crate) static ENTRIES: &[Entry] = &[
     Entry {
         name: "graph.extend",
         description: "Has a node or relationship hold throughout a period of valid time. Each gap gets the properties that it \

@@ -3,9 +3,9 @@
 use retrograph_graph::RuleKind;
 
 use super::Table;
+use super::text::{Texts, join};
 use crate::plan::expression::{Expression, LabelToken};
 use crate::plan::operator::{CreatedType, Creation, SchemaChange, SchemaName, Update};
-use crate::plan::text::{Texts, join};
 
 impl Table<'_> {
     pub(super) fn creation(&self, creation: &Creation) -> String {

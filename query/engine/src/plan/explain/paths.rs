@@ -5,10 +5,9 @@ use std::fmt::Write as _;
 use retrograph_graph::ids::Direction;
 
 use super::Table;
-use crate::plan::degrees::Used;
 use crate::plan::expression::{Expression, LabelToken, Slot, TypeToken};
-use crate::plan::operator::Walk;
-use crate::plan::path::{PathProgram, Restriction, Select};
+use crate::plan::operator::{Used, Walk};
+use crate::plan::path_program::{PathProgram, Restriction, Select};
 
 impl Table<'_> {
     pub(super) fn relationship(

@@ -1,0 +1,7 @@
+//! Statements that are no queries: schema, administration, SHOW and USE.
+
+mod administration;
+mod index_options;
+mod schema;
+mod use_graph;
+mod vector_index;

@@ -1,0 +1,76 @@
+//! What steps and expressions keep for the rest of an execution, to spare later rows work. Any of it can be made again.
+
+use hashbrown::HashMap;
+use retrograph_graph::ids::LabelId;
+use retrograph_graph::value::{Map, Value, ViewNumber};
+use retrograph_graph::{EndCheck, ViewStamp};
+
+use super::context::Context;
+use super::expressions::in_list::Membership;
+use super::memoize::{Memoize, Site};
+use super::operators::expand::list_heads::Heads;
+use super::operators::join::hubs::HubJoin;
+use super::operators::join::nodes::NodeJoin;
+use super::operators::join::patterns::PatternJoin;
+use super::operators::path::distances::Distances;
+use super::operators::path::shared_search::SharedEnds;
+use super::operators::temporal::time_range::Narrowing;
+use crate::plan::Slot;
+
+/// By the [`address`] of a part of the plan.
+type ByAddress<T, Key = usize> = HashMap<Key, T, foldhash::fast::RandomState>;
+
+/// See the module.
+#[derive(Default)]
+pub(crate) struct Memo {
+    /// For the steps behind a scan, and its label; none if it is no join.
+    pub(super) node_joins: ByAddress<Option<Box<NodeJoin>>, (usize, Option<LabelId>)>,
+    /// For an expand or a seek.
+    pub(super) hub_joins: ByAddress<Box<HubJoin>>,
+    /// For the first step of a pattern or subquery.
+    pub(super) pattern_joins: ByAddress<Option<Box<PatternJoin>>>,
+    pub(super) distances: ByAddress<Distances>,
+    pub(super) shared_ends: ByAddress<Box<SharedEnds>>,
+    /// For a walk, with the view that it is about.
+    pub(super) end_checks: ByAddress<(View, EndCheck)>,
+    /// For a walk that was stopped at hubs.
+    pub(super) list_heads: ByAddress<Heads>,
+    /// For a pattern over a range of time.
+    pub(super) narrowings: ByAddress<Narrowing>,
+    pub(super) lists: ByAddress<Membership>,
+    pub(super) memoized: ByAddress<Box<Memoize>, Site>,
+    /// The part of `bytes` that these take.
+    pub(super) memoized_bytes: usize,
+    /// The long list or map of a variable that was held back last, and its bytes.
+    pub(super) sizes: ByAddress<(Value, usize), Slot>,
+    /// The parameters of the last inner query.
+    pub(super) given: Map,
+    /// What all of it is charged.
+    pub(super) bytes: usize,
+}
+
+impl Memo {
+    /// Forgets what belongs to single steps.
+    pub(super) fn clear(&mut self) {
+        *self = Self {
+            sizes: std::mem::take(&mut self.sizes),
+            given: std::mem::take(&mut self.given),
+            ..Self::default()
+        };
+    }
+}
+
+/// What names a part of a plan, which outlives the execution and stays in its place.
+pub(super) fn address<T: ?Sized>(part: &T) -> usize {
+    std::ptr::from_ref(part).addr()
+}
+
+/// The view that steps read with its stamp, and the stamp of the query's own, of which a variable may be.
+pub(super) type View = (ViewNumber, [ViewStamp; 2]);
+
+pub(super) fn view_of(context: &Context<'_>) -> View {
+    (
+        context.view,
+        [context.view, 0].map(|view| context.read_in(view).stamp()),
+    )
+}

@@ -1,0 +1,5 @@
+//! Counts and groups.
+
+mod count_subtraction;
+mod groups;
+mod unique_key;

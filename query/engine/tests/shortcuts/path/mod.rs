@@ -1,0 +1,6 @@
+//! Variable-length patterns and shortest paths.
+
+mod hierarchies;
+mod searches;
+mod shared_search;
+mod variable_length;

@@ -1,0 +1,5 @@
+//! Subqueries and memoisation.
+
+mod batching;
+mod memoize;
+mod neighbour_test;
