@@ -6,10 +6,10 @@
 
 use std::sync::Arc;
 
-use crate::encoding::{DecodeError, EncodeError};
 use crate::ids::{ElementId, NodeId, RelationshipId, SystemTime, Version};
-use crate::kv::StoreError;
-use crate::timeline::Period;
+use crate::store::encoding::{DecodeError, EncodeError};
+use crate::store::kv::StoreError;
+use crate::valid_time::timeline::Period;
 
 /// A read or a write of the graph failed.
 #[derive(Debug, thiserror::Error)]

@@ -17,27 +17,27 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::Mutex;
 use retrograph_ledger::{Hash, TreeReader};
 
-use crate::apply::{ApplyObserver, Tiles, Verdict};
-use crate::build::BuildWaker;
 use crate::clock::{Clock, MachineClock};
-use crate::commit::{CommitHeader, JobStep};
-use crate::commits::{Commits, record_of};
-use crate::effect::Effect;
 use crate::error::{ApplyError, GraphError};
 use crate::ids::{ElementId, SystemTime, Version};
 use crate::image::{ImageOptions, ImageStatistics};
-use crate::kv::{Family, MemoryStore, OrderedStore};
-use crate::leader::Leader;
-use crate::line::Line;
-use crate::marks::NotClosed;
+use crate::log::apply::{ApplyObserver, Tiles, Verdict};
+use crate::log::commit::{CommitHeader, JobStep};
+use crate::log::commit_scan::{Commits, record_of};
+use crate::log::effect::Effect;
+use crate::log::leadership::Leader;
+use crate::log::marks::NotClosed;
+use crate::log::replica::Replica;
+use crate::log::replicate::Loopback;
+use crate::proof::verify::Verified;
 use crate::read::GraphRead;
-use crate::replica::Replica;
-use crate::replicate::Loopback;
-use crate::rows::closed::version_in;
-use crate::rows::meta::{Identity, job_step_prefix, read_job_step};
-use crate::rows::prefix_end;
+use crate::schema::index_build::BuildWaker;
+use crate::store::kv::{Family, MemoryStore, OrderedStore};
+use crate::store::rows::closed::version_in;
+use crate::store::rows::meta::{Identity, job_step_prefix, read_job_step};
+use crate::store::rows::prefix_end;
+use crate::transaction::retry_queue::Line;
 use crate::transaction::{Isolation, Transaction};
-use crate::verify::Verified;
 
 /// How a graph is opened.
 #[derive(Clone)]
@@ -65,7 +65,7 @@ const CLOCK_OFFSET_MAX: i64 = 500_000;
 /// Has the member that leads make history final up to an instant, and this member's copy reach that.
 pub type Closer = Arc<dyn Fn(SystemTime) -> Result<(), String> + Send + Sync>;
 
-/// Whether all members can apply the entries of a [level](crate::entry::LEVEL).
+/// Whether all members can apply the entries of a [level](crate::log::entry::LEVEL).
 pub type CanApply = Arc<dyn Fn(u32) -> bool + Send + Sync>;
 
 /// What a new graph is made with.
@@ -148,7 +148,7 @@ pub struct Graph {
     /// Held while this member begins to lead.
     pub(crate) beginning: Mutex<()>,
     /// The turn with which its next leadership begins.
-    pub(crate) wanted: Mutex<Option<crate::turns::Wanted>>,
+    pub(crate) wanted: Mutex<Option<crate::log::incarnation::Wanted>>,
     /// Those who lost and run again.
     pub(crate) line: Arc<Line>,
     /// Why nothing may be written, if so.
@@ -333,7 +333,7 @@ impl Graph {
         self.replica().version_at(time)
     }
 
-    /// Whether all members can apply the entries of a [level](crate::entry::LEVEL).
+    /// Whether all members can apply the entries of a [level](crate::log::entry::LEVEL).
     #[must_use]
     pub fn can_apply(&self, level: u32) -> bool {
         let can_apply = self.options.can_apply.as_ref();
@@ -523,7 +523,8 @@ impl Graph {
     #[must_use]
     pub fn ledger(
         &self,
-    ) -> TreeReader<impl retrograph_ledger::TileStore<Error = crate::kv::StoreError> + use<>> {
+    ) -> TreeReader<impl retrograph_ledger::TileStore<Error = crate::store::kv::StoreError> + use<>>
+    {
         TreeReader::new(Tiles(Arc::clone(&self.replica.load().store)))
     }
 

@@ -6,7 +6,7 @@
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId};
 use crate::prefetch::prefetch;
 use crate::read::elements::bounds;
-use crate::rows::{ADJACENCY_KEY_BYTES, AdjacencyKey};
+use crate::store::rows::{ADJACENCY_KEY_BYTES, AdjacencyKey};
 
 /// The rows of so many buckets are made together. While they are sorted, the links of the next ones are prefetched.
 const BUCKETS_TOGETHER: usize = 256;
@@ -101,7 +101,7 @@ impl<'l> Adjacency<'l> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::overlay::both_ways;
+    use crate::transaction::overlay::both_ways;
 
     #[test]
     fn rows_are_sorted_however_their_nodes_are_spread() {

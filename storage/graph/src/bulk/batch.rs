@@ -16,17 +16,17 @@ use super::periods::Periods;
 use super::room::{empty_alike, reserve_times};
 use super::unique::UniqueValues;
 use crate::background;
-use crate::commit::{CommitInfo, Committed};
-use crate::effect::{Effect, encode_effect};
-use crate::encoding::DecodeError;
-use crate::encoding::record::{Shape, encode_parts};
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, Version};
-use crate::own_tokens::OwnTokens;
-use crate::rows::Key;
-use crate::rows::meta::Statistic;
-use crate::sequencer::{Body, Proposal};
+use crate::log::commit::{CommitInfo, Committed};
+use crate::log::effect::{Effect, encode_effect};
+use crate::log::sequencer::{Body, Proposal};
+use crate::store::encoding::DecodeError;
+use crate::store::encoding::record::{Shape, encode_parts};
+use crate::store::rows::Key;
+use crate::store::rows::meta::Statistic;
+use crate::transaction::new_tokens::OwnTokens;
 use crate::value::Value;
 
 /// A record of a batch: which element, and where in the batch's bytes.
@@ -47,7 +47,7 @@ pub(super) struct Batch {
     pub labels: Vec<(LabelId, NodeId)>,
     /// Keys of the rows of rules to come.
     pub index: Vec<Key>,
-    /// The [facts](crate::rule::fulltext::text_fact) of the texts that the batch brings into full-text indexes.
+    /// The [facts](crate::schema::index::fulltext::text_fact) of the texts that the batch brings into full-text indexes.
     pub texts: Vec<Key>,
     /// Who in the batch has which values that are to be unique, as their rows begin.
     pub unique: UniqueValues,

@@ -12,7 +12,7 @@ use retrograph_ledger::Hasher;
 
 use crate::graph::Graph;
 
-/// The [level](crate::entry::LEVEL) from which on files are checked by their CRC.
+/// The [level](crate::log::entry::LEVEL) from which on files are checked by their CRC.
 const CRC_LEVEL: u32 = 5;
 
 const PIECE_BYTES: usize = 256 << 10;

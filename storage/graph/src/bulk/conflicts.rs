@@ -4,12 +4,12 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use super::batch::Batch;
-use crate::footprint::{Footprint, ReadRanges, Recent, WriteKeys, fact};
 use crate::ids::{ElementId, Version};
-use crate::key_list::KeyList;
-use crate::leader::Leader;
-use crate::rows::label_key;
-use crate::sequencer::RECENT_BYTES_MAX;
+use crate::log::leadership::Leader;
+use crate::log::sequencer::RECENT_BYTES_MAX;
+use crate::store::key_list::KeyList;
+use crate::store::rows::label_key;
+use crate::transaction::footprint::{Footprint, ReadRanges, Recent, WriteKeys, fact};
 
 /// What a batch relies on. The leadership keeps the keys of later commits while it lasts.
 pub(super) struct View {

@@ -15,7 +15,7 @@ use super::ingest::remove_files;
 use crate::background;
 use crate::error::GraphError;
 use crate::ids::Version;
-use crate::leader::Leader;
+use crate::log::leadership::Leader;
 
 type Files = Result<Vec<Written>, GraphError>;
 
@@ -51,9 +51,9 @@ impl Drop for Draft {
 #[cfg(all(test, feature = "rocks"))]
 mod tests {
     use super::*;
-    use crate::commit::CommitInfo;
     use crate::graph::{Graph, GraphOptions};
-    use crate::kv::{RocksOptions, RocksStore};
+    use crate::log::commit::CommitInfo;
+    use crate::store::kv::{RocksOptions, RocksStore};
 
     #[test]
     fn a_draft_serves_its_own_version_only_and_leaves_no_file() {

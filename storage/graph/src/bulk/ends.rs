@@ -2,14 +2,14 @@
 
 use std::ops::ControlFlow;
 
-use crate::column::Bitmap;
 use crate::error::GraphError;
 use crate::ids::{LabelId, NodeId, Version};
-use crate::kv::Family;
-use crate::replica::Replica;
-use crate::rows::closed::SetRange;
-use crate::rows::meta::Statistic;
-use crate::rows::{label_prefix, read_trailing_node};
+use crate::log::replica::Replica;
+use crate::store::kv::Family;
+use crate::store::rows::closed::SetRange;
+use crate::store::rows::meta::Statistic;
+use crate::store::rows::{label_prefix, read_trailing_node};
+use crate::value::column::Bitmap;
 
 /// So many rows of a label are read in about the time that it takes to fetch a record from its file. Once lookups have cost as
 /// much as all of them, they are read.
@@ -76,8 +76,8 @@ impl KnownEnds {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commit::CommitInfo;
     use crate::graph::Graph;
+    use crate::log::commit::CommitInfo;
 
     #[test]
     fn a_label_is_read_once_lookups_have_cost_as_much() {

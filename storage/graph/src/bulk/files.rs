@@ -9,16 +9,16 @@ use super::batch::Batch;
 use super::checksums::Checksum;
 use super::ingest::{checksum, ingest_directory};
 use crate::background::side_by_side;
-use crate::effect::record_at;
-use crate::encoding::varint::put_u64;
-use crate::entry::ENTRY_BYTES_MAX;
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
-use crate::kv::{Family, SortedFile, SortedFileWriter};
-use crate::leader::Leader;
-use crate::replica::Replica;
-use crate::rows::entry::Touched;
-use crate::rows::{ADJACENCY_KEY_BYTES, element_key, from_value, label_key, put_bytes};
+use crate::log::effect::record_at;
+use crate::log::entry::ENTRY_BYTES_MAX;
+use crate::log::leadership::Leader;
+use crate::log::replica::Replica;
+use crate::store::encoding::varint::put_u64;
+use crate::store::kv::{Family, SortedFile, SortedFileWriter};
+use crate::store::rows::entry::Touched;
+use crate::store::rows::{ADJACENCY_KEY_BYTES, element_key, from_value, label_key, put_bytes};
 
 /// How often files were written by this process: those of two batches may be for the same version.
 static WRITTEN: AtomicU64 = AtomicU64::new(0);
@@ -81,7 +81,7 @@ impl Batch {
         let files = [Some(elements), adjacency?, index?];
         // The log will name the files, so their names have to survive a power cut, too.
         if replica.store.directory().is_some() {
-            crate::kv::sync_directory(&directory)
+            crate::store::kv::sync_directory(&directory)
                 .map_err(|error| super::ingest::io_error(&directory, &error))?;
         }
         Ok(files.into_iter().flatten().collect())
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
     use crate::bulk::ingest::Plan;
     use crate::graph::Graph;
-    use crate::rows::meta::Statistic;
+    use crate::store::rows::meta::Statistic;
     use crate::value::Value;
 
     #[test]

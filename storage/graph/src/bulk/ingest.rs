@@ -8,21 +8,21 @@ use std::time::{Duration, Instant};
 
 use super::checksums::{Algorithm, Checksum};
 use super::periods::Periods;
-use crate::apply::{Change, Machine, Outcome, Stop};
-use crate::catalog::Catalog;
-use crate::commit::CommitHeader;
-use crate::effect::{EffectRef, decode_effect};
-use crate::encoding::DecodeError;
-use crate::encoding::record::RecordRef;
-use crate::encoding::varint::Reader;
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
-use crate::key_list::KeyList;
-use crate::kv::{Family, SortedFile, StoreError, WriteBatch};
-use crate::replica::Replica;
-use crate::rows::entry::Touched;
-use crate::rows::meta::{Statistic, token_key, token_value};
-use crate::rows::{element_key, prefix_end, put_bytes, read_bytes, read_text};
+use crate::log::apply::{Change, Machine, Outcome, Stop};
+use crate::log::commit::CommitHeader;
+use crate::log::effect::{EffectRef, decode_effect};
+use crate::log::replica::Replica;
+use crate::schema::catalog::Catalog;
+use crate::store::encoding::DecodeError;
+use crate::store::encoding::record::RecordRef;
+use crate::store::encoding::varint::Reader;
+use crate::store::key_list::KeyList;
+use crate::store::kv::{Family, SortedFile, StoreError, WriteBatch};
+use crate::store::rows::entry::Touched;
+use crate::store::rows::meta::{Statistic, token_key, token_value};
+use crate::store::rows::{element_key, prefix_end, put_bytes, read_bytes, read_text};
 
 /// The directory of a store's sorted files on their way.
 const INGEST_DIRECTORY: &str = "ingest";
@@ -33,7 +33,7 @@ pub(super) fn ingest_directory(replica: &Replica) -> Result<PathBuf, GraphError>
         return Ok(PathBuf::from(INGEST_DIRECTORY));
     };
     let directory = directory.join(INGEST_DIRECTORY);
-    crate::kv::create_durably(&directory).map_err(|error| io_error(&directory, &error))?;
+    crate::store::kv::create_durably(&directory).map_err(|error| io_error(&directory, &error))?;
     Ok(directory)
 }
 

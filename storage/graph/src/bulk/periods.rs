@@ -6,14 +6,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::blocks::{BLOCK_IDS, Space};
-use crate::encoding::DecodeError;
-use crate::encoding::varint::{Reader, put_i64, put_u64};
 use crate::error::GraphError;
 use crate::ids::{NodeId, RelationshipId, SystemTime, Version};
-use crate::replica::Replica;
-use crate::timeline::columns::{KNOWN_KEYS, column_value};
-use crate::timeline::{Period, Told};
+use crate::log::replica::Replica;
+use crate::store::blocks::{BLOCK_IDS, Space};
+use crate::store::encoding::DecodeError;
+use crate::store::encoding::varint::{Reader, put_i64, put_u64};
+use crate::valid_time::timeline::columns::{KNOWN_KEYS, column_value};
+use crate::valid_time::timeline::{Period, Told};
 use crate::value::Value;
 
 /// What the periods of a batch come to, as far as the time of its commit does not decide.

@@ -5,10 +5,10 @@
 
 use std::ops::Range;
 
-use crate::blocks::Space;
 use crate::error::GraphError;
 use crate::ids::{RelationshipId, TypeId};
-use crate::leader::Leader;
+use crate::log::leadership::Leader;
+use crate::store::blocks::Space;
 
 /// So many are reserved at once. If another writer takes some behind them, those that are not used stay free for good.
 const RESERVED_MAX: u64 = 128;

@@ -6,9 +6,9 @@ use retrograph_ledger::{Hash, node_hash};
 
 use super::batch::Batch;
 use crate::background::side_by_side;
-use crate::effect::EffectHasher;
-use crate::encoding::DecodeError;
 use crate::error::GraphError;
+use crate::log::effect::EffectHasher;
+use crate::store::encoding::DecodeError;
 
 /// A subtree of fewer leaves is not worth a thread.
 const SUBTREE_LEAVES_MIN: usize = 4_096;

@@ -8,7 +8,7 @@ use hashbrown::HashTable;
 
 use super::room::reserve_times;
 use crate::ids::ElementId;
-use crate::key_list::KeyList;
+use crate::store::key_list::KeyList;
 
 /// See the module.
 #[derive(Default)]

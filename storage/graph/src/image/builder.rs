@@ -5,25 +5,25 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use super::adjacency::AdjacencyPage;
-use super::column::ColumnPage;
+use super::arrays::ids::calm;
 use super::delta::Delta;
 use super::directory::{Absorb, Dated, Directory, Page};
-use super::ends::EndsPage;
 use super::gather::Bounds;
-use super::ids::calm;
-use super::label::LabelPage;
+use super::pages::adjacency::AdjacencyPage;
+use super::pages::column::ColumnPage;
+use super::pages::ends::EndsPage;
+use super::pages::label::LabelPage;
+use super::pages::vector::VectorPage;
 use super::scan::{Interval, Scanner};
-use super::vector::VectorPage;
 use super::{Columns, Shared, ValuesOf, VectorsOf, What, When};
-use crate::blocks::Space;
 use crate::error::GraphError;
 use crate::ids::{Direction, IndexId, KeyId, LabelId, Version};
-use crate::kv::Family;
-use crate::rows::closed::SetRange;
-use crate::rows::label_prefix;
-use crate::rows::meta::{TokenKind, token_key};
-use crate::timeline::columns::TIMELINE_COLUMNS;
+use crate::store::blocks::Space;
+use crate::store::kv::Family;
+use crate::store::rows::closed::SetRange;
+use crate::store::rows::label_prefix;
+use crate::store::rows::meta::{TokenKind, token_key};
+use crate::valid_time::timeline::columns::TIMELINE_COLUMNS;
 
 type Result<T> = std::result::Result<T, GraphError>;
 

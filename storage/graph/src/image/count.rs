@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use parking_lot::RwLock;
 
 use crate::ids::Version;
-use crate::rows::meta::Statistic;
+use crate::store::rows::meta::Statistic;
 
 #[derive(Clone, Copy)]
 struct Count {

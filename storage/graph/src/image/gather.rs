@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use super::ids::Life;
+use super::arrays::ids::Life;
 use crate::error::GraphError;
 use crate::ids::Version;
 

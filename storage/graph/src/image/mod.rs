@@ -4,62 +4,49 @@
 //!
 //! | module | page | answers |
 //! | --- | --- | --- |
-//! | [`adjacency`] | relationships of a block of nodes, all types, one direction | expand, degree |
-//! | [`column`] | one property of a block of elements | properties of many elements |
-//! | [`record`] | whole records of a block of elements | an element, its labels, its ends |
-//! | [`ends`] | type, start and end of a block of relationships | scans of relationships, ends |
-//! | [`label`] | the nodes of a label, block by block | label scans and tests |
-//! | [`index`] | nodes by the hash of a value | equality seeks |
-//! | [`sorted`] | the rows of an index in their order | all other seeks, searches of texts |
-//! | [`vector`] | the vectors of an index, and a graph of neighbours | searches for the nearest |
+//! | [`pages::adjacency`] | relationships of a block of nodes, all types, one direction | expand, degree |
+//! | [`pages::column`] | one property of a block of elements | properties of many elements |
+//! | [`pages::record`] | whole records of a block of elements | an element, its labels, its ends |
+//! | [`pages::ends`] | type, start and end of a block of relationships | scans of relationships, ends |
+//! | [`pages::label`] | the nodes of a label, block by block | label scans and tests |
+//! | [`pages::index`] | nodes by the hash of a value | equality seeks |
+//! | [`pages::sorted`] | the rows of an index in their order | all other seeks, searches of texts |
+//! | [`pages::vector`] | the vectors of an index, and a graph of neighbours | searches for the nearest |
 //! | [`count`] | no page, but numbers | counts of nodes and relationships |
 //!
 //! **Pages of the present never go stale.** A page is a base, built from rows by [`scan`], and a
-//! [`delta`] to which [`follow`] appends every commit before its version is published. A reader
+//! [`delta`] to which [`incremental_update`] appends every commit before its version is published. A reader
 //! takes the base and what the delta has up to its version. When a delta has grown too long, or has cost
 //! readers much, a new base is made of both, and swapped in ([`directory`]).
 //!
 //! **Pages of the past are pages of intervals**: their entries carry the versions from and to which
-//! they held, or lie in [`stages`] where whole blocks are read, so one page answers every version in a stretch of
+//! they held, or lie in [`arrays::stages`] where whole blocks are read, so one page answers every version in a stretch of
 //! time. One that is read steadily at the same version gets a page of that moment. A range of versions is read from one page after the other ([`ranges`]).
 //!
 //! Pages are built after repeated misses by one thread of the graph ([`requests`], [`builder`]), which then also lets go of
-//! those used least lately, so that the pages of all graphs stay within one budget ([`memory`], [`upkeep`]); their arrays go to a
+//! those used least lately, so that the pages of all graphs stay within one budget ([`memory`], [`eviction`]); their arrays go to a
 //! file ([`spill`]). Nobody waits for it: a read that finds no page reads rows. Nothing here decides what is true; with images
 //! switched off every answer is the same.
 
-pub(crate) mod adjacency;
-pub(crate) mod at_hand;
+pub(crate) mod arrays;
 mod builder;
-pub(crate) mod column;
 mod count;
 mod delta;
 pub(crate) mod directory;
-pub(crate) mod ends;
-mod follow;
+mod eviction;
 mod gather;
-mod ids;
-pub(crate) mod index;
-pub(crate) mod label;
-pub(crate) mod mask;
+mod incremental_update;
 mod memory;
-mod node_set;
+pub(crate) mod pages;
 mod ranges;
-pub(crate) mod record;
+pub(crate) mod recent_pages;
 mod requests;
 mod scan;
 pub(crate) mod scattered;
 mod sets;
-mod sketch;
-pub(crate) mod sorted;
 mod spill;
-mod stages;
-mod strings;
 mod sync;
 mod unlabelled;
-mod upkeep;
-mod values;
-pub(crate) mod vector;
 
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
@@ -67,35 +54,35 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
-use parking_lot::{Condvar, Mutex};
-
-use crate::blocks::{BLOCK_IDS, Space};
-use crate::catalog::Catalog;
-use crate::encoding::DecodeError;
-use crate::encoding::record::RecordRef;
-use crate::error::GraphError;
-use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, Version};
-use crate::kv::{Family, OrderedStore};
-use crate::reads::count_pages;
-use crate::rows::closed::SetRange;
-use crate::rows::meta::Statistic;
-use crate::rows::{property_prefix, rule_prefix};
-use crate::rule::{RuleDefinition, Target};
-use crate::vector::VectorSettings;
-use adjacency::AdjacencyPage;
-use column::ColumnPage;
 use count::Counts;
 use directory::{Dated, Directory, Found, HITS_PER_LOOK, Page, Pages};
-use ends::EndsPage;
-use index::IndexPage;
-use label::LabelPage;
 pub use memory::ImageMemory;
-use record::RecordPage;
+use parking_lot::{Condvar, Mutex};
 pub(crate) use requests::Everything;
 use requests::{Requests, Source};
-use sorted::SortedPage;
 use spill::SpillFile;
-use vector::{VectorChange, VectorPage};
+
+use self::pages::adjacency::AdjacencyPage;
+use self::pages::column::ColumnPage;
+use self::pages::ends::EndsPage;
+use self::pages::index::IndexPage;
+use self::pages::label::LabelPage;
+use self::pages::record::RecordPage;
+use self::pages::sorted::SortedPage;
+use self::pages::vector::{VectorChange, VectorPage};
+use crate::error::GraphError;
+use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, Version};
+use crate::read::counters::count_pages;
+use crate::schema::catalog::Catalog;
+use crate::schema::index::{RuleDefinition, Target};
+use crate::schema::vector::VectorSettings;
+use crate::store::blocks::{BLOCK_IDS, Space};
+use crate::store::encoding::DecodeError;
+use crate::store::encoding::record::RecordRef;
+use crate::store::kv::{Family, OrderedStore};
+use crate::store::rows::closed::SetRange;
+use crate::store::rows::meta::Statistic;
+use crate::store::rows::{property_prefix, rule_prefix};
 
 /// How read images are kept.
 #[derive(Clone, Debug)]

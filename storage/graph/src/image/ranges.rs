@@ -4,18 +4,18 @@
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 
-use super::column::ColumnPage;
+use super::arrays::mask::Mask;
 use super::directory::{Directory, Found, Page};
-use super::label::LabelPage;
-use super::mask::Mask;
-use super::record::RecordPage;
+use super::pages::column::ColumnPage;
+use super::pages::label::LabelPage;
+use super::pages::record::RecordPage;
 use super::{Images, What};
-use crate::blocks::{BLOCK_IDS, Space};
-use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
+use crate::read::counters::count_pages;
 use crate::read::{Life, place};
-use crate::reads::count_pages;
+use crate::store::blocks::{BLOCK_IDS, Space};
+use crate::store::encoding::record::RecordRef;
 
 impl Images {
     /// The versions of an element that were in force within a range, in their order, with what `read` makes of each record.

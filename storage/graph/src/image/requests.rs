@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use super::{Images, Shared, ValuesOf, What, When};
 use crate::background;
-use crate::blocks::Space;
 use crate::error::GraphError;
 use crate::ids::{Direction, LabelId, Version};
-use crate::rule::RuleDefinition;
+use crate::schema::index::RuleDefinition;
+use crate::store::blocks::Space;
 
 type Result<T> = std::result::Result<T, GraphError>;
 

@@ -16,32 +16,32 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use roaring::RoaringTreemap;
 
 use super::VectorsOf;
-use super::adjacency::{AdjacencyChange, AdjacencyPage, AdjacencyRows, starts};
-use super::column::ColumnPage;
+use super::arrays::ids::Life;
 use super::delta::Delta;
-use super::ends::{EndsChange, EndsPage, EndsRows};
 use super::gather::{Bounds, Gathering, Outside};
-use super::ids::Life;
-use super::index::{IndexChange, IndexPage, IndexRows};
-use super::label::{LabelChange, LabelPage};
-use super::record::{RecordPage, Records};
-use super::vector::{VectorChange, VectorPage};
-use crate::blocks::{BLOCK_IDS, Space};
-use crate::encoding::DecodeError;
-use crate::encoding::record::RecordRef;
+use super::pages::adjacency::{AdjacencyChange, AdjacencyPage, AdjacencyRows, starts};
+use super::pages::column::ColumnPage;
+use super::pages::ends::{EndsChange, EndsPage, EndsRows};
+use super::pages::index::{IndexChange, IndexPage, IndexRows};
+use super::pages::label::{LabelChange, LabelPage};
+use super::pages::record::{RecordPage, Records};
+use super::pages::vector::{VectorChange, VectorPage};
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, KeyId, NodeId, RelationshipId, Version};
-use crate::kv::{Family, OrderedStore, RowCursor};
-use crate::provenance::PROVENANCE_KEY;
-use crate::rows::closed::{
+use crate::log::provenance::PROVENANCE_KEY;
+use crate::schema::index::Target;
+use crate::store::blocks::{BLOCK_IDS, Space};
+use crate::store::encoding::DecodeError;
+use crate::store::encoding::record::RecordRef;
+use crate::store::kv::{Family, OrderedStore, RowCursor};
+use crate::store::rows::closed::{
     SetRange, closed_adjacency_prefix, closed_element_key, trailing_version,
 };
-use crate::rows::{
+use crate::store::rows::{
     AdjacencyKey, Key, VERSION_BYTES, element_key, label_prefix, prefix_end, read_element_key,
     read_from, read_trailing_node, rule_prefix,
 };
-use crate::rule::Target;
-use crate::timeline::columns::column_value;
+use crate::valid_time::timeline::columns::column_value;
 use crate::value::Value;
 
 type Result<T> = std::result::Result<T, GraphError>;

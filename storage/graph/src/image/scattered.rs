@@ -6,13 +6,13 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use super::at_hand::Place;
-use super::column::{Base, ColumnPage};
+use super::arrays::values::Values;
 use super::directory::Pages;
-use super::values::Values;
-use crate::blocks::BLOCK_IDS;
-use crate::column::{Column, NULL_CODE};
+use super::pages::column::{Base, ColumnPage};
+use super::recent_pages::Place;
+use crate::store::blocks::BLOCK_IDS;
 use crate::value::Value;
+use crate::value::column::{Column, NULL_CODE};
 
 /// The array that has the value of a row, and its place there; none if the base of its page does not tell.
 type Entry<'p> = Option<(&'p Values, usize)>;

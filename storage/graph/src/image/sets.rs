@@ -1,18 +1,18 @@
 //! The rows of a label or an index within a stretch of versions.
 //!
-//! Closed sets are [split by time](crate::rows::closed). So the segment of the version that is asked for is read first, and
+//! Closed sets are [split by time](crate::store::rows::closed). So the segment of the version that is asked for is read first, and
 //! then those after and before it for as long as the stretch reaches them, which becomes shorter as rows come in: a page
 //! takes time by its stretch, not by all that the set ever had.
 
+use super::arrays::ids::Life;
 use super::gather::Gathering;
-use super::ids::Life;
 use super::scan::{FOREVER, Scanner, too_short};
 use crate::error::GraphError;
 use crate::ids::Version;
-use crate::kv::{Family, RowCursor};
-use crate::rows::closed::{SetRange, trailing_version};
-use crate::rows::{VERSION_BYTES, prefix_end, read_from};
-use crate::stored::segment_at;
+use crate::store::kv::{Family, RowCursor};
+use crate::store::rows::closed::{SetRange, trailing_version};
+use crate::store::rows::{VERSION_BYTES, prefix_end, read_from};
+use crate::store::versioned_read::segment_at;
 
 type Result<T> = std::result::Result<T, GraphError>;
 

@@ -31,7 +31,7 @@ struct Chunks {
 }
 
 /// Bytes in the file. Dropped, it gives their room back.
-pub(super) struct Span {
+pub(crate) struct Span {
     file: Arc<SpillFile>,
     /// The number and the checksum of each chunk.
     chunks: Vec<(u32, u32)>,

@@ -2,22 +2,22 @@
 
 use std::sync::Arc;
 
-use super::exceptions::places_of;
-use super::key_sets::shown_keys;
-use super::verdicts::Verdict;
+use super::scan::exceptions::places_of;
+use super::scan::key_sets::shown_keys;
+use super::valid_time::timeline_columns::Verdict;
 use super::{GraphRead, Result, ends_of, not_a_relationship, place};
-use crate::blocks::{BLOCK_IDS, Space};
-use crate::encoding::record::{ElementState, Record, RecordRef};
-use crate::footprint::IdFact;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
-use crate::kv::Family;
-use crate::overlay::Seen;
-use crate::provenance::{PROVENANCE_KEY, Provenance};
-use crate::replica::Replica;
-use crate::rows::closed::SetRange;
-use crate::rows::label_prefix;
-use crate::timeline::columns::column_value;
-use crate::timeline::shown;
+use crate::log::provenance::{PROVENANCE_KEY, Provenance};
+use crate::log::replica::Replica;
+use crate::store::blocks::{BLOCK_IDS, Space};
+use crate::store::encoding::record::{ElementState, Record, RecordRef};
+use crate::store::kv::Family;
+use crate::store::rows::closed::SetRange;
+use crate::store::rows::label_prefix;
+use crate::transaction::footprint::IdFact;
+use crate::transaction::overlay::Seen;
+use crate::valid_time::timeline::columns::column_value;
+use crate::valid_time::timeline::shown;
 use crate::value::Value;
 
 /// Where the content of an element comes from.

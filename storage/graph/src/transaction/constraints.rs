@@ -8,14 +8,14 @@
 use std::cell::LazyCell;
 use std::sync::Arc;
 
+use super::footprint::fact;
 use super::holders::Holders;
+use super::overlay::Written;
 use super::{Changed, Result, Transaction};
 use crate::error::GraphError;
-use crate::footprint::fact;
 use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId};
-use crate::overlay::Written;
 use crate::read::GraphRead;
-use crate::rule::{IndexSort, RuleKind, Target};
+use crate::schema::index::{IndexSort, RuleKind, Target};
 
 impl Transaction {
     /// Checks what must hold at the end of the transaction: deleted nodes have no relationships left,
@@ -128,7 +128,7 @@ impl Transaction {
     }
 
     /// Creates an index on a property of the nodes of a label. It is built after the commit, in
-    /// steps (see [`crate::build`]).
+    /// steps (see [`crate::schema::index_build`]).
     ///
     /// # Errors
     /// As [`Transaction::create_rule`].

@@ -5,13 +5,15 @@ use std::sync::atomic::Ordering;
 
 use super::valid::Latest;
 use super::{Changed, Result, Sequence, Transaction, Writing, check_storable};
-use crate::encoding::record::{ElementState, Properties, normalize_properties, set_property};
 use crate::error::GraphError;
 use crate::ids::{ElementId, LabelId, SystemTime, Version};
 use crate::read::{ends_of, place};
-use crate::timeline::encoded::Encoded;
-use crate::timeline::{Period, TIMELINE_KEY};
+use crate::store::encoding::record::{
+    ElementState, Properties, normalize_properties, set_property,
+};
 use crate::transaction::rules::named;
+use crate::valid_time::timeline::encoded::Encoded;
+use crate::valid_time::timeline::{Period, TIMELINE_KEY};
 use crate::value::Value;
 
 impl Transaction {

@@ -2,16 +2,16 @@
 //!
 //! Many are created together, with each lock taken once: at every lock the processor waits for all memory that it has begun to write.
 
+use super::footprint::IdFact;
+use super::overlay::{Seen, size_of_state};
 use super::{Changed, Result, Transaction, Writing, check_storable, too_large};
-use crate::blocks::{BLOCK_IDS, Owner, Space};
-use crate::encoding::record::{ElementState, normalize_properties};
-use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::GraphError;
-use crate::footprint::IdFact;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
-use crate::overlay::{Seen, size_of_state};
-use crate::provenance::set_provenance;
-use crate::rule::Target;
+use crate::log::entry::TRANSACTION_BYTES_MAX;
+use crate::log::provenance::set_provenance;
+use crate::schema::index::Target;
+use crate::store::blocks::{BLOCK_IDS, Owner, Space};
+use crate::store::encoding::record::{ElementState, normalize_properties};
 use crate::value::Value;
 
 /// They need not be sorted; of several values of one key the last counts, and nulls are dropped.

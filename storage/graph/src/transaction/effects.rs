@@ -4,29 +4,29 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::footprint::{ReadRanges, WriteKeys, fact};
+use super::overlay::{Written, both_ways};
 use super::{Result, SchemaChange, Transaction, too_large};
-use crate::catalog::Catalog;
-use crate::commit::{CommitInfo, Committed};
-use crate::effect::{Effect, EffectHasher, encode_effect, encode_element};
-use crate::encoding::record::ElementState;
-use crate::entry::TRANSACTION_BYTES_MAX;
 use crate::error::{CommitError, GraphError};
-use crate::footprint::{ReadRanges, WriteKeys, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, NodeId, RelationshipId, TypeId};
-use crate::key_list::KeyList;
-use crate::leader::Leader;
-use crate::overlay::{Written, both_ways};
+use crate::log::commit::{CommitInfo, Committed};
+use crate::log::effect::{Effect, EffectHasher, encode_effect, encode_element};
+use crate::log::entry::TRANSACTION_BYTES_MAX;
+use crate::log::leadership::Leader;
+use crate::log::replicate::Pending;
+use crate::log::sequencer::{Body, Proposal};
 use crate::read::ends_of;
-use crate::replicate::Pending;
-use crate::rows::label_key;
-use crate::rows::meta::{DELETION_FORMAT, TokenKind};
-use crate::rule::Target;
-use crate::rule::fulltext::text_fact;
-use crate::sequencer::{Body, Proposal};
-use crate::timeline::{TIMELINE_KEY, shown};
+use crate::schema::catalog::Catalog;
+use crate::schema::index::Target;
+use crate::schema::index::fulltext::text_fact;
+use crate::store::encoding::record::ElementState;
+use crate::store::key_list::KeyList;
+use crate::store::rows::label_key;
+use crate::store::rows::meta::{DELETION_FORMAT, TokenKind};
+use crate::valid_time::timeline::{TIMELINE_KEY, shown};
 
-/// The [level](crate::entry::LEVEL) from which on deletions say where they come from.
+/// The [level](crate::log::entry::LEVEL) from which on deletions say where they come from.
 const DELETION_LEVEL: u32 = 3;
 
 /// A commit on its way, of a transaction that goes on.

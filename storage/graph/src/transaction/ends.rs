@@ -1,12 +1,12 @@
 //! A relationship holds only while both its nodes do. That is asked only where times were ever stated.
 
+use super::footprint::fact;
+use super::overlay::Written;
 use super::{Changed, Result, Transaction};
 use crate::error::GraphError;
-use crate::footprint::fact;
 use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime};
-use crate::overlay::Written;
 use crate::read::ends_of;
-use crate::timeline::Period;
+use crate::valid_time::timeline::Period;
 
 impl Transaction {
     /// The relationships of a node that hold at any time in a period, or from now on.

@@ -12,15 +12,15 @@ use std::sync::atomic::Ordering;
 use foldhash::quality::RandomState;
 use foldhash::{HashMap, HashSet};
 
+use super::footprint::fact;
 use super::rules::{check_alone, check_length, not_unique};
 use super::{Result, Transaction};
-use crate::encoding::record::RecordRef;
 use crate::error::GraphError;
-use crate::footprint::fact;
 use crate::ids::{ElementId, KeyId, RelationshipId};
-use crate::rows::Key;
-use crate::rule::{RuleDefinition, Target};
-use crate::timeline::{Period, said_in};
+use crate::schema::index::{RuleDefinition, Target};
+use crate::store::encoding::record::RecordRef;
+use crate::store::rows::Key;
+use crate::valid_time::timeline::{Period, said_in};
 
 /// Asked whether a check may go on, for each element once, with the bytes that it takes from now on.
 pub type GoOn<'a> = &'a mut dyn FnMut(usize) -> bool;

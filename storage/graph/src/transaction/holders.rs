@@ -8,9 +8,9 @@ use std::collections::{HashMap, HashSet};
 use super::valid::Latest;
 use super::{Result, Transaction};
 use crate::ids::{ElementId, IndexId, Version};
-use crate::rows::{Key, prefix_end};
-use crate::rule::RuleDefinition;
-use crate::timeline::{Held, Period};
+use crate::schema::index::RuleDefinition;
+use crate::store::rows::{Key, prefix_end};
+use crate::valid_time::timeline::{Held, Period};
 
 /// An element is compared with each other holder while there are no more.
 const HOLDERS_FEW: usize = 4;

@@ -10,23 +10,23 @@ use std::sync::{Arc, OnceLock};
 
 use parking_lot::{Mutex, RwLock};
 
-use crate::blocks::Space;
-use crate::catalog::Catalog;
-use crate::encoding::record::{ElementState, normalize_properties, set_property};
-use crate::entry::TRANSACTION_BYTES_MAX;
+use self::footprint::{Footprint, fact};
+use self::new_tokens::OwnTokens;
+use self::overlay::{ElementWrites, Overlay, OverlayLock, Seen, size_of_state};
 use crate::error::GraphError;
-use crate::footprint::{Footprint, fact};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
-use crate::leader::Leader;
-use crate::overlay::{ElementWrites, Overlay, OverlayLock, Seen, size_of_state};
-use crate::own_tokens::OwnTokens;
-use crate::provenance::set_provenance;
+use crate::log::entry::TRANSACTION_BYTES_MAX;
+use crate::log::leadership::Leader;
+use crate::log::provenance::set_provenance;
+use crate::log::replica::Replica;
 use crate::read::{GraphRead, place};
-use crate::replica::Replica;
-use crate::rows::Key;
-use crate::rows::meta::TokenKind;
-use crate::rule::RuleDefinition;
+use crate::schema::catalog::Catalog;
+use crate::schema::index::RuleDefinition;
+use crate::store::blocks::Space;
+use crate::store::encoding::record::{ElementState, normalize_properties, set_property};
+use crate::store::rows::Key;
+use crate::store::rows::meta::TokenKind;
 use crate::value::Value;
 
 mod changed;
@@ -36,13 +36,15 @@ mod create;
 mod effects;
 mod ends;
 mod existing;
+pub(crate) mod footprint;
 mod holders;
+pub(crate) mod new_tokens;
 mod notes;
+pub(crate) mod overlay;
+pub(crate) mod retry_queue;
 pub(crate) mod rules;
 mod texts;
 mod valid;
-
-use self::notes::Notes;
 
 pub(crate) use changed::Changed;
 pub use create::NewRelationship;
@@ -51,6 +53,8 @@ pub(crate) use effects::write_keys;
 pub use existing::GoOn;
 pub use texts::TERM_ROWS_MAX;
 pub use valid::Writing;
+
+use self::notes::Notes;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -745,7 +749,7 @@ fn check_storable(properties: &[(KeyId, Value)]) -> Result<()> {
     for (_, value) in properties {
         if !matches!(value, Value::Null) && !value.is_storable() {
             let mut bytes = Vec::new();
-            crate::encoding::value::encode_value(value, &mut bytes)?;
+            crate::store::encoding::value::encode_value(value, &mut bytes)?;
         }
     }
     Ok(())

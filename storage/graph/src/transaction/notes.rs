@@ -5,7 +5,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::TransactionState;
-use crate::footprint::Footprint;
+use super::footprint::Footprint;
 
 /// See the module.
 #[derive(Clone)]

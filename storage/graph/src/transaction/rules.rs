@@ -8,18 +8,18 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::existing::GoOn;
+use super::footprint::fact;
 use super::holders::Holders;
 use super::{Changed, Result, SchemaChange, Transaction, TransactionState};
-use crate::build::Build;
-use crate::catalog::ReadCatalog;
-use crate::encoding::record::ElementState;
 use crate::error::GraphError;
-use crate::footprint::fact;
 use crate::ids::{ElementId, IndexId, KeyId, Version};
-use crate::replica::Replica;
-use crate::rows::meta::Statistic;
-use crate::rows::{Key, VALUE_KEY_BYTES_MAX, prefix_end};
-use crate::rule::{FULLTEXT_KEYS_MAX, RuleDefinition, RuleKind, Target};
+use crate::log::replica::Replica;
+use crate::schema::catalog::ReadCatalog;
+use crate::schema::index::{FULLTEXT_KEYS_MAX, RuleDefinition, RuleKind, Target};
+use crate::schema::index_build::Build;
+use crate::store::encoding::record::ElementState;
+use crate::store::rows::meta::Statistic;
+use crate::store::rows::{Key, VALUE_KEY_BYTES_MAX, prefix_end};
 use crate::value::Value;
 use crate::value::text::to_text;
 

@@ -5,17 +5,18 @@
 //! counted before the commit is proposed. Texts shorter than the limit cannot have more terms than it, so
 //! only a transaction that writes megabytes of text is counted term by term.
 
-use foldhash::fast::FixedState;
 use std::collections::HashSet;
 use std::hash::BuildHasher;
 
+use foldhash::fast::FixedState;
+
+use super::overlay::Overlay;
 use super::{Result, Transaction};
-use crate::catalog::Catalog;
-use crate::encoding::record::ElementState;
 use crate::error::GraphError;
-use crate::overlay::Overlay;
-use crate::rule::fulltext::{Fulltext, texts};
-use crate::rule::{IndexSort, RuleDefinition, RuleKind};
+use crate::schema::catalog::Catalog;
+use crate::schema::index::fulltext::{Fulltext, texts};
+use crate::schema::index::{IndexSort, RuleDefinition, RuleKind};
+use crate::store::encoding::record::ElementState;
 use crate::value::Value;
 
 /// A commit may end and begin so many rows of full-text indexes.
@@ -100,14 +101,16 @@ fn term_count(settings: Fulltext, value: &Value, most: usize) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use retrograph_text::Analyzer;
+
     use super::*;
-    use crate::commit::CommitInfo;
     use crate::graph::Graph;
     use crate::ids::{LabelId, NodeId};
-    use crate::rule::Target;
+    use crate::log::commit::CommitInfo;
+    use crate::schema::index::Target;
     use crate::transaction::{Isolation, Sequence};
-    use retrograph_text::Analyzer;
-    use std::sync::Arc;
 
     fn graph_with_index() -> (Arc<Graph>, LabelId, crate::ids::KeyId) {
         let graph = Graph::in_memory().unwrap();

@@ -7,17 +7,19 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use super::footprint::fact;
+use super::overlay::Written;
 use super::{Changed, Result, Sequence, Transaction};
-use crate::encoding::record::{ElementState, Properties, RecordRef, set_property};
 use crate::error::GraphError;
-use crate::footprint::fact;
 use crate::ids::{ElementId, Version};
-use crate::overlay::Written;
-use crate::provenance::Provenance;
+use crate::log::provenance::Provenance;
 use crate::read::Holding;
-use crate::timeline::encoded::Encoded;
-use crate::timeline::{Draft, Held, Period, Steps, TIMELINE_KEY, Timeline, timeline_of};
+use crate::store::encoding::record::{ElementState, Properties, RecordRef, set_property};
 use crate::transaction::rules::named;
+use crate::valid_time::timeline::encoded::Encoded;
+use crate::valid_time::timeline::{
+    Draft, Held, Period, Steps, TIMELINE_KEY, Timeline, timeline_of,
+};
 
 /// The place of a write within its transaction, and what is said of it.
 #[derive(Clone, Debug)]

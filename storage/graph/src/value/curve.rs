@@ -11,7 +11,7 @@
 
 use super::Point;
 use super::key::sortable;
-use crate::rows::{Key, prefix_end};
+use crate::store::rows::{Key, prefix_end};
 
 /// Appends the place of a point on the curve of its coordinate system.
 pub(crate) fn encode_point(point: &Point, out: &mut Vec<u8>) {

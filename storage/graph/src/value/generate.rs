@@ -8,8 +8,8 @@ use proptest::sample::select;
 
 use super::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time};
 use super::{Map, NodeRef, Path, Point, RelationshipRef, Sealed, Value, Vector};
-use crate::encoding::record::{ElementState, Properties, normalize_properties};
 use crate::ids::{KeyId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::store::encoding::record::{ElementState, Properties, normalize_properties};
 
 const TWO_TO_53: i64 = 1 << 53;
 

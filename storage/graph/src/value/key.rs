@@ -28,9 +28,9 @@ use std::sync::Arc;
 use super::order::{exact_int, rank};
 use super::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time};
 use super::{Map, NodeRef, Point, RelationshipRef, Sealed, Value, Vector};
-use crate::encoding::DecodeError;
-use crate::encoding::varint::Reader;
 use crate::ids::{NodeId, RelationshipId};
+use crate::store::encoding::DecodeError;
+use crate::store::encoding::varint::Reader;
 
 /// Lists and maps nested deeper than this are refused when decoding keys.
 const DEPTH_MAX: usize = 64;

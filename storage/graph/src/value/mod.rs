@@ -4,6 +4,8 @@
 //! One type serves storage and queries. Those variants that a property may hold are *storable*
 //! ([`Value::is_storable`]); the others (map, node, relationship, path) live in queries only.
 
+pub mod column;
+pub(crate) mod condition;
 pub mod curve;
 #[cfg(test)]
 pub(crate) mod generate;
@@ -15,8 +17,9 @@ pub mod text;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::ids::{NodeId, RelationshipId};
 use temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time};
+
+use crate::ids::{NodeId, RelationshipId};
 
 /// A map value; ordered by key so that everything derived from it is deterministic.
 pub type Map = BTreeMap<Arc<str>, Value>;

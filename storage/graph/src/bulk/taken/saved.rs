@@ -17,13 +17,13 @@ use retrograph_ledger::sha256;
 use super::Source;
 use super::fingerprints::{Fingerprint, Fingerprints};
 use crate::bulk::values_of;
-use crate::commits::{Commits, record_of};
-use crate::encoding::record::RecordRef;
 use crate::ids::{ElementId, IndexId, Version};
-use crate::kv::Family;
+use crate::log::commit_scan::{Commits, record_of};
+use crate::log::replica::Replica;
 use crate::read::place;
-use crate::replica::Replica;
-use crate::rows::element_key;
+use crate::store::encoding::record::RecordRef;
+use crate::store::kv::Family;
+use crate::store::rows::element_key;
 
 /// Within that of the store. A file has the number of its rule as its name.
 const DIRECTORY: &str = "fingerprints";

@@ -49,10 +49,7 @@ impl<P: Page> Spilled<P> {
     }
 
     /// The page that `read` makes of the rest and some of the arrays.
-    pub(in crate::image) fn part(
-        &self,
-        read: impl FnOnce(&P, &Span) -> Option<P>,
-    ) -> Option<Found<P>> {
+    pub(crate) fn part(&self, read: impl FnOnce(&P, &Span) -> Option<P>) -> Option<Found<P>> {
         let page = Dated::new(
             self.from,
             Version::MAX,
@@ -64,7 +61,7 @@ impl<P: Page> Spilled<P> {
 }
 
 /// What there is for a page that is spilled.
-pub(in crate::image) struct Room<'f> {
+pub(crate) struct Room<'f> {
     /// Of memory.
     pub bytes: usize,
     /// Gives the file, if there can be one.
@@ -73,7 +70,7 @@ pub(in crate::image) struct Room<'f> {
 
 /// What the pages of a slot take.
 #[derive(Clone, Copy)]
-pub(in crate::image) struct Usage {
+pub(crate) struct Usage {
     /// When one was used last.
     pub tick: u64,
     pub bytes: usize,
@@ -84,7 +81,7 @@ pub(in crate::image) struct Usage {
 }
 
 /// A directory, whatever its pages are.
-pub(in crate::image) trait AnyDirectory {
+pub(crate) trait AnyDirectory {
     /// Bytes of all pages. Deltas that grew since are counted when the page is replaced.
     fn bytes(&self) -> usize;
 
@@ -264,7 +261,7 @@ impl<P: Page> AnyDirectory for Directory<P> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::image::column::ColumnPage;
+    use crate::image::pages::column::ColumnPage;
     use crate::value::Value;
 
     #[test]

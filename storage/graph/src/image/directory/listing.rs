@@ -14,7 +14,7 @@ use arc_swap::Guard;
 use super::{Dated, Directory, Found, Page, Slot, note_use};
 use crate::ids::Version;
 use crate::image::{Images, What};
-use crate::reads::count_pages;
+use crate::read::counters::count_pages;
 
 /// The slots of a table.
 const TABLE_SLOTS: usize = 64;
@@ -103,7 +103,7 @@ impl<'i, P: Page> Pages<'i, P> {
 
     /// The same as pages of some images, which show something of the first block and of those behind it.
     #[inline]
-    pub(in crate::image) fn of(self, images: &'i Images, first: What) -> Self {
+    pub(crate) fn of(self, images: &'i Images, first: What) -> Self {
         let owner = Some((images, first));
         Self { owner, ..self }
     }
@@ -181,8 +181,8 @@ fn dated<P>(tables: &[Option<Arc<Table<P>>>], at: u64) -> Option<&Dated<P>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::image::column::ColumnPage;
     use crate::image::directory::{AnyDirectory, Room};
+    use crate::image::pages::column::ColumnPage;
     use crate::image::spill::SpillFile;
     use crate::value::Value;
 

@@ -1,0 +1,471 @@
+//! Entries: what a graph puts into its log.
+//!
+//! ```text
+//! entry   := format(1) kind(1) [leadership number] body
+//! genesis := identity                              the first entry: who the graph is
+//! commit  := header(length before) parts grants effects…
+//! mark    := time(zigzag)                          nothing but a time
+//! part    := number bytes…                         effects of a transaction larger than an entry
+//! ingest  := header(length before) grants plan     a bulk batch in sorted files
+//! timed   := header(length before) grants periods(length before) plan     the same, where it states times
+//! build   := index part id elements bytes          a step of building an index
+//! lead    :=                                       the first entry of a leadership
+//! horizon := version                               the oldest version that can be read from now on
+//! statements := (id(16) public private)…           what was stated of answers: each public part is a leaf of the ledger
+//! turn    := see the turns module                  a new incarnation or salt key
+//! grants  := count (space(1) block owner)…
+//! ```
+//!
+//! A transaction whose effects do not fit one entry is proposed as parts 0, 1, … followed at once by
+//! the commit, which says how many parts it has. Applying a part only stores it, so the transaction
+//! takes effect with its commit or not at all; parts without a commit are dropped by what follows.
+//!
+//! Entries of format 2 name their leadership and their place in it ([`EntryId`]): one that does not follow
+//! the last applied entry is passed over. Those of format 1 have no such name, and follow whatever is there:
+//! the genesis entry, and everything in logs of older programs.
+
+use super::incarnation::Turn;
+use crate::error::ApplyError;
+use crate::ids::{SystemTime, Version};
+use crate::schema::index_build::BuildStep;
+use crate::store::encoding::DecodeError;
+use crate::store::encoding::varint::{Reader, put_i64, put_u64};
+use crate::store::rows::meta::{Identity, put_owner, read_owner};
+use crate::store::rows::{put_bytes, read_bytes};
+
+/// The newest format of entries this program reads and the one it writes.
+pub const FORMAT: u8 = 2;
+
+/// What entries this program can apply: it grows with each kind of content that programs before cannot. A leader writes
+/// such entries only once all members can apply them.
+///
+/// 1: bulk batches whose files come with the log.
+/// 2: tokens of commits are remembered for a time, so that one that is not found never was.
+/// 3: deletions that say where they come from.
+/// 4: bulk batches that state times.
+/// 5: bulk batches whose files are checked by their CRC.
+/// 6: turns.
+pub const LEVEL: u32 = 6;
+
+/// The level of [turns](super::incarnation).
+pub const TURN_LEVEL: u32 = 6;
+
+/// The format of entries that name no leadership.
+const FORMAT_UNNAMED: u8 = 1;
+
+/// The largest entry.
+pub const ENTRY_BYTES_MAX: usize = 4 << 20;
+
+/// The most bytes of effects in one transaction.
+pub const TRANSACTION_BYTES_MAX: usize = 64 << 20;
+
+const GENESIS: u8 = 1;
+const COMMIT: u8 = 2;
+const MARK: u8 = 3;
+const PART: u8 = 4;
+const INGEST: u8 = 5;
+const BUILD: u8 = 6;
+const LEAD: u8 = 7;
+const HORIZON: u8 = 8;
+const STATEMENTS: u8 = 9;
+const TIMED_INGEST: u8 = 10;
+pub(crate) const TURN: u8 = 11;
+
+/// Which entry of which leadership one is, and by that which one it follows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct EntryId {
+    /// The number of the leadership: each has one more than the last one in the log.
+    pub leadership: u64,
+    /// The place in it, counted from 0: the entry that begins the leadership.
+    pub number: u64,
+}
+
+impl EntryId {
+    /// Whether nothing is missing between another entry and this one.
+    #[must_use]
+    pub const fn follows(self, last: Self) -> bool {
+        if self.number == 0 {
+            self.leadership == last.leadership + 1
+        } else {
+            self.leadership == last.leadership && self.number == last.number + 1
+        }
+    }
+}
+
+/// A block of ids given to an owner.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Grant {
+    /// 0 for nodes, 1 for relationships.
+    pub space: u8,
+    /// Which block.
+    pub block: u64,
+    /// The label set or the type.
+    pub owner: Vec<u32>,
+}
+
+impl Grant {
+    /// The most bytes that it takes in an entry.
+    pub(crate) fn bytes_max(&self) -> usize {
+        16 + 5 * self.owner.len()
+    }
+}
+
+/// An entry in borrowed bytes.
+#[derive(Clone, Debug)]
+pub enum Entry<'a> {
+    /// The first entry.
+    Genesis(Identity),
+    /// A transaction's effects.
+    Commit {
+        /// The canonical bytes of the header.
+        header: &'a [u8],
+        /// How many parts precede it.
+        parts: u32,
+        /// The blocks of ids it brings into use.
+        grants: Vec<Grant>,
+        /// The effects, those of the parts excepted.
+        effects: &'a [u8],
+    },
+    /// Nothing but a time.
+    Mark(SystemTime),
+    /// The oldest version that can be read from now on.
+    Horizon(Version),
+    /// A piece of the effects of the commit to come.
+    Part {
+        /// Counted from 0.
+        number: u32,
+        /// The piece.
+        bytes: &'a [u8],
+    },
+    /// A bulk batch.
+    Ingest {
+        /// The canonical bytes of the header.
+        header: &'a [u8],
+        /// The blocks of ids it brings into use.
+        grants: Vec<Grant>,
+        /// When its elements hold; empty unless that is stated.
+        periods: &'a [u8],
+        /// What to take over; see the bulk module.
+        plan: &'a [u8],
+    },
+    /// A step of building an index.
+    Build(BuildStep),
+    /// The beginning of a leadership.
+    Lead,
+    /// What was stated of answers.
+    Statements(Vec<Stated<'a>>),
+    /// A new incarnation or salt key.
+    Turn(Turn),
+}
+
+/// What was stated of an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stated<'a> {
+    /// An id that nothing else has. Statements are found again in the order of their ids.
+    pub id: [u8; 16],
+    /// The leaf of the ledger.
+    pub public: &'a [u8],
+    /// What is kept beside it, and is in no leaf.
+    pub private: &'a [u8],
+}
+
+impl<'a> Entry<'a> {
+    /// The kind, as stored beside the log index.
+    #[must_use]
+    pub const fn kind(&self) -> u8 {
+        match self {
+            Self::Genesis(_) => GENESIS,
+            Self::Commit { .. } => COMMIT,
+            Self::Mark(_) => MARK,
+            Self::Part { .. } => PART,
+            Self::Ingest { periods: [], .. } => INGEST,
+            Self::Ingest { .. } => TIMED_INGEST,
+            Self::Build(_) => BUILD,
+            Self::Lead => LEAD,
+            Self::Horizon(_) => HORIZON,
+            Self::Statements(_) => STATEMENTS,
+            Self::Turn(_) => TURN,
+        }
+    }
+
+    /// The bytes of the entry as this one of a leadership, or of none.
+    #[must_use]
+    pub fn encode(&self, id: Option<EntryId>) -> Vec<u8> {
+        let mut out = Vec::with_capacity(match self {
+            Self::Commit {
+                header, effects, ..
+            } => header.len() + effects.len() + 64,
+            _ => 32,
+        });
+        match id {
+            None => out.extend([FORMAT_UNNAMED, self.kind()]),
+            Some(id) => {
+                out.extend([FORMAT, self.kind()]);
+                put_u64(id.leadership, &mut out);
+                put_u64(id.number, &mut out);
+            }
+        }
+        match self {
+            Self::Genesis(identity) => identity.encode(&mut out),
+            Self::Commit {
+                header,
+                parts,
+                grants,
+                effects,
+            } => {
+                put_bytes(header, &mut out);
+                put_u64(u64::from(*parts), &mut out);
+                put_grants(grants, &mut out);
+                out.extend_from_slice(effects);
+            }
+            Self::Mark(time) => put_i64(time.0, &mut out),
+            Self::Part { number, bytes } => {
+                out.reserve(bytes.len() + 8);
+                put_u64(u64::from(*number), &mut out);
+                out.extend_from_slice(bytes);
+            }
+            Self::Ingest {
+                header,
+                grants,
+                periods,
+                plan,
+            } => {
+                put_bytes(header, &mut out);
+                put_grants(grants, &mut out);
+                if !periods.is_empty() {
+                    put_bytes(periods, &mut out);
+                }
+                out.extend_from_slice(plan);
+            }
+            Self::Build(step) => step.encode(&mut out),
+            Self::Lead => {}
+            Self::Turn(turn) => turn.encode(&mut out),
+            Self::Horizon(version) => put_u64(version.0, &mut out),
+            Self::Statements(statements) => {
+                for stated in statements {
+                    out.extend_from_slice(&stated.id);
+                    put_bytes(stated.public, &mut out);
+                    put_bytes(stated.private, &mut out);
+                }
+            }
+        }
+        out
+    }
+
+    /// Reads the bytes of the entry with this log index, and which one of its leadership it is.
+    pub fn decode(index: u64, bytes: &'a [u8]) -> Result<(Option<EntryId>, Self), ApplyError> {
+        if let Some(&found) = bytes.first()
+            && found > FORMAT
+        {
+            return Err(ApplyError::NewerFormat {
+                index,
+                found,
+                supported: FORMAT,
+            });
+        }
+        Self::read(bytes).map_err(|source| ApplyError::Malformed { index, source })
+    }
+
+    fn read(bytes: &'a [u8]) -> Result<(Option<EntryId>, Self), DecodeError> {
+        let mut reader = Reader::new(bytes);
+        let found = reader.u8("entry format")?;
+        if !(FORMAT_UNNAMED..=FORMAT).contains(&found) {
+            return Err(DecodeError::Unknown {
+                what: "entry format",
+                found,
+                offset: 0,
+            });
+        }
+        let kind = reader.u8("entry kind")?;
+        let id = match found {
+            FORMAT_UNNAMED => None,
+            _ => Some(EntryId {
+                leadership: reader.varint("leadership")?,
+                number: reader.varint("number in a leadership")?,
+            }),
+        };
+        let entry = match kind {
+            GENESIS => Self::Genesis(Identity::decode(&mut reader)?),
+            COMMIT => Self::Commit {
+                header: read_bytes(&mut reader, "header")?,
+                parts: reader.varint_u32("parts")?,
+                grants: read_grants(&mut reader)?,
+                effects: reader.rest(),
+            },
+            MARK => Self::Mark(SystemTime(reader.signed("time")?)),
+            PART => Self::Part {
+                number: reader.varint_u32("part")?,
+                bytes: reader.rest(),
+            },
+            INGEST | TIMED_INGEST => Self::Ingest {
+                header: read_bytes(&mut reader, "header")?,
+                grants: read_grants(&mut reader)?,
+                periods: match kind {
+                    INGEST => &[],
+                    _ => read_bytes(&mut reader, "periods")?,
+                },
+                plan: reader.rest(),
+            },
+            BUILD => Self::Build(BuildStep::decode(&mut reader)?),
+            LEAD => Self::Lead,
+            TURN => Self::Turn(Turn::decode(&mut reader)?),
+            HORIZON => Self::Horizon(Version(reader.varint("horizon")?)),
+            STATEMENTS => {
+                let mut statements = Vec::new();
+                while reader.remaining() > 0 {
+                    statements.push(Stated {
+                        id: reader.array("id of a statement")?,
+                        public: read_bytes(&mut reader, "statement")?,
+                        private: read_bytes(&mut reader, "private part of a statement")?,
+                    });
+                }
+                Self::Statements(statements)
+            }
+            found => {
+                return Err(DecodeError::Unknown {
+                    what: "entry kind",
+                    found,
+                    offset: 1,
+                });
+            }
+        };
+        Ok((id, entry))
+    }
+}
+
+fn put_grants(grants: &[Grant], out: &mut Vec<u8>) {
+    put_u64(grants.len() as u64, out);
+    for grant in grants {
+        out.push(grant.space);
+        put_u64(grant.block, out);
+        put_owner(&grant.owner, out);
+    }
+}
+
+fn read_grants(reader: &mut Reader<'_>) -> Result<Vec<Grant>, DecodeError> {
+    let count = reader.count(3, "grants")?;
+    (0..count)
+        .map(|_| {
+            Ok(Grant {
+                space: reader.u8("id space")?,
+                block: reader.varint("block")?,
+                owner: read_owner(reader)?,
+            })
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::IndexId;
+    use crate::schema::index_build::{Position, StepBounds};
+
+    fn read(bytes: &[u8]) -> Vec<u8> {
+        let (id, entry) = Entry::decode(1, bytes).unwrap();
+        entry.encode(id)
+    }
+
+    #[test]
+    fn entries_keep_their_bytes() {
+        let commit = Entry::Commit {
+            header: &[7, 7],
+            parts: 2,
+            grants: vec![Grant {
+                space: 1,
+                block: 3,
+                owner: vec![9],
+            }],
+            effects: &[5],
+        };
+        let bytes = [1, 2, 2, 7, 7, 2, 1, 1, 3, 1, 9, 5];
+        assert_eq!(commit.encode(None), bytes);
+        assert_eq!(read(&bytes), bytes);
+        let id = EntryId {
+            leadership: 300,
+            number: 4,
+        };
+        let bytes = [2, 2, 0xac, 0x02, 4, 2, 7, 7, 2, 1, 1, 3, 1, 9, 5];
+        assert_eq!(commit.encode(Some(id)), bytes);
+        assert_eq!(read(&bytes), bytes);
+        assert_eq!(Entry::Mark(SystemTime(-1)).encode(None), [1, 3, 1]);
+        assert_eq!(Entry::Lead.encode(Some(id)), [2, 7, 0xac, 0x02, 4]);
+        for (periods, bytes) in [
+            (&[][..], &[1, 5, 1, 7, 0, 6][..]),
+            (&[3, 4], &[1, 10, 1, 7, 0, 2, 3, 4, 6]),
+        ] {
+            let ingest = Entry::Ingest {
+                header: &[7],
+                grants: Vec::new(),
+                periods,
+                plan: &[6],
+            };
+            assert_eq!(ingest.encode(None), bytes);
+            assert_eq!(read(bytes), bytes);
+        }
+        let part = Entry::Part {
+            number: 1,
+            bytes: &[4],
+        };
+        assert_eq!(part.encode(None), [1, 4, 1, 4]);
+        let stated = Stated {
+            id: [7; 16],
+            public: &[8, 9],
+            private: &[6],
+        };
+        let statements = Entry::Statements(vec![stated]).encode(None);
+        assert_eq!(statements[..2], [1, 9]);
+        assert_eq!(statements[2..], [vec![7; 16], vec![2, 8, 9, 1, 6]].concat());
+        assert_eq!(read(&statements), statements);
+        let bytes = [1, 6, 3, 0, 0xac, 0x02, 9, 8];
+        assert!(matches!(
+            Entry::decode(1, &bytes),
+            Ok((
+                None,
+                Entry::Build(BuildStep {
+                    index: IndexId(3),
+                    from: Position { part: 0, id: 300 },
+                    bounds: StepBounds {
+                        elements: 9,
+                        bytes: 8
+                    },
+                })
+            ))
+        ));
+        assert_eq!(read(&bytes), bytes);
+    }
+
+    #[test]
+    fn an_entry_follows_one_alone() {
+        let id = |leadership, number| EntryId { leadership, number };
+        let last = id(3, 5);
+        let around = (0..6).flat_map(|leadership| (0..8).map(move |number| (leadership, number)));
+        let following =
+            around.filter(|(leadership, number)| id(*leadership, *number).follows(last));
+        assert_eq!(following.collect::<Vec<_>>(), [(3, 6), (4, 0)]);
+    }
+
+    #[test]
+    fn a_newer_format_is_named() {
+        assert!(matches!(
+            Entry::decode(7, &[9, 2]),
+            Err(ApplyError::NewerFormat {
+                index: 7,
+                found: 9,
+                ..
+            })
+        ));
+        assert!(matches!(
+            Entry::decode(7, &[1, 99]),
+            Err(ApplyError::Malformed { .. })
+        ));
+        assert!(matches!(
+            Entry::decode(7, &[0, 3, 1]),
+            Err(ApplyError::Malformed { .. })
+        ));
+        assert!(matches!(
+            Entry::decode(7, &[]),
+            Err(ApplyError::Malformed { .. })
+        ));
+    }
+}

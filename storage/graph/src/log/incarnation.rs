@@ -1,0 +1,317 @@
+//! Turns: the entries with which a history that branches gets an identity and a salt key of its own.
+//!
+//! ```text
+//! turn := cause(1) id(16) incarnation parent-id(16) parent-incarnation kept leaves root(32) first key-hash(32) key(32)
+//! ```
+//!
+//! A turn is a leaf of the ledger that names the tree head of the parent. The new key is not in the leaf, because
+//! auditors read leaves. A leadership proposes a turn before it takes transactions, so no transaction sees two keys.
+//! Nothing older is rewritten: the key of a commit is found by its version.
+
+use std::sync::Arc;
+
+use retrograph_ledger::{Hash, leaf_hash};
+
+use super::entry::{Entry, TURN_LEVEL};
+use super::replica::Replica;
+use crate::error::GraphError;
+use crate::graph::{Genesis, Graph};
+use crate::ids::Version;
+use crate::store::encoding::DecodeError;
+use crate::store::encoding::varint::{Reader, put_u64};
+use crate::store::kv::{Family, OrderedStore};
+use crate::store::rows::entry::log_index_key;
+use crate::store::rows::meta::{Identity, turn_key};
+
+const KEY_BYTES: usize = 32;
+
+/// Why a graph turns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Cause {
+    /// It shares its salt key with a fork or a parent, as programs before format 6 left them. Only the key changes.
+    Key = 0,
+    /// It is a fork.
+    Fork = 1,
+    /// It is restored beside the graph that the backup was made of.
+    Restore = 2,
+    /// It is restored where that graph is not, and takes its place.
+    Replace = 3,
+    /// It is part of a backup that is used as a data directory.
+    Serve = 4,
+    /// Its member goes on without the rest of its cluster.
+    Recover = 5,
+}
+
+impl Cause {
+    const ALL: [Self; 6] = [
+        Self::Key,
+        Self::Fork,
+        Self::Restore,
+        Self::Replace,
+        Self::Serve,
+        Self::Recover,
+    ];
+
+    /// Whether the graph keeps its id, so that only the incarnation tells it from its parent.
+    const fn is_in_place(self) -> bool {
+        matches!(self, Self::Serve | Self::Recover)
+    }
+}
+
+/// The id of a graph and an incarnation of it.
+pub type Incarnation = ([u8; 16], u64);
+
+/// See the module.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Turn {
+    /// Why.
+    pub cause: Cause,
+    /// What the graph is from here on.
+    pub incarnation: Incarnation,
+    /// What it comes from.
+    pub parent: Incarnation,
+    /// The last version that is sure to be the parent's, too.
+    pub kept: Version,
+    /// The size of the parent's ledger at that version.
+    pub leaves: u64,
+    /// The root of that ledger.
+    pub root: Hash,
+    /// The first commit with the new key.
+    pub first: Version,
+    /// The key's hash as a leaf. Its plain SHA-256 is secret, because it seeds the fingerprints of bulk loads.
+    key_hash: Hash,
+    key: [u8; KEY_BYTES],
+}
+
+impl std::fmt::Debug for Turn {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Turn")
+            .field("cause", &self.cause)
+            .field("incarnation", &self.incarnation)
+            .field("parent", &self.parent)
+            .field("kept", &self.kept)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Turn {
+    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        out.push(self.cause as u8);
+        for (id, incarnation) in [self.incarnation, self.parent] {
+            out.extend_from_slice(&id);
+            put_u64(incarnation, out);
+        }
+        put_u64(self.kept.0, out);
+        put_u64(self.leaves, out);
+        out.extend_from_slice(&self.root.0);
+        put_u64(self.first.0, out);
+        out.extend_from_slice(&self.key_hash.0);
+        out.extend_from_slice(&self.key);
+    }
+
+    pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let found = reader.u8("cause of a turn")?;
+        let unknown = DecodeError::Unknown {
+            what: "cause of a turn",
+            found,
+            offset: 0,
+        };
+        Ok(Self {
+            cause: Cause::ALL
+                .into_iter()
+                .find(|it| *it as u8 == found)
+                .ok_or(unknown)?,
+            incarnation: (reader.array("graph id")?, reader.varint("incarnation")?),
+            parent: (reader.array("graph id")?, reader.varint("incarnation")?),
+            kept: Version(reader.varint("kept version")?),
+            leaves: reader.varint("leaves")?,
+            root: Hash(reader.array("root")?),
+            first: Version(reader.varint("first version")?),
+            key_hash: Hash(reader.array("hash of the salt key")?),
+            key: reader.array("salt key")?,
+        })
+    }
+
+    /// Whether the key is the one that the leaf commits to.
+    pub(crate) fn has_its_key(&self) -> bool {
+        leaf_hash(&self.key) == self.key_hash
+    }
+}
+
+/// The leaf of a turn: its entry without the key.
+pub(crate) fn leaf_of(entry: &[u8]) -> &[u8] {
+    &entry[..entry.len().saturating_sub(KEY_BYTES)]
+}
+
+/// Hands over the turns of a store in their order, each with the key and the value of its row.
+pub(crate) fn each_stored(
+    store: &dyn OrderedStore,
+    mut each: impl FnMut(Turn, &[u8], &[u8]) -> Result<(), GraphError>,
+) -> Result<(), GraphError> {
+    let mut rows = store.scan(Family::Meta, &turn_key(0), &turn_key(u64::MAX), false)?;
+    while rows.valid() {
+        let Ok((_, Entry::Turn(turn))) = Entry::decode(0, rows.value()) else {
+            return Err(GraphError::corrupt("turn", "its row cannot be read"));
+        };
+        each(turn, rows.key(), rows.value())?;
+        rows.next();
+    }
+    Ok(rows.status()?)
+}
+
+pub(crate) fn load(store: &dyn OrderedStore) -> Result<Vec<Turn>, GraphError> {
+    let mut turns = Vec::new();
+    each_stored(store, |turn, _, _| {
+        turns.push(turn);
+        Ok(())
+    })?;
+    Ok(turns)
+}
+
+/// How much of a graph is sure to be its parent's, too.
+#[derive(Clone, Copy, Debug)]
+pub enum Kept {
+    /// All of it.
+    All,
+    /// Up to a version, and so many leaves.
+    Head(Version, u64),
+    /// Up to an entry of its log.
+    Index(u64),
+}
+
+/// A turn that is still to be made.
+#[derive(Clone, Copy, Debug)]
+pub struct Wanted {
+    /// Why.
+    pub cause: Cause,
+    /// What the graph comes from, unless that is what it is now.
+    pub parent: Option<Incarnation>,
+    /// How much they have in common.
+    pub kept: Kept,
+}
+
+impl Wanted {
+    /// A new key, unless the graph has had one.
+    pub const KEY: Self = Self {
+        cause: Cause::Key,
+        parent: None,
+        kept: Kept::All,
+    };
+}
+
+impl Replica {
+    /// The key of the salts of a commit.
+    pub(crate) fn salt_key_at(&self, version: Version) -> Result<[u8; KEY_BYTES], GraphError> {
+        let turns = self.turns.load();
+        let turn = turns.iter().rfind(|turn| turn.first <= version);
+        let key = turn
+            .map(|turn| turn.key)
+            .or_else(|| Some(self.identity()?.salt_key));
+        key.ok_or_else(|| GraphError::corrupt("identity", "it is missing"))
+    }
+
+    /// The latest version after an entry of the log.
+    fn version_at_index(&self, index: u64) -> Result<Version, GraphError> {
+        let end = log_index_key(index.saturating_add(1));
+        let rows = self
+            .store
+            .scan(Family::Entry, &log_index_key(0), &end, true)?;
+        if !rows.valid() {
+            rows.status()?;
+            return Ok(Version(0));
+        }
+        let mut reader = Reader::new(rows.value());
+        reader.u8("entry kind")?;
+        Ok(Version(reader.varint("version")?))
+    }
+}
+
+impl Graph {
+    /// The turns in its history, the oldest first.
+    #[must_use]
+    pub fn turns(&self) -> Arc<Vec<Turn>> {
+        self.replica().turns.load_full()
+    }
+
+    /// Has the next leadership on this member begin with a turn, unless one is wanted already.
+    pub fn want_turn(&self, wanted: Wanted) {
+        self.wanted.lock().get_or_insert(wanted);
+    }
+
+    /// The turn with which a leadership would begin now. A new key alone waits until all members can apply it.
+    #[must_use]
+    pub fn due_turn(&self) -> Option<Wanted> {
+        let (identity, wanted) = (self.identity()?, *self.wanted.lock());
+        if wanted.is_some_and(|wanted| wanted.cause != Cause::Key) {
+            return wanted;
+        }
+        let has_own_key = self
+            .turns()
+            .last()
+            .is_some_and(|turn| turn.incarnation.0 == identity.graph);
+        let is_shared = wanted.is_some() || identity.incarnation > 1;
+        (!has_own_key && is_shared && self.can_apply(TURN_LEVEL)).then_some(Wanted::KEY)
+    }
+
+    /// Its incarnation, if its id alone does not tell its ledger from another.
+    #[must_use]
+    pub fn ledger_incarnation(&self) -> Option<u64> {
+        let identity = self.identity()?;
+        let is_own = |turn: &Turn| turn.cause.is_in_place() && turn.incarnation.0 == identity.graph;
+        self.turns()
+            .iter()
+            .any(is_own)
+            .then_some(identity.incarnation)
+    }
+
+    /// The incarnations whose place it has taken, the latest first, each with the last version that it has of them.
+    #[must_use]
+    pub fn predecessors(&self) -> Vec<(Incarnation, Version)> {
+        let (turns, mut kept) = (self.turns(), Version::MAX);
+        let own = turns.iter().rev();
+        let own = own.take_while(|turn| !matches!(turn.cause, Cause::Fork | Cause::Restore));
+        let replacing = own.filter(|turn| turn.cause != Cause::Key);
+        replacing
+            .map(|turn| {
+                kept = kept.min(turn.kept);
+                (turn.parent, kept)
+            })
+            .collect()
+    }
+
+    pub(crate) fn turn_for(&self, wanted: Wanted, identity: &Identity) -> Result<Turn, GraphError> {
+        let (latest, (size, _)) = (self.latest(), self.ledger_root());
+        let (kept, leaves) = match wanted.kept {
+            Kept::All => (latest, size),
+            Kept::Head(version, leaves) => (version.min(latest), leaves.min(size)),
+            Kept::Index(index) => {
+                let version = self.replica().version_at_index(index)?;
+                (
+                    version,
+                    self.commit_leaf(version)?.map_or(1, |(leaf, _)| leaf + 1),
+                )
+            }
+        };
+        let root = self.ledger().root(leaves);
+        // A random step tells two copies of one backup apart.
+        let step = match wanted.cause.is_in_place() {
+            true => 1 + u64::from(rand::random::<u32>()),
+            false => 0,
+        };
+        let key = Genesis::default().salt_key;
+        Ok(Turn {
+            cause: wanted.cause,
+            incarnation: (identity.graph, identity.incarnation + step),
+            parent: wanted
+                .parent
+                .unwrap_or((identity.graph, identity.incarnation)),
+            kept,
+            leaves,
+            root: root.map_err(|error| GraphError::corrupt("ledger tiles", error))?,
+            first: latest.next(),
+            key_hash: leaf_hash(&key),
+            key,
+        })
+    }
+}

@@ -1,0 +1,133 @@
+//! Showing that a commit gave one property a value, and nothing else that it wrote.
+//!
+//! The header of a commit has the root over its [effects](crate::log::effect), and the leaf of an effect has a salted hash for
+//! each property. Properties are numbers there; which name a number has, the commit said that used it first.
+
+use retrograph_ledger::{Hash, Ledger, MemoryTiles, TreeReader};
+
+use crate::error::GraphError;
+use crate::ids::{ElementId, KeyId, Version};
+use crate::log::effect::root::{LEAVES_TOGETHER, Leaves, SaltKey};
+use crate::log::effect::{Effect, encode_effect};
+use crate::log::replica::Replica;
+use crate::store::encoding::canonical::canonical;
+use crate::store::rows::meta::TokenKind;
+
+/// An effect, and the proof that its commit had it.
+#[derive(Clone, Debug)]
+pub struct ProvenEffect {
+    /// Which leaf of the ledger the commit is.
+    pub leaf: u64,
+    /// The header of the commit, which that leaf is the hash of.
+    pub header: Vec<u8>,
+    /// Which of its effects it is, from 0 on.
+    pub index: u64,
+    /// The data of the leaf of the effect.
+    pub effect: Vec<u8>,
+    /// The hashes beside the way from there to the root over the effects.
+    pub path: Vec<Hash>,
+}
+
+/// A property as a commit left it.
+#[derive(Clone, Debug)]
+pub struct ProvenProperty {
+    /// The effect on its element.
+    pub write: ProvenEffect,
+    /// The effect that says what the property is called; `None` if that lies behind the horizon.
+    pub name: Option<ProvenEffect>,
+    /// The number of the property.
+    pub key: KeyId,
+    /// The salt of its hash.
+    pub salt: [u8; 32],
+    /// Its value, in [canonical] bytes.
+    pub value: Vec<u8>,
+}
+
+impl crate::graph::Graph {
+    /// The proof that a commit left an element with a property; `None` if it did not.
+    ///
+    /// # Errors
+    /// There is no such commit, what it changed is not kept any more, or the store cannot be read.
+    pub fn prove_property(
+        &self,
+        version: Version,
+        element: ElementId,
+        key: KeyId,
+    ) -> Result<Option<ProvenProperty>, GraphError> {
+        let replica = self.replica();
+        let mut value = Vec::new();
+        let written = replica.prove_effect(version, |effect| match effect {
+            Effect::Element {
+                element: of,
+                state: Some(state),
+                ..
+            } if *of == element => {
+                let found = state.property(key);
+                found
+                    .inspect(|found| canonical(found, &mut value))
+                    .is_some()
+            }
+            _ => false,
+        })?;
+        let Some((write, leaves)) = written else {
+            return Ok(None);
+        };
+        let catalog = replica.catalog.load_full();
+        let named = catalog.token_name(TokenKind::Key, key.0);
+        let name = match named.filter(|(_, first)| *first > replica.horizon()) {
+            None => None,
+            Some((_, first)) => replica.prove_effect(first, |effect| {
+                matches!(effect, Effect::Token { kind: TokenKind::Key, id, .. } if *id == key.0)
+            })?,
+        };
+        Ok(leaves.salt(element, key).map(|salt| ProvenProperty {
+            write,
+            name: name.map(|(name, _)| name),
+            key,
+            salt,
+            value,
+        }))
+    }
+}
+
+impl Replica {
+    /// The effect of a commit that is wanted, with what has hashed them all.
+    fn prove_effect(
+        &self,
+        version: Version,
+        mut is_wanted: impl FnMut(&Effect) -> bool,
+    ) -> Result<Option<(ProvenEffect, Leaves)>, GraphError> {
+        let Some((leaf, header)) = self.commit_leaf(version)? else {
+            return Ok(None);
+        };
+        let mut leaves = Leaves::new(SaltKey::new(&self.salt_key_at(version)?));
+        let (mut tree, mut tiles, mut wanted) = (Ledger::new(), MemoryTiles::new(), None);
+        let mut bytes = Vec::new();
+        for effects in self.effects(version)?.chunks(LEAVES_TOGETHER) {
+            leaves.clear();
+            for effect in effects {
+                bytes.clear();
+                encode_effect(effect, &mut bytes)?;
+                leaves.push(&bytes)?;
+            }
+            for (at, hash) in leaves.hashes().into_iter().enumerate() {
+                if is_wanted(&effects[at]) {
+                    wanted = Some((tree.size(), leaves.data(at).to_vec()));
+                }
+                tiles.put(&tree.append(Hash(hash)));
+            }
+        }
+        let Some((index, effect)) = wanted else {
+            return Ok(None);
+        };
+        let path = TreeReader::new(&tiles).inclusion_proof(index, tree.size());
+        let proven = ProvenEffect {
+            leaf,
+            header,
+            index,
+            effect,
+            path: path.map_err(|error| GraphError::corrupt("tree of effects", error))?,
+        };
+        Ok(Some((proven, leaves)))
+    }
+}

@@ -1,0 +1,5 @@
+//! Counts and samples for the planner.
+
+pub(crate) mod churn;
+mod counts;
+mod sample;

@@ -1,0 +1,217 @@
+//! What the store held at any time from one version to another.
+
+use super::{Result, Stored, behind_versions_of, key_of, parse, segment_at};
+use crate::error::GraphError;
+use crate::ids::{ElementId, Version};
+use crate::store::blocks::{BLOCK_IDS, Space};
+use crate::store::encoding::record::RecordRef;
+use crate::store::kv::Family;
+use crate::store::rows::closed::{
+    SetRange, closed_element_key, closed_kind_prefix, trailing_version,
+};
+use crate::store::rows::{Key, VERSION_BYTES, element_key, prefix_end, read_from};
+
+impl Stored<'_> {
+    /// Visits the versions of an element that were in force at some time from `first` to this version, in their
+    /// order, each with the version in which it ended, if it did.
+    pub fn lives(
+        &self,
+        element: ElementId,
+        first: Version,
+        visit: &mut dyn FnMut(&RecordRef<'_>, Option<Version>) -> Result<()>,
+    ) -> Result<()> {
+        // First, as a commit may end it meanwhile; it is then found among the closed ones, too.
+        let current = self.store.get(Family::Element, &element_key(element))?;
+        let lower = closed_element_key(element, self.at_hand(first).next());
+        let upper = closed_element_key(element, Version::MAX);
+        let mut cursor = self.store.scan(Family::Closed, &lower, &upper, false)?;
+        let mut last = None;
+        while cursor.valid() {
+            let record = parse(element, cursor.value())?;
+            if record.from() > self.version {
+                return Ok(());
+            }
+            last = Some(record.from());
+            visit(&record, trailing_version(cursor.key()))?;
+            cursor.next();
+        }
+        cursor.status()?;
+        if let Some(current) = current {
+            let record = parse(element, &current)?;
+            if record.from() <= self.version && last != Some(record.from()) {
+                visit(&record, None)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Visits the elements of the kind of `like` that were there at some time from `first` to this version, some of
+    /// them twice.
+    pub fn elements_since(
+        &self,
+        like: ElementId,
+        first: Version,
+        visit: &mut dyn FnMut(ElementId) -> Result<()>,
+    ) -> Result<()> {
+        let kind = element_key(like)[0];
+        let first = self.at_hand(first);
+        let mut current = self
+            .store
+            .scan(Family::Element, &[kind], &[kind + 1], false)?;
+        while let Some(element) = key_of(current.as_ref(), 0)? {
+            if parse(element, current.value())?.from() <= self.version {
+                visit(element)?;
+            }
+            current.next();
+        }
+        current.status()?;
+        let lower = closed_kind_prefix(like);
+        let upper = prefix_end(&lower);
+        let mut closed = self.store.scan(Family::Closed, &lower, &upper, false)?;
+        while let Some(element) = key_of(closed.as_ref(), 1)? {
+            closed.skip_to(&closed_element_key(element, first.next()));
+            if key_of(closed.as_ref(), 1)? == Some(element)
+                && parse(element, closed.value())?.from() <= self.version
+            {
+                visit(element)?;
+            }
+            closed.skip_to(&behind_versions_of(element));
+        }
+        Ok(closed.status()?)
+    }
+
+    /// Visits the records that the elements of a block had at some time from `first` to this version, some of them twice. Once `visit`
+    /// returns true, the closed ones of that element are left out.
+    pub fn records_since<E: From<GraphError>>(
+        &self,
+        (space, block): (Space, u64),
+        first: Version,
+        visit: &mut dyn FnMut(ElementId, &RecordRef<'_>) -> std::result::Result<bool, E>,
+    ) -> std::result::Result<(), E> {
+        let [lower, upper] = [block, block + 1].map(|block| space.element(block * BLOCK_IDS));
+        let keys = [lower, upper].map(element_key);
+        let rows = self.store.scan(Family::Element, &keys[0], &keys[1], false);
+        let mut current = rows.map_err(GraphError::from)?;
+        while let Some(element) = key_of(current.as_ref(), 0)? {
+            let record = parse(element, current.value())?;
+            if record.from() <= self.version {
+                visit(element, &record)?;
+            }
+            current.next();
+        }
+        current.status().map_err(GraphError::from)?;
+        let first = self.at_hand(first);
+        let keys = [lower, upper].map(|element| closed_element_key(element, Version(0)));
+        let rows = self.store.scan(Family::Closed, &keys[0], &keys[1], false);
+        let mut closed = rows.map_err(GraphError::from)?;
+        while let Some(element) = key_of(closed.as_ref(), 1)? {
+            if trailing_version(closed.key()) <= Some(first) {
+                closed.skip_to(&closed_element_key(element, first.next()));
+                continue;
+            }
+            let record = parse(element, closed.value())?;
+            match record.from() > self.version || visit(element, &record)? {
+                true => closed.skip_to(&behind_versions_of(element)),
+                false => closed.next(),
+            }
+        }
+        Ok(closed.status().map_err(GraphError::from)?)
+    }
+
+    /// Whether any row of a set has ended, at whichever version.
+    pub fn has_ended_rows(&self, set: &SetRange) -> Result<bool> {
+        let (first, end) = set.closed_bounds();
+        let rows = self.store.scan(Family::Closed, &first, &end, false)?;
+        rows.status()?;
+        Ok(rows.valid())
+    }
+
+    /// Visits the rows of a set that held at some time from `first` to this version, some of them several times;
+    /// `lower` and `upper` as in [`Self::scan_set`].
+    pub fn set_since(
+        &self,
+        first: Version,
+        set: &SetRange,
+        lower: &[u8],
+        upper: Option<&[u8]>,
+        visit: &mut dyn FnMut(&[u8]) -> Result<()>,
+    ) -> Result<()> {
+        self.some_since(first, set, (lower, upper), usize::MAX, visit)
+            .map(drop)
+    }
+
+    /// The same, passing about `most` of the current rows and of those of each segment. If that leaves some out, returns a row up to which
+    /// none is.
+    pub fn some_since(
+        &self,
+        first: Version,
+        set: &SetRange,
+        (lower, upper): (&[u8], Option<&[u8]>),
+        most: usize,
+        visit: &mut dyn FnMut(&[u8]) -> Result<()>,
+    ) -> Result<Option<Key>> {
+        let (mut last, mut passed) = (None::<Key>, 0);
+        let mut is_behind = |row: &[u8], passed: &mut usize| {
+            let is_behind = last.as_deref().is_some_and(|last| row > last);
+            *passed += 1;
+            if *passed == most && !is_behind {
+                last = Some(Key::from_slice(row));
+            }
+            is_behind
+        };
+        let skip = set.prefix.len();
+        let first = self.at_hand(first);
+        let begin = set.current_key(lower);
+        let end = upper.map_or_else(|| prefix_end(&set.prefix), |upper| set.current_key(upper));
+        let mut current = self.store.scan(set.family, &begin, &end, false)?;
+        while current.valid() && !is_behind(&current.key()[skip..], &mut passed) {
+            if read_from(current.value())? <= self.version {
+                visit(&current.key()[skip..])?;
+            }
+            current.next();
+        }
+        current.status()?;
+        let (_, all) = set.closed_bounds();
+        let offset = set.closed_prefix().len();
+        let of_first = Self {
+            version: first,
+            ..*self
+        };
+        let mut segment = of_first.segment(set)?.map(|segment| segment.start);
+        while let Some(start) = segment.filter(|start| *start <= self.version) {
+            let prefix = set.segment_prefix(start);
+            let within = |rest: &[u8]| {
+                let mut key = prefix.clone();
+                key.extend_from_slice(rest);
+                key
+            };
+            let end = upper.map_or_else(|| prefix_end(&prefix), within);
+            let mut closed = self
+                .store
+                .scan(Family::Closed, &within(lower), &end, false)?;
+            passed = 0;
+            while closed.valid() {
+                let key = closed.key();
+                // The marker has nothing behind the prefix and says nothing about any row.
+                if let Some(rest) = key.get(prefix.len()..key.len().saturating_sub(VERSION_BYTES))
+                    && !rest.is_empty()
+                {
+                    if is_behind(rest, &mut passed) {
+                        break;
+                    }
+                    if trailing_version(key).is_some_and(|to| to > first)
+                        && read_from(closed.value())? <= self.version
+                    {
+                        visit(rest)?;
+                    }
+                }
+                closed.next();
+            }
+            closed.status()?;
+            let next = set.segment_prefix(start.next());
+            let next = self.store.scan(Family::Closed, &next, &all, false)?;
+            segment = segment_at(next.as_ref(), offset)?;
+        }
+        Ok(last)
+    }
+}
