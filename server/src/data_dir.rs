@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use retrograph_raft::GroupId;
 
-use crate::place;
+use crate::group_location;
 use crate::read_only::{Shadow, is_read_only, lock_to_read};
 
 /// The format of the directory that this program writes. Stores and logs have formats of their own.
@@ -301,7 +301,7 @@ impl DataDir {
     /// Removes the files of a group, if there are any. Whoever still has them open may go on reading them.
     pub(crate) fn remove_group(&self, group: GroupId) -> Result<(), DataDirError> {
         let groups = self.groups();
-        let mut names = place::files(&groups, group)
+        let mut names = group_location::files(&groups, group)
             .map_err(|error| DataDirError::io("read", &groups, error))?;
         // The note that they are to go is last.
         names.sort_by_key(|name| name.ends_with(".left"));

@@ -5,7 +5,7 @@
 //! dropped: what a killed process leaves of it is removed at the next start.
 //!
 //! In a cluster the member that leads makes it as a group of its own, to which the others are added then, with
-//! [copies](crate::copies) of their own.
+//! [copies](crate::cluster::fork_copies) of their own.
 
 use std::sync::Arc;
 use std::thread;
@@ -23,8 +23,8 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, CommitInfo, Graph, GraphError, GraphRead, Isolation};
 use retrograph_raft::{GroupId, take_over};
 
+use crate::cluster::fork_copies::CopyOrder;
 use crate::cluster::{FIRST_ELECTION_TIME, PAUSE};
-use crate::copies::CopyOrder;
 use crate::database::{Database, DatabaseError};
 use crate::graphs::check_name;
 use crate::registry::{self, GraphInfo, doing};

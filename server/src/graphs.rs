@@ -12,8 +12,8 @@ use retrograph_raft::{GroupId, LogError};
 
 use crate::data_dir::DataDirError;
 use crate::database::{Database, DatabaseError, NAME_BYTES_MAX, SYSTEM};
+use crate::health::report;
 use crate::registry::{self, GraphInfo, doing};
-use crate::trouble::report;
 
 impl Database {
     /// Makes an empty graph.

@@ -17,9 +17,9 @@ use retrograph_raft::{
     Term,
 };
 
-use crate::place::Place;
+use crate::group_location::Place;
+use crate::health::report;
 use crate::replication::Replication;
-use crate::trouble::report;
 
 /// The graph of a group as its state machine.
 #[derive(Clone)]
@@ -98,7 +98,7 @@ pub(crate) struct Group {
     replication: Replication,
     /// Why its state could not be made durable the last time.
     flush_failure: Mutex<Option<String>>,
-    /// The latest version that is [cleared](crate::clearance) for users.
+    /// The latest version that is [cleared](crate::cluster::auth_freshness) for users.
     cleared: AtomicU64,
 }
 
@@ -235,13 +235,13 @@ pub enum FlushError {
 mod tests {
     #![allow(clippy::unwrap_used)]
 
-    use super::*;
     use retrograph_graph::clock::ManualClock;
     use retrograph_graph::ids::{SystemTime, Version};
-    use retrograph_graph::kv::MemoryStore;
-    use retrograph_graph::kv::RocksOptions;
+    use retrograph_graph::kv::{MemoryStore, RocksOptions};
     use retrograph_graph::{CommitInfo, GraphOptions, Isolation, Sequence};
     use retrograph_raft::{DriverOptions, GroupId, LogEntry, LogOptions, LogStore, MemberId};
+
+    use super::*;
 
     /// A group on a log, whose graph is in memory.
     fn connect(

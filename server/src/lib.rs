@@ -16,52 +16,41 @@
 //! ```
 
 mod backup;
-mod backup_note;
 mod caches;
-mod clearance;
-mod clock;
 mod cluster;
-mod copies;
 mod data_dir;
 mod database;
 mod fork;
 mod graphs;
 mod group;
+mod group_location;
+mod health;
 mod index_builder;
-mod levels;
 mod maintenance;
-mod member;
-mod moving;
-mod place;
-mod placement;
 mod procedures;
 mod read_only;
 mod receipts;
-mod recovery;
 mod registry;
 mod replication;
-mod restore;
 mod retention;
 mod statistics;
-mod trouble;
-mod withdrawal;
 
 pub use backup::Backup;
 pub use caches::Caches;
-pub use clock::MemberClock;
+pub use cluster::clock::MemberClock;
+pub use cluster::fork_copies::CopyOrder;
+pub use cluster::member::{Member, MemberIdentity};
 pub use cluster::{Leader, MemberInfo};
-pub use copies::CopyOrder;
 pub use data_dir::DataDirError;
 pub use database::{Database, DatabaseError, GroupError, OpenOptions};
 pub use fork::ForkError;
 pub use group::FlushError;
-pub use member::{Member, MemberIdentity};
+pub use health::Trouble;
 pub use receipts::{
     Difference, JobKind, JobState, JobStep, Receipt, ReceiptError, ReceiptPolicy, Recorder, Replay,
-    ReplayError, Scope, Verdict, Wanted,
+    ReplayError, Scope, Verdict, Wanted, check_openings, is_time_observed, is_uncommitted,
+    write_output,
 };
-pub use receipts::{check_openings, is_time_observed, is_uncommitted, write_output};
 pub use registry::{GraphInfo, RegistryError};
 pub use retention::Retention;
 pub use statistics::{GraphStatistics, Statistics};
-pub use trouble::Trouble;

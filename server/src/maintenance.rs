@@ -14,7 +14,7 @@ use retrograph_graph::background;
 use retrograph_raft::GroupId;
 
 use crate::group::Group;
-use crate::trouble::{UNWRITTEN, report, tell};
+use crate::health::{UNWRITTEN, report, tell};
 
 /// A group is flushed once this much of its log is not in its store: what a restart replays.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;

@@ -12,9 +12,9 @@ use retrograph_raft::{
 };
 use tokio::runtime::{Handle, RuntimeFlavor};
 
+use crate::cluster::member::Member;
 use crate::database::GroupError;
 use crate::group::GraphMachine;
-use crate::member::Member;
 
 /// The replication of a group.
 pub(crate) enum Replication {

@@ -15,9 +15,9 @@ use retrograph_graph::{CommitInfo, Graph, GraphError, background};
 use retrograph_raft::GroupId;
 
 use crate::database::{Database, DatabaseError};
+use crate::health::report;
 use crate::maintenance::Groups;
 use crate::registry::{self, RegistryError, doing};
-use crate::trouble::report;
 
 /// How often it is looked at what has become too old.
 const PERIOD: Duration = Duration::from_secs(60);

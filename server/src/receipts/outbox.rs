@@ -17,7 +17,7 @@ use retrograph_graph::{Graph, STATED_BYTES_MAX, background};
 use super::answered::Numbered;
 use super::queue::{Queue, Queued};
 use crate::database::Database;
-use crate::trouble::report;
+use crate::health::report;
 
 /// For how long statements are gathered. Applying them takes a core from queries: a few at a time, none waits long.
 const GATHERED: Duration = Duration::from_millis(10);

@@ -24,7 +24,7 @@ use sha2::{Digest, Sha256};
 use super::outbox::Unsent;
 use super::{ReceiptError, ledger_name};
 use crate::database::Database;
-use crate::trouble::report;
+use crate::health::report;
 
 /// The last id that a receipt can have.
 pub(super) const LAST_RECEIPT: [u8; 16] = id_of(&[0xef], 0xff);

@@ -17,13 +17,13 @@ use tokio::time::Instant;
 use tonic::{Response, Status};
 
 use super::caller::Call;
-use super::changes::Feeds;
-use super::feed_turns::FeedTurns;
+use super::feed_scheduler::FeedTurns;
 use super::opaque::Opaque;
 use super::responses::{RequestStream, ResponseSender, lost, pair};
 use super::service::Options;
+use super::services::changes::Feeds;
+use super::services::transactions::Open;
 use super::status;
-use super::transactions::Open;
 use crate::cluster::Tag;
 use crate::identity::Identity;
 use crate::server::Shared;

@@ -14,10 +14,10 @@ use tonic::{Response, Status};
 
 use super::api::Api;
 use super::caller::Call;
-use super::jobs::{name_of, not_found, number, parts};
 use super::responses::{RequestStream, ResponseSender, pair};
-use super::schema::text;
-use super::time::{given, integer};
+use super::services::jobs::{name_of, not_found, number, parts};
+use super::services::schema::text;
+use super::services::time::{given, integer};
 
 /// How often a job is looked at.
 const PERIOD: Duration = Duration::from_millis(250);

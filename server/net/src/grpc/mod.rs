@@ -11,34 +11,26 @@
 //! a short queue and waits while it is full, so a client that does not read costs a few messages. Dropping
 //! a call cancels what it does.
 
-mod admin;
 mod api;
-mod awaited;
 pub(crate) mod caller;
-mod changes;
 mod declarations;
 mod elements;
-mod feed_turns;
-mod imported;
-mod imports;
-mod jobs;
+mod feed_scheduler;
+mod forwarded_answer;
+mod import_source;
+mod internal_queries;
 mod limits;
 mod manifests;
 mod methods;
-mod observed;
 mod opaque;
 mod page;
-mod query;
-mod reading;
 mod relay;
 mod responses;
-mod schema;
 mod service;
+mod services;
 mod status;
-mod tenants;
-mod terms;
-mod time;
-mod transactions;
+mod telemetry;
+mod transaction_options;
 mod values;
 
 pub use service::Options;

@@ -25,7 +25,7 @@ use tonic::body::Body;
 use tonic::codegen::http;
 
 use super::api::{self, Api};
-use super::{awaited, limits, status};
+use super::{forwarded_answer, limits, status};
 use crate::cluster::forwarding::{Addressee, AtStake, Forwarded, Search};
 use crate::cluster::{About, Cluster, Tag};
 use crate::identity::Recognised;
@@ -173,13 +173,15 @@ impl Relay {
             at_stake,
         };
         let answer = link.send_request(http::Request::from_parts(parts, body));
-        match awaited::beginning(&call, answer).await {
+        match forwarded_answer::beginning(&call, answer).await {
             Ok(answer) => Ok(Passed::Answered(
-                answer.map(|body| awaited::rest(call, body)),
+                answer.map(|body| forwarded_answer::rest(call, body)),
             )),
             Err(reason) => {
                 self.0.lock().remove(&member);
-                awaited::lost(call, reason).await.map(Passed::Answered)
+                forwarded_answer::lost(call, reason)
+                    .await
+                    .map(Passed::Answered)
             }
         }
     }

@@ -155,8 +155,9 @@ fn number(name: &str, group: GroupId) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use retrograph_graph::kv::{Family, WriteBatch};
+
+    use super::*;
 
     fn has(store: &Arc<dyn OrderedStore>, key: &[u8]) -> bool {
         store.get(Family::Meta, key).unwrap().is_some()

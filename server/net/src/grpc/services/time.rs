@@ -14,13 +14,13 @@ use retrograph_proto::v1::changes_request::Start;
 use retrograph_proto::v1::time_server::Time;
 use tonic::{Request, Response, Status};
 
-use super::api::Api;
-use super::caller::Call;
-use super::elements::{change, check_id, commit, element, time};
-use super::reading::Reading;
-use super::responses::{RequestStream, ResponseSender, lost};
-use super::{page, status, terms};
 use crate::bookmark;
+use crate::grpc::api::Api;
+use crate::grpc::caller::Call;
+use crate::grpc::elements::{change, check_id, commit, element, time};
+use crate::grpc::internal_queries::Reading;
+use crate::grpc::responses::{RequestStream, ResponseSender, lost};
+use crate::grpc::{page, status, transaction_options};
 
 /// Elements are sent once they have this many bytes.
 const BATCH_BYTES: usize = 64 << 10;
@@ -30,7 +30,7 @@ const DIFF: &str = "CALL graph.diff($from, $to) YIELD id, before, after";
 const HISTORY: &str = "CALL graph.history($id, true) YIELD version, time, after";
 
 /// They read nothing but which version the view has.
-pub(super) const VIEW: &str = "RETURN null AS nothing";
+pub(crate) const VIEW: &str = "RETURN null AS nothing";
 const VIEW_OF_NOW: &str = "AS OF datetime() RETURN null AS nothing";
 
 /// A number as a statement takes it.
@@ -111,14 +111,14 @@ impl Time for Api {
             let reading = api.reading(&call, &request.graph)?;
             let (version, time) = match &request.time {
                 Some(time) => {
-                    let instant = terms::instant("time", time)?;
+                    let instant = transaction_options::instant("time", time)?;
                     api.version_of(&reading, Some(AsOf::Time(instant)))?
                 }
                 None => api.view(&reading, VIEW_OF_NOW)?,
             };
             Ok(v1::ResolveResponse {
                 version: version.0,
-                time: Some(terms::timestamp(time)),
+                time: Some(transaction_options::timestamp(time)),
                 bookmark: bookmark::of(&reading.target.graph, version).unwrap_or_default(),
             })
         });
@@ -137,8 +137,10 @@ impl Time for Api {
         let called = call.clone();
         self.stream(&called, CancelToken::new(), move |api, responses| {
             let reading = read_for(api.reading(&call, &request.graph)?, responses);
-            let (from, _) = api.version_of(&reading, terms::as_of("from", request.from)?)?;
-            let (to, _) = api.version_of(&reading, terms::as_of("to", request.to)?)?;
+            let (from, _) =
+                api.version_of(&reading, transaction_options::as_of("from", request.from)?)?;
+            let (to, _) =
+                api.version_of(&reading, transaction_options::as_of("to", request.to)?)?;
             diff(api, &reading, [from, to], responses)
         })
         .await
@@ -154,7 +156,7 @@ impl Time for Api {
         let called = call.clone();
         self.stream(&called, CancelToken::new(), move |api, responses| {
             let mut reading = read_for(api.reading(&call, &request.graph)?, responses);
-            reading.options.as_of = terms::as_of("until", request.until)?;
+            reading.options.as_of = transaction_options::as_of("until", request.until)?;
             history(api, &reading, &request.element_id, responses)
         })
         .await
@@ -179,7 +181,9 @@ impl Time for Api {
                     let version = bookmark::version_in(&reading.target.graph, &text);
                     AsOf::Version(version.map_err(|failure| status::of(&failure))?)
                 }
-                Start::AfterTime(time) => AsOf::Time(terms::instant("after_time", &time)?),
+                Start::AfterTime(time) => {
+                    AsOf::Time(transaction_options::instant("after_time", &time)?)
+                }
             };
             let (after, _) = api.version_of(&reading, Some(after))?;
             Ok((reading, after))

@@ -12,9 +12,9 @@ use retrograph_graph::turns::{Cause, Kept, Wanted};
 use retrograph_raft::GroupId;
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::member::MemberIdentity;
 use crate::data_dir::{DataDir, DataDirError, write_durably};
 use crate::database::{Database, DatabaseError, OpenOptions, Turning};
-use crate::member::MemberIdentity;
 use crate::receipts::has_keys;
 
 const FILE: &str = "BACKUP";

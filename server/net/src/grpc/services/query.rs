@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use prost::Message as _;
-use retrograph_engine::Effect;
 use retrograph_engine::plan::Access;
 use retrograph_engine::{
-    CancelToken, Consistency, Control, QueryError, Reservation, RowSink, Summary, Ticket, Views,
+    CancelToken, Consistency, Control, Effect, QueryError, Reservation, RowSink, Summary, Ticket,
+    Views,
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::value::Value;
@@ -16,13 +16,13 @@ use retrograph_proto::v1::run_response::Part;
 use retrograph_server::{Receipt, Scope, Wanted};
 use tonic::{Request, Response, Status};
 
-use super::api::Api;
-use super::caller::Call;
-use super::responses::{RequestStream, ResponseSender};
-use super::values::Weight;
-use super::{status, terms, values};
 use crate::bookmark::Floor;
 use crate::failures::Source;
+use crate::grpc::api::Api;
+use crate::grpc::caller::Call;
+use crate::grpc::responses::{RequestStream, ResponseSender};
+use crate::grpc::values::Weight;
+use crate::grpc::{status, transaction_options, values};
 use crate::identity::Identity;
 use crate::target::Target;
 
@@ -45,7 +45,7 @@ impl Query for Api {
         let text = Text::of(request.query, request.mode)?;
         let parameters = values::parameters(request.parameters)?;
         let wanted = wanted(request.options.as_ref());
-        let (graph, terms) = terms::read(request.options)?;
+        let (graph, terms) = transaction_options::read(request.options)?;
         let called = call.clone();
         self.stream(&called, CancelToken::new(), move |api, responses| {
             let bookmarks = terms.bookmarks.clone();
@@ -196,7 +196,7 @@ impl<'o> Rows<'o> {
             }
             Err(error) => match (self.stopped, error) {
                 (Some(status), _) => Err(status),
-                (None, QueryError::Cancelled) => Err(super::responses::cancelled()),
+                (None, QueryError::Cancelled) => Err(crate::grpc::responses::cancelled()),
                 (None, error) => Err(status::of_query(&error, text.source())),
             },
         }
@@ -298,7 +298,7 @@ pub fn summary_of(summary: &Summary, wanted: Wanted, stated: Option<Receipt>) ->
         rows: summary.rows,
         access: access.into(),
         version: summary.version.map(|version| version.0),
-        time: summary.time.map(terms::timestamp),
+        time: summary.time.map(transaction_options::timestamp),
         bookmark: None,
         counters: Some(v1::Counters {
             nodes_created: counters.nodes_created,
@@ -321,7 +321,7 @@ pub fn summary_of(summary: &Summary, wanted: Wanted, stated: Option<Receipt>) ->
             .flatten()
             .map(|step| v1::StepProfile {
                 rows: step.rows,
-                time: Some(terms::told(step.time)),
+                time: Some(transaction_options::told(step.time)),
                 memory_bytes: step.memory_bytes,
                 page_hits: step.page_hits,
                 store_reads: step.store_reads,
@@ -333,8 +333,8 @@ pub fn summary_of(summary: &Summary, wanted: Wanted, stated: Option<Receipt>) ->
             .map(|notification| notification.shown.trim_end().to_owned())
             .collect(),
         plan_was_cached: summary.is_plan_cached,
-        compile_time: Some(terms::told(summary.compile_time)),
-        run_time: Some(terms::told(summary.run_time)),
+        compile_time: Some(transaction_options::told(summary.compile_time)),
+        run_time: Some(transaction_options::told(summary.run_time)),
         receipt,
         promise,
         opening,

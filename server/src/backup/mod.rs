@@ -1,17 +1,19 @@
 //! Backups: data directories of their own, made while the database is used.
 
+pub(crate) mod marker;
+mod restore;
+
 use std::ffi::OsString;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::{fs, io};
 
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::{create_durably, sync_directory};
 use retrograph_graph::{Graph, GraphOptions};
 use retrograph_raft::{GroupId, LogIndex, LogOptions, LogPosition, LogStore, begin_after};
 
-use crate::backup_note::{BackupNote, Copied};
+use self::marker::{BackupNote, Copied};
 use crate::cluster::Leader;
 use crate::data_dir::{DataDir, DataDirError, private};
 use crate::database::{Database, DatabaseError, OpenOptions, Turning};

@@ -3,14 +3,13 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::database::SYSTEM;
 use retrograph_engine::functions::instant_named;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph};
 
-use crate::backup_note::BackupNote;
-use crate::database::{Database, DatabaseError};
+use super::marker::BackupNote;
+use crate::database::{Database, DatabaseError, SYSTEM};
 use crate::registry::doing;
 
 impl Database {

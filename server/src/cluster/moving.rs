@@ -12,12 +12,13 @@ use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_raft::{GroupId, LogError, MemberId};
 
-use crate::cluster::Leader;
+use super::Leader;
 use crate::data_dir::DataDirError;
 use crate::database::{Database, DatabaseError, SYSTEM};
 use crate::group::Group;
-use crate::registry::{self, GraphInfo, SYSTEM_GROUP, doing};
-use crate::trouble::report;
+use crate::health::report;
+use crate::registry;
+use crate::registry::{GraphInfo, SYSTEM_GROUP, doing};
 
 type HasLeft = dyn Fn(GroupId) -> bool + Send + Sync;
 

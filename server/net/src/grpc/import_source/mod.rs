@@ -20,9 +20,9 @@ use retrograph_proto::v1::imported_change::Change as Kind;
 use tokio::runtime::Handle;
 use tonic::Streaming;
 
+use self::table::Table;
 use super::responses::ResponseSender;
-use super::{terms, values};
-use table::Table;
+use super::{transaction_options, values};
 
 /// How often somebody who waits for changes looks whether to go on.
 const LOOK: Duration = Duration::from_millis(50);
@@ -121,7 +121,9 @@ impl<'r> ImportedSource<'r> {
             column: sent.column,
         };
         let instant = |name: &'static str, time: Option<Timestamp>| {
-            let time = time.map(|time| terms::instant(name, &time)).transpose();
+            let time = time
+                .map(|time| transaction_options::instant(name, &time))
+                .transpose();
             time.map_err(|status| status.message().to_owned())
         };
         let times = instant("time", sent.time).and_then(|time| {

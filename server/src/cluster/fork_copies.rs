@@ -12,11 +12,11 @@ use retrograph_graph::rows::meta::IDENTITY_KEY;
 use retrograph_raft::{GroupId, LogIndex, LogPosition, Pause, Term};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::PAUSE;
+use super::PAUSE;
 use crate::database::{Database, DatabaseError};
 use crate::fork::ForkError;
 use crate::group::Group;
-use crate::place::Place;
+use crate::group_location::Place;
 
 /// How long a member may lack the last entries before it makes no copy.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -21,9 +21,10 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::database::{Database, DatabaseError, SYSTEM};
-use crate::registry::{self, Members, SYSTEM_GROUP};
+use crate::health::report;
+use crate::registry;
+use crate::registry::{Members, SYSTEM_GROUP};
 use crate::replication::{Shared, wait};
-use crate::trouble::report;
 
 /// How often it is looked at what is to be done.
 const PERIOD: Duration = Duration::from_millis(250);

@@ -29,7 +29,7 @@ use retrograph_raft::{GroupId, MemberId};
 mod holders;
 mod incarnations;
 mod latest;
-mod list;
+pub(crate) mod list;
 mod receipts;
 
 pub(crate) use holders::{Holders, choose_holders};

@@ -2,16 +2,15 @@
 //!
 //! Nothing tells which of its other rows such a member has right, so it does not start again.
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::{fs, io};
 
 use retrograph_graph::Graph;
 
 use crate::data_dir::{DataDirError, write_durably};
 use crate::database::{Database, DatabaseError};
-use crate::trouble::report;
+use crate::health::report;
 
 /// The file that says so, in the data directory.
 const FILE: &str = "WITHDRAWN";

@@ -24,13 +24,12 @@ use retrograph_server::DatabaseError;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::admin::{author, database};
-use super::api::Api;
-use super::caller::Call;
-use super::imported::ImportedSource;
 use super::query::may_manage_others;
-use super::responses::{RequestStream, ResponseSender, cancelled};
-use super::{status, terms};
-
+use crate::grpc::api::Api;
+use crate::grpc::caller::Call;
+use crate::grpc::import_source::ImportedSource;
+use crate::grpc::responses::{RequestStream, ResponseSender, cancelled};
+use crate::grpc::{status, transaction_options};
 use crate::target::{Target, Terms};
 
 /// The level of entries that members have to be able to apply for a load in bulk.
@@ -153,7 +152,7 @@ fn options_of(sent: &v1::ImportOptions, job: JobName) -> Result<LoadOptions, Sta
     options.history = sent.history;
     let default_time = sent.default_time.as_ref();
     options.default_time = default_time
-        .map(|time| terms::instant("default_time", time))
+        .map(|time| transaction_options::instant("default_time", time))
         .transpose()?;
     options.create_ends = sent.create_ends.as_deref().map(Arc::from);
     options.existing = sent

@@ -12,13 +12,12 @@ use retrograph_proto::v1::admin_server::Admin;
 use retrograph_server::{DatabaseError, GraphInfo};
 use tonic::{Request, Response, Status};
 
-use super::api::Api;
-use super::caller::Call;
-
 use super::schema::{flag, text, texts};
-use super::{page, status, tenants, terms};
+use super::tenants;
 use crate::failures;
-
+use crate::grpc::api::Api;
+use crate::grpc::caller::Call;
+use crate::grpc::{page, status, transaction_options};
 use crate::target::Terms;
 
 /// The graph that tells about users.
@@ -80,7 +79,7 @@ impl Api {
         };
         Ok(v1::Graph {
             name: info.name.to_string(),
-            created: Some(terms::timestamp(info.created)),
+            created: Some(transaction_options::timestamp(info.created)),
             version,
         })
     }
@@ -391,9 +390,9 @@ impl Admin for Api {
             user: text(row, 1),
             label: text(row, 2),
             expires: match row.get(3) {
-                Some(Output::Value(Value::Int(end))) => {
-                    Some(terms::timestamp(retrograph_graph::ids::SystemTime(*end)))
-                }
+                Some(Output::Value(Value::Int(end))) => Some(transaction_options::timestamp(
+                    retrograph_graph::ids::SystemTime(*end),
+                )),
                 _ => None,
             },
         };
@@ -424,7 +423,7 @@ impl Admin for Api {
         ]);
         let statement = "CALL apiKey.create($user, $label, $days) YIELD id, key";
         let rows = self.call(call, statement, given).await?;
-        let row = rows.first().ok_or_else(super::responses::lost)?;
+        let row = rows.first().ok_or_else(crate::grpc::responses::lost)?;
         Ok(Response::new(v1::CreateApiKeyResponse {
             key_id: text(row, 0),
             key: text(row, 1),

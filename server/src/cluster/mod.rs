@@ -1,5 +1,15 @@
 //! A database as a member of a cluster: what other members ask of it, and what it asks of them.
 
+pub(crate) mod auth_freshness;
+pub(crate) mod clock;
+pub(crate) mod fork_copies;
+pub(crate) mod format_levels;
+pub(crate) mod member;
+pub(crate) mod moving;
+pub(crate) mod placement;
+mod recovery;
+mod withdrawal;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::pin::Pin;
@@ -13,15 +23,13 @@ use retrograph_raft::{
     GroupId, LogError, MemberId, ReadError, Request, Response, Stamp, TransferError,
 };
 
+use self::member::{Member, MemberIdentity};
+use self::placement::Placement;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::database::{Database, DatabaseError, OpenOptions, Turning};
 use crate::group::Group;
-use crate::member::{Member, MemberIdentity};
-use crate::placement::Placement;
 use crate::registry::{self, Members};
 use crate::replication::Shared;
-
-use crate::{recovery, withdrawal};
 
 /// How long a request about a group waits that this member may be about to hear of.
 const UNKNOWN_GROUP_TIME: Duration = Duration::from_secs(1);

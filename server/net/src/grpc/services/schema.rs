@@ -9,9 +9,9 @@ use retrograph_proto::v1;
 use retrograph_proto::v1::schema_server::Schema;
 use tonic::{Request, Response, Status};
 
-use super::api::Api;
-use super::caller::Call;
-use super::{page, terms, values};
+use crate::grpc::api::Api;
+use crate::grpc::caller::Call;
+use crate::grpc::{page, transaction_options, values};
 use crate::target::Terms;
 
 /// What is asked of a graph.
@@ -34,7 +34,7 @@ impl Api {
     ) -> Result<(Vec<T>, String), Status> {
         self.work(move |api| {
             let terms = Terms {
-                as_of: terms::as_of("as_of", asked.as_of)?,
+                as_of: transaction_options::as_of("as_of", asked.as_of)?,
                 is_read_only: true,
                 ..Terms::default()
             };

@@ -14,12 +14,12 @@ use retrograph_raft::{
 };
 use tokio::runtime::Handle;
 
-use crate::cluster::{FIRST_ELECTION_TIME, PAUSE};
+use super::member::{Member, MemberIdentity};
+use super::{FIRST_ELECTION_TIME, PAUSE};
 use crate::data_dir::{DataDir, DataDirError, write_durably};
 use crate::database::{Database, DatabaseError, OpenOptions, Turning};
-use crate::member::{Member, MemberIdentity};
+use crate::health::report;
 use crate::registry;
-use crate::trouble::report;
 
 /// It is there while a recovery runs, so that one that was killed is not served under the old identity.
 const UNFINISHED_FILE: &str = "RECOVERING";
@@ -92,7 +92,7 @@ impl Database {
             let path = path.to_owned();
             return Err(DataDirError::OfNoMember { path }.into());
         };
-        crate::withdrawal::check(path)?;
+        super::withdrawal::check(path)?;
         let (directory, unfinished) = (DataDir::open(path, false)?, path.join(UNFINISHED_FILE));
         let unwritten = |error| DataDirError::io("write", &unfinished, error);
         write_durably(path, &unfinished, b"").map_err(unwritten)?;

@@ -3,11 +3,9 @@
 //! A data directory belongs to one member. The file `MEMBER` in it says which, and where the others reach it:
 //! `<id> <address>`. Without the file it is a database of its own.
 
-use std::fmt;
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::{fmt, fs, io};
 
 use retrograph_raft::{GroupOptions, MemberId, Transport};
 use tokio::runtime::Handle;

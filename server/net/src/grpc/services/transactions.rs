@@ -16,12 +16,13 @@ use retrograph_proto::v1::transactions_server::Transactions;
 use retrograph_server::{Scope, Wanted};
 use tonic::{Request, Response, Status};
 
-use super::api::{Api, TAG_MARK};
-use super::caller::Call;
 use super::query::{Rows, Text, part, summary_of};
-use super::responses::RequestStream;
-use super::{status, terms, values};
-use crate::bookmark::{self, Floor};
+use crate::bookmark;
+use crate::bookmark::Floor;
+use crate::grpc::api::{Api, TAG_MARK};
+use crate::grpc::caller::Call;
+use crate::grpc::responses::RequestStream;
+use crate::grpc::{status, transaction_options, values};
 use crate::identity::Identity;
 use crate::target::Target;
 
@@ -224,9 +225,9 @@ impl Transactions for Api {
             ..Call::of(&request)?
         };
         let request = request.into_inner();
-        let wanted = terms::duration("idle_timeout", request.idle_timeout)?;
+        let wanted = transaction_options::duration("idle_timeout", request.idle_timeout)?;
         let proofs = super::query::wanted(request.options.as_ref());
-        let (graph, terms) = terms::read(request.options)?;
+        let (graph, terms) = transaction_options::read(request.options)?;
         let longest = self.options.transaction_idle;
         let idle = wanted.map_or(longest, |wanted| wanted.min(longest));
         let begun = self.work(move |api| {
@@ -252,7 +253,7 @@ impl Transactions for Api {
                 transaction_id: id.clone(),
                 graph: target.name.to_string(),
                 version: open.version().0,
-                idle_timeout: Some(terms::told(idle)),
+                idle_timeout: Some(transaction_options::told(idle)),
             };
             let entry = Arc::new(Entry {
                 owner: call.session.caller.identity.actor(),
@@ -349,7 +350,7 @@ impl Transactions for Api {
             let bookmark = floor.bookmark(graph, committed.version, consistency);
             Ok(v1::CommitResponse {
                 version: committed.version.0,
-                time: Some(terms::timestamp(committed.time)),
+                time: Some(transaction_options::timestamp(committed.time)),
                 bookmark: bookmark.unwrap_or_default(),
             })
         });

@@ -10,17 +10,17 @@ use retrograph_proto::v1::tenants_server::Tenants;
 use tonic::{Request, Response, Status};
 
 use super::admin::parameters;
-use super::api::Api;
-use super::caller::Call;
 use super::schema::{text, texts};
-use super::{page, status, terms};
+use crate::grpc::api::Api;
+use crate::grpc::caller::Call;
+use crate::grpc::{page, status, transaction_options};
 
 /// Limits as `setLimits` takes them: all of them, so that none of before remains.
 fn limits(sent: Option<v1::Limits>) -> Result<Value, Status> {
     let Some(sent) = sent else {
         return Err(status::invalid("limits", "say what the limits are to be"));
     };
-    let milliseconds = match terms::duration("limits.time", sent.time)? {
+    let milliseconds = match transaction_options::duration("limits.time", sent.time)? {
         Some(time) if time.subsec_nanos() % 1_000_000 != 0 => {
             return Err(status::invalid("limits.time", "give whole milliseconds"));
         }
@@ -59,7 +59,7 @@ pub fn told(limits: Option<&Output>) -> Option<v1::Limits> {
         weight: small("weight"),
         concurrent: small("concurrent"),
         queued: small("queued"),
-        time: large("timeMs").map(|ms| terms::told(Duration::from_millis(ms))),
+        time: large("timeMs").map(|ms| transaction_options::told(Duration::from_millis(ms))),
         memory_bytes: large("memoryBytes"),
         rows: large("rows"),
         units_per_second: large("unitsPerSecond"),

@@ -13,7 +13,7 @@ use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_raft::ReadError;
 
-use crate::cluster::Leader;
+use super::Leader;
 use crate::database::Database;
 use crate::group::Group;
 

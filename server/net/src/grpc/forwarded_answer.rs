@@ -15,7 +15,7 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http;
 
-use super::{status, terms};
+use super::{status, transaction_options};
 use crate::cluster::forwarding::{AtStake, Forwarded};
 
 /// Waits for the answer to begin; fails with the reason if the member is replaced before.
@@ -52,7 +52,7 @@ pub async fn lost(call: Forwarded, reason: String) -> Result<http::Response<Body
         .map_err(|failure| status::of(&failure))?;
     Ok(answer_with(&v1::CommitResponse {
         version: commit.version,
-        time: Some(terms::timestamp(SystemTime(commit.time))),
+        time: Some(transaction_options::timestamp(SystemTime(commit.time))),
         bookmark: commit.bookmark.unwrap_or_default(),
     }))
 }

@@ -16,13 +16,13 @@ use retrograph_proto::v1::jobs_server::Jobs;
 use retrograph_proto::v1::{JobKind, JobState};
 use tonic::{Code, Request, Response, Status};
 
-use super::api::Api;
-use super::caller::Call;
-use super::responses::RequestStream;
 use super::schema::text;
 use super::time::{given, integer};
-use super::{elements, page, status, terms};
 use crate::failures;
+use crate::grpc::api::Api;
+use crate::grpc::caller::Call;
+use crate::grpc::responses::RequestStream;
+use crate::grpc::{elements, page, status, transaction_options};
 use crate::target::{Terms, instant_of};
 
 /// The last commit, for those who may see commits.
@@ -48,25 +48,25 @@ const KINDS: [(JobKind, &str); 6] = [
     (JobKind::Verification, "verification"),
 ];
 
-pub(super) fn name_of(kind: JobKind) -> &'static str {
+pub(crate) fn name_of(kind: JobKind) -> &'static str {
     let found = KINDS.iter().find(|(known, _)| *known == kind);
     found.map_or("", |(_, name)| name)
 }
 
-pub(super) fn number(row: &[Output], at: usize) -> Option<u64> {
+pub(crate) fn number(row: &[Output], at: usize) -> Option<u64> {
     match row.get(at) {
         Some(Output::Value(Value::Int(number))) => u64::try_from(*number).ok(),
         _ => None,
     }
 }
 
-pub(super) fn not_found(id: &str) -> Status {
+pub(crate) fn not_found(id: &str) -> Status {
     let message = format!("there is no job `{id}` that you may see");
     status::of_call(ErrorCode::JobNotFound, message)
 }
 
 /// The kind, graph and name of a job; the graph of a transaction is not known by its id.
-pub(super) fn parts(id: &str) -> Option<(JobKind, &str, &str)> {
+pub(crate) fn parts(id: &str) -> Option<(JobKind, &str, &str)> {
     let (kind, rest) = id.split_once(':')?;
     let (kind, _) = KINDS.into_iter().find(|(_, name)| *name == kind)?;
     match kind {
@@ -146,7 +146,7 @@ impl Api {
             started: DateTime::parse(&text(&row, 4))
                 .ok()
                 .and_then(|time| instant_of(&time).ok())
-                .map(terms::timestamp),
+                .map(transaction_options::timestamp),
             ..v1::Job::default()
         };
         Ok(rows.into_iter().map(job).collect())
@@ -251,7 +251,7 @@ impl Api {
         Ok(rows.into_iter().map(job).collect())
     }
 
-    pub(super) fn job(&self, call: &Call, id: &str) -> Result<v1::Job, Status> {
+    pub(crate) fn job(&self, call: &Call, id: &str) -> Result<v1::Job, Status> {
         let (kind, graph, _) = parts(id).ok_or_else(|| not_found(id))?;
         let jobs = self.jobs(call, graph, &[kind])?;
         let found = jobs.into_iter().find(|job| job.job_id == id);

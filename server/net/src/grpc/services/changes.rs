@@ -21,13 +21,13 @@ use retrograph_proto::v1;
 use tokio::sync::watch;
 use tonic::{Response, Status};
 
-use super::api::Api;
-use super::caller::Call;
-use super::elements::{change, commit, version};
-use super::reading::Reading;
-use super::responses::{RequestStream, ResponseSender, lost, pair};
-use super::status;
 use super::time::{given, integer};
+use crate::grpc::api::Api;
+use crate::grpc::caller::Call;
+use crate::grpc::elements::{change, commit, version};
+use crate::grpc::internal_queries::Reading;
+use crate::grpc::responses::{RequestStream, ResponseSender, lost, pair};
+use crate::grpc::status;
 use crate::identity::of_refusal;
 
 /// How much is made at a time.

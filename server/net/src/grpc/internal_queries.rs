@@ -14,8 +14,8 @@ use tonic::Status;
 use super::api::Api;
 use super::caller::Call;
 use super::responses::{ResponseSender, cancelled, too_late};
+use super::services::time::VIEW;
 use super::status;
-use super::time::VIEW;
 use crate::target::{Target, Terms};
 
 /// A graph that is read, and how.
