@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::ensure;
-use retrograph_engine::{Collected, Engine, EngineSettings, Parameters, RunOptions};
+use retrograph_engine::{Collected, Engine, EngineSettings, Parameters, RuleSet, RunOptions};
 use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphOptions};
 
@@ -13,9 +13,18 @@ use retrograph_graph::{Graph, GraphOptions};
 /// A text that begins with `BEGIN` runs in a transaction, which is rolled back.
 pub type Question = (&'static str, &'static str, [&'static str; 2]);
 
+/// The arguments that all suites of pairs share.
+#[derive(clap::Args)]
+pub struct Options {
+    /// Optimiser rules to switch off, separated by commas. Two runs show what a rule is worth.
+    #[arg(long, value_name = "RULES")]
+    disabled_rules: Option<RuleSet>,
+}
+
 /// The least milliseconds of each question and of its plainer one.
 fn measure(
     accounts: u32,
+    disabled_rules: RuleSet,
     statements: &[String],
     questions: &[Question],
 ) -> anyhow::Result<Vec<[f64; 2]>> {
@@ -31,6 +40,7 @@ fn measure(
         engine.run(&graph, text, &none, &options, &mut Collected::default())?;
         graph.build_indexes(|| true)?;
     }
+    engine.disable_rules(disabled_rules);
     graph.warm()?;
     let mut figures = vec![[f64::MAX; 2]; questions.len()];
     for ((_, text, parts), least) in questions.iter().zip(&mut figures) {
@@ -62,10 +72,12 @@ fn measure(
 /// A statement fails, or a question has no rows.
 pub fn report<const N: usize>(
     accounts: u32,
+    options: &Options,
     statements: fn(u32) -> [String; N],
     questions: &[Question],
 ) -> anyhow::Result<()> {
-    let of = |accounts| measure(accounts, &statements(accounts), questions);
+    let disabled_rules = options.disabled_rules.unwrap_or_default();
+    let of = |accounts| measure(accounts, disabled_rules, &statements(accounts), questions);
     let (small, large, mut out) = (of(accounts / 10)?, of(accounts)?, std::io::stdout().lock());
     writeln!(
         out,

@@ -10,6 +10,8 @@ pub struct Settings {
     /// The accounts of the larger graph. It has as many documents, and a tenth as many folders and groups.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     accounts: u32,
+    #[command(flatten)]
+    options: pairs::Options,
 }
 
 const QUESTIONS: [Question; 7] = [
@@ -102,5 +104,5 @@ fn statements(accounts: u32) -> [String; 8] {
 /// If a query fails, or two queries that should agree do not.
 pub fn run(settings: &Settings) -> anyhow::Result<()> {
     let accounts = settings.accounts;
-    pairs::report(accounts, statements, &QUESTIONS)
+    pairs::report(accounts, &settings.options, statements, &QUESTIONS)
 }

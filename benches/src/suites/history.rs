@@ -10,6 +10,8 @@ pub struct Settings {
     /// The accounts of the larger graphs. The first has twice as many commits.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(10_000..))]
     accounts: u32,
+    #[command(flatten)]
+    options: pairs::Options,
 }
 
 const EVER_AND_NOW: [&str; 2] = ["FOR SYSTEM_TIME ALL", ""];
@@ -189,8 +191,13 @@ fn with_series(accounts: u32) -> [String; 4] {
 /// If a query fails, or two queries that should agree do not.
 pub fn run(settings: &Settings) -> anyhow::Result<()> {
     let accounts = settings.accounts;
-    pairs::report(accounts, with_commits, &OF_COMMITS)?;
-    pairs::report(accounts, with_periods, &OF_PERIODS)?;
-    pairs::report(accounts, with_late_commits, &OF_LATE_COMMITS)?;
-    pairs::report(accounts, with_series, &OF_SERIES)
+    pairs::report(accounts, &settings.options, with_commits, &OF_COMMITS)?;
+    pairs::report(accounts, &settings.options, with_periods, &OF_PERIODS)?;
+    pairs::report(
+        accounts,
+        &settings.options,
+        with_late_commits,
+        &OF_LATE_COMMITS,
+    )?;
+    pairs::report(accounts, &settings.options, with_series, &OF_SERIES)
 }
