@@ -1,3 +1,4 @@
 //! The integration tests of `retrograph-testing`, linked as one program.
 
+mod layout;
 mod process;

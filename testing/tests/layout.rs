@@ -1,0 +1,81 @@
+//! The layout of the repository: folders stay small, and no test file is left out of its crate's test program.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// A reader takes in about this many files at a glance.
+const FILES_PER_FOLDER_MAX: usize = 25;
+
+fn entries(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).expect("the folder can be read");
+    let paths = entries.map(|entry| entry.expect("the folder can be read").path());
+    paths.collect()
+}
+
+fn name(path: &Path) -> &str {
+    let name = path.file_stem().and_then(|name| name.to_str());
+    name.expect("file names are UTF-8")
+}
+
+fn is_rust(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "rs")
+}
+
+/// The folders below the `src` and `tests` of all crates, and those two themselves.
+fn source_folders() -> Vec<PathBuf> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent();
+    let mut open = vec![(root.expect("the crate is in a folder").to_owned(), false)];
+    let mut found = Vec::new();
+    while let Some((folder, is_source)) = open.pop() {
+        let is_crate = folder.join("Cargo.toml").exists();
+        for path in entries(&folder) {
+            let is_generated =
+                name(&path).starts_with('.') || ["target", "node_modules"].contains(&name(&path));
+            if path.is_dir() && !path.is_symlink() && !is_generated {
+                let is_top = is_crate && ["src", "tests"].contains(&name(&path));
+                open.push((path, is_source || is_top));
+            }
+        }
+        if is_source {
+            found.push(folder);
+        }
+    }
+    assert!(!found.is_empty(), "no source folder was found");
+    found
+}
+
+#[test]
+fn no_folder_has_too_many_rust_files() {
+    let mut crowded = source_folders();
+    crowded.retain(|folder| {
+        entries(folder).iter().filter(|path| is_rust(path)).count() > FILES_PER_FOLDER_MAX
+    });
+    assert!(
+        crowded.is_empty(),
+        "sort the files of these folders into subfolders: {crowded:#?}"
+    );
+}
+
+/// Crates set `autotests = false`, so Cargo would silently ignore a file that `tests/main.rs` does not declare.
+#[test]
+fn every_test_file_is_part_of_a_test_program() {
+    let mut undeclared = Vec::new();
+    for folder in source_folders() {
+        if name(&folder) != "tests" || !folder.with_file_name("Cargo.toml").exists() {
+            continue;
+        }
+        let program = fs::read_to_string(folder.join("main.rs")).unwrap_or_default();
+        for path in entries(&folder) {
+            let is_module = is_rust(&path) || path.join("mod.rs").exists();
+            let declaration = format!("mod {};", name(&path));
+            let is_declared = program.lines().any(|line| line.ends_with(&declaration));
+            if is_module && name(&path) != "main" && !is_declared {
+                undeclared.push(path);
+            }
+        }
+    }
+    assert!(
+        undeclared.is_empty(),
+        "declare these modules in tests/main.rs: {undeclared:#?}"
+    );
+}
