@@ -12,7 +12,6 @@ use retrograph_graph::IndexSort;
 use retrograph_graph::ids::IndexId;
 
 use super::expression::{Expression, KeyToken, LabelToken, StringTest, TypeToken};
-use super::schema::Schema;
 
 /// Whose elements are found.
 #[derive(Clone, Debug)]

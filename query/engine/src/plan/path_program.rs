@@ -14,7 +14,6 @@ use std::collections::BTreeSet;
 use retrograph_graph::ids::Direction;
 
 use super::expression::{Expression, Slot, TypeToken};
-use super::schema::Schema;
 use super::slots::{SlotSet, expression_reads};
 
 /// What is to be found between two nodes.

@@ -65,7 +65,7 @@ pub(crate) fn eval<'b>(
     values
 }
 
-/// The same for a part of an expression, which may [give up](made).
+/// The same for a part of an expression, which may [give up](size_limit).
 pub(super) fn eval_part<'b>(
     expression: &Expression,
     batch: &'b Batch,

@@ -84,7 +84,7 @@ impl Quantified<'_> {
         })
     }
 
-    /// Whether nothing is lost if the items of a row are not asked in succession: then they would [share](crate::exec::repeated) what is computed
+    /// Whether nothing is lost if the items of a row are not asked in succession: then they would [share](crate::exec::memoize) what is computed
     /// of the row alone, and draw random numbers in their order.
     fn may_go_by_items(&self) -> bool {
         let is_not_shared = |part: &Expression| match part {

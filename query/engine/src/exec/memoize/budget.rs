@@ -17,7 +17,6 @@ const EARNED_PART: i64 = 32;
 const CREDIT_MIN: i64 = 4096;
 
 /// Each sample is longer than the last, up to a batch, unless stretches have taken this part of the work at most.
-
 const SMALL_PART: u64 = 8;
 const GROWTH: u64 = 4;
 

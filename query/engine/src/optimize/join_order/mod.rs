@@ -2,8 +2,8 @@
 //!
 //! A first order is greedy, with a look ahead: wherever a part of the pattern is not connected to what is bound, every
 //! way to begin is played through to the end of that part, and the one that touches the fewest rows
-//! wins; from a bound element, the walk that makes the fewest rows comes next. Then [`orders`] looks for a cheaper one.
-//! [`alternatives`] lists other orders, which are tried when a query runs long. Where [`arms`] of an OR have starts of their own,
+//! wins; from a bound element, the walk that makes the fewest rows comes next. Then [`enumeration`] looks for a cheaper one.
+//! [`alternatives`] lists other orders, which are tried when a query runs long. Where [`or_expansion`] of an OR have starts of their own,
 //! each gets an order.
 //!
 //! Every predicate is placed as soon as its variables are bound, except that one that may raise an error waits for those

@@ -103,7 +103,7 @@ impl<'i, P: Page> Pages<'i, P> {
 
     /// The same as pages of some images, which show something of the first block and of those behind it.
     #[inline]
-    pub(crate) fn of(self, images: &'i Images, first: What) -> Self {
+    pub(in crate::image) fn of(self, images: &'i Images, first: What) -> Self {
         let owner = Some((images, first));
         Self { owner, ..self }
     }

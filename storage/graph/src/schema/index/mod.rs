@@ -12,13 +12,13 @@
 //! with closed twins, and ranges of them are certified as such.
 
 pub(crate) mod fulltext;
-mod index;
 mod rows;
+mod sort;
 
 use std::sync::Arc;
 
 pub use self::fulltext::{FULLTEXT_KEYS_MAX, Fulltext};
-pub use self::index::IndexSort;
+pub use self::sort::IndexSort;
 use super::index_build::Build;
 use crate::ids::{IndexId, KeyId, LabelId, TypeId, Version};
 use crate::store::encoding::DecodeError;

@@ -2,7 +2,7 @@
 //!
 //! Rows are numbered by group first; then each aggregate takes its argument's vector. Without keys
 //! there is one group, which takes whole vectors at once, and counts of distinct nodes are sets of
-//! bits. Groups leave in the order in which they first appeared: at the end, or [in between](ordered).
+//! bits. Groups leave in the order in which they first appeared: at the end, or [in between](streaming).
 
 mod accumulators;
 mod call;

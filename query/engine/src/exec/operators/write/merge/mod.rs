@@ -1,6 +1,6 @@
 //! MERGE: finds a pattern for each row, or makes it.
 //!
-//! A row finds what the rows before it made. So a batch is done in [`runs`] of rows that cannot find each other's elements, or
+//! A row finds what the rows before it made. So a batch is done in [`batching`] of rows that cannot find each other's elements, or
 //! ask for the very same. The first rows of each kind are looked for, what is missing is made at once, and the updates follow in the
 //! order of the rows.
 
@@ -187,7 +187,7 @@ impl Merge<'_> {
 
     /// Whether a part of an expression has the same value before and after any rows are merged. An element that was found may be one
     /// that a row reads its values from. Updates other than of single properties and labels are not looked at: with these, each row
-    /// is a [run](runs) by itself.
+    /// is a [run](batching) by itself.
     fn leaves_unchanged(&self, part: &Expression) -> bool {
         match part {
             Expression::Literal(_) | Expression::Parameter(_) => true,
