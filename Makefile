@@ -27,7 +27,7 @@ override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
 export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster tiles receipts manifests
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster tiles receipts manifests docs docs-commands
 # These are the parts of `make test-long`.
 LONG_CHECKS ?= test-build test-slow drivers-others differential simulate jepsen-long loom deny anchor
 
@@ -146,6 +146,14 @@ receipts: test-programs #> Have tools of others check receipts
 manifests: test-programs #> Have tools of others read what jobs say of themselves
 	REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh --or-skip manifests scripts/lineage/check.py \
 		$(TARGET)/debug/retrograph
+
+.PHONY: docs docs-commands
+docs: ## Check the links of all Markdown files, and build the manual as a site in target/book
+	@scripts/manual/build.sh $(TARGET)/book
+
+docs-commands: test-programs #> Run the commands of the README and the guides, and compare their output
+	@if ! command -v openssl >/dev/null; then scripts/skips.sh note docs-commands "openssl is missing." "Install openssl."; \
+	else scripts/python.sh --or-skip docs-commands scripts/manual/check_commands.py $(TARGET)/debug/retrograph; fi
 
 .PHONY: anchor
 anchor: #> Check and build retrograph-anchor, which is outside of the workspace
