@@ -34,6 +34,39 @@ pub(crate) struct Heads {
     types: Vec<TypeId>,
     hub_length: usize,
     by_node: HashMap<NodeId, Head, foldhash::fast::RandomState>,
+    /// The bytes that are charged to the query.
+    charged: usize,
+}
+
+impl Heads {
+    /// Keeps the head of a hub, if the query has the memory for it.
+    fn add(
+        &mut self,
+        (node, length): (NodeId, usize),
+        walk: &Walk,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        if self.by_node.len() == HEADS_MAX {
+            self.by_node.clear();
+            self.hub_length *= 2;
+            context.resize_memo(&mut self.charged, 0);
+        }
+        let length = length.min(HEAD_LENGTH);
+        let bytes = self.charged + length * size_of::<(NodeId, RelationshipId)>();
+        if !context.resize_memo(&mut self.charged, bytes) {
+            return Ok(());
+        }
+        let mut head = Vec::with_capacity(length);
+        let add = |neighbour, id, _| {
+            head.extend((head.len() < HEAD_LENGTH).then_some((neighbour, id)));
+        };
+        context
+            .read()
+            .expand(node, walk.direction, &self.types, add)?;
+        context.rules.note(Rule::ListHeads);
+        self.by_node.insert(node, Head(head.into()));
+        Ok(())
+    }
 }
 
 #[derive(Clone)]
@@ -102,28 +135,23 @@ pub(super) fn note_stop(
     }
     let view = view_of(context);
     let known = context.memo().list_heads.remove(&address(walk));
-    let heads = match known.filter(|it| it.view == view && it.types == types) {
-        Some(mut heads) if length >= heads.hub_length && !heads.by_node.contains_key(&node) => {
-            if heads.by_node.len() == HEADS_MAX {
-                heads.by_node.clear();
-                heads.hub_length *= 2;
+    let heads = match known {
+        Some(mut heads) if heads.view == view && heads.types == types => {
+            if length >= heads.hub_length && !heads.by_node.contains_key(&node) {
+                heads.add((node, length), walk, context)?;
             }
-            let mut head = Vec::with_capacity(length.min(HEAD_LENGTH));
-            let add = |neighbour, id, _| {
-                head.extend((head.len() < HEAD_LENGTH).then_some((neighbour, id)));
-            };
-            context.read().expand(node, walk.direction, types, add)?;
-            context.rules.note(Rule::ListHeads);
-            heads.by_node.insert(node, Head(head.into()));
             heads
         }
-        Some(heads) => heads,
-        None => Heads {
-            view,
-            types: types.to_vec(),
-            hub_length: HUB_LENGTH,
-            by_node: HashMap::default(),
-        },
+        outdated => {
+            context.resize_memo(&mut outdated.map_or(0, |heads| heads.charged), 0);
+            Heads {
+                view,
+                types: types.to_vec(),
+                hub_length: HUB_LENGTH,
+                by_node: HashMap::default(),
+                charged: 0,
+            }
+        }
     };
     context.memo().list_heads.insert(address(walk), heads);
     Ok(())
