@@ -6,7 +6,7 @@
 //! the same thing in several ways. [`shrink`] makes what differs small, and [`run`] does all of this
 //! for a seed and counts.
 //!
-//! `docs/reference/differential.md` says which differences are explained, and records long runs.
+//! `docs/reference/differential.md` says which differences are explained.
 
 pub mod answer;
 pub mod case;

@@ -8,6 +8,7 @@ use clap::Parser;
 use retrograph_differential::case::Case;
 use retrograph_differential::generate::parameters;
 use retrograph_differential::run::{Settings, run};
+use retrograph_differential::verdict::Verdict;
 
 /// Compares the engine with a naive evaluator on random graphs and queries.
 #[derive(Parser)]
@@ -41,7 +42,10 @@ fn main() -> anyhow::Result<ExitCode> {
         let (verdict, rows) = case.answer()?;
         println!("{}", rows.join("\n"));
         println!("-- {verdict:#?}");
-        return Ok(ExitCode::SUCCESS);
+        return Ok(match verdict {
+            Verdict::Different(_) => ExitCode::FAILURE,
+            _ => ExitCode::SUCCESS,
+        });
     }
     let started = Instant::now();
     let settings = Settings {

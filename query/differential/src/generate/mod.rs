@@ -4,8 +4,8 @@
 //! makes a pattern that the walk, its *witness*, matches, and values that are there make predicates
 //! that hold for it. So most queries have rows. The rest is made up, so that there are also empty ones.
 //!
-//! Everything is decided by a seeded generator of random numbers, so a seed and a number name a query
-//! for good. The text is well formed and well typed as far as types are known before running: what the
+//! Everything is decided by a seeded generator of random numbers, so a seed and a number name the same query
+//! until a generator or the table of rules changes. The text is well formed and well typed as far as types are known before running: what the
 //! engine refuses to compile counts as a difference.
 //!
 //! Every element of the first graph has a property `i` of its own, so that rows show which elements
