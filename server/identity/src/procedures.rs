@@ -23,7 +23,7 @@ use crate::{Authenticator, DirectoryError};
 /// The procedure that those may call who can do nothing else before they change their password.
 pub const CHANGE_PASSWORD: &str = "user.changePassword";
 
-/// The procedures over the users that an authenticator recognises.
+/// The procedures over the users that an authenticator recognises. They work for as long as the caller keeps it.
 #[must_use]
 pub fn procedures(authenticator: &Arc<Authenticator>) -> Vec<Procedure> {
     let entries = [

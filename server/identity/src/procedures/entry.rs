@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError};
+use retrograph_engine::{Needs, QueryError, Refusal};
 use retrograph_graph::value::Value;
 
 use super::arguments::Arguments;
@@ -90,9 +90,10 @@ impl Entry {
         self.rows(move |call| body(call).map(|()| Rows::new()))
     }
 
-    /// As the engine takes it.
+    /// The procedure for the engine. The authenticator holds the database and so the engine, which must not hold it in
+    /// turn: the data directory would never be closed.
     pub(super) fn procedure(self, authenticator: &Arc<Authenticator>) -> Procedure {
-        let authenticator = Arc::clone(authenticator);
+        let authenticator = Arc::downgrade(authenticator);
         let Self {
             name, needs, body, ..
         } = self;
@@ -104,6 +105,8 @@ impl Entry {
             results: self.results,
             needs,
             body: Arc::new(move |context, values, sink| {
+                let stopped = || Refusal::Undecided("the server is stopping".to_owned());
+                let authenticator = authenticator.upgrade().ok_or_else(stopped)?;
                 let call = Call {
                     authenticator: &authenticator,
                     directory: authenticator.directory(),
