@@ -90,8 +90,7 @@ pub(super) struct Records {
     /// Hashes of keys that have had a run, each in a place that its last bits tell.
     seen: Vec<u64>,
     rows: Batch,
-    /// The bytes of the last record.
-    last_bytes: usize,
+
     /// Whether there is no room for the next record.
     is_full: bool,
 }
@@ -271,10 +270,7 @@ impl Stretches<'_> {
         let Some(key) = self.keys.of(row) else {
             return Ok(None);
         };
-        // A record that is unlikely to fit is not made.
-        let records = &mut self.table.records;
-        records.is_full |=
-            records.last_bytes > context.memo_room() && !self.table.entries.contains_key(&key);
+
         match self.table.entries.get(&key) {
             Some(Entry::Rows(record)) => return Ok(Some(record.clone())),
             None if self.table.has_seen(&key) && !self.table.records.is_full => {}
@@ -291,8 +287,12 @@ impl Stretches<'_> {
         if made.is_none() && ticks > bounds.ticks {
             return Ok(None);
         }
+        // If other records have taken the room, they are dropped, and the key is tried again.
+        if made.is_none() && bounds.bytes < BYTES_MAX && self.table.records.rows.rows > 0 {
+            self.table.records.is_full = true;
+            return Ok(None);
+        }
         let bytes = made.as_ref().map_or(0, |(_, bytes)| *bytes);
-        self.table.records.last_bytes = bytes;
         if !self
             .table
             .take_room(bytes + key_bytes(&key) + size_of::<Entry>(), context)
