@@ -5,6 +5,7 @@ use std::time::Duration;
 use retrograph_jepsen::soak::Soak;
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn clients_lose_nothing_when_the_server_is_killed() {
     let soak = Soak {
         program: env!("CARGO_BIN_EXE_retrograph").into(),

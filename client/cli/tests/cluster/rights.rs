@@ -82,6 +82,7 @@ fn a_revocation_holds_before_later_data_is_read_and_a_grant_holds_at_once() {
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn a_member_that_starts_without_a_majority_serves_no_user_unless_told_to() {
     let (mut cluster, leader, follower) = with_reader();
     assert_eq!(ask(&cluster, follower, SECRETS), Ok(()));
