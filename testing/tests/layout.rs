@@ -61,7 +61,8 @@ fn no_folder_has_too_many_rust_files() {
 fn every_test_file_is_part_of_a_test_program() {
     let mut undeclared = Vec::new();
     for folder in source_folders() {
-        if name(&folder) != "tests" || !folder.with_file_name("Cargo.toml").exists() {
+        let manifest = fs::read_to_string(folder.with_file_name("Cargo.toml")).unwrap_or_default();
+        if name(&folder) != "tests" || !manifest.contains("autotests = false") {
             continue;
         }
         let program = fs::read_to_string(folder.join("main.rs")).unwrap_or_default();
