@@ -71,16 +71,9 @@ def environment_in(work: Path, program: Path) -> dict[str, str]:
     return {"PATH": path, "HOME": str(work), "TMPDIR": str(work), "USER": "reader", "TERM": "dumb", "TZ": "UTC"}
 
 
-def excuse(example: Example) -> str | None:
-    """Returns the reason for which a block is not run. The check has no Neo4j, so no page can import from one."""
-    if not example.excuse and any("retrograph import neo4j" in step.text for step in example.steps):
-        return "It needs a running Neo4j."
-    return example.excuse
-
-
 def run_page(name: str, page: list[Example], terminal: Terminal, counts: Counter[str]) -> None:
     for example in page:
-        if reason := excuse(example):
+        if reason := example.excuse:
             print(f"{name}:{example.line}: not run: {reason}")
             counts["not run"] += 1
             continue
