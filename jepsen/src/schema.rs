@@ -318,7 +318,7 @@ fn rows_of(graph: &Graph, rule: &RuleDefinition) -> Result<u64> {
 fn check_indexes(graph: &Arc<Graph>) -> Result<()> {
     let read = graph.read_latest();
     let catalog = read.catalog();
-    let estimates = read.estimates();
+    let estimates = read.estimates().unwrap_or_default();
     let nodes = match catalog.label("P") {
         Some(label) => read.count_nodes(Some(label))?,
         None => 0,

@@ -226,12 +226,12 @@ impl Conversation for Session {
         let graphs = self.graphs().unwrap_or_default();
         names.graphs = graphs.into_iter().map(|graph| graph.name).collect();
         if let Some(graph) = self.0.graph() {
-            let catalog = graph.read_latest().catalog();
-            let labels = catalog.labels().into_iter();
+            let read = graph.read_latest();
+            let labels = read.label_names().into_iter().flatten();
             names.labels = labels.map(|(_, name)| name.to_string()).collect();
-            let types = catalog.relationship_types().into_iter();
+            let types = read.type_names().into_iter().flatten();
             names.types = types.map(|(_, name)| name.to_string()).collect();
-            let keys = catalog.keys().into_iter();
+            let keys = read.key_names().into_iter().flatten();
             names.keys = keys.map(|(_, name)| name.to_string()).collect();
         }
         names

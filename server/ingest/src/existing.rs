@@ -51,10 +51,10 @@ impl ExistingSpace {
         read: &GraphRead,
         options: &LoadOptions,
     ) -> Result<Option<String>, GraphError> {
-        let (Self { label, key, .. }, catalog) = (self, read.catalog());
+        let Self { label, key, .. } = self;
         let is_named = |name: &Arc<str>| options.existing.iter().any(|of| of.label == *name);
         let mut mistake = None;
-        for (id, name) in catalog.labels() {
+        for (id, name) in read.label_names()? {
             let is_meant = name.eq_ignore_ascii_case(label)
                 || (options.create_ends.as_ref() == Some(&name) && !is_named(&name));
             if !is_meant || read.count_nodes(Some(id))? == 0 {

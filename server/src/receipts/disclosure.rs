@@ -5,8 +5,7 @@ use std::sync::Arc;
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::output::element_of;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Effect, Needs, Right};
-use retrograph_engine::{QueryError, Refusal, RuntimeError};
+use retrograph_engine::{Effect, Needs, QueryError, Refusal, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, ProvenEffect};
@@ -129,7 +128,7 @@ fn prove_property(database: &Arc<Database>) -> Procedure {
             let Some((key, (version, _))) = key.zip(read.interval(element)?) else {
                 return Ok(());
             };
-            let graph = read.graph();
+            let graph = read.graph_for("a proof of a property")?;
             let Some(proven) = graph.prove_property(version, element, key)? else {
                 return Ok(());
             };

@@ -7,8 +7,7 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure, Rows, instant_named, instant_utc};
 use retrograph_engine::types::Type;
-use retrograph_engine::{Effect, Needs, Right};
-use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_engine::{Effect, Needs, QueryError, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
@@ -80,7 +79,10 @@ impl List {
         }
         let bounds = bounds.map(|bound| bound.min(LAST_RECEIPT));
         // With the answers that are given meanwhile it might never end.
-        let last = context.read.graph().last_statement(bounds)?;
+        let last = context
+            .read
+            .graph_for("the list of receipts")?
+            .last_statement(bounds)?;
         Ok(Self {
             database: Arc::clone(database),
             arguments: arguments.to_vec(),
@@ -106,31 +108,36 @@ impl List {
         };
         let own_since = self
             .database
-            .own_since(context.read.graph())
+            .own_since(context.read.graph_for("the list of receipts")?)
             .map_err(failed)?;
         let mut release = Release::to(context);
-        context.read.graph().statements([first, last], |stated| {
-            if bytes >= PORTION_BYTES {
-                self.left = Some([stated.id, last]);
-                return Ok(false);
-            }
-            (context.check)(0)?;
-            let statement = Statement::decode(stated.public).map_err(|_| unreadable(&stated.id))?;
-            if statement.incarnation < own_since {
-                return Ok(true);
-            }
-            let opening = super::openings::kept_opening(&statement, stated.private)?;
-            let is_own = |opening: &Opening| opening.principal == context.caller.actor;
-            if sees_all(context) || opening.as_ref().is_some_and(is_own) {
-                if let Some(opening) = &opening {
-                    release.add(statement.id, opening);
+        context
+            .read
+            .graph_for("the list of receipts")?
+            .statements([first, last], |stated| {
+                if bytes >= PORTION_BYTES {
+                    self.left = Some([stated.id, last]);
+                    return Ok(false);
                 }
-                let row = row(&statement, opening, name);
-                bytes += size_of_val(&row[..]) + row.iter().map(Value::heap_bytes).sum::<usize>();
-                rows.push(row);
-            }
-            Ok::<_, QueryError>(true)
-        })?;
+                (context.check)(0)?;
+                let statement =
+                    Statement::decode(stated.public).map_err(|_| unreadable(&stated.id))?;
+                if statement.incarnation < own_since {
+                    return Ok(true);
+                }
+                let opening = super::openings::kept_opening(&statement, stated.private)?;
+                let is_own = |opening: &Opening| opening.principal == context.caller.actor;
+                if sees_all(context) || opening.as_ref().is_some_and(is_own) {
+                    if let Some(opening) = &opening {
+                        release.add(statement.id, opening);
+                    }
+                    let row = row(&statement, opening, name);
+                    bytes +=
+                        size_of_val(&row[..]) + row.iter().map(Value::heap_bytes).sum::<usize>();
+                    rows.push(row);
+                }
+                Ok::<_, QueryError>(true)
+            })?;
         release.state(&self.database, context, ("graph.receipts", &self.arguments))?;
         Ok(rows)
     }

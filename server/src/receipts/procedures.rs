@@ -4,13 +4,13 @@
 
 use std::sync::{Arc, Weak};
 
-use retrograph_engine::RequiredPrivileges;
 use retrograph_engine::functions::{CallContext, Procedure, version_named};
 use retrograph_engine::output::{NodeOutput, Output, RelationshipOutput, element_id};
 use retrograph_engine::plan::Access;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Effect, Needs, Right};
-use retrograph_engine::{QueryError, Refusal, RuntimeError};
+use retrograph_engine::{
+    Effect, Needs, QueryError, Refusal, RequiredPrivileges, Right, RuntimeError,
+};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::{ElementId, Version};
@@ -170,7 +170,7 @@ fn fetch(database: &Arc<Database>) -> Procedure {
         &[("receipt", Type::Bytes), ("opening", Type::Bytes)],
         Box::new(|database, context, arguments, sink| {
             let id = receipt_id(&text(arguments, 0))?;
-            let graph = Arc::clone(context.read.graph());
+            let graph = Arc::clone(context.read.graph_for("this procedure")?);
             let found = database.receipt(&graph, id);
             let found = found.map_err(|error| error.of_query(None))?;
             let Some(receipt) = found else {
@@ -209,7 +209,10 @@ fn fetch_of_commit(database: &Arc<Database>) -> Procedure {
             let Some(Value::Int(version @ 1..)) = arguments.first() else {
                 return Err(RuntimeError::argument("a version is a number from 1 on").into());
             };
-            let (graph, version) = (context.read.graph(), Version(version.cast_unsigned()));
+            let (graph, version) = (
+                context.read.graph_for("this procedure")?,
+                Version(version.cast_unsigned()),
+            );
             if version > graph.latest() {
                 return Ok(());
             }
@@ -328,7 +331,7 @@ pub(super) fn find(
     opening: Option<&Value>,
 ) -> Result<Found, QueryError> {
     let id = receipt_id(&text(arguments, 0))?;
-    let graph = Arc::clone(context.read.graph());
+    let graph = Arc::clone(context.read.graph_for("this procedure")?);
     let leaf = graph.statement(&id.0)?.ok_or_else(|| unknown(id))?;
     let statement = Statement::decode(&leaf.public).map_err(|_| unreadable(&id.0))?;
     let opening = match opening {

@@ -56,7 +56,7 @@ impl Release {
         let parameters: Parameters = keys.zip(arguments.iter().cloned()).collect();
         let kept = database.keep(Answered {
             asked: Asked {
-                graph: Arc::clone(context.read.graph()),
+                graph: Arc::clone(context.read.graph_for("a receipt")?),
                 text: format!("CALL {procedure}({})", names.join(", ")),
                 parameters: write_parameters(&parameters),
                 principal: self.actor,

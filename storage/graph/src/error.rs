@@ -241,6 +241,17 @@ pub enum GraphError {
         /// The version of the view.
         version: Version,
     },
+    /// The policy does not allow a write. The text names the action.
+    #[error("the policy of this graph does not allow you to {0}")]
+    Denied(Box<str>),
+    /// Something that cannot honour a policy was asked for by a restricted caller. The text names it.
+    #[error(
+        "{0} is not available to callers whom a policy restricts; ask a user who may see the whole graph"
+    )]
+    Restricted(&'static str),
+    /// A write would violate a constraint together with data that is hidden from the caller.
+    #[error("the write conflicts with data that the policy of this graph hides from you")]
+    HiddenConflict,
     /// The graph does not accept writes on this member.
     #[error(
         "this member does not lead the graph, so it cannot write{}",

@@ -23,14 +23,14 @@ use crate::ids::{ElementId, SystemTime, Version};
 use crate::image::{ImageOptions, ImageStatistics};
 use crate::log::apply::{ApplyObserver, Tiles, Verdict};
 use crate::log::commit::{CommitHeader, JobStep};
-use crate::log::commit_scan::{Commits, record_of};
+use crate::log::commit_scan::{CommitScan, record_of};
 use crate::log::effect::Effect;
 use crate::log::leadership::Leader;
 use crate::log::marks::NotClosed;
 use crate::log::replica::Replica;
 use crate::log::replicate::Loopback;
 use crate::proof::verify::Verified;
-use crate::read::GraphRead;
+use crate::read::{GraphRead, RawRead};
 use crate::schema::index_build::BuildWaker;
 use crate::store::kv::{Family, MemoryStore, OrderedStore};
 use crate::store::rows::closed::version_in;
@@ -287,20 +287,28 @@ impl Graph {
         }
     }
 
-    /// The view of the latest version.
+    /// The owner's view of the latest version.
     #[must_use]
     pub fn read_latest(self: &Arc<Self>) -> GraphRead {
-        let replica = self.replica();
-        let latest = replica.latest();
-        GraphRead::new(Arc::clone(self), replica, latest, None)
+        GraphRead::new(self.raw_latest())
     }
 
-    /// The view of a version.
+    pub(crate) fn raw_latest(self: &Arc<Self>) -> RawRead {
+        let replica = self.replica();
+        let latest = replica.latest();
+        RawRead::new(Arc::clone(self), replica, latest, None)
+    }
+
+    /// The owner's view of a version.
     pub fn read_at(self: &Arc<Self>, version: Version) -> Result<GraphRead, GraphError> {
+        self.raw_at(version).map(GraphRead::new)
+    }
+
+    pub(crate) fn raw_at(self: &Arc<Self>, version: Version) -> Result<RawRead, GraphError> {
         self.check_in_use()?;
         let replica = self.replica();
         replica.check_at_hand(version)?;
-        GraphRead::new(Arc::clone(self), replica, version, None).dated()
+        RawRead::new(Arc::clone(self), replica, version, None).dated()
     }
 
     /// The last version at or before an instant. The answer is final: on a leader, no commit will
@@ -405,7 +413,7 @@ impl Graph {
     ) -> impl Iterator<Item = Result<CommitRecord, GraphError>> + use<> {
         let replica = self.replica();
         let versions = from..replica.latest().next();
-        Commits::new(replica, versions, false, record_of)
+        CommitScan::new(replica, versions, false, record_of)
     }
 
     /// The commits that are steps of jobs, in their order.

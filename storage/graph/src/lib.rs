@@ -9,6 +9,7 @@
 //! | folder | subject |
 //! | --- | --- |
 //! | [`read`], [`transaction`], [`bulk`] | views of one version, transactions and bulk loads |
+//! | `view`, [`visibility`] | the public view, and what it shows to a restricted caller |
 //! | [`value`] | values, their order, and columns of them |
 //! | `log` | log entries, how a leader orders commits, and how a replica applies them |
 //! | `store` | the key-value store and the layout of every row |
@@ -33,13 +34,14 @@ mod store;
 pub mod transaction;
 mod valid_time;
 pub mod value;
+mod view;
+pub mod visibility;
 
 pub use bulk::BulkLoader;
 pub use error::{ApplyError, CommitError, GraphError};
 pub use graph::{Applied, CommitRecord, Genesis, Graph, GraphOptions};
 pub use image::{ImageMemory, ImageOptions, ImageStatistics};
 pub use log::commit::{CommitHeader, CommitInfo, Committed, JobStep};
-pub use log::commit_scan::Commits;
 pub use log::outcomes::CommitOutcome;
 pub use log::provenance::Provenance;
 pub use log::touched::TouchedCursor;
@@ -74,3 +76,4 @@ pub use value::column;
 pub use value::column::{Bitmap, Column, IntegerSum, NULL_CODE};
 pub use value::condition::{Condition, Filter};
 pub use value::curve::PointBox;
+pub use view::{ASSUMED_NODES, ASSUMED_NODES_OF_LABEL, Commits};

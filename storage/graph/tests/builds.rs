@@ -177,7 +177,7 @@ fn a_populating_index_is_used_by_nobody_and_answers_from_the_last_step_on() {
             &mut Vec::new(),
         );
         assert!(matches!(seek, Err(GraphError::IndexNotCovering { .. })));
-        assert!(read.estimates().indexes.is_empty());
+        assert!(read.estimates().unwrap().indexes.is_empty());
         let builds = people.graph.index_builds();
         assert!((builds[0].done - done).abs() < 1e-9);
         assert!(!people.graph.await_index(None, Duration::ZERO).unwrap());
@@ -286,7 +286,7 @@ fn an_index_built_while_threads_write_has_the_rows_of_the_nodes() {
                 people.check_at(version);
                 version = Version(version.0 + 7);
             }
-            let count = people.graph.read_latest().estimates();
+            let count = people.graph.read_latest().estimates().unwrap();
             assert_eq!(count.indexes.len(), 1);
             people.drop_index();
         }
@@ -486,7 +486,7 @@ fn a_bulk_batch_amid_a_build_is_indexed_once() {
     while people.graph.build_step(few(10)).unwrap() {}
     people.check_at(people.graph.latest());
     let read = people.graph.read_latest();
-    let estimates = read.estimates();
+    let estimates = read.estimates().unwrap();
     assert_eq!(estimates.indexes.values().next().unwrap().entries, 66);
     assert_eq!(people.row_count(), 66);
 }

@@ -165,7 +165,7 @@ fn a_bulk_load_makes_the_graph_that_transactions_make() {
             let read = graph.read_latest();
             assert_eq!(read.count_nodes(None).unwrap(), 2 * PEOPLE as u64);
             assert_eq!(read.count_relationships(None).unwrap(), 3 * PEOPLE as u64);
-            assert_eq!(read.estimates().indexes.len(), 1);
+            assert_eq!(read.estimates().unwrap().indexes.len(), 1);
         }
         bulk.verify().unwrap();
     }

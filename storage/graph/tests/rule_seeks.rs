@@ -128,7 +128,7 @@ fn bulk_loads_fill_indexes() {
     assert_eq!(seek(&read, indexed.by_values, &sought).len(), 1);
     let before = indexed.graph.read_at(Version(2)).unwrap();
     assert!(seek(&before, indexed.by_values, &sought).is_empty());
-    let estimates = read.estimates();
+    let estimates = read.estimates().unwrap();
     let estimate = &estimates.indexes[&indexed.by_values];
     assert_eq!(estimate.entries, 20_000);
     assert!(estimate.distinct.iter().all(|distinct| *distinct > 1_000));

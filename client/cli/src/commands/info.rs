@@ -131,7 +131,6 @@ impl Facts {
 
     fn all(&self, database: &Database) -> Result<Vec<(String, Value)>, Failure> {
         let read = self.graph.read_latest();
-        let catalog = read.catalog();
         let oldest = match self.version {
             Version(0) => Value::Null,
             _ => Value::from(format_instant(self.graph.oldest_time()?)),
@@ -144,14 +143,14 @@ impl Facts {
             ("disk bytes".to_owned(), self.disk_bytes.clone()),
             ("nodes".to_owned(), int(self.nodes)),
         ];
-        for (label, name) in catalog.labels() {
+        for (label, name) in read.label_names()? {
             facts.push((
                 format!("nodes :{name}"),
                 int(read.count_nodes(Some(label))?),
             ));
         }
         facts.push(("relationships".to_owned(), int(self.relationships)));
-        for (type_id, name) in catalog.relationship_types() {
+        for (type_id, name) in read.type_names()? {
             let count = read.count_relationships(Some(type_id))?;
             facts.push((format!("relationships :{name}"), int(count)));
         }

@@ -5,10 +5,13 @@
 //! what the plan does and not on what the text looks like, before anything of it runs.
 
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use retrograph_cypher::ast::{
     Clause, ExpressionKind, ProcedureCall, Query, SchemaCommand, StatementBody,
 };
+use retrograph_graph::Graph;
+use retrograph_graph::visibility::Visibility;
 
 use super::access::Access;
 use super::administration::procedure;
@@ -140,6 +143,17 @@ pub trait Authorizer: Debug + Send + Sync {
     /// # Errors
     /// If not, and why.
     fn authorize(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal>;
+
+    /// What the caller may see and change of a graph; `None` if that is all of it.
+    ///
+    /// The engine asks before it plans a statement, and again after it has chosen the version to read. The answer has to
+    /// follow a policy that is at least as new as the graph's latest version at the time of the call.
+    ///
+    /// # Errors
+    /// It cannot be decided. The statement then fails.
+    fn view(&self, _graph: &Arc<Graph>) -> Result<Option<Arc<Visibility>>, Refusal> {
+        Ok(None)
+    }
 
     /// Whether the caller is told that there is a database.
     fn may_see(&self, database: &str) -> bool;

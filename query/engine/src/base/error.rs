@@ -278,6 +278,9 @@ impl From<GraphError> for QueryError {
                 RuntimeKind::ConstraintValidationFailed,
                 "UniquenessViolation",
             ),
+            GraphError::HiddenConflict => {
+                (RuntimeKind::ConstraintValidationFailed, "HiddenConflict")
+            }
             GraphError::PropertyMissing { .. } => (
                 RuntimeKind::ConstraintValidationFailed,
                 "PropertyExistenceViolation",

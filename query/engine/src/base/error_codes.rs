@@ -98,7 +98,9 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
             ErrorCode::SchemaExists
         }
         GraphError::NoSuchSchema { .. } => ErrorCode::SchemaNotFound,
-        GraphError::SchemaAndData => ErrorCode::Forbidden,
+        GraphError::SchemaAndData | GraphError::Denied(_) | GraphError::Restricted(_) => {
+            ErrorCode::Forbidden
+        }
         GraphError::Encode(_) => ErrorCode::TypeError,
         GraphError::NotLeading { .. } => ErrorCode::NotLeading,
         // Who tries again finds out what became of the graph.

@@ -110,6 +110,17 @@ pub struct StepProfile {
     pub passed: u64,
 }
 
+impl StepProfile {
+    /// Leaves only the rows and the time.
+    pub(crate) fn forget_work(&mut self) {
+        *self = Self {
+            rows: self.rows,
+            time: self.time,
+            ..Self::default()
+        };
+    }
+}
+
 /// What was tried beside the plan of a query that ran long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TrialsProfile {

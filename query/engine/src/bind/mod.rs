@@ -506,7 +506,9 @@ impl<'a> Binder<'a> {
     }
 
     fn warn_unknown(&mut self, kind: NameKind, name: &ast::Identifier) {
-        if !self.known_names.insert((kind as u8, name.name.clone())) {
+        // The absence of this warning would tell a restricted caller that a hidden element has the name.
+        if self.schema.is_restricted() || !self.known_names.insert((kind as u8, name.name.clone()))
+        {
             return;
         }
         let (detail, message) = match kind {

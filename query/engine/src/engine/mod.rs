@@ -35,6 +35,7 @@ use prepared::{Prepared, Request};
 use retrograph_admission::{Cores, Reservation};
 use retrograph_cypher::ast::StatementMode;
 use retrograph_graph::ids::Version;
+use retrograph_graph::visibility::Visibility;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 use run::Run;
 pub use settings::EngineSettings;
@@ -55,6 +56,7 @@ use crate::base::host_info::{Caller, HostInfo, Servers};
 use crate::base::needs::Effect;
 use crate::base::output::RowSink;
 use crate::base::planner_statistics::Answers;
+use crate::base::restriction;
 use crate::base::summary::Summary;
 use crate::exec::context::{Limits, read_only};
 use crate::functions::{Procedure, Procedures};
@@ -360,10 +362,18 @@ impl Engine {
         let started = Instant::now();
         graph.check_in_use()?;
         authorize_text(options, text)?;
+        let visibility = restriction::visibility(options.authorizer.as_deref(), graph)?;
+        let visibility = visibility.as_ref();
         let (mut prepared, mut is_plan_cached) = match &options.answers {
-            None => self.prepare(graph, text, options)?,
+            None => self.prepare(graph, visibility, text, options)?,
             Some(told) => {
-                let prepared = self.compile(graph, text, graph.schema_epoch(), told, options)?;
+                let prepared = self.compile(
+                    (graph, visibility),
+                    text,
+                    graph.schema_epoch(),
+                    told,
+                    options,
+                )?;
                 (Arc::new(prepared), false)
             }
         };
@@ -374,7 +384,7 @@ impl Engine {
             let epoch = graph.schema_epoch();
             copy.catch_up()?;
             if graph.schema_epoch() != epoch {
-                (prepared, is_plan_cached) = self.prepare(graph, text, options)?;
+                (prepared, is_plan_cached) = self.prepare(graph, visibility, text, options)?;
             }
         }
         scope.prepared = Some(Arc::clone(&prepared));
@@ -490,7 +500,8 @@ impl Engine {
         let graph = &transaction.graph;
         graph.check_in_use()?;
         authorize_text(begun_with, text)?;
-        let (prepared, is_plan_cached) = self.prepare(graph, text, options)?;
+        let visibility = restriction::visibility(begun_with.authorizer.as_deref(), graph)?;
+        let (prepared, is_plan_cached) = self.prepare(graph, visibility.as_ref(), text, options)?;
         scope.prepared = Some(Arc::clone(&prepared));
         let compiled = Instant::now();
         let trace = options.trace.as_deref();
@@ -558,7 +569,7 @@ impl Engine {
         graph: &Arc<Graph>,
         text: &str,
     ) -> Result<Vec<&'static str>, QueryError> {
-        let (prepared, _) = self.prepare(graph, text, &RunOptions::default())?;
+        let (prepared, _) = self.prepare(graph, None, text, &RunOptions::default())?;
         Ok(prepared
             .plan
             .corrected
@@ -577,29 +588,33 @@ impl Engine {
     fn prepare(
         &self,
         graph: &Arc<Graph>,
+        visibility: Option<&Arc<Visibility>>,
         text: &str,
         options: &RunOptions,
     ) -> Result<(Arc<Prepared>, bool), QueryError> {
         let epoch = graph.schema_epoch();
-        self.cache.get(graph, text, epoch, || {
+        self.cache.get(graph, text, visibility, epoch, || {
             let told = Answers {
                 disabled: self.disabled_rules.read().of_planner(),
                 ..Answers::default()
             };
-            self.compile(graph, text, epoch, &told, options)
+            self.compile((graph, visibility), text, epoch, &told, options)
         })
     }
 
     fn compile(
         &self,
-        graph: &Arc<Graph>,
+        (graph, visibility): (&Arc<Graph>, Option<&Arc<Visibility>>),
         text: &str,
         epoch: u64,
         told: &Answers,
         options: &RunOptions,
     ) -> Result<Prepared, QueryError> {
         let limits = self.limits(options, None, Instant::now());
-        self.request(graph, text, told, &limits, |request| {
+        let read = graph.read_latest();
+        let present = read.version();
+        let read = restriction::apply(read, visibility.map(|it| &**it), present)?;
+        self.request(&read, text, told, &limits, |request| {
             Prepared::new(request, epoch)
         })
     }
@@ -607,7 +622,7 @@ impl Engine {
     /// Has the planner go through a text.
     fn request<T>(
         &self,
-        graph: &Arc<Graph>,
+        read: &GraphRead,
         text: &str,
         told: &Answers,
         limits: &Limits,
@@ -616,7 +631,7 @@ impl Engine {
         let procedures = Arc::clone(&self.procedures.read());
         plan(Request {
             text,
-            read: &graph.read_latest(),
+            read,
             procedures: &procedures,
             // A replay plans by the rules of the first run, whichever are switched off now.
             rules: RuleSettings {

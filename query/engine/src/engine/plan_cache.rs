@@ -1,6 +1,6 @@
 //! The plan cache.
 //!
-//! Plans are kept by graph and text. A plan names labels, types and keys by tokens that are never
+//! Plans are kept by graph, text and the caller's visibility. A plan names labels, types and keys by tokens that are never
 //! reused and holds no version, so it stays right until the schema changes: each carries the schema
 //! epoch for which it was made. Texts that are compiled at the same time are compiled once. Over its
 //! budget the cache forgets what was used least recently. Texts that hold passwords are not kept.
@@ -12,6 +12,7 @@ use std::sync::{Arc, Weak};
 use hashbrown::HashTable;
 use parking_lot::{Mutex, RwLock};
 use retrograph_graph::Graph;
+use retrograph_graph::visibility::Visibility;
 
 use super::prepared::Prepared;
 use crate::base::error::QueryError;
@@ -21,6 +22,8 @@ struct Entry {
     /// Keeps the address of the graph from being used again.
     graph: Weak<Graph>,
     text: Box<str>,
+    /// That of the restricted callers who share the plan.
+    visibility: Option<Arc<Visibility>>,
     hash: u64,
     used: AtomicU64,
     /// Held while compiling, so that others wait for the result.
@@ -88,6 +91,7 @@ impl PlanCache {
         &self,
         graph: &Arc<Graph>,
         text: &str,
+        visibility: Option<&Arc<Visibility>>,
         epoch: u64,
         compile: impl FnOnce() -> Result<Prepared, QueryError>,
     ) -> Result<(Arc<Prepared>, bool), QueryError> {
@@ -95,8 +99,15 @@ impl PlanCache {
         let mut state = self.hasher.build_hasher();
         address.hash(&mut state);
         state.write(text.as_bytes());
+        if let Some(visibility) = visibility {
+            visibility.hash(&mut state);
+        }
         let hash = state.finish();
-        let is_same = |entry: &Arc<Entry>| *entry.text == *text && entry.graph.as_ptr() == address;
+        let is_same = |entry: &Arc<Entry>| {
+            *entry.text == *text
+                && entry.graph.as_ptr() == address
+                && entry.visibility.as_ref() == visibility
+        };
         let known = self.entries.read().table.find(hash, is_same).cloned();
         let entry = known.unwrap_or_else(|| {
             let mut entries = self.entries.write();
@@ -106,6 +117,7 @@ impl PlanCache {
             let entry = Arc::new(Entry {
                 graph: Arc::downgrade(graph),
                 text: text.into(),
+                visibility: visibility.cloned(),
                 hash,
                 used: AtomicU64::new(0),
                 plan: Mutex::new(None),

@@ -48,6 +48,8 @@ pub(crate) struct Prepared {
     pub(crate) rules: RuleSettings,
     /// The rules that have shaped the plan.
     pub(crate) applied: RuleSet,
+    /// Whether it was planned for a restricted caller, who is not told how much work the store did.
+    pub(crate) is_restricted: bool,
     /// EXPLAIN or PROFILE.
     pub(crate) mode: Option<StatementMode>,
     /// The names of the columns.
@@ -188,7 +190,8 @@ impl Prepared {
         // The steps of a query that only reads are not run in two parts: a LIMIT among the last may spare the first their work.
         let has_part_to_try = repeats != Repeats::Never || plan.access != Access::Read;
         let took_us = u64::try_from(clock.now().0.saturating_sub(began_us)).unwrap_or_default();
-        let may_be_replaced = plan.has_other_orders && has_part_to_try && !plan.is_secret;
+        let may_be_replaced =
+            plan.has_other_orders && has_part_to_try && !plan.is_secret && !read.is_restricted();
         Ok(Self {
             repeats,
             is_ordered,
@@ -197,6 +200,7 @@ impl Prepared {
             reading: determinism::steps_that_repeat(&mut plan.pipeline),
             answers: (repeats == Repeats::WithSamePlan).then_some(answers),
             text: Concealed::of(text).text().into(),
+            is_restricted: read.is_restricted(),
             mode: statement.mode,
             columns: plan
                 .columns

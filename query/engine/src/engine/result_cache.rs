@@ -47,11 +47,12 @@ impl Question {
     /// The question of a statement to a view; none if the answer may be another one next time.
     pub fn of(prepared: &Prepared, read: &GraphRead, parameters: &[Value]) -> Option<Self> {
         let is_lasting = read.is_dated()
+            && !read.is_restricted()
             && prepared.follows_from_state
             && prepared.mode.is_none()
             && !prepared.slots.is_empty()
             && !prepared.plan.is_secret;
-        let identity = is_lasting.then(|| read.graph().identity())??;
+        let identity = is_lasting.then(|| read.identity())??;
         let mut bytes = Vec::new();
         for (place, value) in (0..).zip(parameters) {
             if prepared.plan.moment_parameter != Some(place) {

@@ -9,6 +9,7 @@ use retrograph_cypher::Detail;
 use retrograph_cypher::ast::StatementMode;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
+use retrograph_graph::visibility::Visibility;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 
 use super::adaptive::Trials;
@@ -22,6 +23,7 @@ use crate::base::determinism::{Circumstances, Drawn, Repeats};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
+use crate::base::restriction;
 use crate::base::summary::{Consistency, Counters, StepProfile, Summary, TrialsProfile};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
@@ -110,8 +112,7 @@ impl Run<'_> {
         }
         if prepared.plan.commits {
             check_commit(&options.commit)?;
-            let read = graph.read_latest();
-            self.admit(read.version())?;
+            let read = self.admitted(graph, graph.read_latest())?;
             let read_at = prepared.moment(&read)?;
             let outcome = self.execute(read, None, [now, now], &mut deliver(sink))?;
             let at = outcome.committed.map(|last| (last.version, last.time));
@@ -130,7 +131,7 @@ impl Run<'_> {
                 }
                 (read, _) => read?,
             };
-            self.admit(read.version())?;
+            let read = self.admitted(graph, read)?;
             let read_at = Some(prepared.moment(&read)?);
             let outcome = self.answer(read, [now, self.circumstances.transaction_us], sink)?;
             return Ok(self.summary(Some(outcome), read_at));
@@ -190,8 +191,7 @@ impl Run<'_> {
             Inner::Read(_) if !is_reading => Err(read_only()),
             Inner::Read(read) => {
                 prepared.announce(sink)?;
-                let read = self.resolve(read.clone(), now)?;
-                self.admit(read.version())?;
+                let read = self.admitted(graph, self.resolve(read.clone(), now)?)?;
                 let at = Some(prepared.moment(&read)?);
                 let outcome = self.answer(read, times, sink)?;
                 Ok(self.summary(Some(outcome), at))
@@ -199,8 +199,7 @@ impl Run<'_> {
             Inner::Write(_) if is_reading && prepared.plan.view.is_some() => {
                 // A past view is the same for all and needs no certification.
                 prepared.announce(sink)?;
-                let read = self.resolve(graph.read_latest(), now)?;
-                self.admit(read.version())?;
+                let read = self.admitted(graph, self.resolve(graph.read_latest(), now)?)?;
                 let at = Some(prepared.moment(&read)?);
                 let outcome = self.execute(read, None, times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), at))
@@ -216,7 +215,7 @@ impl Run<'_> {
                 };
                 prepared.announce(sink)?;
                 let inner = inner.read();
-                self.admit(inner.view())?;
+                inner.restrict(self.admit(graph, inner.view())?);
                 let writes = (&*inner, &transaction.reservation);
                 let outcome = self.statement(writes, Some(statement), times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), None))
@@ -224,16 +223,27 @@ impl Run<'_> {
         }
     }
 
-    /// In a cluster, decides again whether the caller may run the statement, by rights that are at least as new as
-    /// the version that it is about to read.
-    fn admit(&self, seen: Version) -> Result<(), QueryError> {
-        let Some(copy) = &self.options.catch_up else {
-            return Ok(());
-        };
-        if !copy.is_cleared() {
-            self.limits.wait(|| copy.clear(seen))??;
+    /// Decides what the caller may see of a version that the statement is about to read. In a cluster it first decides again
+    /// whether the caller may run the statement, by rights that are at least as new as that version.
+    fn admit(
+        &self,
+        graph: &Arc<Graph>,
+        seen: Version,
+    ) -> Result<Option<Arc<Visibility>>, QueryError> {
+        if let Some(copy) = &self.options.catch_up {
+            if !copy.is_cleared() {
+                self.limits.wait(|| copy.clear(seen))??;
+            }
+            super::authorize(self.options, self.prepared)?;
         }
-        super::authorize(self.options, self.prepared).map(drop)
+        restriction::visibility(self.options.authorizer.as_deref(), graph)
+    }
+
+    /// Turns the owner's view into the caller's, if the caller is [admitted](Self::admit).
+    fn admitted(&self, graph: &Arc<Graph>, read: GraphRead) -> Result<GraphRead, QueryError> {
+        let present = restriction::present(&read);
+        let visibility = self.admit(graph, read.version())?;
+        restriction::apply(read, visibility.as_deref(), present)
     }
 
     /// The view that the options name. An instant that the graph has not reached waits for the log.
@@ -576,10 +586,8 @@ impl Run<'_> {
         if options.spares_past {
             transaction.spare_past();
         }
-        if let Err(error) = self.admit(transaction.view()) {
-            transaction.rollback();
-            return Err(error);
-        }
+        let visibility = self.admit(graph, transaction.view())?;
+        transaction.restrict(visibility.clone());
         let reservation = self.limits.account.reservation();
         let mut held: Vec<Value> = Vec::new();
         let mut bytes = 0;
@@ -632,7 +640,9 @@ impl Run<'_> {
             ticket.leave();
         }
         if !held.is_empty() {
-            outcome.views.reads[0] = graph.read_at(committed.version)?;
+            let read = graph.read_at(committed.version)?;
+            outcome.views.reads[0] =
+                restriction::apply(read, visibility.as_deref(), committed.version)?;
             for row in held.chunks(width) {
                 if sink.row(row, &outcome.views)? == Control::Stop {
                     break;
@@ -647,12 +657,20 @@ impl Run<'_> {
         let valid_at = outcome
             .as_ref()
             .and_then(|outcome| outcome.views.get(0).valid_instant());
-        let (rows, counters, profile, trials, alternative) = match outcome {
+        let (rows, counters, mut profile, trials, alternative) = match outcome {
             Some(it) => (it.rows, it.counters, it.profile, it.trials, it.alternative),
             None => Default::default(),
         };
         let prepared = alternative.as_deref().unwrap_or(self.prepared);
-        let rules = prepared.applied | self.rules.applied();
+        let mut rules = prepared.applied;
+        // What the executor did depends on hidden data, too.
+        match prepared.is_restricted {
+            false => rules = rules | self.rules.applied(),
+            true => profile
+                .iter_mut()
+                .flatten()
+                .for_each(StepProfile::forget_work),
+        }
         let plan = prepared.mode.map(|_| {
             let table = explain::render_after(trials, &prepared.plan, profile.as_deref());
             explain::with_rules(table, rules)

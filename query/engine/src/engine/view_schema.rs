@@ -5,9 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_graph::ids::{KeyId, LabelId, TypeId};
-use retrograph_graph::{Estimates, GraphRead, IndexSort, ReadCatalog, RuleKind, Target};
+use retrograph_graph::{
+    ASSUMED_NODES_OF_LABEL, Estimates, GraphError, GraphRead, IndexEstimate, IndexSort,
+    ReadCatalog, RuleDefinition, RuleKind, Target,
+};
 
-use crate::plan::schema::{IndexInfo, NameKind, RowsInfo, Schema};
+use crate::plan::schema::{
+    ASSUMED_RELATIONSHIPS, ASSUMED_RELATIONSHIPS_OF_TYPE, IndexInfo, NameKind, RowsInfo, Schema,
+};
 use crate::rules::Stress;
 
 /// The labels of some nodes, and what share of them has each.
@@ -16,7 +21,8 @@ type Shares = BTreeMap<LabelId, f64>;
 /// The schema of a view as the binder and the planner see it.
 pub(super) struct ViewSchema {
     catalog: ReadCatalog,
-    estimates: Estimates,
+    /// `None` for a restricted caller, whose plans are made from constants.
+    estimates: Option<Estimates>,
     read: GraphRead,
     stress: Stress,
     /// Those of types that have been asked for, as a plan asks for the same ones time and again.
@@ -29,15 +35,39 @@ const NEARLY_ALL: f64 = 0.95;
 /// The share of a label that none of a sample of ends has, at most.
 const MISSED: f64 = 0.01;
 
+/// For a restricted caller, so many elements are assumed to have each value of an index that is not unique.
+const ASSUMED_ROWS_PER_VALUE: u64 = 10;
+
 impl ViewSchema {
     pub(super) fn new(read: &GraphRead, stress: Stress) -> Self {
         Self {
-            stress,
+            // Names that do not exist would keep their assumed counts, and so differ from the others.
+            stress: if read.is_restricted() {
+                Stress::default()
+            } else {
+                stress
+            },
             catalog: read.catalog(),
             estimates: read.estimates(),
             read: read.clone(),
             end_labels: RefCell::default(),
         }
+    }
+
+    fn index_estimate(&self, rule: &RuleDefinition) -> IndexEstimate {
+        let Some(estimates) = &self.estimates else {
+            let entries = ASSUMED_NODES_OF_LABEL;
+            let distinct = if rule.kind.is_unique() {
+                entries
+            } else {
+                entries / ASSUMED_ROWS_PER_VALUE
+            };
+            return IndexEstimate {
+                entries,
+                distinct: vec![distinct; rule.keys.len()],
+            };
+        };
+        estimates.indexes.get(&rule.id).cloned().unwrap_or_default()
     }
 
     /// Answers a question about the labels at which relationships of a type start, or else end, if there are any.
@@ -61,6 +91,10 @@ fn doubled(count: u64, times: u8) -> u64 {
 }
 
 impl Schema for ViewSchema {
+    fn is_restricted(&self) -> bool {
+        self.read.is_restricted()
+    }
+
     fn label(&self, name: &str) -> Option<LabelId> {
         self.catalog.label(name)
     }
@@ -74,36 +108,25 @@ impl Schema for ViewSchema {
     }
 
     fn names(&self, kind: NameKind) -> Vec<Arc<str>> {
+        fn names<T>(all: Result<Vec<(T, Arc<str>)>, GraphError>) -> Vec<Arc<str>> {
+            all.into_iter().flatten().map(|(_, name)| name).collect()
+        }
         match kind {
-            NameKind::Label => self
-                .catalog
-                .labels()
-                .into_iter()
-                .map(|(_, name)| name)
-                .collect(),
-            NameKind::RelationshipType => self
-                .catalog
-                .relationship_types()
-                .into_iter()
-                .map(|(_, name)| name)
-                .collect(),
-            NameKind::Key => self
-                .catalog
-                .keys()
-                .into_iter()
-                .map(|(_, name)| name)
-                .collect(),
+            NameKind::Label => names(self.read.label_names()),
+            NameKind::RelationshipType => names(self.read.type_names()),
+            NameKind::Key => names(self.read.key_names()),
         }
     }
 
     fn index(&self, label: LabelId, key: KeyId) -> Option<IndexInfo> {
         let index = self.catalog.index_on(label, key)?;
-        let estimate = self.estimates.indexes.get(&index.id);
+        let estimate = self.index_estimate(&index);
         Some(IndexInfo {
             id: index.id,
             is_unique: index.kind.is_unique(),
             distinct_values: estimate
-                .and_then(|estimate| estimate.distinct.last())
+                .distinct
+                .last()
                 .map_or(0, |count| doubled(*count, self.stress.node_doublings)),
         })
     }
@@ -116,8 +139,7 @@ impl Schema for ViewSchema {
             // Those on one property of nodes are what `index` gives.
             .filter(|rule| rule.one_property().is_none())
             .map(|rule| {
-                let estimate = self.estimates.indexes.get(&rule.id).cloned();
-                let estimate = estimate.unwrap_or_default();
+                let estimate = self.index_estimate(&rule);
                 RowsInfo {
                     id: rule.id,
                     sort: match rule.kind {
@@ -134,14 +156,12 @@ impl Schema for ViewSchema {
     }
 
     fn nodes(&self, label: Option<LabelId>) -> u64 {
-        let count = match label {
-            None => self.estimates.nodes,
-            Some(label) => self
-                .estimates
-                .nodes_by_label
-                .get(&label)
-                .copied()
-                .unwrap_or(0),
+        let count = match (&self.estimates, label) {
+            (None, _) => self.read.estimate_nodes(label),
+            (Some(estimates), None) => estimates.nodes,
+            (Some(estimates), Some(label)) => {
+                estimates.nodes_by_label.get(&label).copied().unwrap_or(0)
+            }
         };
         doubled(count, self.stress.node_doublings)
     }
@@ -150,17 +170,19 @@ impl Schema for ViewSchema {
         // All nodes never have fewer than those of a label, which is all that a plan asks.
         let Some(label) = label else { return u64::MAX };
         match self.read.churn(label) {
-            Ok(churn) => (churn.nodes_ever as f64 * churn.versions_per_node) as u64,
+            Ok(None) => u64::MAX,
+            Ok(Some(churn)) => (churn.nodes_ever as f64 * churn.versions_per_node) as u64,
             // As for the labels of ends.
             Err(_) => self.nodes(Some(label)),
         }
     }
 
     fn relationships(&self, type_id: Option<TypeId>) -> u64 {
-        let count = match type_id {
-            None => self.estimates.relationships,
-            Some(id) => self
-                .estimates
+        let count = match (&self.estimates, type_id) {
+            (None, None) => ASSUMED_RELATIONSHIPS,
+            (None, Some(_)) => ASSUMED_RELATIONSHIPS_OF_TYPE,
+            (Some(estimates), None) => estimates.relationships,
+            (Some(estimates), Some(id)) => estimates
                 .relationships_by_type
                 .get(&id)
                 .copied()

@@ -3,12 +3,13 @@
 //! All from counts of labels, types and distinct index values; properties are taken to be
 //! independent. Wrong estimates cost time, never rows.
 
+use retrograph_graph::ASSUMED_NODES_OF_LABEL;
 use retrograph_graph::ids::Direction;
 
 use super::query_graph::Length;
 use crate::plan::expression::{Comparison, Expression, LabelToken, StringTest, TypeToken};
 use crate::plan::path_program::{Hop, PathProgram, Select};
-use crate::plan::schema::Schema;
+use crate::plan::schema::{ASSUMED_RELATIONSHIPS_OF_TYPE, Schema};
 use crate::plan::slots::SlotSet;
 use crate::plan::visit::children;
 use crate::rules::Edition;
@@ -38,9 +39,14 @@ pub fn nodes(schema: &dyn Schema) -> f64 {
     (schema.nodes(None) as f64).max(1.0)
 }
 
-/// The number of nodes with a label; none for a label that does not exist.
+/// The number of nodes with a label; none for a label that is known not to exist.
 pub fn nodes_with(schema: &dyn Schema, label: &LabelToken) -> f64 {
-    label.id.map_or(0.0, |id| schema.nodes(Some(id)) as f64)
+    let unknown = if schema.is_restricted() {
+        ASSUMED_NODES_OF_LABEL
+    } else {
+        0
+    };
+    label.id.map_or(unknown, |id| schema.nodes(Some(id))) as f64
 }
 
 /// The number of relationships of these types, all if empty.
@@ -48,7 +54,16 @@ pub fn relationships(schema: &dyn Schema, types: &[TypeToken]) -> f64 {
     if types.is_empty() {
         return schema.relationships(None) as f64;
     }
-    let count = |token: &TypeToken| token.id.map_or(0, |id| schema.relationships(Some(id)));
+    let unknown = if schema.is_restricted() {
+        ASSUMED_RELATIONSHIPS_OF_TYPE
+    } else {
+        0
+    };
+    let count = |token: &TypeToken| {
+        token
+            .id
+            .map_or(unknown, |id| schema.relationships(Some(id)))
+    };
     types.iter().map(count).sum::<u64>() as f64
 }
 

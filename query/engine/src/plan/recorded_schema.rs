@@ -46,6 +46,10 @@ impl Schema for NotedSchema<'_> {
         self.given.alternative
     }
 
+    fn is_restricted(&self) -> bool {
+        self.schema.is_restricted()
+    }
+
     fn label(&self, name: &str) -> Option<LabelId> {
         self.schema.label(name)
     }

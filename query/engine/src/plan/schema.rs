@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use retrograph_graph::ids::{IndexId, KeyId, LabelId, TypeId};
-use retrograph_graph::{IndexSort, Target};
+use retrograph_graph::{ASSUMED_NODES, IndexSort, Target};
 
 use crate::base::planner_statistics::Alternative;
 use crate::rules::Edition;
@@ -60,6 +60,10 @@ pub trait Schema {
     fn alternative(&self) -> Option<Alternative> {
         None
     }
+    /// Whether the caller is restricted by a policy. Counts are then constants, and a plan must not show whether a name exists.
+    fn is_restricted(&self) -> bool {
+        false
+    }
     /// The token of a label.
     fn label(&self, name: &str) -> Option<LabelId>;
     /// The token of a relationship type.
@@ -91,3 +95,9 @@ pub trait Schema {
         None
     }
 }
+
+/// The number of relationships that is assumed for a restricted caller.
+pub(crate) const ASSUMED_RELATIONSHIPS: u64 = 8 * ASSUMED_NODES;
+
+/// The number of relationships of each type that is assumed for a restricted caller.
+pub(crate) const ASSUMED_RELATIONSHIPS_OF_TYPE: u64 = 2 * ASSUMED_NODES;

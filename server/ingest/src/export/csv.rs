@@ -243,7 +243,7 @@ pub fn export_csv(
     directory: &Path,
     formulas: Formulas,
 ) -> Result<ExportReport, ExportError> {
-    let names = Names::of(read);
+    let names = Names::of(read)?;
     let (mut node_columns, mut relationship_columns) =
         (Columns::new(formulas), Columns::new(formulas));
     read.pass_nodes(|_, data| {

@@ -65,7 +65,7 @@ struct Step {
 
 impl Step {
     fn write(&self, touched: &[ElementId], out: &mut dyn Write) -> Result<(), ExportError> {
-        let names = Names::of(&self.after);
+        let names = Names::of(&self.after)?;
         let nodes = || {
             touched.iter().filter_map(|element| match element {
                 ElementId::Node(node) => Some(*node),
@@ -106,7 +106,7 @@ impl Step {
     }
 
     fn write_periods(&self, touched: &[ElementId], out: &mut dyn Write) -> Result<(), ExportError> {
-        let (names, catalog) = (Names::of(&self.after), self.after.catalog());
+        let (names, catalog) = (Names::of(&self.after)?, self.after.catalog());
         // In the order of `write`: relationships end, nodes end, nodes hold, relationships hold.
         for (holds, of_nodes) in [(false, false), (false, true), (true, true), (true, false)] {
             for &element in touched

@@ -14,14 +14,13 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+pub use csv::{Formulas, export_csv, is_formula};
+pub use history::export_history;
+pub use line::Line;
 use retrograph_engine::schema_statements;
 use retrograph_graph::ids::{KeyId, TypeId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphError, GraphRead, NodeData, ReadCatalog};
-
-pub use csv::{Formulas, export_csv, is_formula};
-pub use history::export_history;
-pub use line::Line;
 pub use times::export_times;
 
 /// What was exported.
@@ -77,11 +76,11 @@ struct Names {
 }
 
 impl Names {
-    fn of(read: &GraphRead) -> Self {
-        Self {
+    fn of(read: &GraphRead) -> Result<Self, GraphError> {
+        Ok(Self {
             catalog: read.catalog(),
-            keys: read.catalog().keys().into_iter().collect(),
-        }
+            keys: read.key_names()?.into_iter().collect(),
+        })
     }
 
     fn labels(&self, node: &NodeData) -> Vec<Arc<str>> {
@@ -115,7 +114,7 @@ impl Names {
 /// # Errors
 /// If it cannot be read or written.
 pub fn export_jsonl(read: &GraphRead, out: &mut dyn Write) -> Result<ExportReport, ExportError> {
-    let names = Names::of(read);
+    let names = Names::of(read)?;
     let mut report = ExportReport::default();
     read.pass_nodes::<ExportError>(|node, data| {
         let properties = names.properties(data.properties()?);

@@ -21,7 +21,7 @@ const FIRST_INSTANT: SystemTime = SystemTime(-62_135_596_800_000_000);
 /// # Errors
 /// If it cannot be read or written.
 pub fn export_times(read: &GraphRead, out: &mut dyn Write) -> Result<ExportReport, ExportError> {
-    let names = Names::of(read);
+    let names = Names::of(read)?;
     let mut report = ExportReport::default();
     for node in read.nodes_since(Version(0), None)? {
         let is_written = write(read, node.into(), out, |held| {

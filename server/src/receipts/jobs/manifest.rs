@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use retrograph_engine::Needs;
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::types::Type;
-use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_engine::{Needs, QueryError, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 
@@ -58,7 +57,7 @@ pub(super) fn manifest(database: &Arc<Database>) -> Procedure {
             if steps.is_empty() {
                 return Ok(());
             }
-            let graph = Arc::clone(context.read.graph());
+            let graph = Arc::clone(context.read.graph_for("a manifest")?);
             let head = database.latest_head(&graph);
             let Some(head) = head.map_err(|error| error.of_query(None))? else {
                 return Ok(());
@@ -104,7 +103,7 @@ fn of_any(context: &CallContext<'_>, job: &str, first: u32) -> Result<Vec<Step>,
 
 fn of_import(context: &CallContext<'_>, job: &str, first: u32) -> Result<Vec<Step>, QueryError> {
     may_audit(context, NAME)?;
-    let graph = context.read.graph();
+    let graph = context.read.graph_for("a manifest")?;
     let mut found = Vec::new();
     for (version, step) in graph.job_steps()? {
         if *step.id == *job && step.sequence >= first.into() {
@@ -120,7 +119,7 @@ fn of_kind(
     (kind, job): (JobKind, &str),
     first: u32,
 ) -> Result<Vec<Step>, QueryError> {
-    let graph = context.read.graph();
+    let graph = context.read.graph_for("a manifest")?;
     let job = match kind {
         JobKind::Index => job_named(graph, job),
         _ => job.to_owned(),

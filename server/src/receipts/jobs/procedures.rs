@@ -7,8 +7,7 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure, instant_utc};
 use retrograph_engine::types::Type;
-use retrograph_engine::{Effect, Needs, Right};
-use retrograph_engine::{QueryError, Refusal, RuntimeError};
+use retrograph_engine::{Effect, Needs, QueryError, Refusal, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
@@ -83,7 +82,7 @@ fn list(database: &Arc<Database>) -> Procedure {
         0,
         &COLUMNS,
         Box::new(|database, context, _, sink| {
-            let graph = context.read.graph();
+            let graph = context.read.graph_for("a job")?;
             let mut jobs = BTreeMap::new();
             all_steps(graph, |step| {
                 if sees(context, &step) {
@@ -139,7 +138,7 @@ fn record(database: &Arc<Database>) -> Procedure {
         8,
         &[("step", Type::Integer)],
         Box::new(|database, context, arguments, sink| {
-            let graph = context.read.graph();
+            let graph = context.read.graph_for("a job")?;
             let number = |at: usize, most: u64| match arguments.get(at) {
                 Some(Value::Int(number @ 0..)) if number.cast_unsigned() <= most => {
                     Ok(number.cast_unsigned())
@@ -184,7 +183,7 @@ fn verify(database: &Arc<Database>) -> Procedure {
             ("remark", Type::String),
         ],
         Box::new(|database, context, arguments, sink| {
-            let (graph, job) = (context.read.graph(), text(arguments, 0));
+            let (graph, job) = (context.read.graph_for("a job")?, text(arguments, 0));
             let mut step = match last_step(graph, (JobKind::Verification, &job), 1)? {
                 None => verification::first(context, &job),
                 Some(last) => {
@@ -221,7 +220,7 @@ fn cancel(database: &Arc<Database>) -> Procedure {
         2,
         &[("step", Type::Integer)],
         Box::new(|database, context, arguments, sink| {
-            let (graph, kind) = (context.read.graph(), kind(arguments, 1)?);
+            let (graph, kind) = (context.read.graph_for("a job")?, kind(arguments, 1)?);
             if kind == JobKind::Index {
                 return Err(RuntimeError::argument("DROP INDEX ends the build of one").into());
             }

@@ -28,7 +28,7 @@ impl From<GraphError> for Stopped {
 
 /// The step with which a verification begins.
 pub(super) fn first(context: &CallContext<'_>, job: &str) -> JobStep {
-    let version = context.read.graph().latest().0;
+    let version = context.read.latest().0;
     JobStep {
         subject: "store".to_owned(),
         total: Some(version),
@@ -39,12 +39,12 @@ pub(super) fn first(context: &CallContext<'_>, job: &str) -> JobStep {
 /// Does the work of a step.
 pub(super) fn take(context: &CallContext<'_>, step: &mut JobStep) -> Result<(), QueryError> {
     let go_on = || (context.check)(0).map_err(Stopped::Query);
-    match check(context.read.graph(), step, &go_on) {
+    match check(context.read.graph_for("a verification")?, step, &go_on) {
         Ok(()) => Ok(()),
         Err(Stopped::Query(error)) => Err(error),
         // A graph that is gone, or whose copy was replaced, has nothing wrong with it.
         Err(Stopped::Graph(error)) => {
-            context.read.graph().check_in_use()?;
+            context.read.graph_for("a verification")?.check_in_use()?;
             (step.state, step.remark) = (JobState::Failed, Some(chain(&error)));
             Ok(())
         }

@@ -26,7 +26,7 @@ const BYTES_AT_ONCE: usize = 64 << 10;
 pub(crate) type ReadRow<T> = fn(CommitRow<'_>) -> Result<T, DecodeError>;
 
 /// Some commits of a graph. They end with the first error.
-pub struct Commits<T> {
+pub(crate) struct CommitScan<T> {
     replica: Arc<Replica>,
     /// Those that are not read yet.
     versions: Range<u64>,
@@ -36,7 +36,7 @@ pub struct Commits<T> {
     read: VecDeque<Result<T, GraphError>>,
 }
 
-impl<T> Commits<T> {
+impl<T> CommitScan<T> {
     pub(crate) fn new(
         replica: Arc<Replica>,
         versions: Range<Version>,
@@ -86,7 +86,7 @@ impl<T> Commits<T> {
     }
 }
 
-impl<T> Iterator for Commits<T> {
+impl<T> Iterator for CommitScan<T> {
     type Item = Result<T, GraphError>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -145,7 +145,7 @@ mod tests {
         }
         for (start, end) in [(0, 41), (1, 1), (9, 3), (6, 10), (7, 9), (8, 39)] {
             for is_descending in [false, true] {
-                let commits = Commits::new(
+                let commits = CommitScan::new(
                     graph.replica(),
                     Version(start)..Version(end),
                     is_descending,

@@ -329,6 +329,7 @@ impl Replica {
             version,
             rows: version,
             own: None,
+            rights: None,
         }
     }
 

@@ -43,6 +43,19 @@ impl TouchedCursor {
         Ok(cursor)
     }
 
+    /// A cursor over some elements, which are in its order.
+    pub(crate) fn of(version: Version, elements: &[ElementId]) -> Result<Self, DecodeError> {
+        let (mut touched, mut bytes) = (Touched::default(), Vec::new());
+        for element in elements {
+            match element {
+                ElementId::Node(id) => touched.nodes.push(*id),
+                ElementId::Relationship(id) => touched.relationships.push(*id),
+            }
+        }
+        touched.encode(&mut bytes);
+        Self::new(version, &bytes)
+    }
+
     /// Goes on behind an element.
     pub(crate) fn pass(&mut self, last: ElementId) -> Result<(), GraphError> {
         while self.current.is_some_and(|current| current <= last) {

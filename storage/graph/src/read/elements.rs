@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::scan::exceptions::places_of;
 use super::scan::key_sets::shown_keys;
 use super::valid_time::timeline_columns::Verdict;
-use super::{GraphRead, Result, ends_of, not_a_relationship, place};
+use super::{RawRead, Result, ends_of, not_a_relationship, place};
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::log::provenance::{PROVENANCE_KEY, Provenance};
 use crate::log::replica::Replica;
@@ -17,25 +17,25 @@ use crate::store::rows::label_prefix;
 use crate::transaction::footprint::IdFact;
 use crate::transaction::overlay::Seen;
 use crate::valid_time::timeline::columns::column_value;
-use crate::valid_time::timeline::shown;
+use crate::valid_time::timeline::{TIMELINE_KEY, shown};
 use crate::value::Value;
 
 /// Where the content of an element comes from.
 #[derive(Clone, Debug)]
-enum Source {
+pub(crate) enum Source {
     Record(Record),
     Own(Arc<ElementState>),
 }
 
 impl Source {
-    fn property(&self, key: KeyId) -> Result<Value> {
+    pub(crate) fn property(&self, key: KeyId) -> Result<Value> {
         Ok(match self {
             Self::Record(record) => record.property(key)?.unwrap_or_default(),
             Self::Own(state) => state.property(key).cloned().unwrap_or_default(),
         })
     }
 
-    fn properties(&self) -> Result<Vec<(KeyId, Value)>> {
+    pub(crate) fn properties(&self) -> Result<Vec<(KeyId, Value)>> {
         Ok(match self {
             Self::Record(record) => {
                 let properties = record.properties();
@@ -50,18 +50,32 @@ impl Source {
         })
     }
 
-    fn from(&self) -> Option<Version> {
-        match self {
-            Self::Record(record) => Some(record.from()),
-            Self::Own(_) => None,
-        }
+    pub(crate) fn state(&self) -> Result<ElementState> {
+        Ok(match self {
+            Self::Record(record) => record.as_ref().state()?,
+            Self::Own(state) => ElementState::clone(state),
+        })
+    }
+
+    /// False for the record of a deletion, which is kept only for what it says of the past.
+    pub(crate) fn ever_holds(&self) -> bool {
+        let is_timed = match self {
+            Self::Record(record) => {
+                !matches!(record.as_ref().property_bytes(TIMELINE_KEY), Ok(None))
+            }
+            Self::Own(state) => state.has_timeline(),
+        };
+        !is_timed
+            || self
+                .state()
+                .is_ok_and(|state| !state.at_any_time().is_empty())
     }
 }
 
 /// One version of a node.
 #[derive(Clone, Debug)]
 pub struct NodeData {
-    source: Source,
+    pub(crate) source: Source,
 }
 
 impl NodeData {
@@ -98,18 +112,12 @@ impl NodeData {
     pub fn properties(&self) -> Result<Vec<(KeyId, Value)>> {
         self.source.properties()
     }
-
-    /// The version that made it so; `None` if the transaction itself did.
-    #[must_use]
-    pub fn from(&self) -> Option<Version> {
-        self.source.from()
-    }
 }
 
 /// One version of a relationship.
 #[derive(Clone, Debug)]
 pub struct RelationshipData {
-    source: Source,
+    pub(crate) source: Source,
     ends: (TypeId, NodeId, NodeId),
 }
 
@@ -147,12 +155,6 @@ impl RelationshipData {
     /// All properties, ascending by key.
     pub fn properties(&self) -> Result<Vec<(KeyId, Value)>> {
         self.source.properties()
-    }
-
-    /// The version that made it so; `None` if the transaction itself did.
-    #[must_use]
-    pub fn from(&self) -> Option<Version> {
-        self.source.from()
     }
 }
 
@@ -198,7 +200,7 @@ impl Replica {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// Hands the record of an element as stored to `read`.
     pub(super) fn record<T>(
         &self,
@@ -211,7 +213,7 @@ impl GraphRead {
         }
     }
 
-    fn source(&self, element: ElementId) -> Result<Option<Source>> {
+    pub(crate) fn source(&self, element: ElementId) -> Result<Option<Source>> {
         match self.see(element)? {
             Seen::Own(state) => Ok(self.seen_or_recorded(element, state)?.map(Source::Own)),
             Seen::AsStored => {

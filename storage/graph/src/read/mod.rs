@@ -1,14 +1,10 @@
-//! The only door for reads.
+//! The unfiltered reads behind a [`GraphRead`].
 //!
-//! A [`GraphRead`] is a view: one version of the graph, and within a transaction the transaction's
-//! own writes up to a sequence. It is cheap to make and to clone, holds no lock and pins no rows.
-//! Within a serializable transaction each method notes in the footprint what it read, also what it
-//! found to be absent; callers need not think of it.
+//! `RawRead` is one version of the graph, and within a transaction the transaction's own writes up to a sequence. It knows
+//! nothing of policies and is private to this crate; the module `view` decides who gets at it. Within a serializable
+//! transaction each method notes in the footprint what it read, also what it found to be absent.
 //!
-//! A view is also about an instant of valid time ([`valid_time`]): the present, unless another is asked for.
-//!
-//! Scans fill a caller's buffer in batches and remember where they stand as plain data in a
-//! [`ScanCursor`], so nothing is held between batches.
+//! A view is also about an instant of valid time: the present, unless another is asked for.
 
 pub(crate) mod counters;
 pub(crate) mod elements;
@@ -48,11 +44,12 @@ pub use self::valid_time::validity::Holding;
 use crate::error::GraphError;
 use crate::graph::Graph;
 use crate::ids::{
-    ElementId, IndexId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version,
+    ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version,
 };
 use crate::image::Images;
 use crate::log::replica::Replica;
 use crate::schema::catalog::ReadCatalog;
+use crate::schema::index::RuleDefinition;
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::ElementState;
 use crate::store::rows::Key;
@@ -62,12 +59,16 @@ use crate::store::versioned_read::Stored;
 use crate::transaction::footprint::{Footprint, IdFact, fact};
 use crate::transaction::overlay::Seen;
 use crate::transaction::{OwnWrites, Sequence};
+pub use crate::view::GraphRead;
+
+/// Whether a search may use a property of an element.
+pub(crate) type Shows<'s> = &'s dyn Fn(ElementId, KeyId) -> Result<bool>;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
-/// A view of the graph: one version, and within a transaction its own writes.
+/// An unfiltered view of the graph: one version, and within a transaction its own writes.
 #[derive(Clone)]
-pub struct GraphRead {
+pub(crate) struct RawRead {
     graph: Arc<Graph>,
     /// The rows that the view began on.
     replica: Arc<Replica>,
@@ -81,7 +82,7 @@ pub struct GraphRead {
     is_dated: bool,
 }
 
-impl GraphRead {
+impl RawRead {
     pub(crate) fn new(
         graph: Arc<Graph>,
         replica: Arc<Replica>,
@@ -184,6 +185,38 @@ impl GraphRead {
             rows: self.rows,
             ..self.replica.catalog_at(self.version)
         }
+    }
+
+    /// All names that there are, also those of later versions, and those that the transaction has made.
+    pub(crate) fn all_names(&self) -> ReadCatalog {
+        ReadCatalog {
+            own: self.own.clone(),
+            ..self.replica.catalog_at(Version::MAX)
+        }
+    }
+
+    /// Hands the definition of an index or constraint to `read`, also that of a dropped one.
+    pub(crate) fn with_rule<T>(
+        &self,
+        index: IndexId,
+        read: impl FnOnce(&RuleDefinition) -> Result<T>,
+    ) -> Result<T> {
+        let catalog = self.replica.catalog.load();
+        read(catalog.rule(index).ok_or(GraphError::IndexNotCovering {
+            index: index.0,
+            version: self.version,
+        })?)
+    }
+
+    /// Whether the view's own transaction has created an element.
+    pub(crate) fn is_created_here(&self, element: ElementId) -> bool {
+        self.own.as_ref().is_some_and(|own| {
+            own.with(|overlay, _| {
+                overlay
+                    .written(element)
+                    .is_some_and(|written| written.base.is_none())
+            })
+        })
     }
 
     pub(crate) fn images(&self) -> &Images {

@@ -18,6 +18,7 @@ use smallvec::SmallVec;
 use super::index::{RuleDefinition, Target};
 use crate::error::GraphError;
 use crate::ids::{IndexId, KeyId, LabelId, TypeId, Version};
+use crate::read::Among;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::record::ElementState;
 use crate::store::kv::{Family, OrderedStore};
@@ -27,6 +28,7 @@ use crate::store::rows::meta::{
 use crate::store::rows::prefix_end;
 use crate::transaction::OwnWrites;
 use crate::transaction::footprint::fact;
+use crate::visibility::resolved::ReadRights;
 
 /// The names of one kind.
 #[derive(Clone, Default)]
@@ -231,6 +233,8 @@ pub struct ReadCatalog {
     /// The version whose rows the view reads, which indexes have to reach back to.
     pub(crate) rows: Version,
     pub(crate) own: Option<OwnWrites>,
+    /// What a restricted caller may see, by space.
+    pub(crate) rights: Option<Arc<[ReadRights; 2]>>,
 }
 
 impl ReadCatalog {
@@ -300,7 +304,7 @@ impl ReadCatalog {
 
     /// All labels of the view, by id.
     #[must_use]
-    pub fn labels(&self) -> Vec<(LabelId, Arc<str>)> {
+    pub(crate) fn labels(&self) -> Vec<(LabelId, Arc<str>)> {
         let all = self.all(TokenKind::Label);
         all.into_iter()
             .map(|(id, name)| (LabelId(id), name))
@@ -309,7 +313,7 @@ impl ReadCatalog {
 
     /// All relationship types of the view, by id.
     #[must_use]
-    pub fn relationship_types(&self) -> Vec<(TypeId, Arc<str>)> {
+    pub(crate) fn relationship_types(&self) -> Vec<(TypeId, Arc<str>)> {
         let all = self.all(TokenKind::Type);
         all.into_iter()
             .map(|(id, name)| (TypeId(id), name))
@@ -318,11 +322,38 @@ impl ReadCatalog {
 
     /// All property keys of the view, by id.
     #[must_use]
-    pub fn keys(&self) -> Vec<(KeyId, Arc<str>)> {
+    pub(crate) fn keys(&self) -> Vec<(KeyId, Arc<str>)> {
         let all = self.all(TokenKind::Key);
         all.into_iter()
             .map(|(id, name)| (KeyId(id), name))
             .collect()
+    }
+
+    /// For each label or type of an index or constraint and each of its properties, whether that is hidden altogether.
+    fn hidden_parts(&self, rule: &RuleDefinition) -> impl Iterator<Item = bool> {
+        rule.targets.iter().map(Among::of).flat_map(move |among| {
+            let rights = self
+                .rights
+                .as_ref()
+                .map(|rights| &rights[among.space() as usize]);
+            let is_hidden =
+                move |key: &KeyId| rights.is_some_and(|it| it.hides_all(among, Some(*key)));
+            rule.keys.iter().map(is_hidden)
+        })
+    }
+
+    /// Whether an index or constraint is listed and used for plans, which shows all the names in it.
+    fn shows(&self, rule: &RuleDefinition) -> bool {
+        self.rights.is_none() || !self.hidden_parts(rule).any(|is_hidden| is_hidden)
+    }
+
+    /// Whether an index may have anything that the caller sees.
+    pub(crate) fn shows_part_of(&self, rule: &RuleDefinition) -> bool {
+        !self.hidden_parts(rule).all(|is_hidden| is_hidden)
+    }
+
+    pub(crate) fn shows_rule(&self, id: IndexId) -> bool {
+        self.catalog.rule(id).is_some_and(|rule| self.shows(rule))
     }
 
     /// The constraints and indexes of the logical schema at the view's version.
@@ -330,7 +361,7 @@ impl ReadCatalog {
     pub fn rules(&self) -> Vec<Arc<RuleDefinition>> {
         self.catalog
             .all_rules()
-            .filter(|rule| rule.exists_at(self.version))
+            .filter(|rule| rule.exists_at(self.version) && self.shows(rule))
             .cloned()
             .collect()
     }
@@ -341,7 +372,9 @@ impl ReadCatalog {
         self.catalog
             .rules_about(target)
             .iter()
-            .filter(|rule| rule.kind.has_rows() && rule.covers_from <= self.rows)
+            .filter(|rule| {
+                rule.kind.has_rows() && rule.covers_from <= self.rows && self.shows(rule)
+            })
             .cloned()
             .collect()
     }
@@ -353,7 +386,7 @@ impl ReadCatalog {
         let rules = self.catalog.rules_about(Target::Label(label)).iter();
         rules
             .filter(|rule| rule.one_property() == Some((label, key)))
-            .filter(|rule| rule.covers_from <= self.rows)
+            .filter(|rule| rule.covers_from <= self.rows && self.shows(rule))
             .max_by_key(|rule| rule.kind.is_unique())
             .cloned()
     }
@@ -422,6 +455,7 @@ mod tests {
             catalog: Arc::new(catalog.clone()),
             version: Version(version),
             own: None,
+            rights: None,
         };
         assert_eq!(at(&catalog, 1).label("A"), None);
         assert_eq!(at(&catalog, 2).label("A"), Some(LabelId(1)));

@@ -14,7 +14,7 @@ use super::overlay::Written;
 use super::{Changed, Result, Transaction};
 use crate::error::GraphError;
 use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId};
-use crate::read::GraphRead;
+use crate::read::RawRead;
 use crate::schema::index::{IndexSort, RuleKind, Target};
 
 impl Transaction {
@@ -34,6 +34,7 @@ impl Transaction {
         if !self.state.has_writes() {
             return Ok(());
         }
+        self.check_new_states()?;
         let mut unfinished = Vec::new();
         // What another statement can mend counts at the end only.
         let mut settle = |element: ElementId, checked: Result<()>| match checked {
@@ -43,9 +44,10 @@ impl Transaction {
                 unfinished.push(element);
                 Ok(())
             }
-            checked => checked,
+            Err(error) => Err(self.concealed(element, error)?),
+            Ok(()) => Ok(()),
         };
-        let (read, has_times) = (LazyCell::new(|| self.read()), self.has_stated_times());
+        let (read, has_times) = (LazyCell::new(|| self.raw_read()), self.has_stated_times());
         let mut holders = Holders::default();
         for element in self.to_be_checked(is_end, has_times) {
             let (state, before, is_once, changed) = {
@@ -110,7 +112,7 @@ impl Transaction {
         elements
     }
 
-    fn check_disconnected(&self, read: &GraphRead, id: NodeId, is_new: bool) -> Result<()> {
+    fn check_disconnected(&self, read: &RawRead, id: NodeId, is_new: bool) -> Result<()> {
         if !is_new {
             self.require(fact::starting_with(fact::adjacency(&id.0.to_be_bytes())));
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use super::guard::VALID_TIME_WRITE;
 use super::valid::Latest;
 use super::{Changed, Result, Sequence, Transaction, Writing, check_storable};
 use crate::error::GraphError;
@@ -67,6 +68,7 @@ impl Transaction {
     /// # Errors
     /// The store cannot be read.
     pub fn pieces(&self, element: ElementId, period: Period) -> Result<Vec<Period>> {
+        self.refuse_if_restricted(VALID_TIME_WRITE)?;
         let steps = self.held(element, &self.draft(element)?, period)?;
         Ok(steps
             .within(period)
@@ -84,6 +86,7 @@ impl Transaction {
         element: ElementId,
         instant: SystemTime,
     ) -> Result<()> {
+        self.refuse_if_restricted(VALID_TIME_WRITE)?;
         let (replica, view) = (&self.state.replica, self.state.view);
         if self.state.overlay.read().written(element).is_some()
             || replica.has_record(element, view)?
@@ -128,6 +131,7 @@ impl Transaction {
         labels: Option<&[LabelId]>,
         mut properties: Properties,
     ) -> Result<()> {
+        self.refuse_if_restricted(VALID_TIME_WRITE)?;
         self.check_room()?;
         normalize_properties(&mut properties);
         check_storable(&properties)?;
@@ -188,6 +192,7 @@ impl Transaction {
         from: Option<SystemTime>,
         to: Option<SystemTime>,
     ) -> Result<Vec<Period>> {
+        self.refuse_if_restricted(VALID_TIME_WRITE)?;
         let steps = self.held(element, &self.draft(element)?, Period::ALWAYS)?;
         let all = Vec::from_iter(
             steps

@@ -47,6 +47,8 @@ impl Transaction {
         labels: &[LabelId],
         mut all: Vec<Properties>,
     ) -> Result<Vec<NodeId>> {
+        let writing = writing.into();
+        self.check_writing(&writing)?;
         self.check_room()?;
         let mut labels = labels.to_vec();
         labels.sort_unstable();
@@ -59,7 +61,7 @@ impl Transaction {
             labels: labels.clone(),
             properties,
         });
-        self.put_new(&writing.into(), &ids, states)?;
+        self.put_new(&writing, &ids, states)?;
         Ok(ids)
     }
 
@@ -89,10 +91,13 @@ impl Transaction {
         self.check_room()?;
         (all.iter_mut()).try_for_each(|new| make_storable(&mut new.properties))?;
         let writing = writing.into();
+        self.check_writing(&writing)?;
+        self.check_ends_are_shown(all.iter().flat_map(|new| new.ends))?;
         self.check_ends(all.iter().flat_map(|new| new.ends), writing.valid.is_some())?;
         let owners = all.iter().map(|new| std::slice::from_ref(&new.type_id.0));
         let ids = (self.leader()?).allocate_each(Space::Relationships, owners, RelationshipId)?;
-        let is_plain = writing.valid.is_none() && !self.has_rules_about(&all);
+        let is_plain =
+            writing.valid.is_none() && !self.has_rules_about(&all) && !self.is_restricted();
         let states = all.into_iter().map(|new| ElementState::Relationship {
             type_id: new.type_id,
             start: new.ends[0],

@@ -75,7 +75,15 @@ impl Transaction {
             let time = graph.version_time(version)?;
             return Ok(Committed { version, time });
         };
-        let committed = commit(graph, proposal)?;
+        let committed = commit(graph, proposal).map_err(|error| match error {
+            CommitError::Conflict { version, .. } if self.is_restricted() => {
+                CommitError::Conflict {
+                    version,
+                    what: "something that it read or wrote".to_owned(),
+                }
+            }
+            error => error,
+        })?;
         if changes_schema {
             graph.build_what_is_new();
         }

@@ -18,6 +18,23 @@ impl Transaction {
         node: NodeId,
         period: Option<Period>,
     ) -> Result<Vec<RelationshipId>> {
+        let all = self.all_relationships_within(node, period)?;
+        if !self.is_restricted() {
+            return Ok(all);
+        }
+        let (read, mut shown) = (self.read(), Vec::new());
+        for id in all {
+            shown.extend(read.shows(id.into(), &[])?.then_some(id));
+        }
+        Ok(shown)
+    }
+
+    /// The same with those that are hidden from a restricted caller.
+    fn all_relationships_within(
+        &self,
+        node: NodeId,
+        period: Option<Period>,
+    ) -> Result<Vec<RelationshipId>> {
         let period = period.unwrap_or(Period::since(self.state.began()));
         let mut found = self.ever_connected(node, period.from)?;
         let mut failed = Ok(());
@@ -37,7 +54,7 @@ impl Transaction {
         let replica = &self.state.replica;
         let first = replica.version_or_zero(since)?.min(self.state.view);
         let found = self
-            .read()
+            .raw_read()
             .expand_within(first..=self.state.view, node, None, &[])?;
         let mut found: Vec<RelationshipId> = found.into_iter().map(|(id, _)| id).collect();
         let overlay = self.state.overlay.read();
@@ -89,7 +106,7 @@ impl Transaction {
     fn check_ended(&self, node: NodeId) -> Result<()> {
         let said = self.said(node.into())?;
         for (piece, _) in said.into_iter().filter(|(_, held)| held.is_none()) {
-            if let Some(&relationship) = self.relationships_within(node, Some(piece))?.first() {
+            if let Some(&relationship) = self.all_relationships_within(node, Some(piece))?.first() {
                 return Err(GraphError::NodeStillConnected { node, relationship });
             }
         }

@@ -78,7 +78,7 @@ impl Transaction {
         if self.has_stated_times() {
             return self.check_existing_at_times(rule, go_on);
         }
-        let names = || self.read().catalog();
+        let names = || self.raw_read().catalog();
         let row_of = |element: ElementId, record: &RecordRef<'_>| -> Result<Option<Key>> {
             Ok(rule.rows_of_record(element, record)?.into_iter().next())
         };
@@ -115,7 +115,7 @@ impl Transaction {
             true => Period::since(self.state.began()),
             false => Period::ALWAYS,
         };
-        let names = || self.read().catalog();
+        let names = || self.raw_read().catalog();
         let mut values = HashMap::<Key, Vec<(Period, ElementId)>>::default();
         self.visit_elements(&rule.targets, go_on, &mut |element, record, go_on| {
             for (piece, state) in said_in(record, self.state.replica.version_time(record.from())?)?

@@ -1,16 +1,19 @@
 //! Transactions: own writes over a view, certified and committed as one version.
 //!
 //! A transaction reads the view it began with, and its own writes. What it reads is noted by
-//! [`GraphRead`](crate::read::GraphRead) itself in the footprint; constraints note what they need
+//! its view itself in the footprint; constraints note what they need
 //! to hold under either isolation. At the end its writes become effects, which the sequencer
 //! certifies.
 
+use std::cell::OnceCell;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use arc_swap::ArcSwapOption;
 use parking_lot::{Mutex, RwLock};
 
 use self::footprint::{Footprint, fact};
+use self::guard::{Guard, Guarded};
 use self::new_tokens::OwnTokens;
 use self::overlay::{ElementWrites, Overlay, OverlayLock, Seen, size_of_state};
 use crate::error::GraphError;
@@ -20,13 +23,14 @@ use crate::log::entry::TRANSACTION_BYTES_MAX;
 use crate::log::leadership::Leader;
 use crate::log::provenance::set_provenance;
 use crate::log::replica::Replica;
-use crate::read::{GraphRead, place};
+use crate::read::{RawRead, place};
 use crate::schema::catalog::Catalog;
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::Space;
 use crate::store::encoding::record::{ElementState, normalize_properties, set_property};
 use crate::store::rows::Key;
 use crate::store::rows::meta::TokenKind;
+use crate::valid_time::timeline::shown;
 use crate::value::Value;
 
 mod changed;
@@ -37,6 +41,7 @@ mod effects;
 mod ends;
 mod existing;
 pub(crate) mod footprint;
+mod guard;
 mod holders;
 pub(crate) mod new_tokens;
 mod notes;
@@ -59,7 +64,7 @@ use self::notes::Notes;
 type Result<T> = std::result::Result<T, GraphError>;
 
 /// Where in a transaction a write was made: statement, turn and clause. A read bound by
-/// [`GraphRead::below`] sees writes of smaller sequences only.
+/// [`GraphRead::below`](crate::GraphRead::below) sees writes of smaller sequences only.
 ///
 /// A turn is one execution of a part of a statement that is executed several times, such as a
 /// subquery for one row: it sees what earlier turns wrote, whatever the clause.
@@ -130,6 +135,8 @@ pub(crate) struct TransactionState {
     states_times: AtomicBool,
     /// See [`Transaction::spare_past`].
     spares_past: AtomicBool,
+    /// See [`Transaction::restrict`].
+    guard: ArcSwapOption<Guard>,
 }
 
 impl TransactionState {
@@ -155,6 +162,7 @@ impl TransactionState {
             began: OnceLock::new(),
             states_times: AtomicBool::new(false),
             spares_past: AtomicBool::new(false),
+            guard: ArcSwapOption::empty(),
         })
     }
 
@@ -342,9 +350,8 @@ impl Transaction {
         self.state.began()
     }
 
-    /// The view with all own writes; bind it with [`GraphRead::below`] to see earlier ones only.
-    #[must_use]
-    pub fn read(&self) -> GraphRead {
+    /// The unfiltered view with all own writes.
+    fn raw_read(&self) -> RawRead {
         let own = OwnWrites {
             state: Arc::clone(&self.state),
             below: u64::MAX,
@@ -352,7 +359,7 @@ impl Transaction {
         };
         let TransactionState { graph, replica, .. } = &*self.state;
         let (graph, replica) = (Arc::clone(graph), Arc::clone(replica));
-        GraphRead::new(graph, replica, self.state.view, Some(own))
+        RawRead::new(graph, replica, self.state.view, Some(own))
     }
 
     /// Whether anything has been written.
@@ -400,6 +407,9 @@ impl Transaction {
             None => self.leader()?.token(kind, &name),
         };
         self.state.tokens.write().insert(kind, id, name);
+        if let Some(guard) = &*self.state.guard.load() {
+            guard.forget_names();
+        }
         Ok(id)
     }
 
@@ -441,6 +451,7 @@ impl Transaction {
         element: ElementId,
         state: ElementState,
     ) -> Result<()> {
+        self.refuse_if_restricted("an undo")?;
         self.check_room()?;
         self.leader()?;
         if let ElementState::Relationship { start, end, .. } = &state {
@@ -528,6 +539,25 @@ impl Transaction {
         }
     }
 
+    /// Runs a write whose `change` a restricted caller has to be allowed to make.
+    fn checked_change(
+        guarded: Option<&Guarded>,
+        change: impl Fn(&mut ElementState) -> bool,
+        write: impl FnOnce(&dyn Fn(&mut ElementState) -> bool) -> Result<()>,
+    ) -> Result<()> {
+        let Some(guarded) = guarded else {
+            return write(&change);
+        };
+        let refusal = OnceCell::new();
+        write(&|state| {
+            guarded.change(state, &change).unwrap_or_else(|error| {
+                refusal.get_or_init(|| error);
+                false
+            })
+        })?;
+        refusal.into_inner().map_or(Ok(()), Err)
+    }
+
     /// Changes the state of an element that exists. `change` returns whether it changed anything.
     fn change(
         &self,
@@ -573,10 +603,16 @@ impl Transaction {
             ElementState::Node { labels, .. } => change(labels),
             ElementState::Relationship { .. } => false,
         };
-        match self.has_stated_times() {
-            true => self.change_always(&writing, node.into(), of_node),
-            false => self.change(writing, node.into(), Changed::CONTENT, of_node),
-        }
+        self.check_writing(&writing)?;
+        let element = node.into();
+        Self::checked_change(
+            self.guarded(element)?.as_ref(),
+            of_node,
+            |change| match self.has_stated_times() {
+                true => self.change_always(&writing, element, change),
+                false => self.change(writing, element, Changed::CONTENT, change),
+            },
+        )
     }
 
     /// Reads the state of an element in the view into the overlay, if it is not there.
@@ -613,8 +649,13 @@ impl Transaction {
         properties: &[(KeyId, Value)],
     ) -> Result<()> {
         check_storable(properties)?;
-        let changed = Changed::keys(properties.iter().map(|(key, _)| *key));
-        self.change(writing.into(), element, changed, |state| {
+        let (writing, keys) = (writing.into(), properties.iter().map(|(key, _)| *key));
+        self.check_writing(&writing)?;
+        let guarded = self.guarded(element)?;
+        if let Some(guarded) = &guarded {
+            guarded.check_keys(keys.clone())?;
+        }
+        let set = |state: &mut ElementState| {
             let mut is_changed = false;
             for (key, value) in properties {
                 if !state
@@ -626,10 +667,13 @@ impl Transaction {
                 }
             }
             is_changed
+        };
+        Self::checked_change(guarded.as_ref(), set, |change| {
+            self.change(writing, element, Changed::keys(keys), change)
         })
     }
 
-    /// Gives an element exactly these properties.
+    /// Gives an element exactly these properties. Those that are hidden from a restricted caller stay.
     pub fn replace_properties(
         &self,
         writing: impl Into<Writing>,
@@ -638,9 +682,26 @@ impl Transaction {
     ) -> Result<()> {
         normalize_properties(&mut properties);
         check_storable(&properties)?;
-        self.change(writing.into(), element, Changed::CONTENT, |state| {
-            state.properties_mut().clone_from(&properties);
+        let writing = writing.into();
+        self.check_writing(&writing)?;
+        let guarded = self.guarded(element)?;
+        if let Some(guarded) = &guarded {
+            guarded.check_keys(properties.iter().map(|(key, _)| *key))?;
+        }
+        let replace = |state: &mut ElementState| {
+            let before = std::mem::replace(state.properties_mut(), properties.clone());
+            if let Some(guarded) = &guarded {
+                for (key, value) in shown(&before)
+                    .iter()
+                    .filter(|(key, _)| guarded.is_hidden(*key).unwrap_or(true))
+                {
+                    set_property(state.properties_mut(), *key, value.clone());
+                }
+            }
             true
+        };
+        Self::checked_change(guarded.as_ref(), replace, |change| {
+            self.change(writing, element, Changed::CONTENT, change)
         })
     }
 
@@ -690,6 +751,10 @@ impl Transaction {
     }
 
     fn delete(&self, writing: Writing, element: ElementId) -> Result<()> {
+        self.check_writing(&writing)?;
+        if let Some(guarded) = self.guarded(element)? {
+            guarded.check_deletion()?;
+        }
         self.check_room()?;
         let mut overlay = self.state.overlay.write();
         self.note_base(&mut overlay, element)?;

@@ -205,7 +205,7 @@ impl Transaction {
         if catalog.has_no_rule() {
             return Ok(());
         }
-        let names = || self.read().catalog();
+        let names = || self.raw_read().catalog();
         let shows_changes = is_written_once && !before.is_some_and(ElementState::has_timeline);
         for rule in catalog.rules_of(state) {
             let is_written = changed.meets(Changed::keys(rule.keys.iter().copied()));
@@ -296,9 +296,16 @@ impl Transaction {
         existing: ElementId,
         state: &ElementState,
     ) -> GraphError {
-        not_unique(rule, element, existing, &|| self.read().catalog(), |key| {
-            state.property(key).cloned()
-        })
+        if !self.read().shows(existing, &rule.keys).unwrap_or(false) {
+            return GraphError::HiddenConflict;
+        }
+        not_unique(
+            rule,
+            element,
+            existing,
+            &|| self.raw_read().catalog(),
+            |key| state.property(key).cloned(),
+        )
     }
 
     /// Creates a rule; its number and versions are given to it.
@@ -328,6 +335,7 @@ impl Transaction {
         kind: RuleKind,
         go_on: GoOn<'_>,
     ) -> Result<IndexId> {
+        self.refuse_if_restricted("a change of indexes or constraints")?;
         if self.state.has_writes() {
             return Err(GraphError::SchemaAndData);
         }
@@ -389,6 +397,7 @@ impl Transaction {
     /// # Errors
     /// There is none of that name, or the transaction has changed data.
     pub fn drop_index(&self, name: &str) -> Result<()> {
+        self.refuse_if_restricted("a change of indexes or constraints")?;
         self.drop_rule(name, false)
     }
 
@@ -397,6 +406,7 @@ impl Transaction {
     /// # Errors
     /// There is none of that name, or the transaction has changed data.
     pub fn drop_constraint(&self, name: &str) -> Result<()> {
+        self.refuse_if_restricted("a change of indexes or constraints")?;
         self.drop_rule(name, true)
     }
 

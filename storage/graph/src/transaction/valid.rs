@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::footprint::fact;
+use super::guard::VALID_TIME_WRITE;
 use super::overlay::Written;
 use super::{Changed, Result, Sequence, Transaction};
 use crate::error::GraphError;
@@ -159,8 +160,8 @@ impl Transaction {
         let latest = self
             .latest(element)?
             .ok_or(GraphError::NoSuchElement(element))?;
-        let is_timed =
-            latest.state().has_timeline() || self.read().has_times_since(element, Version(0))?;
+        let is_timed = latest.state().has_timeline()
+            || self.raw_read().has_times_since(element, Version(0))?;
         if !is_timed && matches!(latest, Latest::Gone(_)) {
             return Err(GraphError::NoSuchElement(element));
         }
@@ -215,6 +216,7 @@ impl Transaction {
         element: ElementId,
         holdings: &[Holding],
     ) -> Result<()> {
+        self.refuse_if_restricted(VALID_TIME_WRITE)?;
         let latest = self.latest(element)?;
         let latest = latest.ok_or(GraphError::NoSuchElement(element))?;
         let mut timeline = Timeline {

@@ -21,6 +21,16 @@ pub enum Filter {
 }
 
 impl Filter {
+    /// Appends the keys of the properties that it reads.
+    pub(crate) fn add_keys(&self, keys: &mut Vec<KeyId>) {
+        match self {
+            Self::One(Condition { key, .. }) | Self::Text(key, ..) => keys.push(*key),
+            Self::Any(parts) | Self::All(parts) => {
+                parts.iter().for_each(|part| part.add_keys(keys))
+            }
+        }
+    }
+
     /// Whether it is true of an element with some properties.
     pub(crate) fn holds<E>(
         &self,

@@ -550,7 +550,7 @@ impl<'a> History<'a> {
     /// Compares the current rows of indexes, and how many are counted, with the model.
     fn check_rows(&self) {
         let read = self.graph().read_latest();
-        let estimates = read.estimates();
+        let estimates = read.estimates().unwrap();
         for index in read.catalog().rules() {
             let Some((label, key)) = index.one_property() else {
                 continue;

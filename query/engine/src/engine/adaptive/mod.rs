@@ -232,7 +232,13 @@ impl<'t> Trials<'t> {
             limits,
             ..
         } = self.run;
-        engine.request(own.read_in(0).graph(), &prepared.text, told, limits, plan)
+        engine.request(
+            &own.read_in(0).at_latest(),
+            &prepared.text,
+            told,
+            limits,
+            plan,
+        )
     }
 
     /// Runs what a plan only reads until that ends, or is cancelled at its budget.

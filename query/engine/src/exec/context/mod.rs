@@ -40,6 +40,7 @@ use crate::base::determinism::Drawn;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
 use crate::base::output::{Ends, Views};
+use crate::base::restriction;
 use crate::base::summary::{Counters, StepProfile};
 use crate::functions::{CallContext, Ending};
 use crate::plan::Step;
@@ -200,6 +201,15 @@ pub(crate) struct Commits<'a> {
     pub(crate) last: Option<Committed>,
     /// How many there were.
     pub(crate) count: u64,
+}
+
+impl Commits<'_> {
+    /// The caller's view of the version that one of the commits made.
+    pub(crate) fn view_of(&self, committed: Committed) -> Result<GraphRead, QueryError> {
+        let read = self.graph.read_at(committed.version)?;
+        let visibility = restriction::visibility(self.authorizer, self.graph)?;
+        restriction::apply(read, visibility.as_deref(), committed.version)
+    }
 }
 
 /// The times an execution is told.

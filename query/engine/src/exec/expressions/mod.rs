@@ -416,7 +416,7 @@ fn junction(
             0 => break,
             _ if open == batch.rows => Some(eval_part(part, batch, context)?),
             // Picking out the open rows would take longer. An error may be of one that is not.
-            _ if open > batch.rows / 2 && is_cheap(part) && !context.read().is_noting() => {
+            _ if open > batch.rows / 2 && is_cheap(part) && !context.read().notes_reads() => {
                 let whole = known(eval_part(part, batch, context))?;
                 whole.filter(|whole| matches!(**whole, Vector::Bool { .. }))
             }

@@ -6,7 +6,7 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 
 use super::moment::{first_from, last_to};
-use super::{COMMIT, Commits, is_ascending, number, recorded_in};
+use super::{COMMIT, Commits, changes_of, is_ascending, number, recorded_in};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host::Host;
 use crate::functions::{CallContext, Rows};
@@ -64,7 +64,8 @@ pub(super) fn commits(
             };
             (context.count)(1);
             let mut row = columns.columns(&header)?;
-            row.extend([header.effect_count, nodes as u64, relationships as u64].map(number));
+            row.push(changes_of(&header, context.read));
+            row.extend([nodes as u64, relationships as u64].map(number));
             row.push(recorded_in(row.len(), &header, context));
             Ok(Some(row))
         }),

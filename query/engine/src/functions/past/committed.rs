@@ -26,7 +26,7 @@ pub(super) fn committed(
         None => None,
         Some(header) => {
             let mut row = columns.columns(&header)?;
-            row.push(recorded(&header));
+            row.push(recorded(&header, context.read));
             Some(row)
         }
     };

@@ -117,7 +117,7 @@ pub(super) fn explain_change(
                     text(change(&before, &after)),
                     before,
                     after,
-                    recorded(&header),
+                    recorded(&header, context.read),
                 ]);
                 return Ok(Some(row));
             }

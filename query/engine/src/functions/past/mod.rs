@@ -16,18 +16,16 @@ mod history;
 mod moment;
 pub(in crate::functions) mod undo;
 
-pub use diff::compare;
-pub use moment::{instant_named, version_named};
-
 use std::sync::Arc;
 
+pub use diff::compare;
+pub use moment::{instant_named, version_named};
 use retrograph_graph::ids::ElementId;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitHeader, GraphRead};
 
 use super::temporal::instant_utc;
 use super::{CallContext, Procedure, Rows, text};
-
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host::Host;
 use crate::base::needs::Needs;
@@ -291,7 +289,7 @@ fn tell_provenance(
 /// The value of the column `commit`, which has a number; null unless it is asked for.
 fn recorded_in(column: usize, header: &CommitHeader, context: &CallContext<'_>) -> Value {
     match context.asks_for(column) {
-        true => recorded(header),
+        true => recorded(header, context.read),
         false => Value::Null,
     }
 }
@@ -304,7 +302,7 @@ fn asks_for_provenance(context: &CallContext<'_>) -> bool {
 }
 
 /// All that is recorded of a commit, as a map without what is absent.
-fn recorded(header: &CommitHeader) -> Value {
+fn recorded(header: &CommitHeader, read: &GraphRead) -> Value {
     let step = header.job.as_ref();
     let entries = [
         ("version", number(header.version.0)),
@@ -320,9 +318,17 @@ fn recorded(header: &CommitHeader) -> Value {
             "step",
             step.map_or(Value::Null, |step| number(step.sequence)),
         ),
-        ("changes", number(header.effect_count)),
+        ("changes", changes_of(header, read)),
     ];
     Value::map(entries.into_iter().filter(|(_, value)| !value.is_null()))
+}
+
+/// The number of effects of a commit. A restricted caller is not told it, because it includes hidden ones.
+fn changes_of(header: &CommitHeader, read: &GraphRead) -> Value {
+    match read.is_restricted() {
+        true => Value::Null,
+        false => number(header.effect_count),
+    }
 }
 
 fn optional(text: &Option<Arc<str>>) -> Value {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, Version};
 use retrograph_graph::value::Value;
-use retrograph_graph::{ElementState, GraphRead, Holding, Period};
+use retrograph_graph::{ElementState, GraphError, GraphRead, Holding, Period};
 
 use super::element::{kind, named};
 use super::moment::version_named;
@@ -174,6 +174,14 @@ fn ends(state: &ElementState) -> Option<[NodeId; 2]> {
     }
 }
 
+/// A restricted caller could take back only the visible part of a change.
+fn refuse_if_restricted(runner: &dyn Runner) -> Result<(), QueryError> {
+    match runner.read().is_restricted() {
+        true => Err(GraphError::Restricted("an undo").into()),
+        false => Ok(()),
+    }
+}
+
 fn is_same(one: &ElementState, other: &ElementState) -> bool {
     one.labels() == other.labels() && have_same(one.properties(), other.properties())
 }
@@ -195,6 +203,7 @@ fn row(element: ElementId, change: &str, reason: Value) -> Vec<Value> {
 }
 
 fn restore(arguments: &[Value], runner: &mut dyn Runner, sink: Sink<'_>) -> Result<(), QueryError> {
+    refuse_if_restricted(runner)?;
     let Some(element) = named("graph.restore", &arguments[0])? else {
         return Ok(());
     };
@@ -299,6 +308,7 @@ fn restore_all(
     runner: &mut dyn Runner,
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
+    refuse_if_restricted(runner)?;
     if arguments[0].is_null() {
         return Ok(());
     }
@@ -393,6 +403,7 @@ fn put(
 }
 
 fn revert(arguments: &[Value], runner: &mut dyn Runner, sink: Sink<'_>) -> Result<(), QueryError> {
+    refuse_if_restricted(runner)?;
     let Value::Int(number) = arguments[0] else {
         return Ok(());
     };

@@ -17,7 +17,7 @@ pub(crate) fn labels(read: &GraphRead) -> Result<Vec<(LabelId, Arc<str>)>, Query
     read.note_names();
     let named = named_by_schema(read, false);
     let mut found = Vec::new();
-    for (id, name) in read.catalog().labels() {
+    for (id, name) in read.label_names()? {
         if read.count_nodes(Some(id))? > 0 || named.contains(&name) {
             found.push((id, name));
         }
@@ -31,7 +31,7 @@ pub(crate) fn types(read: &GraphRead) -> Result<Vec<(TypeId, Arc<str>)>, QueryEr
     read.note_names();
     let named = named_by_schema(read, true);
     let mut found = Vec::new();
-    for (id, name) in read.catalog().relationship_types() {
+    for (id, name) in read.type_names()? {
         if read.count_relationships(Some(id))? > 0 || named.contains(&name) {
             found.push((id, name));
         }

@@ -316,7 +316,7 @@ fn tokens(context: &CallContext<'_>) -> Result<Value, QueryError> {
     let read = context.read;
     let labels = in_use::labels(read)?.into_iter();
     let types = in_use::types(read)?.into_iter();
-    let keys = read.catalog().keys().into_iter();
+    let keys = read.key_names()?.into_iter();
     Ok(map([
         ("labels", list(labels.map(|(_, name)| Value::String(name)))),
         (

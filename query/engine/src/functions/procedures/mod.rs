@@ -219,7 +219,7 @@ fn catalog_procedures() -> Vec<Procedure> {
             &[("propertyKey", Type::String)],
             |context, sink| {
                 context.read.note_names();
-                let keys = context.read.catalog().keys();
+                let keys = context.read.key_names()?;
                 names(keys.into_iter().map(|(_, name)| name).collect(), sink)
             },
         ),

@@ -18,7 +18,7 @@ use super::Source;
 use super::fingerprints::{Fingerprint, Fingerprints};
 use crate::bulk::values_of;
 use crate::ids::{ElementId, IndexId, Version};
-use crate::log::commit_scan::{Commits, record_of};
+use crate::log::commit_scan::{CommitScan, record_of};
 use crate::log::replica::Replica;
 use crate::read::place;
 use crate::store::encoding::record::RecordRef;
@@ -112,7 +112,7 @@ impl Source<'_> {
         let latest = self.replica.latest();
         let mut budget = (self.rows() / ROWS_PER_CHANGE).checked_sub(latest.0 - version.0)?;
         let (versions, mut elements) = (version.next()..latest.next(), Vec::new());
-        for commit in Commits::new(self.replica.clone(), versions, false, record_of) {
+        for commit in CommitScan::new(self.replica.clone(), versions, false, record_of) {
             let mut touched = commit.ok()?.touched;
             touched.retain(|element| place(*element).0 == self.rule.space());
             budget = budget.checked_sub(touched.len() as u64)?;

@@ -8,7 +8,7 @@ use super::expansion::Expansion;
 use crate::ids::{Direction, NodeId, TypeId};
 use crate::image::directory::{Found, Pages};
 use crate::image::pages::adjacency::AdjacencyPage;
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::kv::Family;
 use crate::store::rows::{
@@ -78,8 +78,8 @@ fn length_of_row(nodes: &[NodeId]) -> usize {
     length + rest.take_while(|(at, node)| gap(*at, node) == 0).count()
 }
 
-impl GraphRead {
-    /// The number of relationships of a node, counted as [`expand`](GraphRead::expand) would.
+impl RawRead {
+    /// The number of relationships of a node, counted as [`expand`](RawRead::expand) would.
     pub fn degree(
         &self,
         node: NodeId,

@@ -11,7 +11,7 @@ use crate::ids::{Direction, LabelId, RelationshipId, TypeId};
 use crate::image::directory::Dated;
 use crate::image::pages::ends::EndsPage;
 use crate::read::scan::membership::Among;
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::transaction::footprint::fact;
 
@@ -48,7 +48,7 @@ impl EndCheck {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// Goes on to find out whether all relationships of some types, of all if none is given, have some labels at their ends, for about
     /// as long as it takes to test `more` ends. Returns whether that is known by now.
     pub fn check_ends(

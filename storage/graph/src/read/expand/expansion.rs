@@ -10,7 +10,7 @@ use crate::ids::{Direction, NodeId, RelationshipId, TypeId, Version};
 use crate::image::directory::Pages;
 use crate::image::pages::adjacency::{AdjacencyPage, FETCHED_TOGETHER, Fetched, Paged};
 use crate::image::recent_pages::{AtHand, shared_blocks};
-use crate::read::{GraphRead, keep_taken};
+use crate::read::{RawRead, keep_taken};
 use crate::store::blocks::{BLOCK_IDS, Space};
 
 /// For how many relationships of a node there is room before any is read, where their number is not known.
@@ -19,7 +19,7 @@ const DEGREE_EXPECTED: usize = 32;
 /// For fewer nodes it takes as long to prefetch their lists as to wait for each.
 const PREFETCHED_MIN: usize = 8;
 
-/// What [`GraphRead::expand_batch`] finds: one entry for each relationship.
+/// What [`RawRead::expand_batch`] finds: one entry for each relationship.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Expansion {
     /// The place of the node in the batch it came from.
@@ -85,7 +85,7 @@ impl Expansion {
     }
 }
 
-/// The arguments of [`GraphRead::expand_batch`] that hold for all its nodes.
+/// The arguments of [`RawRead::expand_batch`] that hold for all its nodes.
 #[derive(Clone, Copy)]
 struct Wanted<'t> {
     direction: Option<Direction>,
@@ -133,7 +133,7 @@ fn not_plain(paged: Paged<'_, '_>) -> u64 {
     })
 }
 
-impl GraphRead {
+impl RawRead {
     /// Has the processor fetch the lists of the first of some nodes, which are about to be read one by one. Returns for how many
     /// nodes it need not be called again.
     pub fn prefetch_lists(
@@ -166,7 +166,7 @@ impl GraphRead {
     }
 
     /// Appends the relationships of some nodes, node after node, each node's in the order of
-    /// [`expand`](GraphRead::expand). Stops after the node with which `out` would have `limit` entries or
+    /// [`expand`](RawRead::expand). Stops after the node with which `out` would have `limit` entries or
     /// more, if all that are stored counted; returns how many nodes were done. At least one is.
     pub fn expand_batch(
         &self,

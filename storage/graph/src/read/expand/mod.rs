@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 
 use super::scan::membership::Among;
 use super::valid_time::adjacency_set;
-use super::{GraphRead, Result};
+use super::{RawRead, Result};
 use crate::error::GraphError;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId, Version};
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -49,7 +49,7 @@ impl Listed {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// Calls `f` with neighbour, relationship and type for each relationship of a node, in order
     /// of type, neighbour and relationship. Without a direction both count, and a relationship of
     /// the node with itself once. Without types all count.
@@ -63,7 +63,7 @@ impl GraphRead {
         self.expand_with(node, direction, types, None, f)
     }
 
-    /// As [`expand`](GraphRead::expand), for relationships with one other node only.
+    /// As [`expand`](RawRead::expand), for relationships with one other node only.
     pub fn expand_into(
         &self,
         node: NodeId,
@@ -75,7 +75,7 @@ impl GraphRead {
         self.expand_with(node, direction, types, Some(other), f)
     }
 
-    /// For each of some nodes, whether [`expand_into`](GraphRead::expand_into) would find a relationship. None unless pages tell that
+    /// For each of some nodes, whether [`expand_into`](RawRead::expand_into) would find a relationship. None unless pages tell that
     /// alone, and no read has to be noted.
     #[must_use]
     pub fn are_neighbours(

@@ -1,7 +1,7 @@
 //! Since when and until when the versions of elements last that a view sees.
 
 use crate::ids::{ElementId, Version};
-use crate::read::{GraphRead, Result, place, record_in};
+use crate::read::{RawRead, Result, place, record_in};
 use crate::store::blocks::BLOCK_IDS;
 use crate::store::encoding::record::read_start;
 use crate::store::encoding::varint::Reader;
@@ -10,7 +10,7 @@ use crate::transaction::overlay::Seen;
 /// The first version of the graph in which an element is as it is seen, and the first in which it is replaced or gone, if there is one yet.
 type Interval = (Version, Option<Version>);
 
-impl GraphRead {
+impl RawRead {
     /// That of an element; `None` if it does not exist or was created by the transaction itself.
     pub fn interval(&self, element: ElementId) -> Result<Option<Interval>> {
         if let Seen::Own(None) = self.see(element)? {

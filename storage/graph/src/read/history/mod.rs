@@ -12,18 +12,18 @@ pub(crate) mod watch;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use super::{GraphRead, Result};
+use super::{RawRead, Result};
 use crate::error::GraphError;
 use crate::graph::CommitRecord;
 use crate::ids::{ElementId, SystemTime, Version};
 use crate::log::commit::CommitHeader;
-use crate::log::commit_scan::{Commits, ReadRow, cursor_of, record_of};
+use crate::log::commit_scan::{CommitScan, ReadRow, cursor_of, record_of};
 use crate::log::touched::TouchedCursor;
 use crate::store::encoding::varint::Reader;
 use crate::store::rows::entry::Touched;
 
-impl GraphRead {
-    fn check_reached(&self, version: Version) -> Result<()> {
+impl RawRead {
+    pub(crate) fn check_reached(&self, version: Version) -> Result<()> {
         if version > self.version {
             return Err(GraphError::FutureVersion {
                 version,
@@ -61,26 +61,15 @@ impl GraphRead {
         self.replica.commit_record(version)
     }
 
-    /// The same with the elements one by one: all, or those behind one.
-    ///
-    /// # Errors
-    /// The version lies behind the view.
-    pub fn commit_cursor(
-        &self,
-        version: Version,
-        after: Option<ElementId>,
-    ) -> Result<Option<(CommitHeader, TouchedCursor)>> {
+    /// The same with the elements one by one.
+    pub fn commit_cursor(&self, version: Version) -> Result<Option<(CommitHeader, TouchedCursor)>> {
         self.check_reached(version)?;
-        let mut found = self.replica.with_commit(version, cursor_of)?;
-        if let Some(((_, touched), last)) = found.as_mut().zip(after) {
-            touched.pass(last)?;
-        }
-        Ok(found)
+        self.replica.with_commit(version, cursor_of)
     }
 
     /// The commits from a version up to the view, in their order.
     #[must_use]
-    pub fn commits(&self, from: Version) -> Commits<CommitRecord> {
+    pub fn commits(&self, from: Version) -> CommitScan<CommitRecord> {
         self.commits_within(from..=self.version, false, record_of)
     }
 
@@ -92,7 +81,7 @@ impl GraphRead {
         versions: RangeInclusive<Version>,
         is_descending: bool,
         is_counted: bool,
-    ) -> Commits<(CommitHeader, [usize; 2])> {
+    ) -> CommitScan<(CommitHeader, [usize; 2])> {
         self.commits_within(
             versions,
             is_descending,
@@ -114,7 +103,7 @@ impl GraphRead {
     pub fn commit_cursors(
         &self,
         versions: RangeInclusive<Version>,
-    ) -> Commits<(CommitHeader, TouchedCursor)> {
+    ) -> CommitScan<(CommitHeader, TouchedCursor)> {
         self.commits_within(versions, false, cursor_of)
     }
 
@@ -123,9 +112,9 @@ impl GraphRead {
         versions: RangeInclusive<Version>,
         is_descending: bool,
         read_row: ReadRow<T>,
-    ) -> Commits<T> {
+    ) -> CommitScan<T> {
         let versions = *versions.start()..self.version.min(*versions.end()).next();
-        Commits::new(Arc::clone(&self.replica), versions, is_descending, read_row)
+        CommitScan::new(Arc::clone(&self.replica), versions, is_descending, read_row)
     }
 
     /// The oldest version of the graph that can be read.
@@ -198,7 +187,7 @@ mod tests {
     use crate::value::Value;
 
     /// The versions at which an element changed, as a view tells them forwards; backwards they are the same.
-    fn changes(read: &GraphRead, element: ElementId) -> Vec<u64> {
+    fn changes(read: &crate::GraphRead, element: ElementId) -> Vec<u64> {
         let (mut forwards, mut backwards) = (Vec::new(), Vec::new());
         let mut after = Version(0);
         while let Some(version) = read.next_change(element, after).expect("the store") {

@@ -9,7 +9,7 @@ use crate::error::GraphError;
 use crate::ids::{SystemTime, Version};
 use crate::image::arrays::mask::Mask;
 use crate::read::scan::membership::Among;
-use crate::read::{GraphRead, Result, place};
+use crate::read::{RawRead, Result, place};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::RecordRef;
 use crate::valid_time::timeline::columns::may_hold;
@@ -38,7 +38,7 @@ impl Demand<'_> {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// About how many looks at single elements take as long as [`meeting_since`](Self::meeting_since).
     #[must_use]
     pub fn looks_for_meeting(&self, among: Among<'_>, demand: Demand<'_>) -> usize {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::ids::{ElementId, Version};
 use crate::log::commit::CommitHeader;
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::store::encoding::varint::Reader;
 use crate::store::key_list::KeyList;
 use crate::store::kv::Family;
@@ -35,7 +35,7 @@ impl Noted {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// Whether it is of a version as such, at no other instant and without own writes.
     const fn is_bare_version(&self) -> bool {
         self.is_dated && self.moment.is_none() && self.own.is_none()
@@ -50,12 +50,6 @@ impl GraphRead {
             own: Some(OwnWrites::none(graph, replica, self.version)),
             ..self.clone()
         })
-    }
-
-    /// Whether it notes what is read through it, as that of a transaction does too.
-    #[must_use]
-    pub const fn is_noting(&self) -> bool {
-        self.own.is_some()
     }
 
     /// What was read through a view that is [noting](Self::noting).

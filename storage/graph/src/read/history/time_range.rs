@@ -1,6 +1,6 @@
 //! What was there at any time between two versions: where only one is given, the later one is that of the view.
 //!
-//! The answers are candidates, each once: who asks goes through their versions ([`GraphRead::lives`]) to see when what
+//! The answers are candidates, each once: who asks goes through their versions ([`RawRead::lives`]) to see when what
 //! he looks for was so. They are those of the graph: a transaction's own writes belong to no version.
 
 use std::collections::BTreeMap;
@@ -9,7 +9,8 @@ use std::ops::RangeInclusive;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::image::arrays::mask::Mask;
 use crate::log::replica::Replica;
-use crate::read::{GraphRead, Result};
+use crate::read::elements::Source;
+use crate::read::{RawRead, Result};
 use crate::store::blocks::BLOCK_IDS;
 use crate::store::encoding::record::{ElementState, RecordRef};
 use crate::store::kv::Family;
@@ -64,7 +65,7 @@ impl Replica {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// The versions of an element that were in force within a range, in their order, and whether it is there in each, with all of some labels.
     /// One that holds at no time is a deletion, and has a record only to say so of the past.
     ///
@@ -82,6 +83,24 @@ impl GraphRead {
                 && (record.property_bytes(TIMELINE_KEY)?.is_none()
                     || !record.state()?.at_any_time().is_empty()))
         })
+    }
+
+    /// The last record up to the view in which an element holds at any time.
+    pub(crate) fn last_source(&self, element: ElementId) -> Result<Option<Source>> {
+        let source = |record: &RecordRef<'_>| Ok(Source::Record(record.to_owned()));
+        let mut last = self.version;
+        while last > Version(0) {
+            // This is the version of the deletion if there is no record, and else that of the record.
+            let record = self.replica.record(element, last, source)?;
+            if record.as_ref().is_some_and(Source::ever_holds) {
+                return Ok(record);
+            }
+            match self.last_change(element, last)? {
+                Some(change) => last = Version(change.0 - 1),
+                None => break,
+            }
+        }
+        Ok(None)
     }
 
     /// Whether a version of an element that was in force at some time since `first` says when it holds.
@@ -200,7 +219,7 @@ impl GraphRead {
     }
 
     /// The relationships of a node that were there at some time of a range, with the node at their other end;
-    /// directions and types as in [`expand`](GraphRead::expand).
+    /// directions and types as in [`expand`](RawRead::expand).
     ///
     /// # Errors
     /// The store cannot be read.

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use crate::ids::{ElementId, NodeId, SystemTime, Version};
-use crate::read::GraphRead;
+use crate::read::RawRead;
 use crate::transaction::overlay::ElementWrites;
 
 /// Follows a view as it comes to see more of the writes of its transaction.
 pub struct ElementWatch {
-    read: GraphRead,
+    read: RawRead,
     /// Those that the view has not seen.
     writes: Arc<ElementWrites>,
 }
 
 /// The same for nodes alone.
-pub struct NodeWatch(ElementWatch);
+pub struct NodeWatch(pub(crate) ElementWatch);
 
 /// Views of one transaction, or of none, show the same if their stamps are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub struct ViewStamp {
     writes: Option<(u64, u64)>,
 }
 
-impl GraphRead {
+impl RawRead {
     /// Its stamp.
     #[must_use]
     pub fn stamp(&self) -> ViewStamp {
@@ -45,30 +45,13 @@ impl GraphRead {
             writes: self.own.as_ref().map(|own| own.watch()).unwrap_or_default(),
         }
     }
-
-    /// The same for its nodes.
-    #[must_use]
-    pub fn watch_nodes(&self) -> NodeWatch {
-        NodeWatch(self.watch_elements())
-    }
-}
-
-impl NodeWatch {
-    /// The nodes among what [`ElementWatch::advance`] gives.
-    pub fn advance(&mut self, read: &GraphRead) -> Option<Vec<NodeId>> {
-        let node = |element| match element {
-            ElementId::Node(node) => Some(node),
-            ElementId::Relationship(_) => None,
-        };
-        Some(self.0.advance(read)?.into_iter().filter_map(node).collect())
-    }
 }
 
 impl ElementWatch {
     /// Goes on to a view, and gives the elements that may look otherwise there than in the last one, ascending. `None` if
     /// that may be any: the view is of another version, instant or transaction, or it sees less.
-    pub fn advance(&mut self, read: &GraphRead) -> Option<Vec<ElementId>> {
-        let state = |read: &GraphRead| {
+    pub(crate) fn advance_to(&mut self, read: &RawRead) -> Option<Vec<ElementId>> {
+        let state = |read: &RawRead| {
             (
                 Arc::as_ptr(&read.replica),
                 read.version,

@@ -7,7 +7,7 @@ use crate::image::directory::Found;
 use crate::image::pages::index::IndexPage;
 use crate::read::valid_time::backdated_rows::Ended;
 use crate::read::valid_time::timeline_columns::Verdict;
-use crate::read::{GraphRead, Result, keep_taken};
+use crate::read::{RawRead, Result, keep_taken};
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::Space;
 use crate::store::key_list::KeyList;
@@ -28,7 +28,7 @@ struct IndexPages {
     late: Option<(Found<IndexPage>, Version, Arc<Ended>)>,
 }
 
-impl GraphRead {
+impl RawRead {
     /// Appends the nodes of several values, each with the number of its value, as long as `out` then has `limit` entries at most.
     /// Returns how many values were done, which may be none: the others are for [`seek_equal`](Self::seek_equal).
     pub fn seek_each(

@@ -9,7 +9,7 @@ use super::row_batch::RowScan;
 use super::seek::value_range;
 use crate::ids::{ElementId, IndexId};
 use crate::read::scan::ScanCursor;
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::schema::index::{IndexSort, RuleDefinition, RuleKind};
 use crate::store::rows::{Key, prefix_end};
 use crate::value::Value;
@@ -132,7 +132,7 @@ fn all_rows() -> Ranges {
     vec![(Key::new(), Key::from_slice(&[0xff]))]
 }
 
-impl GraphRead {
+impl RawRead {
     /// Appends at most `limit` elements that have rows as sought under a rule, in the order of rows.
     /// A page may be empty though the cursor is not done.
     ///

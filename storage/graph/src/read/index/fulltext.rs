@@ -21,7 +21,7 @@ use retrograph_text::{Analyzer, Document, Query};
 
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, LabelId, TypeId};
-use crate::read::{GraphRead, ScanCursor, place};
+use crate::read::{RawRead, ScanCursor, Shows, place};
 use crate::schema::index::fulltext::{
     Fulltext, posting_of, statistics, term_bounds, term_of, term_start, text_bounds, texts,
     unescaped,
@@ -100,7 +100,7 @@ impl<E> From<crate::store::encoding::DecodeError> for Stop<E> {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// The full-text index of a name: one of the schema of this version, or one that was made later
     /// and exists now.
     #[must_use]
@@ -126,16 +126,17 @@ impl GraphRead {
 
     /// The elements that a query finds in an index, the best first; equal ones by their ids.
     ///
-    /// `charge` is told of memory about to be taken, or given back where negative, and may end the
+    /// With `shows`, only the texts that pass it count, also in the statistics. `charge` is told of memory about to be taken, or given back where negative, and may end the
     /// search. What it was told adds up to no more than the hits when the search returns.
     pub fn search_text<E: From<GraphError>>(
         &self,
         index: &TextIndex,
         wanted: &TextSearch<'_>,
+        shows: Option<Shows<'_>>,
         charge: &mut dyn FnMut(isize) -> Result<(), E>,
     ) -> Result<Vec<(ElementId, f64)>, E> {
         let found = self
-            .search_rows(index, wanted, charge)
+            .search_rows(index, wanted, shows, charge)
             .map_err(|stop| match stop {
                 Stop::Graph(error) => error.into(),
                 Stop::Query(error) => GraphError::Search(error).into(),
@@ -150,11 +151,13 @@ impl GraphRead {
         &self,
         index: &TextIndex,
         wanted: &TextSearch<'_>,
+        shows: Option<Shows<'_>>,
         charge: &mut dyn FnMut(isize) -> Result<(), E>,
     ) -> Result<Vec<Hit>, Stop<E>> {
         let mut index = index.clone();
+        index.has_rows &= shows.is_none();
         loop {
-            let mut searched = Searched::new(self, &index, charge)?;
+            let mut searched = Searched::new(self, &index, shows, charge)?;
             let analyzer = wanted.analyzer.unwrap_or_else(|| index.analyzer());
             let found = search(&mut searched, wanted.query, analyzer, index.analyzer());
             let is_again = index.has_rows && !self.has_rows_still(&index.definition);
@@ -185,7 +188,7 @@ impl GraphRead {
 
 /// An index while it is searched.
 struct Searched<'s, E> {
-    read: &'s GraphRead,
+    read: &'s RawRead,
     definition: &'s RuleDefinition,
     fields: Vec<Arc<str>>,
     /// Whether there are stored rows to look at.
@@ -205,8 +208,9 @@ struct Searched<'s, E> {
 
 impl<'s, E> Searched<'s, E> {
     fn new(
-        read: &'s GraphRead,
+        read: &'s RawRead,
         index: &'s TextIndex,
+        shows: Option<Shows<'_>>,
         charge: &'s mut dyn FnMut(isize) -> Result<(), E>,
     ) -> Result<Self, Stop<E>> {
         let definition = &*index.definition;
@@ -229,7 +233,7 @@ impl<'s, E> Searched<'s, E> {
                 read.note_range(|| fact::starting_with(fact::index(&rule_prefix(definition.id))));
                 searched.add_own(index.analyzer())?;
             }
-            false => searched.add_all(index.analyzer())?,
+            false => searched.add_all(index.analyzer(), shows)?,
         }
         Ok(searched)
     }
@@ -290,7 +294,7 @@ impl<'s, E> Searched<'s, E> {
     }
 
     /// Adds all elements that the index is about, as the view shows them.
-    fn add_all(&mut self, analyzer: &Analyzer) -> Result<(), Stop<E>> {
+    fn add_all(&mut self, analyzer: &Analyzer, shows: Option<Shows<'_>>) -> Result<(), Stop<E>> {
         let (mut labels, mut types): (Vec<LabelId>, Vec<TypeId>) = (Vec::new(), Vec::new());
         for target in &self.definition.targets {
             match target {
@@ -324,8 +328,11 @@ impl<'s, E> Searched<'s, E> {
         let bytes = size_of_val(ids.as_slice());
         for id in ids {
             for (field, key) in self.definition.keys.iter().enumerate() {
-                let value = self.read.property(self.element(id), *key)?;
-                self.add(id, field, analyzer, &value)?;
+                let element = self.element(id);
+                let value = self.read.property(element, *key)?;
+                if !value.is_null() && shows.map_or(Ok(true), |shows| shows(element, *key))? {
+                    self.add(id, field, analyzer, &value)?;
+                }
             }
         }
         self.released += bytes;

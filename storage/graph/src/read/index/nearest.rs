@@ -14,7 +14,7 @@ use crate::ids::ElementId;
 use crate::image::VectorsOf;
 use crate::image::pages::vector::Searched;
 use crate::read::scan::ScanCursor;
-use crate::read::{GraphRead, Result, place, record_in};
+use crate::read::{RawRead, Result, Shows, place, record_in};
 use crate::schema::index::{RuleDefinition, Target};
 use crate::schema::vector::VectorSettings;
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -46,13 +46,14 @@ pub struct Sought<'a> {
     pub is_exact: bool,
 }
 
-impl GraphRead {
+impl RawRead {
     /// The elements of a vector index whose vectors are nearest to one. `check` is asked now and then whether to
-    /// go on, with the bytes in use. None if the rule is no vector index.
+    /// go on, with the bytes in use. With `shows`, only the vectors that pass it count. None if the rule is no vector index.
     pub fn nearest<E: From<crate::error::GraphError>>(
         &self,
         index: &RuleDefinition,
         sought: &Sought<'_>,
+        shows: Option<Shows<'_>>,
         check: &mut dyn FnMut(usize) -> std::result::Result<(), E>,
     ) -> std::result::Result<Option<Found>, E> {
         let Some(mut of) = VectorsOf::new(index) else {
@@ -75,7 +76,7 @@ impl GraphRead {
             false => Space::Nodes,
         };
         let has_page = covers || of.is_unsized && space == Space::Nodes;
-        let page = match has_page && self.is_plain(space) {
+        let page = match has_page && shows.is_none() && self.is_plain(space) {
             true => self.replica.images.vectors(of, self.rows),
             false => None,
         };
@@ -98,7 +99,14 @@ impl GraphRead {
                     check,
                 )?;
             }
-            None => self.look_at_all(index, &of, covers, sought.query, &mut nearest, check)?,
+            None => self.look_at_all(
+                index,
+                (&of, shows),
+                covers,
+                sought.query,
+                &mut nearest,
+                check,
+            )?,
         }
         let found = nearest.into_sorted().into_iter();
         Ok(Some(Found {
@@ -129,7 +137,7 @@ impl GraphRead {
     fn look_at_all<E: From<crate::error::GraphError>>(
         &self,
         index: &RuleDefinition,
-        of: &VectorsOf,
+        (of, shows): (&VectorsOf, Option<Shows<'_>>),
         covers: bool,
         query: &Query,
         nearest: &mut Nearest<u64>,
@@ -151,7 +159,9 @@ impl GraphRead {
         for batch in ids.chunks(BATCH) {
             check(held + nearest.bytes())?;
             for id in batch {
-                if let Some(vector) = self.vector(of, *id, is_noted)? {
+                if shows.map_or(Ok(true), |shows| shows(of.element(*id), of.key))?
+                    && let Some(vector) = self.vector(of, *id, is_noted)?
+                {
                     nearest.offer(query.score(&vector), *id);
                 }
             }

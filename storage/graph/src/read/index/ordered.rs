@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::row_batch::RowScan;
 use crate::ids::{ElementId, IndexId, KeyId};
-use crate::read::{GraphRead, Result, RowsSought, ScanCursor};
+use crate::read::{RawRead, Result, RowsSought, ScanCursor};
 use crate::schema::index::{IndexSort, RuleDefinition, RuleKind};
 use crate::store::blocks::Space;
 use crate::store::rows::meta::Statistic;
@@ -36,7 +36,7 @@ pub struct OrderedSeek {
     part_rows: usize,
 }
 
-impl GraphRead {
+impl RawRead {
     /// Begins to seek rows by the order of a property. `None` unless they answer for the view, and differ in that one alone.
     #[must_use]
     pub fn seek_ordered(
@@ -89,6 +89,10 @@ impl GraphRead {
 }
 
 impl OrderedSeek {
+    pub(crate) fn index(&self) -> IndexId {
+        self.rule.id
+    }
+
     /// Whether it has come to its end.
     #[must_use]
     pub fn is_done(&self) -> bool {
@@ -111,7 +115,7 @@ impl OrderedSeek {
     ///
     /// # Errors
     /// The store cannot be read, or the rule was dropped meanwhile.
-    pub fn next_page(&mut self, read: &GraphRead, limit: usize) -> Result<Vec<ElementId>> {
+    pub(crate) fn next_raw_page(&mut self, read: &RawRead, limit: usize) -> Result<Vec<ElementId>> {
         if self.is_done() {
             return Ok(Vec::new());
         }
@@ -137,7 +141,7 @@ impl OrderedSeek {
     }
 
     /// Where the next part begins. Rows of other versions may tell: a bad cut costs time only.
-    fn next_cut(&mut self, read: &GraphRead) -> Result<Key> {
+    fn next_cut(&mut self, read: &RawRead) -> Result<Key> {
         let mut cut = match read.images().sorted(&self.rule, read.rows) {
             Some(found) => found
                 .page
@@ -150,7 +154,7 @@ impl OrderedSeek {
         Ok(cut.max(self.below.start.clone()))
     }
 
-    fn current_row_near_end(&self, read: &GraphRead) -> Result<Option<Key>> {
+    fn current_row_near_end(&self, read: &RawRead) -> Result<Option<Key>> {
         let set = self.rule.set();
         let [lower, upper] = [&self.below.start, &self.below.end].map(|end| set.current_key(end));
         let mut rows = read.replica.store.scan(set.family, &lower, &upper, true)?;

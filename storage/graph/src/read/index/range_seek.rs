@@ -9,7 +9,7 @@ use roaring::RoaringTreemap;
 
 use crate::error::GraphError;
 use crate::ids::{ElementId, IndexId, Version};
-use crate::read::{GraphRead, id_of};
+use crate::read::{RawRead, id_of};
 use crate::schema::index::{RuleDefinition, Target};
 use crate::store::encoding::record::RecordRef;
 use crate::store::kv::{Family, RowCursor};
@@ -18,7 +18,7 @@ use crate::store::rows::{VERSION_BYTES, prefix_end, read_element_key};
 use crate::value::Value;
 use crate::value::key::key_of;
 
-impl GraphRead {
+impl RawRead {
     /// The elements that may have had one of some values in an index at some time since `first`, ascending; `None` if the index does not
     /// answer. For one on several properties each value is a list. `tick` is called on the way and may end it.
     ///

@@ -7,7 +7,7 @@ use crate::ids::ElementId;
 use crate::image::pages::sorted::Between;
 use crate::read::scan::ScanCursor;
 use crate::read::valid_time::timeline_columns::Verdict;
-use crate::read::{GraphRead, Result, RowsSought, id_of, proceed};
+use crate::read::{RawRead, Result, RowsSought, id_of, proceed};
 use crate::schema::index::RuleDefinition;
 use crate::store::encoding::record::ElementState;
 use crate::store::rows::{Key, prefix_end, read_trailing_node};
@@ -44,7 +44,7 @@ impl RowScan<'_> {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// Visits the stored rows of a range of a rule, on its page if there is one.
     pub(super) fn scan_rule(
         &self,

@@ -12,7 +12,7 @@ use crate::image::pages::index::IndexPage;
 use crate::image::pages::sorted::Between;
 use crate::read::scan::ScanCursor;
 use crate::read::valid_time::Caught;
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::Space;
 use crate::store::rows::{Key, prefix_end, read_trailing_node};
@@ -46,7 +46,7 @@ pub(super) fn value_range(
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// Appends at most `limit` nodes that have a value equivalent to `value` in an index.
     pub fn seek_equal(
         &self,

@@ -16,7 +16,7 @@ use crate::image::directory::{Found, Held, Pages};
 use crate::image::pages::column::{ColumnPage, RANGE_IDS_MIN, Scattered};
 use crate::image::recent_pages::{AtHand, Place, shared_blocks};
 use crate::image::scattered;
-use crate::read::{GraphRead, Result, id_of, place, record_in};
+use crate::read::{RawRead, Result, id_of, place, record_in};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::valid_time::timeline::columns::column_value;
 use crate::value::Value;
@@ -112,7 +112,7 @@ fn push_repeated(
     out.push(value);
 }
 
-impl GraphRead {
+impl RawRead {
     /// Replaces a column by one property of nodes, null where a node or property is absent. Runs of
     /// ids of one block are copied from its page at once.
     pub fn node_properties(&self, ids: &[NodeId], key: KeyId, out: &mut Column) -> Result<()> {
@@ -130,7 +130,7 @@ impl GraphRead {
         self.seen_properties(Space::Relationships, ids, key, out)
     }
 
-    /// As [`node_properties`](GraphRead::node_properties), for all ids of a range.
+    /// As [`node_properties`](RawRead::node_properties), for all ids of a range.
     pub fn node_properties_in(&self, ids: Range<u64>, key: KeyId, out: &mut Column) -> Result<()> {
         let (first, last) = (ids.start / BLOCK_IDS, ids.end.saturating_sub(1) / BLOCK_IDS);
         match self.has_all_values(Space::Nodes)
@@ -233,7 +233,7 @@ impl GraphRead {
         Ok(())
     }
 
-    /// As [`properties`](GraphRead::properties), which looks up a page for each run of ids of one block: if there are
+    /// As [`properties`](RawRead::properties), which looks up a page for each run of ids of one block: if there are
     /// many runs, the pages are kept at hand.
     fn properties_in_order<T: Copy + Into<ElementId>>(
         &self,

@@ -5,11 +5,11 @@
 use crate::ids::ElementId;
 use crate::read::elements::bounds;
 use crate::read::valid_time::timeline_columns::Verdict;
-use crate::read::{GraphRead, Result, id_of};
+use crate::read::{RawRead, Result, id_of};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::ElementState;
 
-impl GraphRead {
+impl RawRead {
     /// The places of those whose properties may not be as stored, ascending. One that merely does not hold has those of its record.
     pub(super) fn with_other_values<T: Copy + Into<ElementId>>(
         &self,

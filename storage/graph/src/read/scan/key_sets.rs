@@ -4,7 +4,7 @@ use hashbrown::HashMap;
 
 use crate::ids::{ElementId, KeyId, Version};
 use crate::log::provenance::PROVENANCE_KEY;
-use crate::read::{GraphRead, Result, id_of, place, record_in};
+use crate::read::{RawRead, Result, id_of, place, record_in};
 use crate::store::blocks::BLOCK_IDS;
 use crate::store::encoding::record::RecordRef;
 use crate::valid_time::timeline::TIMELINE_KEY;
@@ -24,7 +24,7 @@ pub(crate) fn shown_keys<'r>(record: &RecordRef<'r>) -> impl Iterator<Item = Key
     keys.filter(|key| ![PROVENANCE_KEY, TIMELINE_KEY].contains(key))
 }
 
-impl GraphRead {
+impl RawRead {
     /// The keys of some nodes, or of some relationships; `None` if one does not exist, or has more than `keys_max`.
     pub fn key_sets<T: Copy + Eq + Into<ElementId>>(
         &self,

@@ -6,7 +6,7 @@ use super::exceptions::places_of;
 use crate::ids::{LabelId, NodeId, Version};
 use crate::read::elements::bounds;
 use crate::read::valid_time::timeline_columns::Verdict;
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::transaction::footprint::IdFact;
 
@@ -27,7 +27,7 @@ pub struct LabelSets {
     pub places: Vec<u32>,
 }
 
-impl GraphRead {
+impl RawRead {
     /// The labels of some nodes; `None` if one does not exist.
     pub fn label_sets(&self, ids: &[NodeId]) -> Result<Option<LabelSets>> {
         let (labels, mut bits) = (self.label_bits(ids)).unwrap_or((Vec::new(), vec![0; ids.len()]));

@@ -2,7 +2,8 @@
 
 use crate::ids::{LabelId, NodeId, TypeId, Version};
 use crate::image::arrays::mask::Mask;
-use crate::read::{GraphRead, ends_of};
+use crate::read::{RawRead, ends_of};
+use crate::schema::index::Target;
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::ElementState;
 
@@ -15,7 +16,15 @@ pub enum Among<'t> {
     Relationships(&'t [TypeId]),
 }
 
-impl Among<'_> {
+impl<'t> Among<'t> {
+    /// The elements of a label or type.
+    pub(crate) const fn of(target: &'t Target) -> Self {
+        match target {
+            Target::Label(label) => Self::Nodes(Some(*label)),
+            Target::Type(type_id) => Self::Relationships(std::slice::from_ref(type_id)),
+        }
+    }
+
     pub(crate) const fn all(space: Space) -> Self {
         match space {
             Space::Nodes => Self::Nodes(None),
@@ -42,7 +51,7 @@ impl Among<'_> {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// Those of a block in the rows of a version; `None` if a page is missing.
     pub(crate) fn members(&self, among: Among<'_>, block: u64, version: Version) -> Option<Mask> {
         let images = self.images();

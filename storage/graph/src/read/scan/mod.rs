@@ -15,7 +15,7 @@ use std::ops::Range;
 
 use self::columns::ROWS_PER_MISS;
 use self::membership::Among;
-use super::{GraphRead, Result, ends_of, id_of, keep_taken, not_a_relationship, place, proceed};
+use super::{RawRead, Result, ends_of, id_of, keep_taken, not_a_relationship, place, proceed};
 use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::ElementState;
@@ -91,7 +91,7 @@ fn misses_by_rows() -> impl FnMut() -> bool {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// An id that is behind those of all nodes.
     #[must_use]
     pub fn node_ids_end(&self) -> u64 {
@@ -225,7 +225,7 @@ impl GraphRead {
     /// they follow one another without a gap. If this gives nothing, [`scan_label`] goes on with
     /// the same cursor.
     ///
-    /// [`scan_label`]: GraphRead::scan_label
+    /// [`scan_label`]: RawRead::scan_label
     pub fn scan_label_run(
         &self,
         label: LabelId,
@@ -401,7 +401,7 @@ impl GraphRead {
         self.visit_relationships(types, cursor, limit, |row| out.push(row))
     }
 
-    /// As [`scan_relationships`](GraphRead::scan_relationships), handing each to `visit`.
+    /// As [`scan_relationships`](RawRead::scan_relationships), handing each to `visit`.
     pub fn visit_relationships(
         &self,
         types: &[TypeId],
@@ -455,7 +455,7 @@ impl GraphRead {
         Ok(())
     }
 
-    /// As [`scan_relationships`](GraphRead::scan_relationships), as columns: ids, and starts and ends if these are
+    /// As [`scan_relationships`](RawRead::scan_relationships), as columns: ids, and starts and ends if these are
     /// wanted.
     pub fn scan_relationship_columns(
         &self,

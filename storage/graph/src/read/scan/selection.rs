@@ -12,7 +12,7 @@ use crate::image::directory::Found;
 use crate::image::pages::column::ColumnPage;
 use crate::image::pages::ends::EndsPage;
 use crate::read::valid_time::timeline_columns::{BlockVerdicts, Verdict};
-use crate::read::{GraphRead, ScanCursor, record_in};
+use crate::read::{RawRead, ScanCursor, record_in};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::rows::label_key;
 use crate::transaction::footprint::fact;
@@ -97,7 +97,7 @@ impl Selection {
         }
     }
 
-    const fn place(&self) -> Place {
+    pub(crate) const fn place(&self) -> Place {
         let space = match self.ends {
             Some(_) => Space::Relationships,
             None => Space::Nodes,
@@ -110,7 +110,7 @@ impl Selection {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// The nodes of a label, or all, in the next block that may have any, as far as they meet all conditions.
     pub fn select_label(
         &self,

@@ -1,7 +1,7 @@
 //! How much the nodes of a label have changed, from samples: what a query over a range of versions has to go through.
 
 use crate::ids::{LabelId, NodeId, Version};
-use crate::read::{GraphRead, Result, ScanCursor};
+use crate::read::{RawRead, Result, ScanCursor};
 use crate::store::blocks::BLOCK_IDS;
 use crate::store::kv::Family;
 use crate::store::rows::closed::{SetRange, closed_element_key, trailing_version};
@@ -23,10 +23,10 @@ pub struct Churn {
     pub versions_per_node: f64,
 }
 
-impl GraphRead {
+impl RawRead {
     /// The history of a label as far as it is kept, whatever the view. It is nothing that a query reads, so nothing is noted.
     pub fn churn(&self, label: LabelId) -> Result<Churn> {
-        let read = self.graph.read_latest();
+        let read = self.graph.raw_latest();
         let mut sampled = Vec::new();
         read.scan_label(label, &mut ScanCursor::default(), SAMPLED, &mut sampled)?;
         let now = read.count_nodes(Some(label))?;

@@ -8,13 +8,13 @@ use crate::read::scan::columns::ROWS_PER_MISS;
 use crate::read::scan::membership::Among;
 use crate::read::valid_time::Apart;
 use crate::read::valid_time::timeline_columns::Verdict;
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::store::kv::Family;
 use crate::store::rows::Key;
 use crate::store::rows::meta::{Statistic, read_integer};
 use crate::transaction::footprint::fact;
 
-impl GraphRead {
+impl RawRead {
     /// The number of nodes, or of those of a label. Exact, and as cheap as one seek unless times were stated.
     pub fn count_nodes(&self, label: Option<LabelId>) -> Result<u64> {
         self.note_range(|| match label {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::iter::successors;
 
 use crate::ids::{LabelId, TypeId};
-use crate::read::{GraphRead, NodeData, Result, ScanCursor};
+use crate::read::{NodeData, RawRead, Result, ScanCursor};
 use crate::store::blocks::BLOCK_IDS;
 
 /// How many relationships are looked at in each place.
@@ -13,7 +13,7 @@ const SAMPLED: usize = 2;
 /// At how many places they are.
 const PLACES: u64 = 32;
 
-impl GraphRead {
+impl RawRead {
     /// The labels of the nodes at which relationships of a type start, or else end, and about what share of them has each;
     /// none if there are no such relationships. A few are looked at, at even distances in the blocks of the type: what was
     /// made first is often of another kind than the rest. It is nothing that a query reads, so nothing is noted.

@@ -12,7 +12,7 @@ use crate::ids::{ElementId, KeyId, RelationshipId, TypeId, Version};
 use crate::image::arrays::mask::Mask;
 use crate::read::scan::exceptions::{places_of, taken};
 use crate::read::scan::membership::Among;
-use crate::read::{GraphRead, RelationshipRow, Result, ends_of};
+use crate::read::{RawRead, RelationshipRow, Result, ends_of};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::{ElementState, RecordRef};
 use crate::store::rows::Key;
@@ -25,12 +25,12 @@ use crate::value::column::Column;
 pub(crate) struct Late {
     pub elements: Arc<LateElements>,
     /// The rows that say it.
-    pub newer: Arc<GraphRead>,
+    pub newer: Arc<RawRead>,
 }
 
 impl Late {
     /// Those of the commits that a view knows behind some rows, if there is one.
-    pub fn new(known: &GraphRead, stated: &Stated, rows: Version) -> Result<Option<Self>> {
+    pub fn new(known: &RawRead, stated: &Stated, rows: Version) -> Result<Option<Self>> {
         let (Some([first, last]), replica) =
             (stated.late_bounds(rows, known.version), &known.replica)
         else {
@@ -42,7 +42,7 @@ impl Late {
             elements: replica
                 .stated
                 .late_elements(stated, [first, last], time, with)?,
-            newer: Arc::new(GraphRead {
+            newer: Arc::new(RawRead {
                 rows: last,
                 own: None,
                 ..known.without_times()
@@ -51,7 +51,7 @@ impl Late {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     pub(crate) fn is_late(&self, element: ElementId) -> bool {
         self.late()
             .is_some_and(|(_, late)| late.elements.contains(element))

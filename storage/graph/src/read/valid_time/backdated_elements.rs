@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use super::backdated_rows::EndedRows;
 use crate::ids::{ElementId, SystemTime, Version};
 use crate::image::arrays::mask::Mask;
-use crate::log::commit_scan::{Commits, record_of};
+use crate::log::commit_scan::{CommitScan, record_of};
 use crate::log::replica::Replica;
 use crate::read::{Result, place};
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -74,7 +74,7 @@ impl Touches {
         };
         for run in versions.chunk_by(|one, next| one.next() == *next) {
             let versions = run[0]..run[run.len() - 1].next();
-            for commit in Commits::new(Arc::clone(replica), versions, false, record_of) {
+            for commit in CommitScan::new(Arc::clone(replica), versions, false, record_of) {
                 let commit = commit?;
                 for elements in commit.touched.chunk_by(follows) {
                     let (space, id) = place(elements[0]);

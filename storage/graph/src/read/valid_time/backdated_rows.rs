@@ -15,7 +15,7 @@ use roaring::RoaringBitmap;
 
 use super::backdated::Late;
 use crate::ids::{Direction, IndexId, NodeId};
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::Space;
 use crate::store::kv::Family;
@@ -85,7 +85,7 @@ impl Search {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// The lists; `None` while they are not known, and if no relationship is late.
     pub(crate) fn ended_lists(&self) -> Result<Option<&Ended>> {
         let Some(late) = self.late_in(Space::Relationships) else {

@@ -23,7 +23,7 @@ use self::backdated::Late;
 use self::backdated_elements::local_of;
 use self::timeline_columns::{Judged, Verdict};
 use super::scan::membership::Among;
-use super::{GraphRead, Result, place};
+use super::{RawRead, Result, place};
 use crate::clock::Clock;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, NodeId, SystemTime, TypeId, Version};
@@ -90,7 +90,7 @@ impl Moment {
     }
 }
 
-impl GraphRead {
+impl RawRead {
     /// The view of what held in the world at an instant, as far as this view knows. In a transaction it sees own
     /// writes.
     ///
@@ -142,7 +142,7 @@ impl GraphRead {
     }
 
     /// The same, but for own writes.
-    pub(super) fn is_without_times(&self, space: Space) -> bool {
+    pub(crate) fn is_without_times(&self, space: Space) -> bool {
         self.are_without_times(Among::all(space))
     }
 

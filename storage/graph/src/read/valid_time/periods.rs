@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::validity::holdings_of;
 use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime, TypeId, Version};
-use crate::read::{GraphRead, Holding, Result, ends_of};
+use crate::read::{Holding, RawRead, Result, ends_of};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::RecordRef;
 use crate::transaction::footprint::fact;
@@ -13,7 +13,7 @@ use crate::transaction::overlay::Seen;
 use crate::valid_time::timeline::encoded::Encoded;
 use crate::valid_time::timeline::{Held, Period, SaidOf, Timeline, said_in, shown};
 
-impl GraphRead {
+impl RawRead {
     /// Has the commit of its transaction fail if anything else is committed first. Reads of many states are not noted one by one.
     pub fn note_everything(&self) {
         self.note_range(fact::everything);

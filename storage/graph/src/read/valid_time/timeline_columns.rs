@@ -13,7 +13,7 @@ use super::backdated_elements::{LateBlock, local_of};
 use crate::ids::{ElementId, KeyId, SystemTime, Version};
 use crate::image::arrays::mask::Mask;
 use crate::read::scan::membership::Among;
-use crate::read::{GraphRead, Result, id_of, place, record_in};
+use crate::read::{RawRead, Result, id_of, place, record_in};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::valid_time::timeline::columns::{IRREGULAR, KNOWN_KEYS, PERIOD_KEYS};
 use crate::value::Value;
@@ -99,7 +99,7 @@ pub(crate) struct Judged {
     blocks: OnceLock<Box<[KeptVerdicts]>>,
 }
 
-impl GraphRead {
+impl RawRead {
     /// The verdict of each of some elements of a space; `None` if all are as stored.
     pub(crate) fn verdicts<T: Copy + Into<ElementId>>(
         &self,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, LabelId, SystemTime};
-use crate::read::{GraphRead, Result};
+use crate::read::{RawRead, Result};
 use crate::store::encoding::record::{ElementState, RecordRef};
 use crate::valid_time::timeline::{Period, Steps, TIMELINE_KEY};
 use crate::value::Value;
@@ -36,7 +36,7 @@ pub(super) fn holdings_of(
     pieces.collect()
 }
 
-impl GraphRead {
+impl RawRead {
     /// The states that an element has within a period, as far as the view knows, and when they hold within it.
     /// A transaction's own writes are no part of it.
     ///

@@ -79,7 +79,9 @@ impl Period {
         Self { from, to }
     }
 
-    pub(crate) fn contains(&self, instant: SystemTime) -> bool {
+    /// Whether an instant lies within it.
+    #[must_use]
+    pub fn contains(&self, instant: SystemTime) -> bool {
         self.from <= instant && self.to.is_none_or(|to| instant < to)
     }
 

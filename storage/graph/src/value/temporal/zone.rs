@@ -6,9 +6,8 @@
 
 use std::sync::{Arc, LazyLock};
 
-use jiff::Timestamp;
-use jiff::civil;
 use jiff::tz::{AmbiguousOffset, TimeZone, TimeZoneDatabase};
+use jiff::{Timestamp, civil};
 
 use super::calendar::SECONDS_PER_DAY;
 use super::{Date, DateTime, LocalDateTime, OFFSET_SECONDS_MAX, TemporalError, Time};
@@ -220,7 +219,7 @@ impl DateTime {
         }
     }
 
-    pub(super) fn instant_nanoseconds(&self) -> i128 {
+    pub(crate) fn instant_nanoseconds(&self) -> i128 {
         i128::from(self.epoch_second) * 1_000_000_000 + i128::from(self.nanosecond)
     }
 }

@@ -33,12 +33,12 @@ pub(crate) fn counted(
         },
         StoredCount::EachLabel(name) => {
             read.note_names();
-            let labels = read.catalog().labels();
+            let labels = read.label_names()?;
             return rows(labels, |id| read.count_nodes(Some(id)), [*name, slot]);
         }
         StoredCount::EachType(wanted, name) => {
             read.note_names();
-            let mut types = read.catalog().relationship_types();
+            let mut types = read.type_names()?;
             types.retain(|(_, own)| {
                 wanted.is_empty() || wanted.iter().any(|token| token.name == *own)
             });

@@ -16,6 +16,7 @@ use retrograph_graph::{CommitInfo, Committed, GraphError};
 use super::apply::{attach, entry};
 use crate::base::authorizer::RequiredPrivileges;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
+use crate::base::restriction;
 use crate::base::summary::Counters;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
@@ -118,8 +119,10 @@ impl TransactionsState {
         if self.buffer.rows.rows > 0 {
             self.run(call, live, context, rest)?;
         }
-        if let Some(last) = context.commits.and_then(|commits| commits.last) {
-            context.views.reads[0] = context.views.reads[0].at(last.version)?;
+        if let Some(commits) = context.commits
+            && let Some(last) = commits.last
+        {
+            context.views.reads[0] = commits.view_of(last)?;
         }
         Ok(())
     }
@@ -149,7 +152,9 @@ impl TransactionsState {
         let before = context.views.reads[0].clone();
         let (mut found, status) = match outcome {
             Some(Ok((found, committed))) => {
-                context.views.reads[0] = before.at(committed.version)?;
+                if let Some(commits) = context.commits {
+                    context.views.reads[0] = commits.view_of(committed)?;
+                }
                 (found, status(Some(committed), true, None))
             }
             Some(Err(error)) if call.on_error == OnError::Fail || !is_recoverable(&error) => {
@@ -200,6 +205,7 @@ impl TransactionsState {
         let mut attempts = graph.attempts(HONOURED_MAX);
         loop {
             let transaction = attempts.begin(graph, commits.isolation);
+            transaction.restrict(restriction::visibility(commits.authorizer, graph)?);
             let reservation = context.reservation();
             let mut inner = context.for_transaction(&transaction, &reservation);
             let run = self

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_cypher::ast::ConstraintSort;
+use retrograph_graph::GraphError;
 use retrograph_graph::value::{Map, Value};
 
 use super::{Shape, Sink, map, whole};
@@ -48,10 +49,7 @@ pub(super) fn meta_stats(context: &mut CallContext<'_>, sink: Sink<'_>) -> Resul
     let numbers = [
         ("labelCount", whole(labels.len() as u64)),
         ("relTypeCount", whole(types.len() as u64)),
-        (
-            "propertyKeyCount",
-            whole(read.catalog().keys().len() as u64),
-        ),
+        ("propertyKeyCount", whole(read.key_names()?.len() as u64)),
         ("nodeCount", whole(read.count_nodes(None)?)),
         ("relCount", whole(read.count_relationships(None)?)),
         ("labels", by_label),
@@ -99,7 +97,10 @@ pub(super) fn schema_nodes(
     _arguments: &[Value],
     sink: Sink<'_>,
 ) -> Result<(), QueryError> {
-    let estimates = context.read.estimates();
+    let estimates = context
+        .read
+        .estimates()
+        .ok_or(GraphError::Restricted("a report on the sizes of indexes"))?;
     for item in index_items(context.read) {
         if item.is_relationship {
             continue;

@@ -1,0 +1,226 @@
+//! A [`Visibility`] with ids in place of names, apart for nodes and for relationships.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{ByKey, Predicate, Test, Visibility};
+use crate::error::GraphError;
+use crate::ids::{KeyId, LabelId, TypeId};
+use crate::read::Among;
+use crate::schema::catalog::ReadCatalog;
+use crate::store::blocks::Space;
+use crate::store::encoding::record::ElementState;
+use crate::value::Value;
+
+/// What a predicate reads of one state of an element.
+pub(crate) trait Attributes {
+    fn has_label(&self, label: LabelId) -> bool;
+    fn type_id(&self) -> Option<TypeId>;
+    fn value(&self, key: KeyId) -> Result<Value, GraphError>;
+}
+
+impl Attributes for ElementState {
+    fn has_label(&self, label: LabelId) -> bool {
+        self.labels().contains(&label)
+    }
+
+    fn type_id(&self) -> Option<TypeId> {
+        crate::read::ends_of(self).map(|(type_id, ..)| type_id)
+    }
+
+    fn value(&self, key: KeyId) -> Result<Value, GraphError> {
+        Ok(self.property(key).cloned().unwrap_or_default())
+    }
+}
+
+/// A [`Predicate`] about the elements of one space.
+#[derive(Debug)]
+pub(crate) enum Resolved {
+    Constant(bool),
+    Label(LabelId),
+    Type(TypeId),
+    Property(KeyId, Test),
+    Not(Box<Self>),
+    /// A disjunction if `is_any`, else a conjunction.
+    Joined {
+        is_any: bool,
+        parts: Vec<Self>,
+    },
+}
+
+impl Resolved {
+    /// No element has a name that the catalog lacks, so a test of such a name is false.
+    fn new(predicate: &Predicate, space: Space, names: &ReadCatalog) -> Self {
+        let is_node = space == Space::Nodes;
+        let joined = |is_any: bool, parts: &[Predicate]| {
+            let mut parts = Vec::from_iter(parts.iter().map(|part| Self::new(part, space, names)));
+            parts.retain(|part| part.constant() != Some(!is_any));
+            match parts.iter().any(|part| part.constant() == Some(is_any)) {
+                true => Self::Constant(is_any),
+                false if parts.len() <= 1 => parts.pop().unwrap_or(Self::Constant(!is_any)),
+                false => Self::Joined { is_any, parts },
+            }
+        };
+        let atom = match predicate {
+            Predicate::Constant(value) => return Self::Constant(*value),
+            Predicate::IsNode => return Self::Constant(is_node),
+            Predicate::All(parts) => return joined(false, parts),
+            Predicate::Any(parts) => return joined(true, parts),
+            Predicate::Not(inner) => {
+                return match Self::new(inner, space, names) {
+                    Self::Constant(value) => Self::Constant(!value),
+                    inner => Self::Not(Box::new(inner)),
+                };
+            }
+            Predicate::Label(name) if is_node => names.label(name).map(Self::Label),
+            Predicate::Type(name) if !is_node => names.relationship_type(name).map(Self::Type),
+            Predicate::Label(_) | Predicate::Type(_) => None,
+            Predicate::Property(name, test) => {
+                names.key(name).map(|key| Self::Property(key, test.clone()))
+            }
+        };
+        atom.unwrap_or(Self::Constant(false))
+    }
+
+    /// Its value, if that is the same for all elements.
+    pub(crate) const fn constant(&self) -> Option<bool> {
+        match self {
+            Self::Constant(value) => Some(*value),
+            _ => None,
+        }
+    }
+
+    /// Its value for all of some elements, if their label or their types decide it.
+    pub(crate) fn decided(&self, among: Among<'_>) -> Option<bool> {
+        match (self, among) {
+            (Self::Constant(value), _) => Some(*value),
+            (Self::Label(label), Among::Nodes(known)) => (known == Some(*label)).then_some(true),
+            (Self::Type(type_id), Among::Relationships(types @ [_, ..])) => {
+                let is_among = types.contains(type_id);
+                (!is_among || types.len() == 1).then_some(is_among)
+            }
+            (Self::Not(inner), _) => inner.decided(among).map(|value| !value),
+            (Self::Joined { is_any, parts }, _) => {
+                let mut result = Some(!is_any);
+                for part in parts {
+                    match part.decided(among) {
+                        Some(value) if value == *is_any => return Some(value),
+                        Some(_) => {}
+                        None => result = None,
+                    }
+                }
+                result
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether it holds for a state.
+    pub(crate) fn holds(&self, state: &impl Attributes) -> Result<bool, GraphError> {
+        Ok(match self {
+            Self::Constant(value) => *value,
+            Self::Label(label) => state.has_label(*label),
+            Self::Type(type_id) => state.type_id() == Some(*type_id),
+            Self::Property(key, test) => test.passes(&state.value(*key)?),
+            Self::Not(inner) => !inner.holds(state)?,
+            Self::Joined { is_any, parts } => {
+                for part in parts {
+                    if part.holds(state)? == *is_any {
+                        return Ok(*is_any);
+                    }
+                }
+                !is_any
+            }
+        })
+    }
+}
+
+/// A [`ByKey`] about the elements of one space.
+#[derive(Debug)]
+pub(crate) struct ResolvedByKey {
+    named: BTreeMap<KeyId, Resolved>,
+    others: Resolved,
+}
+
+impl ResolvedByKey {
+    fn new(by_key: &ByKey, space: Space, names: &ReadCatalog) -> Self {
+        let named = by_key.named.iter().filter_map(|(name, predicate)| {
+            Some((names.key(name)?, Resolved::new(predicate, space, names)))
+        });
+        Self {
+            named: named.collect(),
+            others: Resolved::new(&by_key.others, space, names),
+        }
+    }
+
+    pub(crate) fn of(&self, key: KeyId) -> &Resolved {
+        self.named.get(&key).unwrap_or(&self.others)
+    }
+
+    /// Whether the predicates of all keys are known to hold for some elements.
+    pub(crate) fn hold_for(&self, among: Among<'_>) -> bool {
+        let mut all = self.named.values().chain([&self.others]);
+        all.all(|predicate| predicate.decided(among) == Some(true))
+    }
+}
+
+/// What may be seen of the elements of one space.
+#[derive(Debug)]
+pub(crate) struct ReadRights {
+    pub traverse: Resolved,
+    pub read: ResolvedByKey,
+}
+
+impl ReadRights {
+    pub(crate) fn new(visibility: &Visibility, space: Space, names: &ReadCatalog) -> Self {
+        Self {
+            traverse: Resolved::new(&visibility.traverse, space, names),
+            read: ResolvedByKey::new(&visibility.read, space, names),
+        }
+    }
+
+    /// Whether all of some elements are known to be hidden, or a property on all of them.
+    pub(crate) fn hides_all(&self, among: Among<'_>, key: Option<KeyId>) -> bool {
+        let mut predicates = [&self.traverse]
+            .into_iter()
+            .chain(key.map(|key| self.read.of(key)));
+        predicates.any(|predicate| predicate.decided(among) == Some(false))
+    }
+}
+
+/// What may be written of the elements of one space.
+pub(crate) struct WriteRights {
+    pub seen: ReadRights,
+    pub create: Resolved,
+    pub delete: Resolved,
+    pub set_property: ResolvedByKey,
+    pub set_labels: Resolved,
+    pub reclassify: Resolved,
+    /// The labels that any predicate reads.
+    pub labels_read: BTreeSet<LabelId>,
+    /// The properties that any predicate reads.
+    pub keys_read: BTreeSet<KeyId>,
+}
+
+impl WriteRights {
+    pub(crate) fn new(visibility: &Visibility, space: Space, names: &ReadCatalog) -> Self {
+        let (mut labels_read, mut keys_read) = (BTreeSet::new(), BTreeSet::new());
+        for predicate in visibility.predicates() {
+            predicate.visit_atoms(&mut |atom| match atom {
+                Predicate::Label(name) => labels_read.extend(names.label(name)),
+                Predicate::Property(name, _) => keys_read.extend(names.key(name)),
+                _ => {}
+            });
+        }
+        let resolve = |predicate| Resolved::new(predicate, space, names);
+        Self {
+            seen: ReadRights::new(visibility, space, names),
+            create: resolve(&visibility.create),
+            delete: resolve(&visibility.delete),
+            set_property: ResolvedByKey::new(&visibility.set_property, space, names),
+            set_labels: resolve(&visibility.set_labels),
+            reclassify: resolve(&visibility.reclassify),
+            labels_read,
+            keys_read,
+        }
+    }
+}
