@@ -21,6 +21,7 @@ mod merge;
 mod past_answers;
 mod paths;
 mod plans;
+mod restricted;
 mod rules;
 mod scans;
 mod shortcuts;
