@@ -29,7 +29,7 @@ WITH ?= present
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
 CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster tiles receipts manifests docs docs-commands
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow drivers-others differential simulate jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow drivers-others differential leaks simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -121,6 +121,10 @@ faults: test-programs #> Run the statements under FAULTS_DIR, which once gave wr
 
 differential: setup #> Compare the engine with a naive evaluator on COUNT random queries from SEED
 	$(CARGO) run --release -p retrograph-differential -- --seed $(SEED) --count $(COUNT)
+
+.PHONY: leaks
+leaks: setup #> Check on COUNT random queries from SEED that a restricted caller cannot detect hidden data
+	$(CARGO) run --release -p retrograph-differential -- --leaks --seed $(SEED) --count $(COUNT)
 
 drivers: test-programs #> Run Neo4j's Python driver against a server
 	scripts/test_drivers.sh $(TARGET)/debug/retrograph python

@@ -25,6 +25,9 @@ struct Arguments {
     /// After how many differences to stop.
     #[arg(long, default_value_t = 20)]
     differences: usize,
+    /// Runs the leak test of policies in place of the comparison with the naive evaluator.
+    #[arg(long)]
+    leaks: bool,
     /// Compares the one case in a file, as a difference prints it.
     #[arg(long)]
     case: Option<PathBuf>,
@@ -54,6 +57,11 @@ fn main() -> anyhow::Result<ExitCode> {
         count: arguments.count,
         differences_max: arguments.differences,
     };
+    if arguments.leaks {
+        let report = retrograph_differential::leaks::run(settings, |_| {})?;
+        println!("{report}");
+        return Ok(ExitCode::from(u8::from(!report.leaks.is_empty())));
+    }
     let (mut told, mut summed) = (0, Instant::now());
     let report = run(settings, &mut |report| {
         if summed.elapsed().as_secs() >= 300 {

@@ -16,7 +16,7 @@ use crate::verdict::{Difference, Kind, Verdict};
 use crate::world::{BETWEEN_COMMITS, World};
 
 /// How many queries are asked of one graph.
-const QUERIES_PER_WORLD: u64 = 100;
+pub(crate) const QUERIES_PER_WORLD: u64 = 100;
 
 /// The forms of the language that the report counts, by words that only they have.
 const FORMS: [&str; 6] = [
@@ -337,7 +337,7 @@ fn first_line(text: &str) -> String {
 }
 
 /// A time clause that names a state of the past; the generator looks at that state.
-fn past(world: &World, generator: &mut Generator) -> String {
+pub(crate) fn past(world: &World, generator: &mut Generator) -> String {
     if generator.chance(1, if world.is_timed() { 2 } else { 4 }) {
         return valid_instant(world, generator);
     }
@@ -380,7 +380,7 @@ fn valid_instant(world: &World, generator: &mut Generator) -> String {
 
 /// A query over a range of time. A range of system time shows what was recorded whenever it holds, which is no state of a
 /// graph with stated times.
-fn range_query(world: &World, generator: &mut Generator) -> String {
+pub(crate) fn range_query(world: &World, generator: &mut Generator) -> String {
     let axis = match world.is_timed() || generator.chance(1, 3) {
         true => Axis::Valid,
         false => Axis::System,
@@ -396,7 +396,7 @@ fn range_query(world: &World, generator: &mut Generator) -> String {
 }
 
 /// Switches none, one, some or all of the rules off, and mostly lets the small graph reach the others.
-fn some_rules(generator: &mut Generator) -> RuleSettings {
+pub(crate) fn some_rules(generator: &mut Generator) -> RuleSettings {
     let all = Rule::ALL.iter().copied();
     let disabled = match generator.below(10) {
         0 => RuleSet::all(),

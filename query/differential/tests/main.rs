@@ -6,5 +6,6 @@
     reason = "a test fails by panicking"
 )]
 
+mod leaks;
 mod regressions;
 mod short;

@@ -71,6 +71,24 @@ impl Found {
     }
 }
 
+/// An empty graph in memory, with the clock that gives its commits their times.
+pub(crate) fn empty_graph(has_images: bool) -> anyhow::Result<(Arc<Graph>, Arc<ManualClock>)> {
+    let clock = Arc::new(ManualClock::new(SystemTime(FIRST_INSTANT)));
+    // No thread builds images behind our back, so that a case goes the same way every time.
+    let images = ImageOptions {
+        memory: ImageMemory::new(if has_images { 64 << 20 } else { 0 }),
+        background: false,
+        ..ImageOptions::default()
+    };
+    let options = GraphOptions {
+        clock: Arc::clone(&clock) as Arc<dyn Clock>,
+        images,
+        ..GraphOptions::default()
+    };
+    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options)?;
+    Ok((graph, clock))
+}
+
 /// A graph on both sides.
 pub struct World {
     graph: Arc<Graph>,
@@ -108,19 +126,7 @@ impl World {
     /// # Errors
     /// The store failed.
     pub fn new(parameters: Parameters, has_images: bool) -> anyhow::Result<Self> {
-        let clock = Arc::new(ManualClock::new(SystemTime(FIRST_INSTANT)));
-        // No thread builds images behind our back, so that a case goes the same way every time.
-        let images = ImageOptions {
-            memory: ImageMemory::new(if has_images { 64 << 20 } else { 0 }),
-            background: false,
-            ..ImageOptions::default()
-        };
-        let options = GraphOptions {
-            clock: Arc::clone(&clock) as Arc<dyn Clock>,
-            images,
-            ..GraphOptions::default()
-        };
-        let graph = Graph::loopback(Arc::new(MemoryStore::new()), options)?;
+        let (graph, clock) = empty_graph(has_images)?;
         let latest = Arc::new(MemoryGraph::default());
         let version = graph.read_latest().version().0;
         Ok(Self {
@@ -143,6 +149,15 @@ impl World {
             engine_time: Duration::ZERO,
             reference_time: Cell::default(),
         })
+    }
+
+    pub(crate) const fn graph(&self) -> &Arc<Graph> {
+        &self.graph
+    }
+
+    /// What the clock shows, in microseconds since 1970.
+    pub(crate) const fn now(&self) -> i64 {
+        self.instant
     }
 
     /// The versions, oldest first.
@@ -566,7 +581,7 @@ fn refused_at_commit(transaction: OpenTransaction) -> Verdict {
     }
 }
 
-fn engine_row(row: &[retrograph_engine::Output], lists: Lists) -> String {
+pub(crate) fn engine_row(row: &[retrograph_engine::Output], lists: Lists) -> String {
     let cells: Vec<String> = row.iter().map(|cell| of_output(cell, lists)).collect();
     cells.join(" | ")
 }
