@@ -1,0 +1,83 @@
+//! Declarations, a caller, and a graph that is read under policies.
+
+#![allow(clippy::unwrap_used)]
+
+use std::sync::Arc;
+
+use retrograph_graph::ids::{NodeId, SystemTime};
+use retrograph_graph::value::Value;
+use retrograph_graph::visibility::Kind;
+use retrograph_graph::{CommitInfo, Graph, GraphRead, Isolation, Sequence};
+use retrograph_policy::{AttributeType, Declarations, Policies, PolicyError, Request};
+
+pub type Properties = Vec<(&'static str, Value)>;
+
+/// The time of all requests: 2026-01-01.
+pub const NOW_MS: i64 = 1_767_225_600_000;
+
+pub fn policies(text: &str) -> Result<Policies, PolicyError> {
+    let properties = [
+        ("level", AttributeType::One(Kind::Integer)),
+        ("region", AttributeType::One(Kind::String)),
+        ("sealed", AttributeType::One(Kind::Boolean)),
+        ("embargo", AttributeType::One(Kind::Instant)),
+        ("teams", AttributeType::Set(Kind::String)),
+    ];
+    let attributes = [
+        ("clearance", AttributeType::One(Kind::Integer)),
+        ("teams", AttributeType::Set(Kind::String)),
+    ];
+    let declarations = Declarations {
+        properties: properties.map(|(name, of)| (name.to_owned(), of)).into(),
+        attributes: attributes.map(|(name, of)| (name.to_owned(), of)).into(),
+    };
+    Policies::new(declarations, [("test", text)])
+}
+
+pub fn ana() -> Request {
+    Request {
+        name: "ana".into(),
+        tenant: "main".into(),
+        roles: vec!["analyst".into()],
+        attributes: [
+            ("clearance".to_owned(), Value::Int(2)),
+            ("teams".to_owned(), Value::list(vec![Value::string("red")])),
+        ]
+        .into(),
+        may_read: true,
+        may_write: true,
+        time: SystemTime(NOW_MS * 1_000),
+        purpose: Some("audit".into()),
+        region: Some("EU".into()),
+    }
+}
+
+pub fn graph_of(nodes: &[(Vec<&str>, Properties)]) -> (Arc<Graph>, Vec<NodeId>) {
+    let graph = Graph::in_memory().unwrap();
+    let transaction = graph.begin(Isolation::Serializable);
+    let ids = Vec::from_iter(nodes.iter().map(|(labels, properties)| {
+        let labels = Vec::from_iter(
+            labels
+                .iter()
+                .map(|name| transaction.label_id(name).unwrap()),
+        );
+        let properties = properties
+            .iter()
+            .map(|(name, value)| (transaction.key_id(name).unwrap(), value.clone()));
+        transaction
+            .create_node(Sequence(1), &labels, properties.collect())
+            .unwrap()
+    }));
+    transaction.commit(CommitInfo::default()).unwrap();
+    (graph, ids)
+}
+
+pub fn view(graph: &Arc<Graph>, policies: &Policies, request: &Request) -> GraphRead {
+    match policies.visibility(request).unwrap() {
+        Some(visibility) => graph
+            .read_latest()
+            .restricted(&visibility, graph.latest())
+            .unwrap(),
+        None => graph.read_latest(),
+    }
+}

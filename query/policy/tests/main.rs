@@ -1,0 +1,6 @@
+//! The integration tests of `retrograph-policy`, linked as one program.
+
+mod agreement;
+mod failing_closed;
+mod fixture;
+mod refusals;
