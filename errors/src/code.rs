@@ -213,11 +213,11 @@ errors! {
         "Look whether the changes are there before you make them again.";
     /// The transaction or query was ended by its client, by `TERMINATE TRANSACTIONS`, or as the server stops.
     Terminated = "TERMINATED", TransientError.Transaction.Terminated, ROLLBACK, Cancelled, Never,
-        "Nothing, if it was to end.";
+        "No action is needed if this was intended.";
     /// The query or transaction took longer than it may.
     TimedOut = "TIMED_OUT", ClientError.Transaction.TransactionTimedOutClientConfiguration, UNEXPECTED, DeadlineExceeded, Never,
         "Give it more time, or less to do.";
-    /// A query that commits as it goes runs in a transaction that others began.
+    /// A query that commits in batches, such as `CALL { … } IN TRANSACTIONS`, was run in an explicit transaction.
     TransactionNotAllowed = "INTERNAL", DatabaseError.Transaction.TransactionStartFailed, UNEXPECTED, Internal, Never,
         "Run it by itself.";
     /// There is no such transaction: it was over, or the server has started again and rolled it back.
@@ -236,7 +236,7 @@ errors! {
     BookmarkAhead = "BOOKMARK_AHEAD", TransientError.Transaction.BookmarkTimeout, UNEXPECTED, Unavailable, Safe,
         "Try again when the graph has got there.";
 
-    /// More memory is needed than there would be if nothing else ran; a transaction has more than 64 MiB of changes.
+    /// The query exceeds its own memory limit or an entire memory budget, or a transaction has more than 64 MiB of changes.
     OutOfMemory = "OUT_OF_MEMORY", ClientError.General.TransactionOutOfMemoryError, UNEXPECTED, ResourceExhausted, Never,
         "Let the query hold fewer rows, use `CALL { … } IN TRANSACTIONS`, or raise the limit.";
     /// Others leave too little of the memory that the user, the tenant or the server may use.
@@ -245,7 +245,7 @@ errors! {
     /// Too much runs or waits, or request units are used up.
     Overloaded = "OVERLOADED", TransientError.Request.NoThreadsAvailable, UNEXPECTED, Unavailable, Safe,
         "Try again when the message says.";
-    /// As many calls run queries as there may be.
+    /// All query workers are busy, or the same import is already running.
     Busy = "BUSY", TransientError.General.DatabaseUnavailable, UNEXPECTED, Unavailable, Safe,
         "Try again in a moment.";
     /// There are as many connections as there may be.
@@ -258,7 +258,7 @@ errors! {
     NotLeading = "NOT_LEADING", ClientError.Cluster.NotALeader, ROLLBACK, Unavailable, Safe,
         "Try again: every member passes writes on to the one that leads.";
 
-    /// The protocol is broken, a field cannot be what it is, or a parameter cannot be a value.
+    /// The request violates the protocol, has an invalid field, or has a parameter that is not a valid value.
     InvalidRequest = "INVALID_REQUEST", ClientError.Request.Invalid, PROTOCOL, InvalidArgument, Never,
         "Correct the program as the message says.";
     /// The server does not know yet what is asked for.
@@ -281,7 +281,7 @@ errors! {
         "Correct them and import again, or allow more rejects.";
     /// The client cancelled the call.
     Cancelled = "CANCELLED", ClientError.Request.Invalid, PROTOCOL, Cancelled, Never,
-        "Nothing: it was to end.";
+        "No action is needed.";
     /// The client read nothing of the answer for long.
     NotRead = "NOT_READ", ClientError.Request.Invalid, PROTOCOL, DeadlineExceeded, Never,
         "Read answers as they come, or cancel the call.";

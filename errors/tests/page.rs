@@ -10,15 +10,15 @@ use retrograph_errors::{Class, ErrorCode, Retry};
 const INTRODUCTION: &str = "\
 # Errors
 
-Made from the table in `errors/src/code.rs`; a test keeps it so.
+This page is generated from the table in `errors/src/code.rs`.
 
-Programs act on codes, which stay; messages are for people, and may change. [Bolt](bolt.md#failures) tells the code of
-Neo4j and, from 5.7 on, the status of GQL; [gRPC](grpc.md#failures) its status with the reason; the
-[Rust client](rust-client.md#errors) the reason as `code`. Which mistake it is in a query say the tags that
-[the command](cli.md#query) shows.
+Programs should act on codes, which do not change. Messages are for people and may change. [Bolt](bolt.md#failures)
+reports the Neo4j code and, from version 5.7 on, the GQL status. [gRPC](grpc.md#failures) reports its status with the
+reason, and the [Rust client](rust-client.md#errors) gives the reason as `code`. For a mistake in a query,
+[the command line](cli.md#query) also shows a tag that names the kind of mistake.
 
-*Again?* says whether trying again helps: *yes*, nothing took effect; *look first*, it may have taken effect. Drivers
-try again by themselves what is a `TransientError`, and `NotALeader`.
+The column *again?* says whether a retry can help. *Yes* means that nothing took effect, and *look first* means that the
+request may have taken effect. Drivers retry each `TransientError` and `NotALeader` by themselves.
 
 ";
 

@@ -55,7 +55,7 @@ fn page() -> String {
 }
 
 fn row(page: &mut String, signature: &str, description: &str) {
-    let signature = signature.replace('|', "\\|");
+    let [signature, description] = [signature, description].map(|text| text.replace('|', "\\|"));
     writeln!(page, "| `{signature}` | {description} |").expect("a string takes anything");
 }
 

@@ -47,7 +47,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         function(
             "elementId",
-            "The opaque name of a node or relationship, stable for its lifetime.",
+            "The element ID of a node or relationship, such as `n:4096` or `r:17`. It is stable for the element's lifetime.",
             [element()],
             Type::String,
             |_, arguments| {
@@ -157,7 +157,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         function(
             "valid_from",
-            "Since when an element has held in the world as it is seen here; null if it was so always, or is not \
+            "The valid time at which the matched state of an element begins; null if it has no start or is not \
              committed yet.",
             [element()],
             Type::DateTime,
@@ -169,7 +169,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         function(
             "valid_to",
-            "Until when an element holds in the world as it is seen here; null if no end is known.",
+            "The valid time at which the matched state of an element ends; null if no end is known.",
             [element()],
             Type::DateTime,
             |context, arguments| {

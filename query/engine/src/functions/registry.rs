@@ -337,7 +337,7 @@ fn aggregate_functions() -> Vec<AggregateFunction> {
         ),
         entry(
             "percentile_disc",
-            "The nearest of the numbers to a percentile between 0 and 1.",
+            "The smallest of the numbers at or above a percentile between 0 and 1.",
             [number(), percentile()],
             Type::Number,
             Aggregator::PercentileDisc,
@@ -351,7 +351,7 @@ fn aggregate_functions() -> Vec<AggregateFunction> {
         ),
         entry(
             "percentileDisc",
-            "The nearest of the numbers to a percentile between 0 and 1.",
+            "The smallest of the numbers at or above a percentile between 0 and 1.",
             [number(), percentile()],
             Type::Number,
             Aggregator::PercentileDisc,

@@ -227,7 +227,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         entry(
             "apoc.convert.toSortedJsonMap",
-            "A map or the properties of a node as JSON, by key; in any case unless told otherwise.",
+            "A map or the properties of a node as JSON with sorted keys. Sorting ignores case unless `ignoreCase` is false.",
             [any("value"), flag("ignoreCase")],
             1,
             Type::String,

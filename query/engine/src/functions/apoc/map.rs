@@ -410,7 +410,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         entry(
             "apoc.map.sortedProperties",
-            "The entries of a map as pairs, by key; in any case unless told otherwise.",
+            "The entries of a map as `[key, value]` pairs, sorted by key. Sorting ignores case unless `ignoreCase` is false.",
             [map_of("map"), flag("ignoreCase")],
             1,
             Type::list(),
@@ -459,7 +459,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         entry(
             "apoc.map.updateTree",
-            "A tree of maps, to each of which whose key has a value the entries that are listed with it are added.",
+            "Updates a tree of nested maps. `data` is a list of `[value, map]` pairs: each map in the tree whose `key` equals a pair's value gets that pair's entries.",
             [map_of("tree"), string("key"), list("data")],
             0,
             Type::Map,
@@ -484,7 +484,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         entry(
             "apoc.map.values",
-            "The values of these keys; null for missing ones, if they are to be told.",
+            "The values of the given keys. Missing keys are skipped, or give null if `addNullsForMissing` is true.",
             [map_of("map"), list("keys"), flag("addNullsForMissing")],
             2,
             Type::list(),

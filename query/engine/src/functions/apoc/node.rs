@@ -237,7 +237,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         entry(
             "apoc.nodes.connected",
-            "Whether a relationship leads from one node to another, of types such as 'KNOWS>|<LIKES'.",
+            "Whether two nodes are the same node or are joined by a relationship. Any type and direction counts, unless `types` gives a filter such as 'KNOWS>|<LIKES'.",
             [node("startNode"), node("endNode"), string("types")],
             1,
             Type::Boolean,

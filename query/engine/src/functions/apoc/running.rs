@@ -114,7 +114,7 @@ const CASE: &[(&str, Type)] = &[
 static ENTRIES: &[Entry] = &[
     Entry {
         name: "apoc.case",
-        description: "Runs the reading query behind the first condition that is true, or the last.",
+        description: "Runs the read-only query paired with the first true condition in `conditionals`, or `elseQuery` if none is true.",
         parameters: CASE,
         required: 2,
         results: VALUE,
@@ -150,7 +150,7 @@ static ENTRIES: &[Entry] = &[
     },
     Entry {
         name: "apoc.do.case",
-        description: "Runs the query behind the first condition that is true, or the last.",
+        description: "Runs the query paired with the first true condition in `conditionals`, or `elseQuery` if none is true. The query may write.",
         parameters: CASE,
         required: 2,
         results: VALUE,

@@ -498,7 +498,7 @@ pub(super) fn functions() -> Vec<Function> {
                 let Some(text) = str_at(a, 0)? else { return Ok(Value::Null) };
                 Ok(formatted(context, text, items(a, 1)?.unwrap_or_default())?.into())
             }),
-        of_two!("apoc.text.fuzzyMatch", "Whether two texts differ in few characters: none below three, one below five, else two.", Type::Boolean,
+        of_two!("apoc.text.fuzzyMatch", "Whether the Levenshtein distance of two strings is within a limit: 0 if `text1` has fewer than three characters, 1 if it has three or four, otherwise 2.", Type::Boolean,
             |left, right| {
                 let most = match left.chars().count() { 0..=2 => 0, 3..=4 => 1, _ => 2 };
                 Value::Bool(strsim::levenshtein(left, right) <= most)
@@ -506,7 +506,7 @@ pub(super) fn functions() -> Vec<Function> {
         of_two!("apoc.text.hammingDistance", "In how many places two texts of one length differ.", Type::Integer,
             |left, right| strsim::hamming(left, right).map(whole)
                 .map_err(|_| RuntimeError::argument("the texts are not of the same length"))?),
-        entry("apoc.text.hexCharAt", "The number of the character at a place as four hexadecimal digits.",
+        entry("apoc.text.hexCharAt", "The Unicode code point of the character at `index`, as at least four hexadecimal digits.",
             [text(), integer("index")], 0, Type::String, |_, a| {
                 Ok(character(a)?.map_or(Value::Null, |found| format!("{:04X}", u32::from(found)).into()))
             }),
@@ -566,7 +566,7 @@ pub(super) fn functions() -> Vec<Function> {
             [text(), string("regex"), string("replacement")], 0, Type::String, replace),
         entry("apoc.text.rpad", "A text of at least so many characters, filled at its end.",
             [text(), integer("count"), string("delimiter")], 1, Type::String, |context, a| padded(context, a, false)),
-        entry("apoc.text.slug", "A text with a delimiter in place of all that is no letter and no digit.",
+        entry("apoc.text.slug", "Trims a string and replaces each run of characters other than letters, digits and underscores with `delimiter`, by default a hyphen.",
             [text(), string("delimiter")], 1, Type::String, |context, a| {
                 let Some(text) = str_at(a, 0)? else { return Ok(Value::Null) };
                 let delimiter = str_at(a, 1)?.map_or("-", |text| text);

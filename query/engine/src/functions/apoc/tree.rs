@@ -116,7 +116,7 @@ impl Tree {
 pub(super) fn procedures() -> Vec<Procedure> {
     vec![with_arguments(
         "apoc.convert.toTree",
-        "Paths as maps within maps, one for each node that paths start from: those that follow stand under the type of the relationship.",
+        "Converts paths to trees of nested maps, one for each start node. A node's children are listed under the relationship type.",
         &[
             ("paths", Type::list()),
             ("lowerCaseRels", Type::Boolean),

@@ -305,7 +305,7 @@ static ENTRIES: &[Entry] = &[
     },
     Entry {
         name: "apoc.refactor.from",
-        description: "Makes a relationship start at another node.",
+        description: "Replaces a relationship with a copy that starts at `newNode`. The copy has a new ID.",
         parameters: &[
             ("rel", Relationship),
             ("newNode", Node),
@@ -320,7 +320,7 @@ static ENTRIES: &[Entry] = &[
     },
     Entry {
         name: "apoc.refactor.invert",
-        description: "Turns a relationship round.",
+        description: "Replaces a relationship with a copy in the opposite direction. The copy has a new ID.",
         parameters: &[("rel", Relationship), ("config", Entries)],
         required: 1,
         results: CHANGED,
@@ -434,7 +434,7 @@ static ENTRIES: &[Entry] = &[
     },
     Entry {
         name: "apoc.refactor.setType",
-        description: "Gives a relationship another type.",
+        description: "Replaces a relationship with a copy of type `newType`. The copy has a new ID.",
         parameters: &[
             ("rel", Relationship),
             ("newType", Text),
@@ -449,7 +449,7 @@ static ENTRIES: &[Entry] = &[
     },
     Entry {
         name: "apoc.refactor.to",
-        description: "Makes a relationship end at another node.",
+        description: "Replaces a relationship with a copy that ends at `endNode`. The copy has a new ID.",
         parameters: &[
             ("rel", Relationship),
             ("endNode", Node),

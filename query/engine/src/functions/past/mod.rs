@@ -134,8 +134,8 @@ pub(super) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
         procedure(
             host,
             "graph.explainChange",
-            "Why an element, or each of a list, is not what it was: the commits between `from` and `to` that changed it, \
-             each with its author and source. Where a source is the id of an element, the commits behind that follow, \
+            "Explains the changes to an element or a list of elements. Returns the commits between `from` and `to` that changed it, \
+             each with its author and source. If a source is an element ID, the commit that had last changed that element is returned too, \
              with a greater `hop`.",
             (
                 &[
@@ -162,8 +162,8 @@ pub(super) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
         procedure(
             host,
             "graph.diff",
-            "What differs between two versions or datetimes, the second being that of the view unless given: each \
-             element that is in one only or not the same in both, nodes first, by id. A `filter` of lists leaves \
+            "Compares the graph at two versions or datetimes; `to` defaults to the version that the query reads. Returns each \
+             element that was added, removed or changed, nodes first, ordered by ID. `filter` is a map of lists that restricts the result to the given \
              `labels`, `types` and changes of `properties`.",
             (&[moment("from"), moment("to"), ("filter", Type::Map)], 1),
             &[&CHANGE],

@@ -27,8 +27,8 @@ const UNDONE: &[(&str, Type)] = &[
 pub(crate) static ENTRIES: &[Entry] = &[
     Entry {
         name: "graph.extend",
-        description: "Has a node or relationship hold throughout a period of valid time. Each gap gets the properties that it \
-             had last before, or else its first ones. A null `from` is its last end, and a null `to` is no end.",
+        description: "Makes a node or relationship valid throughout a period of valid time. Each gap gets the properties that the element \
+             had in the preceding period, or in its first period if none precedes. A null `from` means the end of its last period, and a null `to` means no end.",
         parameters: &[
             ("element", Type::Any),
             ("from", Type::Any),
@@ -47,7 +47,7 @@ pub(crate) static ENTRIES: &[Entry] = &[
     Entry {
         name: "graph.restore",
         description: "Gives a node or relationship, or the one with an element id, the state that it had at a moment. A node's \
-             relationships of then that are gone come back where their other end exists; with `neighbours` that is \
+             relationships that were deleted since then are restored if their other node exists. If `neighbours` is true, that node is \
              restored, too.",
         parameters: &[
             ("element", Type::Any),

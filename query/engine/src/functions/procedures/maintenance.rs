@@ -29,17 +29,17 @@ pub(crate) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
     let mut procedures = vec![
         procedure(
             "db.clearQueryCaches",
-            "Says how plans are kept: only as long as they fit the graph.",
+            "Does nothing. A cached plan is kept until the schema changes or a new name is used.",
             &[("value", Type::String)],
             |_, sink| {
                 sink(vec![text(
-                    "Plans are made anew when the graph changes; there was nothing to clear.",
+                    "Nothing was cleared. A cached plan is kept until the schema changes or a new name is used.",
                 )])
             },
         ),
         void(
             "db.prepareForReplanning",
-            "Does nothing: plans are made by the present counts.",
+            "Does nothing. A query that is not cached is planned by the current counts.",
             &[("timeOutSeconds", Type::Integer)],
             0,
         ),
@@ -101,7 +101,7 @@ pub(crate) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
         ),
         with_arguments(
             "dbms.queryJmx",
-            "The beans of a Java program, of which this one has none.",
+            "Returns no rows, because Retrograph has no JMX beans. It exists for compatibility with Neo4j clients.",
             &[("query", Type::String)],
             1,
             &[
@@ -114,7 +114,7 @@ pub(crate) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
     ];
     procedures.push(with_arguments(
         "dbms.listCapabilities",
-        "What clients may ask about beyond the language, of which there is nothing.",
+        "Returns no rows. It exists for compatibility with Neo4j clients.",
         &[],
         0,
         &[

@@ -294,7 +294,7 @@ const COMPATIBLE_VERSION: &str = "5.26.0";
 pub fn components(name: &'static str, version: &'static str) -> Procedure {
     procedure(
         "dbms.components",
-        "The name, versions and edition of what clients may take this program for, and of the program itself.",
+        "The name, versions and edition of the server: a row for the Neo4j version that it reports to clients, if any, and a row for Retrograph.",
         &[
             ("name", Type::String),
             ("versions", Type::List(Box::new(Type::String))),
@@ -355,7 +355,7 @@ fn server_procedures(host: &Arc<Host>) -> Vec<Procedure> {
         .needing(Needs::LOGIN),
         procedure(
             "dbms.licenseAgreementDetails",
-            "The licence under which the program runs.",
+            "Always returns the status `yes` and zero trial days, for compatibility with Neo4j clients.",
             &[
                 ("status", Type::String),
                 ("daysLeftOnTrial", Type::Integer),
@@ -365,7 +365,7 @@ fn server_procedures(host: &Arc<Host>) -> Vec<Procedure> {
         ),
         procedure(
             "dbms.clientConfig",
-            "The settings that a client may care for.",
+            "All settings, as `dbms.listConfig()` returns them.",
             &[
                 ("name", Type::String),
                 ("description", Type::String),

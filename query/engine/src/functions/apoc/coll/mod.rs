@@ -41,7 +41,7 @@ pub(super) fn functions() -> Vec<Function> {
         ),
         entry(
             "apoc.coll.combinations",
-            "All choices of so many items of a list, from a least to a greatest number of them.",
+            "All combinations of `minSelect` to `maxSelect` items of a list.",
             [list("coll"), integer("minSelect"), integer("maxSelect")],
             1,
             anything(),
