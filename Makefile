@@ -205,9 +205,10 @@ bench: setup ## Micro-benchmarks, then the macro benchmark and its baselines
 	$(CARGO) run --release -p retrograph-bench -- cluster
 
 .PHONY: plots
-plots: bench-programs #> Measure reads as the graph grows to SIZES, as memory shrinks and beside writes; draw docs/plots anew
-	$(PROGRAMS)/retrograph-bench scale --sizes $(SIZES) >docs/plots/scale.jsonl
-	REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py docs/plots/scale.jsonl
+plots: bench-programs #> Measure reads as the graph grows to SIZES, as memory shrinks and beside writes; draw plots in target/plots
+	@mkdir -p $(TARGET)/plots
+	$(PROGRAMS)/retrograph-bench scale --sizes $(SIZES) >$(TARGET)/plots/scale.jsonl
+	REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py $(TARGET)/plots/scale.jsonl
 
 .PHONY: bench-programs
 bench-programs: setup

@@ -1,6 +1,6 @@
 """Draws the figures of `retrograph-bench scale`, as SVG files beside them.
 
-    REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py docs/plots/scale.jsonl
+    REQUIREMENTS=benches/plots/requirements.txt scripts/python.sh benches/plots/plot.py target/plots/scale.jsonl
 """
 import argparse
 import json
