@@ -541,3 +541,20 @@ fn a_range_has_every_version_while_commits_and_pages_come() {
         }
     });
 }
+
+#[test]
+fn a_type_that_was_never_used_matches_as_one_that_no_relationship_has() {
+    let world = World::with(pages_on_demand());
+    world.rows("CREATE (:A {n: 1})-[:R]->(:A {n: 2}), (:B)-[:ELSEWHERE]->(:B)");
+    for range in ["", "FOR SYSTEM_TIME ALL", "FOR VALID_TIME ALL"] {
+        for (length, count) in [("", 0), ("*0..1", 2), ("*0..", 2), ("*0", 2), ("*1..2", 0)] {
+            let [unknown, known] = ["NEVER", "ELSEWHERE"].map(|name| {
+                world.rows(&format!(
+                    "{range} MATCH (a:A)-[:{name}{length}]-(b) RETURN a.n, b.n ORDER BY a.n"
+                ))
+            });
+            assert_eq!(unknown.len(), count, "{range} {length}");
+            assert_eq!(unknown, known, "{range} {length}");
+        }
+    }
+}

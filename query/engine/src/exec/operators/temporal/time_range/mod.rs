@@ -218,15 +218,23 @@ impl Search<'_, '_, '_, '_> {
                 Ok(Flow::More)
             }
             Find::Walk(walk) => {
-                let (Some(from), Some(types)) = (self.node(walk.from), context.types(&walk.types))
-                else {
+                let Some(from) = self.node(walk.from) else {
                     return Ok(Flow::More);
                 };
-                match walk.length {
-                    None => self.step(walk, from, &types, at, period, context),
-                    Some(_) => {
+                match (walk.length, context.types(&walk.types)) {
+                    (None, None) => Ok(Flow::More),
+                    (None, Some(types)) => self.step(walk, from, &types, at, period, context),
+                    (Some(_), types) => {
                         let mut trail = Vec::new();
-                        self.trail(walk, from, &types, &mut trail, at, period, context)
+                        self.trail(
+                            walk,
+                            from,
+                            types.as_deref(),
+                            &mut trail,
+                            at,
+                            period,
+                            context,
+                        )
                     }
                 }
             }
@@ -405,13 +413,14 @@ impl Search<'_, '_, '_, '_> {
         }
     }
 
-    /// Follows relationships as far as the pattern allows.
+    /// Follows relationships as far as the pattern allows. Without `types`, none of the types exists, and only a path of
+    /// length zero can match.
     #[allow(clippy::too_many_arguments)]
     fn trail(
         &mut self,
         walk: &VersionsWalk,
         node: NodeId,
-        types: &[TypeId],
+        types: Option<&[TypeId]>,
         trail: &mut Vec<RelationshipId>,
         at: usize,
         period: Period,
@@ -442,9 +451,10 @@ impl Search<'_, '_, '_, '_> {
                     return Ok(Flow::Stop);
                 }
             }
-            if max.is_some_and(|max| trail.len() >= max as usize) {
+            let Some(types) = types.filter(|_| max.is_none_or(|max| trail.len() < max as usize))
+            else {
                 continue;
-            }
+            };
             for (id, neighbour) in self.neighbours(node, walk, types, period)? {
                 context.tick(1)?;
                 if self.is_used(id) {
@@ -456,7 +466,7 @@ impl Search<'_, '_, '_, '_> {
                     let seen = Value::Relationship(RelationshipRef { id, view });
                     if self.meets(&walk.each, false, seen, period, context)?
                         && context.deeper(|context| {
-                            self.trail(walk, neighbour, types, trail, at, period, context)
+                            self.trail(walk, neighbour, Some(types), trail, at, period, context)
                         })? == Flow::Stop
                     {
                         return Ok(Flow::Stop);
