@@ -36,6 +36,11 @@ impl Attributes for ElementState {
 #[derive(Debug)]
 pub(crate) enum Resolved {
     Constant(bool),
+    /// A test of a name that no element has. It is false, but is not folded as a constant: which indexes are listed and
+    /// which shortcuts are taken must not depend on whether a hidden element has a name.
+    UnknownName,
+    /// The same for a relationship type.
+    UnknownType,
     Label(LabelId),
     Type(TypeId),
     Property(KeyId, Test),
@@ -48,7 +53,6 @@ pub(crate) enum Resolved {
 }
 
 impl Resolved {
-    /// No element has a name that the catalog lacks, so a test of such a name is false.
     fn new(predicate: &Predicate, space: Space, names: &ReadCatalog) -> Self {
         let is_node = space == Space::Nodes;
         let joined = |is_any: bool, parts: &[Predicate]| {
@@ -72,13 +76,17 @@ impl Resolved {
                 };
             }
             Predicate::Label(name) if is_node => names.label(name).map(Self::Label),
-            Predicate::Type(name) if !is_node => names.relationship_type(name).map(Self::Type),
-            Predicate::Label(_) | Predicate::Type(_) => None,
+            Predicate::Type(name) if !is_node => Some(
+                names
+                    .relationship_type(name)
+                    .map_or(Self::UnknownType, Self::Type),
+            ),
+            Predicate::Label(_) | Predicate::Type(_) => return Self::Constant(false),
             Predicate::Property(name, test) => {
                 names.key(name).map(|key| Self::Property(key, test.clone()))
             }
         };
-        atom.unwrap_or(Self::Constant(false))
+        atom.unwrap_or(Self::UnknownName)
     }
 
     /// Its value, if that is the same for all elements.
@@ -93,6 +101,8 @@ impl Resolved {
     pub(crate) fn decided(&self, among: Among<'_>) -> Option<bool> {
         match (self, among) {
             (Self::Constant(value), _) => Some(*value),
+            // The types that are asked for exist, so an unknown one is not among them.
+            (Self::UnknownType, Among::Relationships([_, ..])) => Some(false),
             (Self::Label(label), Among::Nodes(known)) => (known == Some(*label)).then_some(true),
             (Self::Type(type_id), Among::Relationships(types @ [_, ..])) => {
                 let is_among = types.contains(type_id);
@@ -118,6 +128,7 @@ impl Resolved {
     pub(crate) fn holds(&self, state: &impl Attributes) -> Result<bool, GraphError> {
         Ok(match self {
             Self::Constant(value) => *value,
+            Self::UnknownName | Self::UnknownType => false,
             Self::Label(label) => state.has_label(*label),
             Self::Type(type_id) => state.type_id() == Some(*type_id),
             Self::Property(key, test) => test.passes(&state.value(*key)?),
@@ -138,16 +149,24 @@ impl Resolved {
 #[derive(Debug)]
 pub(crate) struct ResolvedByKey {
     named: BTreeMap<KeyId, Resolved>,
+    /// The predicates of keys that no element has. They count in [`Self::hold_for`] like those of other keys.
+    of_unknown_keys: Vec<Resolved>,
     others: Resolved,
 }
 
 impl ResolvedByKey {
     fn new(by_key: &ByKey, space: Space, names: &ReadCatalog) -> Self {
-        let named = by_key.named.iter().filter_map(|(name, predicate)| {
-            Some((names.key(name)?, Resolved::new(predicate, space, names)))
-        });
+        let (mut named, mut of_unknown_keys) = (BTreeMap::new(), Vec::new());
+        for (name, predicate) in &by_key.named {
+            let resolved = Resolved::new(predicate, space, names);
+            match names.key(name) {
+                Some(key) => drop(named.insert(key, resolved)),
+                None => of_unknown_keys.push(resolved),
+            }
+        }
         Self {
-            named: named.collect(),
+            named,
+            of_unknown_keys,
             others: Resolved::new(&by_key.others, space, names),
         }
     }
@@ -158,7 +177,11 @@ impl ResolvedByKey {
 
     /// Whether the predicates of all keys are known to hold for some elements.
     pub(crate) fn hold_for(&self, among: Among<'_>) -> bool {
-        let mut all = self.named.values().chain([&self.others]);
+        let mut all = self
+            .named
+            .values()
+            .chain(&self.of_unknown_keys)
+            .chain([&self.others]);
         all.all(|predicate| predicate.decided(among) == Some(true))
     }
 }

@@ -284,7 +284,9 @@ fn evaluate<T: Id>(
     };
     match predicate {
         Resolved::Constant(true) => {}
-        Resolved::Constant(false) => kept.fill(false),
+        Resolved::Constant(false) | Resolved::UnknownName | Resolved::UnknownType => {
+            kept.fill(false)
+        }
         Resolved::Label(_) | Resolved::Type(_) => T::keep_named(raw, predicate, ids, kept)?,
         Resolved::Property(key, test) => match ids {
             [only] => kept[0] = test.passes(&raw.property((*only).into(), *key)?),
