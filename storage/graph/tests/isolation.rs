@@ -759,17 +759,17 @@ fn a_number_taken_from_another_transaction_is_named_by_the_first_that_uses_it() 
 #[test]
 fn a_store_of_a_newer_format_is_refused_with_both_numbers() {
     use retrograph_graph::kv::{Family, OrderedStore, WriteBatch};
-    use retrograph_graph::rows::meta::{FORMAT_KEY, TURN_FORMAT, format_value};
+    use retrograph_graph::rows::meta::{FORMAT_KEY, NEWEST_FORMAT, format_value};
     let store = Arc::new(MemoryStore::new());
     drop(Graph::loopback(store.clone(), GraphOptions::default()).unwrap());
     let mut batch = WriteBatch::new();
-    batch.put(Family::Meta, &FORMAT_KEY, &format_value(TURN_FORMAT + 1));
+    batch.put(Family::Meta, &FORMAT_KEY, &format_value(NEWEST_FORMAT + 1));
     store.write(batch).unwrap();
     let refused = Graph::open(store, GraphOptions::default()).err().unwrap();
     assert!(matches!(refused, GraphError::NewerFormat { .. }));
     let message = refused.to_string();
     assert!(
-        message.contains(&(TURN_FORMAT + 1).to_string()),
+        message.contains(&(NEWEST_FORMAT + 1).to_string()),
         "{message}"
     );
 }
@@ -929,4 +929,23 @@ fn a_refused_pipelined_commit_is_refused_again() {
             Err(CommitError::Conflict { .. })
         ));
     }
+}
+
+#[test]
+fn a_required_format_is_stored_so_that_older_programs_refuse_the_store() {
+    use retrograph_graph::rows::meta::{FORMAT_KEY, POLICY_FORMAT, format_value};
+    let graph = Graph::in_memory().unwrap();
+    let format = || {
+        graph
+            .store()
+            .get(retrograph_graph::kv::Family::Meta, &FORMAT_KEY)
+            .unwrap()
+            .unwrap()
+    };
+    assert_ne!(format(), format_value(POLICY_FORMAT));
+    assert!(graph.require_format(POLICY_FORMAT).unwrap());
+    assert_eq!(format(), format_value(POLICY_FORMAT));
+    graph
+        .verify_all_but_commits(&|| Ok::<_, retrograph_graph::GraphError>(()))
+        .unwrap();
 }

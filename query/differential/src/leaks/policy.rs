@@ -25,6 +25,7 @@ pub(super) fn holds(predicate: &Predicate, state: &State) -> bool {
         Predicate::Label(label) => state.labels.contains(label),
         Predicate::Type(name) => state.type_name.as_ref() == Some(name),
         Predicate::Not(inner) => !holds(inner, state),
+        Predicate::Earlier(inner) => holds(inner, state),
         Predicate::All(parts) => parts.iter().all(|part| holds(part, state)),
         Predicate::Any(parts) => parts.iter().any(|part| holds(part, state)),
         Predicate::Property(key, test) => match (test, state.properties.get(key)) {

@@ -13,6 +13,7 @@
 //! horizon := version                               the oldest version that can be read from now on
 //! statements := (id(16) public private)…           what was stated of answers: each public part is a leaf of the ledger
 //! turn    := see the turns module                  a new incarnation or salt key
+//! format  := number                                the store format that a program has to know from here on
 //! grants  := count (space(1) block owner)…
 //! ```
 //!
@@ -45,7 +46,8 @@ pub const FORMAT: u8 = 2;
 /// 4: bulk batches that state times.
 /// 5: bulk batches whose files are checked by their CRC.
 /// 6: turns.
-pub const LEVEL: u32 = 6;
+/// 7: entries that require a store format.
+pub const LEVEL: u32 = 7;
 
 /// The level of [turns](super::incarnation).
 pub const TURN_LEVEL: u32 = 6;
@@ -70,6 +72,7 @@ const HORIZON: u8 = 8;
 const STATEMENTS: u8 = 9;
 const TIMED_INGEST: u8 = 10;
 pub(crate) const TURN: u8 = 11;
+const REQUIRED_FORMAT: u8 = 12;
 
 /// Which entry of which leadership one is, and by that which one it follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -156,6 +159,8 @@ pub enum Entry<'a> {
     Statements(Vec<Stated<'a>>),
     /// A new incarnation or salt key.
     Turn(Turn),
+    /// The store format that a program has to know from here on.
+    RequiredFormat(u32),
 }
 
 /// What was stated of an answer.
@@ -185,6 +190,7 @@ impl<'a> Entry<'a> {
             Self::Horizon(_) => HORIZON,
             Self::Statements(_) => STATEMENTS,
             Self::Turn(_) => TURN,
+            Self::RequiredFormat(_) => REQUIRED_FORMAT,
         }
     }
 
@@ -240,6 +246,7 @@ impl<'a> Entry<'a> {
             Self::Build(step) => step.encode(&mut out),
             Self::Lead => {}
             Self::Turn(turn) => turn.encode(&mut out),
+            Self::RequiredFormat(format) => put_u64(u64::from(*format), &mut out),
             Self::Horizon(version) => put_u64(version.0, &mut out),
             Self::Statements(statements) => {
                 for stated in statements {
@@ -309,6 +316,7 @@ impl<'a> Entry<'a> {
             BUILD => Self::Build(BuildStep::decode(&mut reader)?),
             LEAD => Self::Lead,
             TURN => Self::Turn(Turn::decode(&mut reader)?),
+            REQUIRED_FORMAT => Self::RequiredFormat(reader.varint_u32("store format")?),
             HORIZON => Self::Horizon(Version(reader.varint("horizon")?)),
             STATEMENTS => {
                 let mut statements = Vec::new();

@@ -26,13 +26,16 @@ use super::encoding::varint::Reader;
 use super::kv::{Family, OrderedStore, WriteBatch};
 use super::rows::entry::{CommitRow, commit_key};
 use super::rows::meta::{
-    FORMAT_KEY, STORE_FORMAT, TURN_FORMAT, format_value, job_step_key, job_step_value, read_format,
-    read_index_key, rule_row_key,
+    FORMAT_KEY, NEWEST_FORMAT, STORE_FORMAT, format_value, job_step_key, job_step_value,
+    read_format, read_index_key, rule_row_key,
 };
 use super::rows::read_text;
+use crate::error::CommitError;
 use crate::error::GraphError;
+use crate::graph::Graph;
 use crate::ids::{IndexId, KeyId, LabelId, Version};
 use crate::log::commit::CommitHeader;
+use crate::log::entry::Entry;
 use crate::schema::index::{IndexSort, RuleDefinition, RuleKind, Target};
 use crate::schema::index_build::Build;
 
@@ -55,10 +58,10 @@ pub(crate) fn migrate(store: &dyn OrderedStore) -> Result<(), GraphError> {
         return Ok(());
     };
     let found = read_format(&format)?;
-    if found > TURN_FORMAT {
+    if found > NEWEST_FORMAT {
         return Err(GraphError::NewerFormat {
             found,
-            supported: TURN_FORMAT,
+            supported: NEWEST_FORMAT,
         });
     }
     if found >= STORE_FORMAT {
@@ -142,6 +145,26 @@ fn read_index(id: IndexId, bytes: &[u8]) -> Result<RuleDefinition, DecodeError> 
         dropped,
         is_by_property: true,
     })
+}
+
+impl Graph {
+    /// Raises the store format on every member, so that programs that know only older formats refuse the graph. Returns
+    /// false, and changes nothing, if a member cannot apply that format yet or holds it back.
+    ///
+    /// # Errors
+    /// This member does not lead the graph, or the log cannot be written.
+    pub fn require_format(&self, format: u32) -> Result<bool, CommitError> {
+        if self.replica().format() >= format {
+            return Ok(true);
+        }
+        // From format 6 on, a format and the level of its entries have the same number.
+        if !self.can_apply(format) {
+            return Ok(false);
+        }
+        self.leader()?
+            .put_alone(self, &Entry::RequiredFormat(format), 0)?;
+        Ok(true)
+    }
 }
 
 #[cfg(test)]

@@ -89,6 +89,59 @@ impl Visibility {
         }
     }
 
+    /// Allows reading where two predicates hold, and no change.
+    const fn reading(traverse: Predicate, read: ByKey) -> Self {
+        Self {
+            traverse,
+            read,
+            create: Predicate::FALSE,
+            delete: Predicate::FALSE,
+            set_property: ByKey::all(Predicate::FALSE),
+            set_labels: Predicate::FALSE,
+            reclassify: Predicate::FALSE,
+        }
+    }
+
+    /// Whether every element and every property is visible.
+    #[must_use]
+    pub fn hides_nothing(&self) -> bool {
+        let mut all = self.read.predicates().chain([&self.traverse]);
+        all.all(|predicate| *predicate == Predicate::TRUE)
+    }
+
+    /// The same for a caller who only reads; `None` if it hides nothing.
+    #[must_use]
+    pub fn for_reading(&self) -> Option<Self> {
+        (!self.hides_nothing()).then(|| Self::reading(self.traverse.clone(), self.read.clone()))
+    }
+
+    /// Allows reading what both this visibility and another allow, and no change.
+    #[must_use]
+    pub fn within(&self, other: &Self) -> Self {
+        let both =
+            |one: &Predicate, other: &Predicate| Predicate::all([one.clone(), other.clone()]);
+        let keys = self.read.named.keys().chain(other.read.named.keys());
+        let named = keys.map(|key| (Arc::clone(key), both(self.read.of(key), other.read.of(key))));
+        let read = ByKey {
+            named: named.collect(),
+            others: both(&self.read.others, &other.read.others),
+        };
+        Self::reading(both(&self.traverse, &other.traverse), read)
+    }
+
+    /// Allows reading by the same predicates as ones [of the past](Predicate::Earlier), and no change.
+    #[must_use]
+    pub fn earlier(self) -> Self {
+        let named = self.read.named.into_iter();
+        let read = ByKey {
+            named: named
+                .map(|(key, predicate)| (key, predicate.earlier()))
+                .collect(),
+            others: self.read.others.earlier(),
+        };
+        Self::reading(self.traverse.earlier(), read)
+    }
+
     fn predicates(&self) -> impl Iterator<Item = &Predicate> {
         let single = [
             &self.traverse,

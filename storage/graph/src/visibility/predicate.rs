@@ -25,6 +25,9 @@ pub enum Predicate {
     All(Vec<Self>),
     /// The disjunction.
     Any(Vec<Self>),
+    /// A predicate of the past. Where a view would judge an element by its latest state, this one is judged by the state at
+    /// the [earlier version](crate::GraphRead::restricted_as_of) of the view.
+    Earlier(Box<Self>),
 }
 
 impl Predicate {
@@ -41,6 +44,15 @@ impl Predicate {
     /// The disjunction of some predicates, with constants folded.
     pub fn any(parts: impl IntoIterator<Item = Self>) -> Self {
         Self::joined(parts, true)
+    }
+
+    /// The predicate as one [of the past](Self::Earlier).
+    #[must_use]
+    pub fn earlier(self) -> Self {
+        match self {
+            Self::Constant(_) => self,
+            other => Self::Earlier(Box::new(other)),
+        }
     }
 
     /// Joins predicates by the operator whose result one operand of the value `decisive` determines.
@@ -65,7 +77,7 @@ impl Predicate {
     /// Visits the predicates within it that have no parts.
     pub(super) fn visit_atoms(&self, visit: &mut impl FnMut(&Self)) {
         match self {
-            Self::Not(inner) => inner.visit_atoms(visit),
+            Self::Not(inner) | Self::Earlier(inner) => inner.visit_atoms(visit),
             Self::All(parts) | Self::Any(parts) => {
                 parts.iter().for_each(|part| part.visit_atoms(visit));
             }

@@ -16,6 +16,14 @@ pub(crate) trait Attributes {
     fn has_label(&self, label: LabelId) -> bool;
     fn type_id(&self) -> Option<TypeId>;
     fn value(&self, key: KeyId) -> Result<Value, GraphError>;
+
+    /// Whether a predicate [of the past](Predicate::Earlier) holds.
+    fn meets_earlier(&self, predicate: &Resolved) -> Result<bool, GraphError>
+    where
+        Self: Sized,
+    {
+        predicate.holds(self)
+    }
 }
 
 impl Attributes for ElementState {
@@ -45,6 +53,7 @@ pub(crate) enum Resolved {
     Type(TypeId),
     Property(KeyId, Test),
     Not(Box<Self>),
+    Earlier(Box<Self>),
     /// A disjunction if `is_any`, else a conjunction.
     Joined {
         is_any: bool,
@@ -73,6 +82,12 @@ impl Resolved {
                 return match Self::new(inner, space, names) {
                     Self::Constant(value) => Self::Constant(!value),
                     inner => Self::Not(Box::new(inner)),
+                };
+            }
+            Predicate::Earlier(inner) => {
+                return match Self::new(inner, space, names) {
+                    Self::Constant(value) => Self::Constant(value),
+                    inner => Self::Earlier(Box::new(inner)),
                 };
             }
             Predicate::Label(name) if is_node => names.label(name).map(Self::Label),
@@ -108,6 +123,7 @@ impl Resolved {
                 let is_among = types.contains(type_id);
                 (!is_among || types.len() == 1).then_some(is_among)
             }
+            (Self::Earlier(inner), _) => inner.decided(among),
             (Self::Not(inner), _) => inner.decided(among).map(|value| !value),
             (Self::Joined { is_any, parts }, _) => {
                 let mut result = Some(!is_any);
@@ -133,6 +149,7 @@ impl Resolved {
             Self::Type(type_id) => state.type_id() == Some(*type_id),
             Self::Property(key, test) => test.passes(&state.value(*key)?),
             Self::Not(inner) => !inner.holds(state)?,
+            Self::Earlier(inner) => state.meets_earlier(inner)?,
             Self::Joined { is_any, parts } => {
                 for part in parts {
                     if part.holds(state)? == *is_any {

@@ -48,8 +48,8 @@ use crate::store::retention::read_horizon;
 use crate::store::rows::entry::{LeafRow, leaf_key, log_index_key, statement_key};
 use crate::store::rows::meta::{
     APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, HORIZON_FORMAT, HORIZON_KEY, IDENTITY_KEY, Identity,
-    STORE_FORMAT, Statistic, TURN_FORMAT, block_key, blocks_given_value, integer_value, part_key,
-    part_prefix, put_owner, read_integer, statistic_prefix, turn_key,
+    NEWEST_FORMAT, STORE_FORMAT, Statistic, TURN_FORMAT, block_key, blocks_given_value,
+    integer_value, part_key, part_prefix, put_owner, read_integer, statistic_prefix, turn_key,
 };
 use crate::store::rows::{prefix_end, put_bytes};
 use crate::valid_time::asserted_times::StatedTimes;
@@ -440,6 +440,16 @@ impl Replica {
                 self.raise_format(HORIZON_FORMAT, &mut batch);
                 self.store.write(batch)?;
                 self.horizon.store(horizon.0, Ordering::Release);
+            }
+            Entry::RequiredFormat(found) => {
+                if found > NEWEST_FORMAT {
+                    let supported = NEWEST_FORMAT;
+                    return Err(GraphError::NewerFormat { found, supported }.into());
+                }
+                machine.drop_parts(&mut batch);
+                machine.put_position(kind, &mut batch);
+                self.raise_format(found, &mut batch);
+                self.store.write(batch)?;
             }
             Entry::Statements(statements) => {
                 machine.drop_parts(&mut batch);

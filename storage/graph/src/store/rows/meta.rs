@@ -48,8 +48,14 @@ pub const TIMELINE_FORMAT: u32 = 4;
 /// The same where a deletion says where it comes from.
 pub const DELETION_FORMAT: u32 = 5;
 
-/// The same where the history has a [turn](crate::log::incarnation). The newest that this program reads.
+/// The same where the history has a [turn](crate::log::incarnation).
 pub const TURN_FORMAT: u32 = 6;
+
+/// The same where the data has rules that older programs would ignore: policies and residency.
+pub const POLICY_FORMAT: u32 = 7;
+
+/// The newest store format that this program reads.
+pub const NEWEST_FORMAT: u32 = POLICY_FORMAT;
 
 /// Key of the applied position.
 pub const APPLIED_KEY: [u8; 1] = [0];

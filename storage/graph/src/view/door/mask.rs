@@ -26,20 +26,28 @@ pub(super) struct Mask {
     rights: Arc<[ReadRights; 2]>,
     /// The view whose attributes count as the latest. It sees no uncommitted writes.
     pub present: RawRead,
+    /// The view whose attributes count as the latest for predicates of the past, if it is before `present`.
+    earlier: Option<RawRead>,
 }
 
 /// The stored states by which an element is judged: the one in the view, and the latest. An element that the view's own
 /// transaction created has neither.
-pub(super) struct States([Option<Source>; 2]);
+pub(super) struct States {
+    shown: Option<Source>,
+    latest: Option<Latest>,
+}
+
+/// The latest state of an element, with the one that takes its place for predicates of the past.
+pub(super) struct Latest {
+    state: Source,
+    earlier: Option<Source>,
+}
 
 impl States {
     pub(super) fn meet(&self, predicate: &Resolved) -> Result<bool> {
-        for state in self.0.iter().flatten() {
-            if !predicate.holds(state)? {
-                return Ok(false);
-            }
-        }
-        Ok(true)
+        let (shown, latest) = (self.shown.as_ref(), self.latest.as_ref());
+        Ok(shown.map_or(Ok(true), |state| predicate.holds(state))?
+            && latest.map_or(Ok(true), |state| predicate.holds(state))?)
     }
 }
 
@@ -86,12 +94,13 @@ impl Id for RelationshipId {
 }
 
 impl Mask {
-    pub(super) fn new(visibility: &Visibility, present: RawRead) -> Self {
+    pub(super) fn new(visibility: &Visibility, present: RawRead, earlier: Option<RawRead>) -> Self {
         let names = present.all_names();
         let rights = Space::ALL.map(|space| ReadRights::new(visibility, space, &names));
         Self {
             rights: Arc::new(rights),
             present,
+            earlier,
         }
     }
 
@@ -115,13 +124,13 @@ impl Mask {
     }
 
     /// The latest state of an element: the one that holds now, or else the last one that it had.
-    pub(super) fn latest(&self, element: ElementId) -> Result<Option<Source>> {
-        if let Some(state) = self.present.source(element)?
-            && state.ever_holds()
-        {
-            return Ok(Some(state));
-        }
-        self.present.last_source(element)
+    pub(super) fn latest(&self, element: ElementId) -> Result<Option<Latest>> {
+        let last_in = |view: &RawRead| match view.source(element)? {
+            Some(state) if state.ever_holds() => Ok(Some(state)),
+            _ => view.last_source(element),
+        };
+        let earlier = self.earlier.as_ref().map(last_in).transpose()?.flatten();
+        Ok(last_in(&self.present)?.map(|state| Latest { state, earlier }))
     }
 
     pub(super) fn states(&self, raw: &RawRead, element: ElementId) -> Result<States> {
@@ -133,12 +142,13 @@ impl Mask {
             true => None,
             false => self.latest(element)?,
         };
-        Ok(States([shown, latest]))
+        Ok(States { shown, latest })
     }
 
     /// Whether a view has the rows of the present, and each of them counts as it is stored.
     fn is_present(&self, raw: &RawRead, space: Space) -> bool {
         raw.rows == self.present.rows
+            && self.earlier.is_none()
             && raw.rows > Version(0)
             && raw.is_without_times(space)
             && self.present.is_without_times(space)
@@ -299,6 +309,7 @@ fn evaluate<T: Id>(
             }
         },
         Resolved::Not(inner) => refute(inner, kept)?,
+        Resolved::Earlier(inner) => evaluate(raw, inner, ids, kept)?,
         Resolved::Joined {
             is_any: false,
             parts,
@@ -340,5 +351,23 @@ impl Attributes for Source {
 
     fn value(&self, key: KeyId) -> Result<crate::value::Value> {
         self.property(key)
+    }
+}
+
+impl Attributes for Latest {
+    fn has_label(&self, label: crate::ids::LabelId) -> bool {
+        Attributes::has_label(&self.state, label)
+    }
+
+    fn type_id(&self) -> Option<crate::ids::TypeId> {
+        Attributes::type_id(&self.state)
+    }
+
+    fn value(&self, key: KeyId) -> Result<crate::value::Value> {
+        self.state.value(key)
+    }
+
+    fn meets_earlier(&self, predicate: &Resolved) -> Result<bool> {
+        predicate.holds(self.earlier.as_ref().unwrap_or(&self.state))
     }
 }

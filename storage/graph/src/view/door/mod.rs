@@ -58,21 +58,37 @@ impl GraphRead {
     /// # Errors
     /// The view is restricted already, or `present` is before its version or does not exist.
     pub fn restricted(self, visibility: &Visibility, present: Version) -> Result<Self> {
+        self.restricted_as_of(visibility, present, present)
+    }
+
+    /// The same, but predicates [of the past](crate::visibility::Predicate::Earlier) take the attributes of the version
+    /// `earlier` for the latest, or those of the view's own version if that is later.
+    ///
+    /// # Errors
+    /// As for [`Self::restricted`].
+    pub fn restricted_as_of(
+        self,
+        visibility: &Visibility,
+        present: Version,
+        earlier: Version,
+    ) -> Result<Self> {
         if self.is_restricted() {
             return Err(GraphError::Restricted("a second policy"));
         }
-        let present = self.raw.committed_now(present)?;
-        Ok(Self::with_visibility(self.raw, visibility, present))
+        let earlier = Some(earlier.max(self.version())).filter(|earlier| *earlier < present);
+        let earlier = earlier.map(|earlier| self.raw.at(earlier)).transpose()?;
+        let mask = Mask::new(visibility, self.raw.committed_now(present)?, earlier);
+        Ok(Self::with_mask(self.raw, mask))
     }
 
     /// The restricted view of a transaction, for which the version that it began on is the present.
     pub(crate) fn of_transaction(raw: RawRead, visibility: &Visibility) -> Self {
-        let present = raw.below(Sequence(0));
-        Self::with_visibility(raw, visibility, present)
+        let mask = Mask::new(visibility, raw.below(Sequence(0)), None);
+        Self::with_mask(raw, mask)
     }
 
-    fn with_visibility(raw: RawRead, visibility: &Visibility, present: RawRead) -> Self {
-        let mask = Some(Arc::new(Mask::new(visibility, present)));
+    fn with_mask(raw: RawRead, mask: Mask) -> Self {
+        let mask = Some(Arc::new(mask));
         Self { raw, mask }
     }
 
