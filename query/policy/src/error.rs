@@ -42,9 +42,9 @@ pub enum PolicyError {
         /// What is wrong.
         message: String,
     },
-    /// A property or an attribute cannot be declared under this name.
-    #[error("`{0}` cannot be declared, because policies have a built-in attribute of that name")]
-    ReservedName(String),
+    /// A privilege cannot be written in Cedar.
+    #[error("{0}")]
+    Privilege(String),
     /// An attribute of the principal has another type than the declared one. The caller must be refused.
     #[error(
         "the user's attribute `{name}` is not of the type {expected} that the policies declare"
@@ -66,6 +66,21 @@ impl PolicyError {
             name: name.to_owned(),
             position: None,
             message: message.into(),
+        }
+    }
+
+    /// A mistake at the first place where a word stands by itself in the text of a policy.
+    #[must_use]
+    pub fn at_word(name: &str, text: &str, word: &str, message: String) -> Self {
+        let is_part = |character: char| character.is_alphanumeric() || character == '_';
+        let mut found = text.match_indices(word).map(|(at, _)| at);
+        let at = found.find(|at| {
+            !text[..*at].ends_with(is_part) && !text[at + word.len()..].starts_with(is_part)
+        });
+        Self::Invalid {
+            name: name.to_owned(),
+            position: at.and_then(|at| Position::of(text, at)),
+            message,
         }
     }
 

@@ -1,36 +1,43 @@
 //! Access policies in [Cedar](https://www.cedarpolicy.com), compiled into the predicates by which the store filters a graph.
 //!
 //! ```
-//! use retrograph_policy::{AttributeType, Declarations, Policies, Request};
-//! use retrograph_graph::visibility::Kind;
+//! use retrograph_policy::{Decision, Policy, Request, Standing};
 //!
-//! let mut declarations = Declarations::default();
-//! declarations.properties.insert("owner".into(), AttributeType::One(Kind::String));
-//! let own_cases = r#"
+//! let own_cases = Policy::parse("own_cases", r#"
+//!     @properties("owner: String")
 //!     forbid (principal in Role::"analyst", action, resource)
 //!     when { resource.labels.contains("Case") }
-//!     unless { resource has owner && resource.owner == principal.name };"#;
-//! let policies = Policies::new(declarations, [("own_cases", own_cases)])?;
+//!     unless { resource has owner && resource.owner == principal.name };"#)?;
+//! let decide = |request: &Request| Decision::new(request, [&own_cases]);
 //!
-//! let ana = Request { name: "ana".into(), may_read: true, may_write: true, ..Request::default() };
-//! assert!(policies.visibility(&ana)?.is_none());
+//! let ana = Request { name: "ana".into(), reading: Standing::Granted, ..Request::default() };
+//! assert!(decide(&ana)?.visibility().hides_nothing());
 //! let analyst = Request { roles: vec!["analyst".into()], ..ana };
-//! assert!(policies.visibility(&analyst)?.is_some());
+//! assert!(!decide(&analyst)?.visibility().hides_nothing());
 //! # Ok::<(), retrograph_policy::PolicyError>(())
 //! ```
 //!
-//! [`Policies::new`] validates the texts strictly. [`Policies::visibility`] evaluates them partially, with everything known
-//! but the element, and translates what remains. Cedar by itself skips a `forbid` that fails. Here a `forbid` that fails
+//! [`Policy::parse`] validates a text strictly. [`Decision::new`] evaluates policies partially, with everything known but
+//! the element, and translates what remains. Cedar by itself skips a `forbid` that fails. Here a `forbid` that fails
 //! applies, and reading a value of another type than the declared one is a failure.
+//!
+//! [`Privilege`] writes Neo4j's `GRANT` and `DENY` in Cedar, and [`Grounds`] records a decision for a receipt.
 
+mod decision;
+mod declarations;
 mod error;
-mod policies;
+mod grounds;
+mod policy;
+mod privilege;
 mod request;
 mod residual;
 mod schema;
 mod validation;
 
+pub use decision::{Decision, Element, Reason};
 pub use error::{PolicyError, Position};
-pub use policies::{Policies, TEXT_BYTES_MAX};
-pub use request::Request;
-pub use schema::{AttributeType, Declarations};
+pub use grounds::{Cited, Digest, Grounds, Layer};
+pub use policy::{Policy, TEXT_BYTES_MAX};
+pub use privilege::{Condition, Operator, Privilege, PrivilegeAction};
+pub use request::{Request, Standing};
+pub use schema::Action;

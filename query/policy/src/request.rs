@@ -9,8 +9,21 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::visibility::Literal;
 
+use crate::declarations::Declarations;
 use crate::error::PolicyError;
-use crate::schema::{Declarations, PROPERTY};
+use crate::schema::{PROPERTY, quoted};
+
+/// What the grants on a whole graph say about reading it, or about writing it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Standing {
+    /// Nothing is allowed, whatever policies permit. The graph belongs to another tenant, for example.
+    #[default]
+    Barred,
+    /// Only what a policy permits is allowed.
+    ByPermit,
+    /// Everything is allowed that no policy forbids.
+    Granted,
+}
 
 /// Everything that policies may read, except the element.
 #[derive(Clone, Debug, Default)]
@@ -23,10 +36,10 @@ pub struct Request {
     pub roles: Vec<String>,
     /// The user's attributes and token claims. Those that are not declared are ignored.
     pub attributes: BTreeMap<String, Value>,
-    /// Whether the user may read the whole graph unless a policy forbids it. Otherwise a policy has to permit each read.
-    pub may_read: bool,
-    /// The same for writes. It does not include the action `reclassify`.
-    pub may_write: bool,
+    /// What the grants on the whole graph say about reading.
+    pub reading: Standing,
+    /// The same for writing. A grant does not include the action `reclassify`.
+    pub writing: Standing,
     /// `context.time`.
     pub time: SystemTime,
     /// `context.purpose`, as the caller claims it.
@@ -47,15 +60,26 @@ fn string(text: &str) -> RestrictedExpression {
     RestrictedExpression::new_string(text.to_owned())
 }
 
+/// A constant as Cedar writes it.
+pub(crate) fn cedar_text(literal: &Literal) -> String {
+    match literal {
+        Literal::Boolean(value) => value.to_string(),
+        Literal::Integer(value) => value.to_string(),
+        Literal::String(value) => quoted(value),
+        Literal::Instant(milliseconds) => {
+            format!("datetime(\"1970-01-01\").offset(duration(\"{milliseconds}ms\"))")
+        }
+    }
+}
+
 fn constant(literal: Literal) -> Result<RestrictedExpression, PolicyError> {
     Ok(match literal {
         Literal::Boolean(value) => RestrictedExpression::new_bool(value),
         Literal::Integer(value) => RestrictedExpression::new_long(value),
         Literal::String(value) => string(&value),
-        Literal::Instant(milliseconds) => {
-            let text = format!("datetime(\"1970-01-01\").offset(duration(\"{milliseconds}ms\"))");
-            text.parse().map_err(PolicyError::evaluation)?
-        }
+        Literal::Instant(_) => cedar_text(&literal)
+            .parse()
+            .map_err(PolicyError::evaluation)?,
     })
 }
 

@@ -9,8 +9,9 @@ use cedar_policy::pst::{self, BinaryOp, Expr, PatternElem, UnaryOp, Var};
 use cedar_policy::{Context, Entities, EvalResult, eval_expression};
 use retrograph_graph::visibility::{Comparison, Literal, Predicate, Test};
 
+use crate::declarations::Declarations;
 use crate::request::uid;
-use crate::schema::{Declarations, LABELS};
+use crate::schema::LABELS;
 use crate::validation::attribute_of;
 
 /// A condition that would become larger counts as failing. Nested `if`s and long chains multiply the size.

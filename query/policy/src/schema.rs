@@ -1,11 +1,10 @@
 //! The Cedar schema against which policies are validated.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use cedar_policy::Schema;
-use retrograph_graph::visibility::{Kind, Test};
 
+use crate::declarations::{AttributeType, Declarations};
 use crate::error::PolicyError;
 
 /// The attribute of an element that has the labels of a node, or the type of a relationship as its only item.
@@ -20,60 +19,27 @@ pub(crate) const OF_PRINCIPAL: [&str; 3] = ["name", "tenant", "roles"];
 /// The attributes that a context may have.
 pub(crate) const OF_CONTEXT: [&str; 4] = ["time", "purpose", "region", PROPERTY];
 
-/// The type of a declared property or attribute. Cedar has no floats.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AttributeType {
-    /// A single value.
-    One(Kind),
-    /// A list, which policies see as a set.
-    Set(Kind),
-}
-
-impl AttributeType {
-    /// The test that a value of this type passes.
-    pub(crate) const fn test(self) -> Test {
-        match self {
-            Self::One(kind) => Test::Is(kind),
-            Self::Set(kind) => Test::IsListOf(kind),
-        }
-    }
-}
-
-impl fmt::Display for AttributeType {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::One(Kind::Boolean) => f.write_str("Bool"),
-            Self::One(Kind::Integer) => f.write_str("Long"),
-            Self::One(Kind::String) => f.write_str("String"),
-            Self::One(Kind::Instant) => f.write_str("datetime"),
-            Self::Set(kind) => write!(f, "Set<{}>", Self::One(*kind)),
-        }
-    }
-}
-
-/// What policies may read besides the built-in attributes. Each of these may be absent, so a policy has to test it with `has`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Declarations {
-    /// Properties of nodes and relationships, as in `resource.region`.
-    pub properties: BTreeMap<String, AttributeType>,
-    /// Attributes of users and claims of their tokens, as in `principal.clearance`.
-    pub attributes: BTreeMap<String, AttributeType>,
-}
-
 /// What a policy decides about an element.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Action {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Action {
+    /// To see that it exists, with its labels or type.
     Traverse,
+    /// To see one of its properties.
     Read,
+    /// To create it.
     Create,
+    /// To delete it.
     Delete,
+    /// To set or remove one of its properties.
     SetProperty,
+    /// To add or remove labels.
     SetLabels,
+    /// To change a label or a property that the caller's policies read.
     Reclassify,
 }
 
 impl Action {
-    const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 7] = [
         Self::Traverse,
         Self::Read,
         Self::Create,
@@ -83,7 +49,14 @@ impl Action {
         Self::Reclassify,
     ];
 
-    pub(crate) const fn name(self) -> &'static str {
+    /// Whether it is about one property, which `context.property` names.
+    pub(crate) const fn has_key(self) -> bool {
+        matches!(self, Self::Read | Self::SetProperty)
+    }
+
+    /// Its name in Cedar.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Traverse => "traverse",
             Self::Read => "read",
@@ -96,41 +69,44 @@ impl Action {
     }
 }
 
-fn optional(
-    declared: &BTreeMap<String, AttributeType>,
-    reserved: &[&str],
-) -> Result<String, PolicyError> {
-    let field = |(name, of): (&String, &AttributeType)| match reserved.contains(&name.as_str()) {
-        true => Err(PolicyError::ReservedName(name.clone())),
-        false => Ok(format!(", \"{}\"?: {of}", name.escape_debug())),
+fn optional(declared: &BTreeMap<String, AttributeType>) -> String {
+    let field = |(name, of): (&String, &AttributeType)| match of {
+        // Nothing can be done with an empty record but to test for it.
+        AttributeType::Any => format!(", {}?: {{}}", quoted(name)),
+        _ => format!(", {}?: {of}", quoted(name)),
     };
     declared.iter().map(field).collect()
 }
 
-impl Declarations {
-    pub(crate) fn schema(&self) -> Result<Schema, PolicyError> {
-        let properties = optional(&self.properties, &[LABELS])?;
-        let attributes = optional(&self.attributes, &OF_PRINCIPAL)?;
-        let actions = Action::ALL.map(|action| {
-            let key = match action {
-                Action::Read | Action::SetProperty => format!(", {PROPERTY}: String"),
-                _ => String::new(),
-            };
-            format!(
-                "action \"{}\" appliesTo {{ principal: User, resource: [Node, Relationship], \
-                 context: {{ time: datetime, purpose?: String, region?: String{key} }} }};",
-                action.name()
-            )
-        });
-        let text = format!(
-            "entity Role;
-             entity User in [Role] {{ name: String, tenant: String, roles: Set<String>{attributes} }};
-             entity Node, Relationship {{ {LABELS}: Set<String>{properties} }};
-             {}",
-            actions.concat()
-        );
-        let (schema, _warnings) =
-            Schema::from_cedarschema_str(&text).map_err(PolicyError::evaluation)?;
-        Ok(schema)
-    }
+/// A string literal of Cedar.
+pub(crate) fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.escape_debug())
+}
+
+pub(crate) fn schema(declarations: &Declarations) -> Result<Schema, PolicyError> {
+    let (properties, attributes) = (
+        optional(&declarations.properties),
+        optional(&declarations.attributes),
+    );
+    let actions = Action::ALL.map(|action| {
+        let key = match action.has_key() {
+            true => format!(", {PROPERTY}: String"),
+            false => String::new(),
+        };
+        format!(
+            "action \"{}\" appliesTo {{ principal: User, resource: [Node, Relationship], \
+             context: {{ time: datetime, purpose?: String, region?: String{key} }} }};",
+            action.name()
+        )
+    });
+    let text = format!(
+        "entity Role;
+         entity User in [Role] {{ name: String, tenant: String, roles: Set<String>{attributes} }};
+         entity Node, Relationship {{ {LABELS}: Set<String>{properties} }};
+         {}",
+        actions.concat()
+    );
+    let (schema, _warnings) =
+        Schema::from_cedarschema_str(&text).map_err(PolicyError::evaluation)?;
+    Ok(schema)
 }

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use cedar_policy::pst::{BinaryOp, Clause, Expr, Literal, UnaryOp, Var};
 
-use crate::schema::{AttributeType, Declarations, LABELS, OF_CONTEXT, OF_PRINCIPAL, PROPERTY};
+use crate::declarations::{AttributeType, Declarations};
+use crate::schema::{LABELS, OF_CONTEXT, OF_PRINCIPAL, PROPERTY};
 
 /// How deeply conditions may be nested. Each operator of a chain such as `a || b || c` counts, and so does each clause.
 const DEPTH_MAX: usize = 200;
@@ -174,23 +175,46 @@ pub(crate) fn collect_keys(condition: &Expr, keys: &mut BTreeSet<String>) -> Res
     Ok(())
 }
 
-/// Refuses `has` for a name that is not declared. Cedar takes that test to be false, so a typing mistake would switch a
-/// `forbid` off.
-pub(crate) fn check_names(condition: &Expr, declarations: &Declarations) -> Result<(), String> {
-    if let Expr::HasAttr { expr, attrs } = condition {
-        let name = attrs.first().as_str();
-        let is_known = match **expr {
-            Expr::Var(Var::Resource) => {
-                name == LABELS || declarations.properties.contains_key(name)
-            }
-            Expr::Var(Var::Principal) => {
-                OF_PRINCIPAL.contains(&name) || declarations.attributes.contains_key(name)
-            }
-            Expr::Var(Var::Context) => OF_CONTEXT.contains(&name),
-            _ => true,
+/// Whether a condition reads `context.time`.
+pub(crate) fn reads_time(condition: &Expr) -> bool {
+    attribute_of(Var::Context, condition) == Some("time")
+        || parts(condition).into_iter().flatten().any(reads_time)
+}
+
+/// Refuses a name that is not declared, and returns it with a message. Cedar takes `has` to be false for such a name, so a
+/// typing mistake would switch a `forbid` off.
+pub(crate) fn check_names(
+    condition: &Expr,
+    declarations: &Declarations,
+) -> Result<(), (String, String)> {
+    let read = match condition {
+        Expr::HasAttr { expr, attrs } => Some((&**expr, attrs.first().as_str())),
+        Expr::GetAttr { expr, attr } => Some((&**expr, attr.as_str())),
+        _ => None,
+    };
+    if let Some((Expr::Var(variable), name)) = read {
+        let declare = |annotation| {
+            format!("write @{annotation}(\"{name}: String\"), with its type, before the statement")
         };
-        if !is_known {
-            return Err(format!("`{name}` in `{condition}` is not declared"));
+        let remedy = match variable {
+            Var::Resource if name != LABELS && !declarations.properties.contains_key(name) => {
+                Some(declare("properties"))
+            }
+            Var::Principal
+                if !OF_PRINCIPAL.contains(&name) && !declarations.attributes.contains_key(name) =>
+            {
+                Some(declare("attributes"))
+            }
+            Var::Context if !OF_CONTEXT.contains(&name) => {
+                Some(format!("the context has {}", OF_CONTEXT.join(", ")))
+            }
+            _ => None,
+        };
+        if let Some(remedy) = remedy {
+            return Err((
+                name.to_owned(),
+                format!("`{name}` in `{condition}` is not declared; {remedy}"),
+            ));
         }
     }
     parts(condition)

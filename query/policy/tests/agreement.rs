@@ -12,6 +12,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
 use retrograph_graph::{CommitInfo, Isolation, Sequence};
 use retrograph_policy::Request;
+use retrograph_policy::Standing;
 
 use crate::fixture::{NOW_MS, Properties, ana, graph_of, policies, view};
 
@@ -184,7 +185,14 @@ fn the_store_shows_what_cedar_allows() {
         let read = view(
             &graph,
             &policies(&text).expect(&text),
-            &Request { may_read, ..ana() },
+            &Request {
+                reading: if may_read {
+                    Standing::Granted
+                } else {
+                    Standing::ByPermit
+                },
+                ..ana()
+            },
         );
         let grant = if may_read {
             "permit (principal, action, resource);"

@@ -4,6 +4,7 @@
 
 use retrograph_graph::value::Value;
 use retrograph_graph::visibility::Predicate;
+use retrograph_policy::{Decision, Standing};
 use retrograph_policy::{PolicyError, Request};
 
 use crate::fixture::{ana, graph_of, policies, view};
@@ -41,7 +42,7 @@ fn a_value_of_another_type_permits_nothing() {
         &graph,
         &policies(text).unwrap(),
         &Request {
-            may_read: false,
+            reading: Standing::ByPermit,
             ..ana()
         },
     );
@@ -57,7 +58,7 @@ fn a_user_whose_attribute_has_another_type_is_refused() {
     request
         .attributes
         .insert("clearance".to_owned(), Value::string("9"));
-    let refused = policies(ABOVE_CLEARANCE).unwrap().visibility(&request);
+    let refused = Decision::new(&request, [&policies(ABOVE_CLEARANCE).unwrap()]);
     assert!(
         matches!(refused, Err(PolicyError::MistypedAttribute { name, .. }) if name == "clearance")
     );
@@ -66,11 +67,9 @@ fn a_user_whose_attribute_has_another_type_is_refused() {
 #[test]
 fn the_right_to_write_does_not_include_changing_what_policies_read() {
     let reclassify = |text: &str| {
-        policies(text)
+        Decision::new(&ana(), [&policies(text).unwrap()])
             .unwrap()
-            .visibility(&ana())
-            .unwrap()
-            .unwrap()
+            .visibility()
             .reclassify
     };
     let hidden = r#"forbid (principal, action == Action::"traverse", resource) when { resource.labels.contains("Informant") };"#;

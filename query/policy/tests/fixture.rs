@@ -6,32 +6,21 @@ use std::sync::Arc;
 
 use retrograph_graph::ids::{NodeId, SystemTime};
 use retrograph_graph::value::Value;
-use retrograph_graph::visibility::Kind;
 use retrograph_graph::{CommitInfo, Graph, GraphRead, Isolation, Sequence};
-use retrograph_policy::{AttributeType, Declarations, Policies, PolicyError, Request};
+use retrograph_policy::{Decision, Policy, PolicyError, Request, Standing};
 
 pub type Properties = Vec<(&'static str, Value)>;
 
 /// The time of all requests: 2026-01-01.
 pub const NOW_MS: i64 = 1_767_225_600_000;
 
-pub fn policies(text: &str) -> Result<Policies, PolicyError> {
-    let properties = [
-        ("level", AttributeType::One(Kind::Integer)),
-        ("region", AttributeType::One(Kind::String)),
-        ("sealed", AttributeType::One(Kind::Boolean)),
-        ("embargo", AttributeType::One(Kind::Instant)),
-        ("teams", AttributeType::Set(Kind::String)),
-    ];
-    let attributes = [
-        ("clearance", AttributeType::One(Kind::Integer)),
-        ("teams", AttributeType::Set(Kind::String)),
-    ];
-    let declarations = Declarations {
-        properties: properties.map(|(name, of)| (name.to_owned(), of)).into(),
-        attributes: attributes.map(|(name, of)| (name.to_owned(), of)).into(),
-    };
-    Policies::new(declarations, [("test", text)])
+/// The declarations stand last, on a statement without effect, so that positions in the text stay as they are.
+pub fn policies(text: &str) -> Result<Policy, PolicyError> {
+    let declarations = r#"
+        @properties("level: Long, region: String, sealed: Bool, embargo: datetime, teams: Set<String>")
+        @attributes("clearance: Long, teams: Set<String>")
+        forbid (principal, action, resource) when { false };"#;
+    Policy::parse("test", &format!("{text}{declarations}"))
 }
 
 pub fn ana() -> Request {
@@ -44,8 +33,8 @@ pub fn ana() -> Request {
             ("teams".to_owned(), Value::list(vec![Value::string("red")])),
         ]
         .into(),
-        may_read: true,
-        may_write: true,
+        reading: Standing::Granted,
+        writing: Standing::Granted,
         time: SystemTime(NOW_MS * 1_000),
         purpose: Some("audit".into()),
         region: Some("EU".into()),
@@ -72,12 +61,10 @@ pub fn graph_of(nodes: &[(Vec<&str>, Properties)]) -> (Arc<Graph>, Vec<NodeId>) 
     (graph, ids)
 }
 
-pub fn view(graph: &Arc<Graph>, policies: &Policies, request: &Request) -> GraphRead {
-    match policies.visibility(request).unwrap() {
-        Some(visibility) => graph
-            .read_latest()
-            .restricted(&visibility, graph.latest())
-            .unwrap(),
-        None => graph.read_latest(),
-    }
+pub fn view(graph: &Arc<Graph>, policy: &Policy, request: &Request) -> GraphRead {
+    let visibility = Decision::new(request, [policy]).unwrap().visibility();
+    graph
+        .read_latest()
+        .restricted(&visibility, graph.latest())
+        .unwrap()
 }

@@ -3,4 +3,5 @@
 mod agreement;
 mod failing_closed;
 mod fixture;
+mod privileges;
 mod refusals;

@@ -2,8 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use retrograph_graph::visibility::Kind;
-use retrograph_policy::{AttributeType, Declarations, Policies, PolicyError, TEXT_BYTES_MAX};
+use retrograph_policy::{Decision, Policy, PolicyError, TEXT_BYTES_MAX};
 
 use crate::fixture::{ana, policies};
 
@@ -25,7 +24,12 @@ fn a_mistake_is_named_with_its_position() {
             "line 2, column 8",
             "optional attribute",
         ),
-        ("resource.levl > 5", "line 2, column 8", "levl"),
+        (
+            "resource.levl > 5",
+            "line 2, column 17",
+            "@properties(\"levl",
+        ),
+        ("resource has leve", "line 2, column 21", "is not declared"),
     ];
     for (condition, position, cause) in cases {
         let message = policies(&forbidding(condition)).unwrap_err().to_string();
@@ -76,7 +80,10 @@ fn what_the_store_cannot_evaluate_is_refused_for_every_principal() {
         "forbid (principal, action, resource == Node::\"1\");",
     ] {
         assert!(
-            matches!(policies(text), Err(PolicyError::Invalid { .. })),
+            matches!(
+                Policy::parse("test", text),
+                Err(PolicyError::Invalid { .. })
+            ),
             "{text}"
         );
     }
@@ -84,7 +91,7 @@ fn what_the_store_cannot_evaluate_is_refused_for_every_principal() {
 
 #[test]
 fn the_deepest_texts_are_evaluated_or_refused_without_a_crash() {
-    let room = TEXT_BYTES_MAX - 100;
+    let room = TEXT_BYTES_MAX - 400;
     let conditions = [
         format!("{}true{}", "(".repeat(room / 2), ")".repeat(room / 2)),
         format!("{}1{}==[]", "[".repeat(room / 2), "]".repeat(room / 2)),
@@ -98,36 +105,30 @@ fn the_deepest_texts_are_evaluated_or_refused_without_a_crash() {
     ];
     for condition in conditions {
         match policies(&forbidding(&condition)) {
-            Ok(accepted) => assert!(accepted.visibility(&ana()).unwrap().is_some()),
+            Ok(accepted) => assert!(
+                !Decision::new(&ana(), [&accepted])
+                    .unwrap()
+                    .visibility()
+                    .hides_nothing()
+            ),
             Err(error) => assert!(matches!(error, PolicyError::Invalid { .. })),
         }
     }
 }
 
 #[test]
-fn declared_names_stay_text() {
-    let declared = |name: &str| {
-        let properties = [(name.to_owned(), AttributeType::One(Kind::String))].into();
-        Policies::new(
-            Declarations {
-                properties,
-                ..Declarations::default()
-            },
-            [],
-        )
-    };
-    for name in [
-        "a\": Long, \"b",
-        "größe",
-        "two words",
-        "back\\slash",
-        "it's",
-        "line\nbreak",
+fn a_wrong_declaration_is_refused() {
+    for (annotation, cause) in [
+        (r#"@properties("level")"#, "expected `name: Type`"),
+        (r#"@properties("level: Float")"#, "unknown type `Float`"),
+        (r#"@properties("`level: Long")"#, "expected `name: Type`"),
+        (r#"@properties("level: Long, level: String")"#, "two types"),
+        (r#"@properties("labels: String")"#, "built-in attribute"),
+        (r#"@attributes("tenant: String")"#, "built-in attribute"),
+        (r#"@attributes("badge: Any")"#, "only properties"),
     ] {
-        assert!(declared(name).is_ok(), "{name}");
+        let text = format!("{annotation} forbid (principal, action, resource);");
+        let message = Policy::parse("test", &text).unwrap_err().to_string();
+        assert!(message.contains(cause), "{message}");
     }
-    assert!(matches!(
-        declared("labels"),
-        Err(PolicyError::ReservedName(_))
-    ));
 }
