@@ -58,7 +58,7 @@ fn main() -> anyhow::Result<ExitCode> {
         differences_max: arguments.differences,
     };
     if arguments.leaks {
-        let report = retrograph_differential::leaks::run(settings, |_| {})?;
+        let report = retrograph_differential::leaks::run(settings, None)?;
         println!("{report}");
         return Ok(ExitCode::from(u8::from(!report.leaks.is_empty())));
     }

@@ -36,12 +36,14 @@ pub use base::host_info::{
 pub use base::needs::{Effect, Needs, Right};
 pub use base::output::{Collected, Control, Output, RowSink, Views};
 pub use base::planner_statistics::{Alternative, Answers};
+pub use base::restriction::{PastPolicy, Restriction, ViewRequest};
 pub use base::schema_items::schema_statements;
 pub use base::summary::{Consistency, Counters, Notification, StepProfile, Summary, TrialsProfile};
 pub use base::{authorizer, csv, error, error_codes, host_info, output, summary, types};
 pub use bind::{Compiled, compile, compile_with};
 pub use engine::execution::{Listener, Listeners, Outcome, Report, Subject};
 pub use engine::options::{AsOf, CatchUp, Fence, Parameters, RunOptions};
+pub use engine::rewriter::Rewriter;
 pub use engine::tickets::Tickets;
 pub use engine::trace::{PlanUsed, Span, Stage, Trace};
 pub use engine::{

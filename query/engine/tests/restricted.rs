@@ -6,11 +6,16 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use retrograph_cypher::Diagnostic;
+use retrograph_cypher::ast::Statement;
+use retrograph_engine::Rewriter;
 use retrograph_engine::{
     Authorizer, Collected, Engine, EngineSettings, Parameters, Refusal, RequiredPrivileges, Rights,
     RunOptions, Summary,
 };
+use retrograph_engine::{Restriction, ViewRequest};
 use retrograph_graph::Graph;
+use retrograph_graph::GraphRead;
 use retrograph_graph::visibility::{ByKey, Comparison, Literal, Predicate, Test, Visibility};
 
 const CONFLICT: &str = "conflicts with data that the policy of this graph hides";
@@ -29,8 +34,11 @@ impl Authorizer for Caller {
         Ok(())
     }
 
-    fn view(&self, _: &Arc<Graph>) -> Result<Option<Arc<Visibility>>, Refusal> {
-        Ok(self.0.lock().clone())
+    fn view(&self, _: &ViewRequest) -> Result<Restriction, Refusal> {
+        Ok(Restriction {
+            visibility: self.0.lock().clone(),
+            ..Restriction::default()
+        })
     }
 
     fn may_see(&self, _: &str) -> bool {
@@ -413,4 +421,42 @@ fn a_transaction_conflicts_with_a_commit_that_hides_what_it_read() {
         error.contains("something that it read or wrote changed"),
         "{error}"
     );
+}
+
+/// Replaces every statement with the one that it is given.
+#[derive(Debug)]
+struct Replacing(&'static str);
+
+impl Rewriter for Replacing {
+    fn rewrite(&self, statement: &mut Statement, _: &GraphRead) -> Result<(), Diagnostic> {
+        *statement = retrograph_cypher::parse(self.0)?;
+        Ok(())
+    }
+}
+
+#[test]
+fn a_rewritten_statement_is_restricted_like_any_other() {
+    let (engine, graph) = (
+        Engine::new(EngineSettings::default()),
+        Graph::in_memory().unwrap(),
+    );
+    let caller = Arc::new(Caller(Mutex::new(Some(Arc::new(analyst())))));
+    let run = |text: &str, authorizer: Option<Arc<dyn Authorizer>>| {
+        let (options, mut found) = (
+            RunOptions {
+                authorizer,
+                ..RunOptions::default()
+            },
+            Collected::default(),
+        );
+        engine
+            .run(&graph, text, &Parameters::new(), &options, &mut found)
+            .unwrap()
+            .rows
+    };
+    run("CREATE (:Informant), (:Person), (:Person)", None);
+    let text = "MATCH (n:Nothing) RETURN n AS n";
+    assert_eq!(run(text, None), 0);
+    engine.register_rewriter(Arc::new(Replacing("MATCH (n) RETURN n AS n")));
+    assert_eq!([run(text, None), run(text, Some(caller))], [3, 2]);
 }

@@ -1,5 +1,6 @@
 //! Statements about users, roles and what roles allow.
 
+use super::{ElementAction, ElementPrivilege, PolicyCommand};
 use super::{Expression, Identifier, Span};
 
 /// A name, or the parameter that gives it.
@@ -70,6 +71,12 @@ pub enum AdministrationCommand {
     Grant(PrivilegeGrant),
     /// `REVOKE privilege ON GRAPHS … FROM …`.
     Revoke(PrivilegeGrant),
+    /// `REVOKE GRANT privilege ON GRAPHS … FROM …`, which leaves a denial of the privilege in place.
+    RevokeGrant(PrivilegeGrant),
+    /// A privilege on parts of graphs, or a denial.
+    ElementPrivilege(Box<ElementPrivilege>),
+    /// `CREATE | ALTER | DROP POLICY …`.
+    Policy(PolicyCommand),
 }
 
 /// What statements of administration are about.
@@ -219,6 +226,17 @@ impl Privilege {
         Self::Admin,
         Self::Audit,
     ];
+
+    /// The same as a privilege on elements, if it is about them.
+    #[must_use]
+    pub const fn on_elements(self) -> Option<ElementAction> {
+        match self {
+            Self::Read => Some(ElementAction::Match),
+            Self::Write => Some(ElementAction::Write),
+            Self::ReadAndWrite => Some(ElementAction::All),
+            Self::ReadPast | Self::Schema | Self::Admin | Self::Audit => None,
+        }
+    }
 
     /// Its words in statements.
     #[must_use]

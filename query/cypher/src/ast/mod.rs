@@ -16,6 +16,7 @@ mod administration;
 mod clause;
 mod expression;
 mod pattern;
+mod policy;
 mod prefix;
 mod schema;
 mod types;
@@ -27,6 +28,7 @@ pub use administration::*;
 pub use clause::*;
 pub use expression::*;
 pub use pattern::*;
+pub use policy::*;
 pub use prefix::*;
 pub use schema::*;
 pub use types::*;
@@ -94,6 +96,8 @@ pub struct Statement {
     pub options: Vec<QueryOption>,
     /// `USE …` before a command; that of a query stands in [`SingleQuery::graph`].
     pub graph: Option<Box<GraphReference>>,
+    /// `UNDER POLICY …` before a query.
+    pub policy: Option<Box<PolicyClause>>,
     /// What to do.
     pub body: StatementBody,
     /// The whole text without surrounding blanks.

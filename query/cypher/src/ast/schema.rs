@@ -280,6 +280,8 @@ pub enum ShowSubject {
     Settings,
     /// `RECEIPTS`.
     Receipts,
+    /// `POLICIES`.
+    Policies,
     /// `CURRENT USER`.
     CurrentUser,
     /// `USERS`.

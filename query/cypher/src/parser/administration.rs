@@ -4,6 +4,7 @@
 //! is never repeated in a message.
 
 use super::{Parser, Result};
+use crate::ast::PrivilegeVerb;
 use crate::ast::{
     Administered, Administration, AdministrationCommand, AlterUser, CreateRole, CreateUser,
     Expression, ExpressionKind, Literal, NameOrParameter, OnExisting, RoleAssignment, UserSettings,
@@ -18,6 +19,8 @@ impl Parser<'_> {
     pub(super) fn administration(&mut self) -> Result<Option<Administration>> {
         let start = self.span();
         let command = if let Some(command) = self.database_command()? {
+            command
+        } else if let Some(command) = self.policy_command()? {
             command
         } else if self.is_keyword(Keyword::Create) {
             // `CREATE user = (a)-->(b)` creates a path.
@@ -54,10 +57,8 @@ impl Parser<'_> {
             self.grant()?
         } else if self.eat_word("REVOKE") {
             self.revoke()?
-        } else if self.is_word_at(0, "DENY") {
-            return Err(self.refused("`DENY` is not there").help(
-                "what no role of a user allows is not allowed; take grants away with `REVOKE`",
-            ));
+        } else if self.eat_word("DENY") {
+            self.privilege_statement(PrivilegeVerb::Deny)?
         } else {
             return Ok(None);
         };

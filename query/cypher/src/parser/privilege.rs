@@ -1,21 +1,18 @@
-//! GRANT and REVOKE.
+//! GRANT, DENY and REVOKE.
 //!
-//! Roles hold few actions, each on a whole graph. The words of Neo4j's documentation are read where they mean exactly
+//! Roles hold a few actions on whole graphs, and privileges on elements. The words of Neo4j's documentation are read where they mean exactly
 //! one of them; all others are refused with what there is instead, so that nobody grants more than they wrote.
 
 use super::{Parser, Result};
 use crate::ast::{AdministrationCommand, NameOrParameter, Privilege, PrivilegeGrant};
+use crate::ast::{ElementAction, ElementPrivilege, Identifier, PrivilegeVerb, Segment};
 use crate::diagnostic::{Detail, Diagnostic};
 use crate::keyword::Keyword;
 use crate::lexer::TokenKind;
 use crate::span::Span;
 
 /// First words of privileges that are not there, longer ones first, and what there is instead.
-const REFUSED: [(&[&str], &str); 12] = [
-    (
-        &["TRAVERSE"],
-        "whoever may find elements may read them too: grant `MATCH {*}`",
-    ),
+const REFUSED: [(&[&str], &str); 11] = [
     (&["CREATE NEW", "NAME"], "new names come with `WRITE`"),
     (
         &["SHOW INDEX", "SHOW CONSTRAINT"],
@@ -69,8 +66,8 @@ const REFUSED: [(&[&str], &str); 12] = [
         "this is for users with the role `admin`: `GRANT ROLE admin TO …`",
     ),
     (
-        &["CREATE", "DELETE", "MERGE", "SET", "REMOVE"],
-        "changes are granted together: `WRITE`",
+        &["MERGE", "SET", "REMOVE"],
+        "there are `CREATE`, `DELETE` and `SET PROPERTY {…}`, and `WRITE` for all changes including labels",
     ),
     (
         &["ACCESS"],
@@ -85,7 +82,12 @@ const REFUSED: [(&[&str], &str); 12] = [
 ];
 
 /// What may be granted, for suggestions.
-const PRIVILEGES: [&str; 7] = [
+const PRIVILEGES: [&str; 12] = [
+    "TRAVERSE",
+    "CREATE",
+    "DELETE",
+    "SET PROPERTY",
+    "RECLASSIFY",
     "MATCH",
     "READ",
     "READ PAST",
@@ -98,6 +100,8 @@ const PRIVILEGES: [&str; 7] = [
 /// A privilege as read, before it is known on what.
 enum Named {
     Is(Privilege),
+    /// An action on elements, with its properties.
+    OnElements(ElementAction, Vec<Identifier>),
     /// `ALL PRIVILEGES` of what it is granted on.
     All,
 }
@@ -109,24 +113,23 @@ impl Parser<'_> {
             let assignment = self.role_assignment(Keyword::To)?;
             return Ok(AdministrationCommand::AssignRoles(assignment));
         }
-        self.privilege_grant(Keyword::To)
-            .map(AdministrationCommand::Grant)
+        self.privilege_statement(PrivilegeVerb::Grant)
     }
 
     /// What follows `REVOKE`.
     pub(super) fn revoke(&mut self) -> Result<AdministrationCommand> {
         self.no_immutable()?;
-        if self.is_word_at(0, "DENY") {
-            return Err(self
-                .refused("nothing is denied that could be taken away")
-                .help("`REVOKE` takes away what was granted"));
+        if self.eat_word("DENY") {
+            return self.privilege_statement(PrivilegeVerb::RevokeDeny);
         }
-        if !self.eat_word("GRANT") && self.names_roles() {
+        if self.eat_word("GRANT") {
+            return self.privilege_statement(PrivilegeVerb::RevokeGrant);
+        }
+        if self.names_roles() {
             let assignment = self.role_assignment(Keyword::From)?;
             return Ok(AdministrationCommand::UnassignRoles(assignment));
         }
-        self.privilege_grant(Keyword::From)
-            .map(AdministrationCommand::Revoke)
+        self.privilege_statement(PrivilegeVerb::Revoke)
     }
 
     /// Whether `ROLES name, …` follows, rather than the privilege `ROLE MANAGEMENT ON DBMS`.
@@ -145,42 +148,76 @@ impl Parser<'_> {
         }
     }
 
-    /// `privilege ON GRAPHS … TO | FROM role, …`.
-    fn privilege_grant(&mut self, direction: Keyword) -> Result<PrivilegeGrant> {
+    /// `privilege ON GRAPHS … [segment] TO | FROM role, …`.
+    pub(super) fn privilege_statement(
+        &mut self,
+        verb: PrivilegeVerb,
+    ) -> Result<AdministrationCommand> {
         self.no_immutable()?;
         let start = self.span();
         let named = self.privilege()?;
         let said = self.span_from(start);
+        let wrong = |message: &str| Diagnostic::error(Detail::UnexpectedSyntax, said, message);
         self.expect_keyword(Keyword::On)?;
         let (is_database, graphs) = self.granted_graphs()?;
-        let privilege = match named {
+        let named = match named {
             Named::Is(Privilege::ReadAndWrite) if is_database => {
-                return Err(Diagnostic::error(
-                    Detail::UnexpectedSyntax,
-                    said,
-                    "the privileges of graphs are granted on graphs",
-                )
-                .help("write `ON GRAPH`"));
+                return Err(wrong("the privileges of graphs are granted on graphs")
+                    .help("write `ON GRAPH`"));
             }
-            Named::Is(privilege) => privilege,
-            Named::All if is_database => Privilege::Schema,
-            Named::All => Privilege::ReadAndWrite,
+            Named::Is(Privilege::Audit) if !graphs.is_empty() => {
+                return Err(wrong("what auditors read is about all graphs")
+                    .help("write `GRANT AUDIT ON GRAPH * TO …`"));
+            }
+            Named::All if is_database => Named::Is(Privilege::Schema),
+            named => named,
         };
-        if privilege == Privilege::Audit && !graphs.is_empty() {
-            return Err(Diagnostic::error(
-                Detail::UnexpectedSyntax,
-                said,
-                "what auditors read is about all graphs",
-            )
-            .help("write `GRANT AUDIT ON GRAPH * TO …`"));
+        let segment = self.segment()?;
+        self.expect_keyword(if verb.revokes() {
+            Keyword::From
+        } else {
+            Keyword::To
+        })?;
+        let roles = self.given_names("the name of a role")?;
+        let (whole, on_elements) = match named {
+            Named::All => (
+                Some(Privilege::ReadAndWrite),
+                Some((ElementAction::All, Vec::new())),
+            ),
+            Named::Is(privilege) => (
+                Some(privilege),
+                privilege.on_elements().map(|action| (action, Vec::new())),
+            ),
+            Named::OnElements(action, keys) => (None, Some((action, keys))),
+        };
+        let command: Option<fn(_) -> _> = match verb {
+            PrivilegeVerb::Grant => Some(AdministrationCommand::Grant),
+            PrivilegeVerb::Revoke => Some(AdministrationCommand::Revoke),
+            PrivilegeVerb::RevokeGrant => Some(AdministrationCommand::RevokeGrant),
+            PrivilegeVerb::Deny | PrivilegeVerb::RevokeDeny => None,
+        };
+        if let Some((command, privilege)) =
+            command.zip(whole).filter(|_| segment == Segment::default())
+        {
+            return Ok(command(PrivilegeGrant {
+                privilege,
+                graphs,
+                roles,
+            }));
         }
-        self.whole_graph()?;
-        self.expect_keyword(direction)?;
-        Ok(PrivilegeGrant {
-            privilege,
+        let (action, keys) = on_elements.ok_or_else(|| {
+            wrong("this privilege is only granted, and on whole graphs")
+                .help("`REVOKE` takes it away; `TRAVERSE`, `READ {…}`, `MATCH {…}` and changes can be denied or limited to some elements")
+        })?;
+        let privilege = ElementPrivilege {
+            verb,
+            action,
+            keys,
             graphs,
-            roles: self.given_names("the name of a role")?,
-        })
+            segment,
+            roles,
+        };
+        Ok(AdministrationCommand::ElementPrivilege(Box::new(privilege)))
     }
 
     /// The words up to `ON`, or to what a privilege is narrowed down by.
@@ -194,16 +231,27 @@ impl Parser<'_> {
         let said = words.join(" ");
         let span = self.span_from(start);
         let privilege = match said.as_str() {
-            "MATCH" => {
-                return self
-                    .of_all_properties()
-                    .map(|()| Named::Is(Privilege::Read));
+            "MATCH" => match self.privilege_keys()? {
+                keys if keys.is_empty() => Privilege::Read,
+                keys => return Ok(Named::OnElements(ElementAction::Match, keys)),
+            },
+            "READ" if !self.is(TokenKind::LeftBrace) => Privilege::Read,
+            "READ" => {
+                return Ok(Named::OnElements(
+                    ElementAction::Read,
+                    self.privilege_keys()?,
+                ));
             }
-            "READ" if self.is(TokenKind::LeftBrace) => {
-                return Err(no_privilege("READ {…}", span)
-                    .help("whoever may read properties may find elements too: grant `MATCH {*}`"));
+            "SET PROPERTY" => {
+                return Ok(Named::OnElements(
+                    ElementAction::SetProperty,
+                    self.privilege_keys()?,
+                ));
             }
-            "READ" => Privilege::Read,
+            "TRAVERSE" => return Ok(Named::OnElements(ElementAction::Traverse, Vec::new())),
+            "CREATE" => return Ok(Named::OnElements(ElementAction::Create, Vec::new())),
+            "DELETE" => return Ok(Named::OnElements(ElementAction::Delete, Vec::new())),
+            "RECLASSIFY" => return Ok(Named::OnElements(ElementAction::Reclassify, Vec::new())),
             "READ PAST" => Privilege::ReadPast,
             "WRITE" => Privilege::Write,
             "ALL" | "ALL PRIVILEGES" => return Ok(Named::All),
@@ -232,7 +280,7 @@ impl Parser<'_> {
                 return Err(match known {
                     Some((_, instead)) => error.help(*instead),
                     None => error
-                        .help("there are `MATCH {*}`, `WRITE`, `ALL GRAPH PRIVILEGES`, `READ PAST`, `SCHEMA`, `ADMIN` and `AUDIT`")
+                        .help("there are `TRAVERSE`, `READ {…}`, `MATCH {…}`, `CREATE`, `DELETE`, `SET PROPERTY {…}`, `RECLASSIFY`, `WRITE`, `ALL GRAPH PRIVILEGES`, `READ PAST`, `SCHEMA`, `ADMIN` and `AUDIT`")
                         .suggest(&said, PRIVILEGES),
                 });
             }
@@ -240,18 +288,12 @@ impl Parser<'_> {
         Ok(Named::Is(privilege))
     }
 
-    /// `{*}`.
-    fn of_all_properties(&mut self) -> Result<()> {
-        let start = self.open(TokenKind::LeftBrace, "`{*}`")?;
-        if !self.is(TokenKind::Star) {
-            return Err(self
-                .refused("single properties cannot be granted")
-                .secondary(start, "opened here")
-                .help("write `{*}`, for all of them"));
-        }
-        self.advance();
+    /// `{* | key, …}`; no keys for `*`.
+    fn privilege_keys(&mut self) -> Result<Vec<Identifier>> {
+        self.open(TokenKind::LeftBrace, "`{*}` or properties in braces")?;
+        let keys = self.names_or_all("`*` or the key of a property")?;
         self.close(TokenKind::RightBrace, "")?;
-        Ok(())
+        Ok(keys)
     }
 
     /// `GRAPHS * | name, …`, and whether it says `DATABASES`.
@@ -283,31 +325,6 @@ impl Parser<'_> {
             return Ok((is_database, Vec::new()));
         }
         Ok((is_database, self.given_names("`*` or the name of a graph")?))
-    }
-
-    /// `[ELEMENTS *]`: any other part of a graph cannot be granted.
-    fn whole_graph(&mut self) -> Result<()> {
-        let names_all = self.peek(1) == TokenKind::Star;
-        if names_all && (self.is_word_at(0, "ELEMENTS") || self.is_word_at(0, "ELEMENT")) {
-            self.advance();
-            self.advance();
-            return Ok(());
-        }
-        let parts = [
-            "ELEMENTS",
-            "ELEMENT",
-            "NODES",
-            "NODE",
-            "RELATIONSHIPS",
-            "RELATIONSHIP",
-            "FOR",
-        ];
-        if parts.iter().any(|word| self.is_word_at(0, word)) {
-            return Err(self
-                .refused("parts of a graph cannot be granted")
-                .help("grants are on whole graphs: leave this out, or keep what others may not see in a graph of its own"));
-        }
-        Ok(())
     }
 }
 

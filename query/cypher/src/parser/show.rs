@@ -12,7 +12,7 @@ use crate::keyword::Keyword;
 use crate::lexer::TokenKind;
 
 /// What may follow SHOW, for suggestions.
-const SUBJECTS: [&str; 19] = [
+const SUBJECTS: [&str; 20] = [
     "INDEXES",
     "CONSTRAINTS",
     "FUNCTIONS",
@@ -23,6 +23,7 @@ const SUBJECTS: [&str; 19] = [
     "SERVERS",
     "SETTINGS",
     "RECEIPTS",
+    "POLICIES",
     "CURRENT USER",
     "USERS",
     "ROLES",
@@ -36,7 +37,7 @@ const SUBJECTS: [&str; 19] = [
 
 impl Parser<'_> {
     /// Consumes one of several words that mean the same.
-    fn eat_any(&mut self, words: &[&str]) -> bool {
+    pub(super) fn eat_any(&mut self, words: &[&str]) -> bool {
         words.iter().any(|word| self.eat_word(word))
     }
 
@@ -133,6 +134,9 @@ impl Parser<'_> {
         }
         if self.eat_any(&["RECEIPTS", "RECEIPT"]) {
             return Ok(ShowSubject::Receipts);
+        }
+        if self.eat_any(&["POLICIES", "POLICY"]) {
+            return Ok(ShowSubject::Policies);
         }
         if self.eat_any(&["SERVERS", "SERVER"]) {
             return Ok(ShowSubject::Servers);

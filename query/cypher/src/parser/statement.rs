@@ -15,6 +15,7 @@ impl Parser<'_> {
     pub(super) fn statement(&mut self) -> Result<Statement> {
         let start = self.span();
         let (mode, options) = self.prefixes()?;
+        let policy = self.policy_clause()?;
         let first = self.position;
         let mut graph = self.graph_reference()?;
         let body = if let Some(command) = self.administration()? {
@@ -32,6 +33,17 @@ impl Parser<'_> {
             return Err(self.unexpected_start("a clause"));
         };
         let span = self.span_from(start);
+        if let Some(policy) = policy
+            .as_ref()
+            .filter(|_| !matches!(body, StatementBody::Query(_)))
+        {
+            let message = "`UNDER POLICY` stands before a query, not before a command";
+            return Err(Diagnostic::error(
+                Detail::InvalidClauseComposition,
+                policy.span,
+                message,
+            ));
+        }
         if self.eat(TokenKind::Semicolon) && !self.is(TokenKind::End) {
             let error = self.unexpected("the end of the query");
             return Err(error.help("statements run one at a time"));
@@ -41,6 +53,7 @@ impl Parser<'_> {
                 mode,
                 options,
                 graph,
+                policy,
                 body,
                 span,
             }),

@@ -83,6 +83,14 @@ pub(super) fn command(f: &mut Formatter<'_>, command: &AdministrationCommand) ->
             f.write_str("GRANT")?;
             privilege(f, grant, "TO")
         }
+        AdministrationCommand::ElementPrivilege(privilege) => {
+            super::policy::privilege(f, privilege)
+        }
+        AdministrationCommand::Policy(command) => super::policy::command(f, command),
+        AdministrationCommand::RevokeGrant(grant) => {
+            f.write_str("REVOKE GRANT")?;
+            privilege(f, grant, "FROM")
+        }
         AdministrationCommand::Revoke(grant) => {
             f.write_str("REVOKE")?;
             privilege(f, grant, "FROM")
@@ -90,7 +98,7 @@ pub(super) fn command(f: &mut Formatter<'_>, command: &AdministrationCommand) ->
     }
 }
 
-fn created(
+pub(super) fn created(
     f: &mut Formatter<'_>,
     what: &str,
     name: &NameOrParameter,
@@ -103,7 +111,7 @@ fn created(
     }
 }
 
-fn if_exists(f: &mut Formatter<'_>, condition: bool) -> fmt::Result {
+pub(super) fn if_exists(f: &mut Formatter<'_>, condition: bool) -> fmt::Result {
     f.write_str(if condition { " IF EXISTS" } else { "" })
 }
 
@@ -127,7 +135,7 @@ fn settings(f: &mut Formatter<'_>, settings: &UserSettings) -> fmt::Result {
     }
 }
 
-fn names(f: &mut Formatter<'_>, names: &[NameOrParameter]) -> fmt::Result {
+pub(super) fn names(f: &mut Formatter<'_>, names: &[NameOrParameter]) -> fmt::Result {
     separated(f, ", ", names, |f, name| name.fmt(f))
 }
 

@@ -11,6 +11,7 @@ mod administration;
 mod expression;
 mod name;
 mod pattern;
+mod policy;
 mod prefix;
 mod schema;
 
@@ -33,6 +34,9 @@ impl Display for Statement {
             None => {}
         }
         prefix::options(f, &self.options)?;
+        if let Some(clause) = &self.policy {
+            policy::clause(f, clause)?;
+        }
         prefix::graph(f, self.graph.as_deref())?;
         match &self.body {
             StatementBody::Query(query) => query.fmt(f),

@@ -179,6 +179,7 @@ fn subject(f: &mut Formatter<'_>, subject: &ShowSubject) -> fmt::Result {
         ShowSubject::Servers => f.write_str("SHOW SERVERS"),
         ShowSubject::Settings => f.write_str("SHOW SETTINGS"),
         ShowSubject::Receipts => f.write_str("SHOW RECEIPTS"),
+        ShowSubject::Policies => f.write_str("SHOW POLICIES"),
         ShowSubject::CurrentUser => f.write_str("SHOW CURRENT USER"),
         ShowSubject::Users => f.write_str("SHOW USERS"),
         ShowSubject::Roles {

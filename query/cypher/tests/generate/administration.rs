@@ -6,7 +6,7 @@ use retrograph_cypher::ast::*;
 use super::{Generator, STRINGS};
 
 pub(super) fn statement(g: &mut Generator<'_>) -> Administration {
-    let command = match g.below(13) {
+    let command = match g.below(16) {
         0 => AdministrationCommand::CreateUser(CreateUser {
             name: name(g),
             existing: existing(g),
@@ -63,6 +63,19 @@ pub(super) fn statement(g: &mut Generator<'_>) -> Administration {
             name: name(g),
             moment: g.maybe(password),
             to: name(g),
+        }),
+        12 => AdministrationCommand::RevokeGrant(grant(g)),
+        13 => AdministrationCommand::ElementPrivilege(Box::new(element_privilege(g))),
+        14 => AdministrationCommand::Policy(PolicyCommand {
+            name: name(g),
+            graph: g.maybe(name),
+            change: match g.below(3) {
+                0 => PolicyChange::Create(existing(g), password(g)),
+                1 => PolicyChange::Alter(password(g)),
+                _ => PolicyChange::Drop {
+                    if_exists: g.flip(),
+                },
+            },
         }),
         _ => AdministrationCommand::Revoke(grant(g)),
     };
@@ -135,6 +148,46 @@ fn grant(g: &mut Generator<'_>) -> PrivilegeGrant {
         graphs: match privilege {
             Privilege::Audit => Vec::new(),
             _ => g.many(0, name),
+        },
+        roles: g.many(1, name),
+    }
+}
+
+pub(super) fn policy_clause(g: &mut Generator<'_>) -> PolicyClause {
+    PolicyClause {
+        moment: password(g),
+        is_version: g.flip(),
+        user: g.maybe(name),
+        span: Span::default(),
+    }
+}
+
+fn element_privilege(g: &mut Generator<'_>) -> ElementPrivilege {
+    use PrivilegeVerb::{Deny, Grant, Revoke, RevokeDeny, RevokeGrant};
+    let action = ElementAction::ALL[g.below(9)];
+    let test = match g.below(5) {
+        0 => PropertyTest::Compare(ComparisonOperator::LessOrEqual, password(g)),
+        1 => PropertyTest::In(password(g)),
+        2 => PropertyTest::NotIn(password(g)),
+        3 => PropertyTest::IsNull,
+        _ => PropertyTest::IsNotNull,
+    };
+    ElementPrivilege {
+        verb: [Grant, Deny, Revoke, RevokeGrant, RevokeDeny][g.below(5)],
+        action,
+        keys: if action.has_keys() {
+            g.many(0, Generator::name)
+        } else {
+            Vec::new()
+        },
+        graphs: g.many(0, name),
+        segment: Segment {
+            kinds: [ElementKinds::Nodes, ElementKinds::Relationships][g.below(2)],
+            names: g.many(0, Generator::name),
+            condition: g.flip().then(|| PropertyCondition {
+                key: g.name(),
+                test,
+            }),
         },
         roles: g.many(1, name),
     }

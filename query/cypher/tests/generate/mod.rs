@@ -164,6 +164,8 @@ impl<'b> Generator<'b> {
                 _ => Vec::new(),
             },
             graph: (!is_query && self.below(4) == 3).then(|| Box::new(self.graph_reference())),
+            policy: (is_query && self.below(4) == 3)
+                .then(|| Box::new(administration::policy_clause(self))),
             body,
             span: Span::default(),
         }

@@ -4,21 +4,26 @@
 //! runs each statement on both as the same restricted caller, and compares rows, errors, warnings and plans. Writes are
 //! compared in a transaction that is rolled back. The only accepted difference is the generic conflict with hidden data.
 
+mod plant;
 mod policy;
 mod questions;
 mod twin;
 
+pub use plant::Plant;
+
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use retrograph_engine::output::element_id;
 use retrograph_engine::{
     Authorizer, Collected, Counters, Engine, EngineSettings, Refusal, RequiredPrivileges, Rights,
     RuleSet, RuleSettings, RunOptions,
 };
+use retrograph_engine::{Restriction, ViewRequest};
+use retrograph_graph::GraphError;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::visibility::Visibility;
-use retrograph_graph::{Graph, GraphError};
 
 use self::twin::{Copy, History};
 use crate::answer::Lists;
@@ -95,10 +100,16 @@ impl fmt::Display for Report {
 
 /// A caller who may run anything, under a policy.
 #[derive(Debug)]
-struct Restricted(Arc<Visibility>);
+struct Restricted {
+    policy: Arc<Visibility>,
+    plant: Option<Plant>,
+    /// Whether the next view is the one that a statement is planned on.
+    is_planning: AtomicBool,
+}
 
 impl Authorizer for Restricted {
     fn authorize_text(&self, _: &str) -> Result<(), Refusal> {
+        self.is_planning.store(true, Ordering::Relaxed);
         Ok(())
     }
 
@@ -106,8 +117,16 @@ impl Authorizer for Restricted {
         Ok(())
     }
 
-    fn view(&self, _: &Arc<Graph>) -> Result<Option<Arc<Visibility>>, Refusal> {
-        Ok(Some(Arc::clone(&self.0)))
+    fn view(&self, request: &ViewRequest) -> Result<Restriction, Refusal> {
+        let mut restriction = Restriction {
+            visibility: Some(Arc::clone(&self.policy)),
+            ..Restriction::default()
+        };
+        let is_planning = self.is_planning.swap(false, Ordering::Relaxed);
+        if let Some(plant) = self.plant {
+            plant.weaken(&mut restriction, request, is_planning);
+        }
+        Ok(restriction)
     }
 
     fn may_see(&self, _: &str) -> bool {
@@ -118,6 +137,9 @@ impl Authorizer for Restricted {
         Rights::default()
     }
 }
+
+/// A policy, and the leak that is planted in how it is applied.
+type Applied<'p> = (&'p Arc<Visibility>, Option<Plant>);
 
 /// Everything that a caller is told about some statements, as lines.
 #[derive(Default, PartialEq)]
@@ -139,7 +161,7 @@ impl Outcome {
 fn outcome(
     copy: &Copy,
     rules: RuleSettings,
-    policy: Option<&Arc<Visibility>>,
+    policy: Option<Applied<'_>>,
     statements: &[String],
 ) -> anyhow::Result<Outcome> {
     let clock = Arc::clone(&copy.clock) as _;
@@ -148,7 +170,13 @@ fn outcome(
         clock,
         ..EngineSettings::default()
     });
-    let authorizer = policy.map(|policy| Arc::new(Restricted(Arc::clone(policy))) as _);
+    let authorizer = policy.map(|(policy, plant)| {
+        Arc::new(Restricted {
+            policy: Arc::clone(policy),
+            plant,
+            is_planning: AtomicBool::new(false),
+        }) as _
+    });
     let (options, given) = (
         RunOptions {
             authorizer,
@@ -206,7 +234,7 @@ fn outcome(
 /// alike, such as a visible element that is left out. All rules are off, so that both callers get the same order of rows.
 fn compare_with_owner(
     [whole, twin]: [&Copy; 2],
-    policy: &Arc<Visibility>,
+    policy: Applied<'_>,
     statements: &[String],
 ) -> anyhow::Result<Option<[Outcome; 2]>> {
     let rules = RuleSettings {
@@ -278,20 +306,18 @@ fn some_statements(world: &World, generator: &mut Generator, ids: &[String]) -> 
 
 /// Runs the leak test.
 ///
-/// The engine is given each policy after `weaken` has changed it, while the twin is built for the policy as it was. The test
-/// of the tester uses that to plant leaks.
+/// The test of the tester plants a leak, which the run has to find.
 ///
 /// # Errors
 /// A graph could not be built.
-pub fn run(settings: Settings, weaken: impl Fn(&mut Visibility)) -> anyhow::Result<Report> {
+pub fn run(settings: Settings, plant: Option<Plant>) -> anyhow::Result<Report> {
     let mut report = Report::default();
     let start = settings.first / QUERIES_PER_WORLD * QUERIES_PER_WORLD;
     let conflict = format!("{}", GraphError::HiddenConflict);
     for first in (start..start + settings.count).step_by(QUERIES_PER_WORLD as usize) {
         let mut generator = Generator::new(settings.seed, first);
         let world = some_world(&mut generator)?;
-        let (mut policy, has_images) =
-            (policy::some_policy(&mut generator), generator.chance(1, 2));
+        let (policy, has_images) = (policy::some_policy(&mut generator), generator.chance(1, 2));
         let history = History::of(&world)?;
         let whole = Copy::of(&history, &history, has_images)?;
         let twin = Copy::of(
@@ -300,8 +326,7 @@ pub fn run(settings: Settings, weaken: impl Fn(&mut Visibility)) -> anyhow::Resu
             has_images,
         )?;
         let ids = Vec::from_iter(whole.ids.values().copied().map(element_id));
-        weaken(&mut policy);
-        let policy = Arc::new(policy);
+        let policy = (&Arc::new(policy), plant);
         for copy in [&whole, &twin] {
             copy.clock.set(SystemTime(world.now()));
         }
@@ -312,7 +337,7 @@ pub fn run(settings: Settings, weaken: impl Fn(&mut Visibility)) -> anyhow::Resu
                 some_statements(&world, &mut generator, &ids),
             );
             let ask = |copy, policy| outcome(copy, rules, policy, &statements);
-            let outcomes = [ask(&whole, Some(&policy))?, ask(&twin, Some(&policy))?];
+            let outcomes = [ask(&whole, Some(policy))?, ask(&twin, Some(policy))?];
             report.queries += 1;
             if statements.len() == 1 {
                 report.restricted += u64::from(ask(&whole, None)?.rows != ask(&twin, None)?.rows);
@@ -327,11 +352,11 @@ pub fn run(settings: Settings, weaken: impl Fn(&mut Visibility)) -> anyhow::Resu
             }
             let different = match outcomes[0] == outcomes[1] {
                 true if questions::differs_for_the_owner(&statements[0], world.is_timed()) => None,
-                true => compare_with_owner([&whole, &twin], &policy, &statements)?,
+                true => compare_with_owner([&whole, &twin], policy, &statements)?,
                 false => Some(outcomes),
             };
             if let Some(outcomes) = different.map(|both| both.map(Outcome::lines)) {
-                let (commits, policy) = (world.commits().to_vec(), Arc::clone(&policy));
+                let (commits, policy) = (world.commits().to_vec(), Arc::clone(policy.0));
                 report.leaks.push(Leak {
                     number,
                     commits,
@@ -366,7 +391,12 @@ mod tests {
             unanswered.retain(|question| {
                 let text =
                     questions::filled(question, &mut generator, &ids, world.versions().len() - 1);
-                let lines = outcome(&copy, RuleSettings::default(), Some(&policy), &[text]);
+                let lines = outcome(
+                    &copy,
+                    RuleSettings::default(),
+                    Some((&policy, None)),
+                    &[text],
+                );
                 !lines.is_ok_and(|outcome| !outcome.rows.is_empty())
             });
         }

@@ -4,13 +4,17 @@
 //! of one of them. This module holds the names by which the two know each other.
 
 use retrograph_cypher::ast::{Administered, AdministrationCommand, Privilege};
+use retrograph_cypher::ast::{PolicyChange, PrivilegeVerb};
 use retrograph_cypher::{Detail, Diagnostic, Span};
 
 /// `user.changePassword`, which everybody may call.
 pub(crate) const CHANGE_PASSWORD: &str = "user.changePassword";
 
+/// The procedure that removes privileges on elements.
+pub(crate) const REVOKE_PRIVILEGE: &str = "policy.revoke";
+
 /// The procedure that does what a statement asks for.
-pub(crate) const fn procedure(command: &AdministrationCommand) -> &'static str {
+pub(crate) fn procedure(command: &AdministrationCommand) -> &'static str {
     use AdministrationCommand as Command;
     match command {
         Command::CreateUser(_) => "user.create",
@@ -31,7 +35,17 @@ pub(crate) const fn procedure(command: &AdministrationCommand) -> &'static str {
         Command::AssignRoles(_) => "role.assign",
         Command::UnassignRoles(_) => "role.unassign",
         Command::Grant(_) => "role.allow",
-        Command::Revoke(_) => "role.disallow",
+        Command::Revoke(_) | Command::RevokeGrant(_) => "role.disallow",
+        Command::ElementPrivilege(privilege) => match privilege.verb {
+            PrivilegeVerb::Grant => "policy.grant",
+            PrivilegeVerb::Deny => "policy.deny",
+            _ => REVOKE_PRIVILEGE,
+        },
+        Command::Policy(policy) => match policy.change {
+            PolicyChange::Create(..) => "policy.create",
+            PolicyChange::Alter(_) => "policy.alter",
+            PolicyChange::Drop { .. } => "policy.drop",
+        },
     }
 }
 

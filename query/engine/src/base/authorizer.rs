@@ -4,14 +4,12 @@
 //! wrong with it is told with the names that the graph has; and once it is compiled, so that the answer rests on
 //! what the plan does and not on what the text looks like, before anything of it runs.
 
+use crate::base::restriction::{Restriction, ViewRequest};
 use std::fmt::Debug;
-use std::sync::Arc;
 
 use retrograph_cypher::ast::{
     Clause, ExpressionKind, ProcedureCall, Query, SchemaCommand, StatementBody,
 };
-use retrograph_graph::Graph;
-use retrograph_graph::visibility::Visibility;
 
 use super::access::Access;
 use super::administration::procedure;
@@ -144,15 +142,20 @@ pub trait Authorizer: Debug + Send + Sync {
     /// If not, and why.
     fn authorize(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal>;
 
-    /// What the caller may see and change of a graph; `None` if that is all of it.
+    /// What the caller may see and change of the graph.
     ///
     /// The engine asks before it plans a statement, and again after it has chosen the version to read. The answer has to
     /// follow a policy that is at least as new as the graph's latest version at the time of the call.
     ///
     /// # Errors
     /// It cannot be decided. The statement then fails.
-    fn view(&self, _graph: &Arc<Graph>) -> Result<Option<Arc<Visibility>>, Refusal> {
-        Ok(None)
+    fn view(&self, _request: &ViewRequest) -> Result<Restriction, Refusal> {
+        Ok(Restriction::default())
+    }
+
+    /// Whether a policy hides anything of a database from the caller, or that cannot be decided.
+    fn is_restricted_on(&self, _database: &str) -> bool {
+        false
     }
 
     /// Whether the caller is told that there is a database.

@@ -9,6 +9,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use super::access::Access;
 use super::determinism::{Circumstances, Drawn, Repeats};
 use super::planner_statistics::Answers;
+use crate::base::restriction::Restriction;
 use crate::rules::RuleSet;
 
 /// What a query changed, counted by the operations it performed.
@@ -187,6 +188,8 @@ pub struct Summary {
     pub answers: Option<Arc<Answers>>,
     /// Whether text and parameters may hold passwords, which nobody is to be shown.
     pub is_secret: bool,
+    /// What policies left to the caller.
+    pub restriction: Restriction,
     /// What changed.
     pub counters: Counters,
     /// The plan as text, for EXPLAIN and PROFILE.

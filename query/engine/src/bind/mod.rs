@@ -166,6 +166,10 @@ fn compile_in(
         StatementBody::Schema(command) => binder.schema_command(command)?,
         StatementBody::Administration(statement) => binder.administration(statement)?,
     };
+    let policy = statement.policy.as_deref();
+    let policy = policy
+        .map(|clause| binder.policy_clause(clause, access))
+        .transpose()?;
     if let Some(graph) = &statement.graph {
         let mut steps = Steps::new(Operator::Unit, 1.0);
         binder.use_graph(graph, &mut steps)?;
@@ -194,6 +198,7 @@ fn compile_in(
         corrected: binder.corrected,
         is_secret: Concealed::of(source).is_secret(),
         view,
+        policy,
         clauses: binder.clauses,
         parameters: binder.parameters,
         step_count: 0,

@@ -8,6 +8,7 @@ use super::syntax::is_updating;
 use super::{Binder, Bound, Steps};
 use crate::base::types::Type;
 use crate::plan::time_range::Axis;
+use crate::plan::{Access, PolicyClause};
 use crate::plan::{Expression, ViewClause};
 
 impl Binder<'_> {
@@ -96,6 +97,36 @@ impl Binder<'_> {
         }
         let is_named = view.expressions().next().is_some();
         Ok((is_named || self.range.is_none()).then_some(view))
+    }
+
+    /// `UNDER POLICY` before a query that was bound.
+    pub(super) fn policy_clause(
+        &mut self,
+        clause: &ast::PolicyClause,
+        access: Access,
+    ) -> Bound<PolicyClause> {
+        let changes = self
+            .called
+            .iter()
+            .any(|procedure| !procedure.needs.is_read());
+        if access != Access::Read || self.commits || changes {
+            let message = "a query under a policy of the past cannot change anything";
+            return Err(Diagnostic::error(Detail::WriteToPast, clause.span, message));
+        }
+        self.reads_past = true;
+        let accepted: &[Type] = match clause.is_version {
+            true => &[Type::Integer],
+            false => &[
+                Type::DateTime,
+                Type::LocalDateTime,
+                Type::Date,
+                Type::String,
+            ],
+        };
+        Ok(PolicyClause {
+            moment: self.constant(&clause.moment, accepted)?,
+            user: clause.user.as_ref().map(|user| self.given_name(user)),
+        })
     }
 
     /// An expression of literals, parameters and functions.

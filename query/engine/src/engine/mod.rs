@@ -18,6 +18,7 @@ pub mod options;
 mod plan_cache;
 mod prepared;
 mod result_cache;
+pub mod rewriter;
 mod run;
 mod settings;
 pub mod tickets;
@@ -57,7 +58,9 @@ use crate::base::needs::Effect;
 use crate::base::output::RowSink;
 use crate::base::planner_statistics::Answers;
 use crate::base::restriction;
+use crate::base::restriction::{Restriction, ViewRequest};
 use crate::base::summary::Summary;
+use crate::engine::rewriter::Rewriter;
 use crate::exec::context::{Limits, read_only};
 use crate::functions::{Procedure, Procedures};
 use crate::plan::Access;
@@ -78,6 +81,7 @@ pub struct Engine {
     past_answers: PastAnswers,
     cores: Cores,
     procedures: RwLock<Arc<Procedures>>,
+    rewriters: RwLock<Arc<[Arc<dyn Rewriter>]>>,
     csv: RwLock<Option<Arc<dyn CsvSource>>>,
     host: Arc<Host>,
     contended: Arc<Contended>,
@@ -252,6 +256,7 @@ impl Engine {
             settings,
             cache,
             procedures: RwLock::new(Arc::new(procedures)),
+            rewriters: RwLock::default(),
             csv: RwLock::default(),
             host,
             contended: Arc::default(),
@@ -329,6 +334,13 @@ impl Engine {
         self.cache.clear();
     }
 
+    /// Has every statement rewritten before it is planned, after the rewriters that were registered earlier.
+    pub fn register_rewriter(&self, rewriter: Arc<dyn Rewriter>) {
+        let mut rewriters = self.rewriters.write();
+        *rewriters = rewriters.iter().cloned().chain([rewriter]).collect();
+        self.cache.clear();
+    }
+
     /// Runs one statement by itself.
     ///
     /// # Errors
@@ -362,7 +374,8 @@ impl Engine {
         let started = Instant::now();
         graph.check_in_use()?;
         authorize_text(options, text)?;
-        let visibility = restriction::visibility(options.authorizer.as_deref(), graph)?;
+        let visibility =
+            Restriction::of(options.authorizer.as_deref(), &ViewRequest::READING)?.visibility;
         let visibility = visibility.as_ref();
         let (mut prepared, mut is_plan_cached) = match &options.answers {
             None => self.prepare(graph, visibility, text, options)?,
@@ -422,6 +435,7 @@ impl Engine {
                 last: Version::MAX,
             }),
             clause_us: OnceLock::new(),
+            restriction: Mutex::default(),
             drawn: Drawn::default(),
             is_anew: options.is_anew,
         };
@@ -500,7 +514,8 @@ impl Engine {
         let graph = &transaction.graph;
         graph.check_in_use()?;
         authorize_text(begun_with, text)?;
-        let visibility = restriction::visibility(begun_with.authorizer.as_deref(), graph)?;
+        let visibility =
+            Restriction::of(begun_with.authorizer.as_deref(), &ViewRequest::READING)?.visibility;
         let (prepared, is_plan_cached) = self.prepare(graph, visibility.as_ref(), text, options)?;
         scope.prepared = Some(Arc::clone(&prepared));
         let compiled = Instant::now();
@@ -554,6 +569,7 @@ impl Engine {
                 last: transaction.view(),
             },
             clause_us: OnceLock::new(),
+            restriction: Mutex::default(),
             drawn: Drawn::default(),
             is_anew: options.is_anew,
         };
@@ -629,10 +645,12 @@ impl Engine {
         plan: impl FnOnce(Request<'_>) -> T,
     ) -> T {
         let procedures = Arc::clone(&self.procedures.read());
+        let rewriters = Arc::clone(&self.rewriters.read());
         plan(Request {
             text,
             read,
             procedures: &procedures,
+            rewriters: &rewriters,
             // A replay plans by the rules of the first run, whichever are switched off now.
             rules: RuleSettings {
                 disabled: told.disabled | self.disabled_rules.read().of_executor(),

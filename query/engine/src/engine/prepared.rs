@@ -7,6 +7,7 @@ use std::sync::{Arc, LazyLock};
 
 use parking_lot::Mutex;
 use retrograph_admission::Length;
+use retrograph_cypher::ast::Statement;
 use retrograph_cypher::ast::{StatementBody, StatementMode};
 use retrograph_cypher::{Concealed, Severity};
 use retrograph_graph::GraphRead;
@@ -17,6 +18,7 @@ use smallvec::SmallVec;
 
 use super::adaptive::alternatives::Alternatives;
 use super::options::Parameters;
+use super::rewriter::Rewriter;
 use super::view_schema::ViewSchema;
 use crate::base::determinism::Repeats;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
@@ -93,6 +95,7 @@ pub(super) struct Request<'r> {
     pub(super) text: &'r str,
     pub(super) read: &'r GraphRead,
     pub(super) procedures: &'r Procedures,
+    pub(super) rewriters: &'r [Arc<dyn Rewriter>],
     pub(super) rules: RuleSettings,
     /// What it is told in place of what the graph says.
     pub(super) told: &'r Answers,
@@ -101,6 +104,15 @@ pub(super) struct Request<'r> {
 }
 
 impl Request<'_> {
+    /// The statement that is planned.
+    fn statement(self) -> Result<Statement, QueryError> {
+        let mut statement = retrograph_cypher::parse(self.text)?;
+        for rewriter in self.rewriters {
+            rewriter.rewrite(&mut statement, self.read)?;
+        }
+        Ok(statement)
+    }
+
     /// The other orders of each pattern that has several.
     pub(super) fn other_orders(self) -> Result<Vec<Vec<OtherOrder>>, QueryError> {
         let Self {
@@ -109,7 +121,7 @@ impl Request<'_> {
             rules,
             ..
         } = self;
-        let statement = retrograph_cypher::parse(text)?;
+        let statement = self.statement()?;
         let schema = ViewSchema::new(self.read, rules.stress);
         let schema = NotedSchema::new(&schema, self.told);
         Ok(within(self.limits, |is_stopped| {
@@ -124,7 +136,9 @@ impl Prepared {
     pub(super) fn reads_latest(&self) -> bool {
         let plan = &self.plan;
         let is_run = self.mode != Some(StatementMode::Explain);
-        is_run && !self.names_version() && (plan.commits || plan.access == Access::Read)
+        // The policy of a moment is asked about the past, but within the rights of now.
+        let is_dated = self.names_version() && plan.policy.is_none();
+        is_run && !is_dated && (plan.commits || plan.access == Access::Read)
     }
 
     /// What its next run is expected to take.
@@ -165,9 +179,10 @@ impl Prepared {
             told,
             limits,
             clock,
+            ..
         } = request;
         let began_us = clock.now().0;
-        let statement = retrograph_cypher::parse(text)?;
+        let statement = request.statement()?;
         let schema = ViewSchema::new(read, rules.stress);
         let schema = NotedSchema::new(&schema, told);
         let compiled = within(limits, |is_stopped| {
@@ -175,9 +190,9 @@ impl Prepared {
         })??;
         let mut plan = compiled.plan;
         // The text may name the state by the time that it is.
-        let least = match plan.view {
-            Some(_) => Repeats::WithSamePlan,
-            None => Repeats::Always,
+        let least = match plan.view.is_some() || plan.policy.is_some() {
+            true => Repeats::WithSamePlan,
+            false => Repeats::Always,
         };
         let of_state = plan.repeats;
         // Values that sort alike may differ, as 1 and 1.0 do: which comes first follows the plan.
@@ -366,6 +381,9 @@ pub(crate) fn plan_given(
     let plan = compiled.plan;
     if let Some(name) = plan.parameters.first() {
         return Err(refused(&format!("the parameter ${name} was not given")));
+    }
+    if plan.policy.is_some() {
+        return Err(refused("`UNDER POLICY` can only begin an outermost query"));
     }
     if plan.view.is_some() {
         return Err(refused("it names a time to read; put it into a CALL { … }"));

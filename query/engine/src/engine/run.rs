@@ -1,15 +1,16 @@
 //! One statement as it runs: by itself or in an open transaction, reading a view or writing.
 
+use std::borrow::Cow;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use retrograph_admission::Reservation;
 use retrograph_cypher::Detail;
 use retrograph_cypher::ast::StatementMode;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_graph::visibility::Visibility;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 
 use super::adaptive::Trials;
@@ -24,14 +25,18 @@ use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
 use crate::base::restriction;
+use crate::base::restriction::{PastPolicy, Restriction, ViewRequest};
 use crate::base::summary::{Consistency, Counters, StepProfile, Summary, TrialsProfile};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
+use crate::exec::eval_single;
 use crate::exec::operators::subquery::in_transactions::{check_commit, within_transaction};
 use crate::exec::pipeline::{Flow, Sink, run_nested};
 use crate::exec::resolve_view;
 use crate::exec::result_rows::ResultRows;
 use crate::exec::vector::value_bytes;
+use crate::functions::{instant_named, instant_utc};
+use crate::plan::Expression;
 use crate::plan::{Access, explain};
 use crate::rules::{Rule, Rules};
 
@@ -70,6 +75,8 @@ pub(super) struct Run<'r> {
     /// What it is told of time. The time of its time clause is known only once that is resolved.
     pub circumstances: Circumstances,
     pub clause_us: OnceLock<i64>,
+    /// What policies left to the caller when the statement was admitted last.
+    pub restriction: Mutex<Restriction>,
     pub drawn: Drawn,
     /// What the statement, or its transaction, was begun with.
     pub options: &'r RunOptions,
@@ -112,7 +119,7 @@ impl Run<'_> {
         }
         if prepared.plan.commits {
             check_commit(&options.commit)?;
-            let read = self.admitted(graph, graph.read_latest())?;
+            let read = self.admitted(graph.read_latest(), now)?;
             let read_at = prepared.moment(&read)?;
             let outcome = self.execute(read, None, [now, now], &mut deliver(sink))?;
             let at = outcome.committed.map(|last| (last.version, last.time));
@@ -131,7 +138,7 @@ impl Run<'_> {
                 }
                 (read, _) => read?,
             };
-            let read = self.admitted(graph, read)?;
+            let read = self.admitted(read, now)?;
             let read_at = Some(prepared.moment(&read)?);
             let outcome = self.answer(read, [now, self.circumstances.transaction_us], sink)?;
             return Ok(self.summary(Some(outcome), read_at));
@@ -191,15 +198,18 @@ impl Run<'_> {
             Inner::Read(_) if !is_reading => Err(read_only()),
             Inner::Read(read) => {
                 prepared.announce(sink)?;
-                let read = self.admitted(graph, self.resolve(read.clone(), now)?)?;
+                let read = self.admitted(self.resolve(read.clone(), now)?, now)?;
                 let at = Some(prepared.moment(&read)?);
                 let outcome = self.answer(read, times, sink)?;
                 Ok(self.summary(Some(outcome), at))
             }
-            Inner::Write(_) if is_reading && prepared.plan.view.is_some() => {
+            Inner::Write(_)
+                if is_reading
+                    && (prepared.plan.view.is_some() || prepared.plan.policy.is_some()) =>
+            {
                 // A past view is the same for all and needs no certification.
                 prepared.announce(sink)?;
-                let read = self.admitted(graph, self.resolve(graph.read_latest(), now)?)?;
+                let read = self.admitted(self.resolve(graph.read_latest(), now)?, now)?;
                 let at = Some(prepared.moment(&read)?);
                 let outcome = self.execute(read, None, times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), at))
@@ -215,7 +225,12 @@ impl Run<'_> {
                 };
                 prepared.announce(sink)?;
                 let inner = inner.read();
-                inner.restrict(self.admit(graph, inner.view())?);
+                let request = ViewRequest {
+                    writes: transaction.has_written(),
+                    past: None,
+                };
+                inner.restrict(self.admit(inner.view(), &request)?.visibility);
+                self.restriction.lock().present = Some(inner.view());
                 let writes = (&*inner, &transaction.reservation);
                 let outcome = self.statement(writes, Some(statement), times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), None))
@@ -225,25 +240,80 @@ impl Run<'_> {
 
     /// Decides what the caller may see of a version that the statement is about to read. In a cluster it first decides again
     /// whether the caller may run the statement, by rights that are at least as new as that version.
-    fn admit(
-        &self,
-        graph: &Arc<Graph>,
-        seen: Version,
-    ) -> Result<Option<Arc<Visibility>>, QueryError> {
+    fn admit(&self, seen: Version, request: &ViewRequest) -> Result<Restriction, QueryError> {
         if let Some(copy) = &self.options.catch_up {
             if !copy.is_cleared() {
                 self.limits.wait(|| copy.clear(seen))??;
             }
             super::authorize(self.options, self.prepared)?;
         }
-        restriction::visibility(self.options.authorizer.as_deref(), graph)
+        let restriction = Restriction::of(self.options.authorizer.as_deref(), request)?;
+        *self.restriction.lock() = restriction.clone();
+        Ok(restriction)
     }
 
     /// Turns the owner's view into the caller's, if the caller is [admitted](Self::admit).
-    fn admitted(&self, graph: &Arc<Graph>, read: GraphRead) -> Result<GraphRead, QueryError> {
+    fn admitted(&self, read: GraphRead, now: i64) -> Result<GraphRead, QueryError> {
         let present = restriction::present(&read);
-        let visibility = self.admit(graph, read.version())?;
-        restriction::apply(read, visibility.as_deref(), present)
+        let past = self.past_policy(&read, now)?;
+        let earlier = past
+            .as_ref()
+            .map(|past| read.at_latest().version_or_zero(past.time))
+            .transpose()?;
+        let restriction = self.admit(
+            read.version(),
+            &ViewRequest {
+                writes: false,
+                past,
+            },
+        )?;
+        let Some(visibility) = &restriction.visibility else {
+            return Ok(read);
+        };
+        let present = restriction.present.unwrap_or(present).max(read.version());
+        self.restriction.lock().present = Some(present);
+        Ok(read.restricted_as_of(visibility, present, earlier.unwrap_or(present))?)
+    }
+
+    /// What `UNDER POLICY` names.
+    fn past_policy(&self, read: &GraphRead, now: i64) -> Result<Option<PastPolicy>, QueryError> {
+        let Some(clause) = &self.prepared.plan.policy else {
+            return Ok(None);
+        };
+        let visible = self.restricted_for_clauses(read)?;
+        self.in_clause(visible.as_ref().unwrap_or(read), now, |context, now| {
+            let time = match eval_single(&clause.moment, context)? {
+                Value::Int(number) => match u64::try_from(number).map(Version) {
+                    Ok(version) if version <= read.latest() => read.version_time(version)?,
+                    _ => {
+                        return Err(RuntimeError::argument(format!(
+                            "`UNDER POLICY`: there is no version {number}"
+                        ))
+                        .into());
+                    }
+                },
+                instant => instant_named(&instant)?,
+            };
+            if time.0 > now {
+                let message = format!("`UNDER POLICY`: {} lies in the future", instant_utc(time.0));
+                return Err(RuntimeError::argument(message).into());
+            }
+            let user = match clause
+                .user
+                .as_ref()
+                .map(|user| eval_single(user, context))
+                .transpose()?
+            {
+                None => None,
+                Some(Value::String(name)) => Some(name),
+                Some(_) => {
+                    return Err(
+                        RuntimeError::type_error("the name after `FOR USER` is a string").into(),
+                    );
+                }
+            };
+            Ok(Some(PastPolicy { time, user }))
+        })
     }
 
     /// The view that the options name. An instant that the graph has not reached waits for the log.
@@ -260,6 +330,39 @@ impl Run<'_> {
         let Some(clause) = &self.prepared.plan.view else {
             return Ok(read);
         };
+        let mut clause = Cow::Borrowed(clause);
+        if let Some(visible) = self.restricted_for_clauses(&read)? {
+            self.in_clause(&visible, now, |context, _| {
+                for operand in clause.to_mut().expressions_mut() {
+                    *operand = Expression::Literal(eval_single(operand, context)?);
+                }
+                Ok(())
+            })?;
+        }
+        match self.in_clause(&read, now, |context, _| resolve_view(&clause, context))? {
+            Some(moment) => moment.view(&read),
+            None => Ok(read),
+        }
+    }
+
+    /// The view in which a restricted caller's operands of `AS OF` and `UNDER POLICY` are evaluated, because they may have subqueries.
+    fn restricted_for_clauses(&self, read: &GraphRead) -> Result<Option<GraphRead>, QueryError> {
+        let latest = read.latest();
+        let own = Restriction::of(self.options.authorizer.as_deref(), &ViewRequest::READING)?;
+        let present = own.present.unwrap_or(latest).max(read.version());
+        let restricted = own
+            .visibility
+            .map(|visibility| read.clone().restricted(&visibility, present));
+        Ok(restricted.transpose()?)
+    }
+
+    /// Evaluates a clause that stands before the query. It is also given the time that such clauses take for now.
+    fn in_clause<T>(
+        &self,
+        read: &GraphRead,
+        now: i64,
+        evaluate: impl FnOnce(&mut Context<'_>, i64) -> Result<T, QueryError>,
+    ) -> Result<T, QueryError> {
         // What was acknowledged has happened: `AS OF` now includes a commit whose time is ahead of the
         // clock.
         let given = self.options.circumstances;
@@ -285,10 +388,7 @@ impl Run<'_> {
             &self.rules,
         );
         context.last = self.circumstances.last;
-        match resolve_view(clause, &mut context)? {
-            Some(moment) => moment.view(&read),
-            None => Ok(read),
-        }
+        evaluate(&mut context, now)
     }
 
     /// Runs the plan over a view, or gives the answer that it gave before if that lasts.
@@ -586,7 +686,9 @@ impl Run<'_> {
         if options.spares_past {
             transaction.spare_past();
         }
-        let visibility = self.admit(graph, transaction.view())?;
+        let visibility = self
+            .admit(transaction.view(), &ViewRequest::WRITING)?
+            .visibility;
         transaction.restrict(visibility.clone());
         let reservation = self.limits.account.reservation();
         let mut held: Vec<Value> = Vec::new();
@@ -664,7 +766,7 @@ impl Run<'_> {
         let prepared = alternative.as_deref().unwrap_or(self.prepared);
         let mut rules = prepared.applied;
         // What the executor did depends on hidden data, too.
-        match prepared.is_restricted {
+        match prepared.is_restricted || self.restriction.lock().visibility.is_some() {
             false => rules = rules | self.rules.applied(),
             true => profile
                 .iter_mut()
@@ -701,6 +803,7 @@ impl Run<'_> {
             names_time: prepared.plan.view.is_some(),
             answers: prepared.answers.clone(),
             is_secret: prepared.plan.is_secret,
+            restriction: self.restriction.lock().clone(),
             counters,
             plan,
             profile,

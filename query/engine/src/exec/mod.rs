@@ -27,4 +27,5 @@ mod row_buffer;
 mod row_expander;
 pub(crate) mod vector;
 
+pub(crate) use self::expressions::eval_single;
 pub(crate) use self::operators::temporal::time_clause::resolve as resolve_view;

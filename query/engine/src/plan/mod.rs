@@ -65,6 +65,8 @@ pub struct Plan {
     pub is_secret: bool,
     /// The view of the whole query where the text names one.
     pub view: Option<ViewClause>,
+    /// `UNDER POLICY`.
+    pub policy: Option<PolicyClause>,
     /// The number of clauses: own writes of clause `k` have sequence `k`.
     pub clauses: u16,
     /// The names of the parameters that the query uses.
@@ -77,6 +79,15 @@ pub struct Plan {
     /// A name for each slot, for EXPLAIN: the variable's own, or one that stands for a nameless
     /// element or an intermediate result.
     pub slot_names: Vec<Arc<str>>,
+}
+
+/// `UNDER POLICY`. The expressions use parameters and literals only.
+#[derive(Clone, Debug)]
+pub struct PolicyClause {
+    /// An instant, or the number of a version.
+    pub moment: Expression,
+    /// The name of a user.
+    pub user: Option<Expression>,
 }
 
 /// The time clauses of a query or subquery. The expressions use parameters and literals only.

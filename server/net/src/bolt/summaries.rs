@@ -17,7 +17,7 @@ use crate::target::Target;
 const LOOK_BYTES: usize = 4_096;
 
 /// The words without which a statement is about data.
-const WORDS: [&str; 11] = [
+const WORDS: [&str; 12] = [
     "SHOW",
     "db",
     "dbms",
@@ -27,6 +27,7 @@ const WORDS: [&str; 11] = [
     "DROP",
     "RENAME",
     "GRANT",
+    "DENY",
     "REVOKE",
     "TERMINATE",
 ];

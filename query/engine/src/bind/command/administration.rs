@@ -37,6 +37,7 @@ impl Binder<'_> {
         let arguments = self.administration_arguments(command)?;
         let mut steps = Steps::new(Operator::Unit, 1.0);
         self.run_procedure(&procedure, arguments, None, false, &mut steps)?;
+        self.revoke_on_elements(command, &mut steps)?;
         Ok((steps.finish(), Vec::new(), None, Access::Read))
     }
 
@@ -152,7 +153,9 @@ impl Binder<'_> {
                 let RoleAssignment { roles, users } = assignment;
                 vec![self.given_names(roles), self.given_names(users)]
             }
-            Command::Grant(grant) | Command::Revoke(grant) => {
+            Command::ElementPrivilege(privilege) => self.privilege_arguments(privilege)?,
+            Command::Policy(policy) => self.policy_arguments(policy)?,
+            Command::Grant(grant) | Command::Revoke(grant) | Command::RevokeGrant(grant) => {
                 let PrivilegeGrant {
                     privilege,
                     graphs,
@@ -161,10 +164,7 @@ impl Binder<'_> {
                 let actions = actions(*privilege).iter().copied().map(text);
                 vec![
                     self.given_names(roles),
-                    match graphs.is_empty() {
-                        true => text("*"),
-                        false => self.given_names(graphs),
-                    },
+                    self.given_graphs(graphs),
                     Expression::List(actions.collect()),
                 ]
             }
@@ -184,7 +184,7 @@ impl Binder<'_> {
         ])
     }
 
-    pub(super) fn given_name(&mut self, name: &NameOrParameter) -> Expression {
+    pub(in crate::bind) fn given_name(&mut self, name: &NameOrParameter) -> Expression {
         match name {
             NameOrParameter::Name(name) => {
                 Expression::Literal(Value::String(Arc::clone(&name.name)))
@@ -193,7 +193,15 @@ impl Binder<'_> {
         }
     }
 
-    fn given_names(&mut self, names: &[NameOrParameter]) -> Expression {
+    /// The graphs that are named, or `*` for none.
+    pub(super) fn given_graphs(&mut self, graphs: &[NameOrParameter]) -> Expression {
+        match graphs.is_empty() {
+            true => text("*"),
+            false => self.given_names(graphs),
+        }
+    }
+
+    pub(super) fn given_names(&mut self, names: &[NameOrParameter]) -> Expression {
         Expression::List(names.iter().map(|name| self.given_name(name)).collect())
     }
 }
@@ -209,15 +217,15 @@ fn lower_case(name: Expression) -> Expression {
     }
 }
 
-fn text(text: &str) -> Expression {
+pub(super) fn text(text: &str) -> Expression {
     Expression::Literal(text.into())
 }
 
-fn flag(flag: Option<bool>) -> Expression {
+pub(super) fn flag(flag: Option<bool>) -> Expression {
     Expression::Literal(flag.map_or(Value::Null, Value::Bool))
 }
 
-const fn existing(existing: OnExisting) -> &'static str {
+pub(super) const fn existing(existing: OnExisting) -> &'static str {
     match existing {
         OnExisting::Fail => "fail",
         OnExisting::Keep => "keep",

@@ -2,6 +2,7 @@
 
 mod administration;
 mod index_options;
+mod policy;
 mod schema;
 mod use_graph;
 mod vector_index;

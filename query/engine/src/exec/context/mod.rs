@@ -41,6 +41,7 @@ use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
 use crate::base::output::{Ends, Views};
 use crate::base::restriction;
+use crate::base::restriction::{Restriction, ViewRequest};
 use crate::base::summary::{Counters, StepProfile};
 use crate::functions::{CallContext, Ending};
 use crate::plan::Step;
@@ -207,7 +208,7 @@ impl Commits<'_> {
     /// The caller's view of the version that one of the commits made.
     pub(crate) fn view_of(&self, committed: Committed) -> Result<GraphRead, QueryError> {
         let read = self.graph.read_at(committed.version)?;
-        let visibility = restriction::visibility(self.authorizer, self.graph)?;
+        let visibility = Restriction::of(self.authorizer, &ViewRequest::READING)?.visibility;
         restriction::apply(read, visibility.as_deref(), committed.version)
     }
 }

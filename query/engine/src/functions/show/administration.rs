@@ -113,7 +113,17 @@ pub(super) fn receipts(procedures: &Procedures) -> Option<Listing> {
             "complete",
             "run",
             "number",
+            "policies",
         ],
+    })
+}
+
+/// `SHOW POLICIES`, where there are users.
+pub(super) fn policies(procedures: &Procedures) -> Option<Listing> {
+    Some(Listing {
+        procedure: Arc::clone(procedures.get("policy.list")?),
+        shown: usize::MAX,
+        hidden: &["cedar", "digest"],
     })
 }
 
@@ -176,6 +186,7 @@ pub(super) fn privileges(
         }
     };
     let needs = source.procedure.needs;
+    let on_elements = Source::new(procedures, "policy.privileges", &ON_ELEMENTS);
     let mut columns = match shown_as {
         PrivilegesAs::Columns => vec![
             ("access", Type::String),
@@ -204,21 +215,58 @@ pub(super) fn privileges(
             .into_iter()
             .map(Value::String)
             .collect();
-        let grants = match (is_of_users, names.is_empty()) {
-            (true, false) => source.rows(context, &[Value::List(names.into())])?,
-            (true, true) => source.rows(context, &[])?,
-            (false, is_all) => {
-                let mut rows = source.rows(context, &[])?;
-                rows.retain(|row| is_all || names.contains(&row[0]));
-                rows
-            }
-        };
-        Ok(grants
-            .iter()
-            .flat_map(|grant| granted(grant, shown_as))
-            .collect())
+        let users = Vec::from_iter(
+            (is_of_users && !names.is_empty()).then(|| Value::List(names.clone().into())),
+        );
+        let is_wanted = |row: &&Row| is_of_users || names.is_empty() || names.contains(&row[0]);
+        let grants = source.rows(context, &users)?;
+        let mut rows = Vec::from_iter(
+            grants
+                .iter()
+                .filter(is_wanted)
+                .flat_map(|grant| granted(grant, shown_as)),
+        );
+        if let Some(on_elements) = &on_elements {
+            let arguments = [&[Value::Bool(is_of_users)], &users[..]].concat();
+            let privileges = on_elements.rows(context, &arguments)?;
+            rows.extend(
+                privileges
+                    .iter()
+                    .filter(is_wanted)
+                    .filter_map(|row| privilege_row(row, shown_as, is_of_users)),
+            );
+        }
+        Ok(rows)
     };
     Some(listing_of("SHOW PRIVILEGES", needs, &columns, shown, body))
+}
+
+/// What is read of a privilege on elements.
+const ON_ELEMENTS: [&str; 9] = [
+    "role",
+    "access",
+    "action",
+    "resource",
+    "graph",
+    "segment",
+    "command",
+    "revokeCommand",
+    "user",
+];
+
+/// The row of a privilege on elements.
+fn privilege_row(privilege: &[Value], shown_as: PrivilegesAs, is_of_users: bool) -> Option<Row> {
+    let [role, columns @ .., command, revocation, user] = privilege else {
+        return None;
+    };
+    let is_immutable = Value::Bool(false);
+    let mut row = match shown_as {
+        PrivilegesAs::Columns => [columns, &[role.clone(), is_immutable]].concat(),
+        PrivilegesAs::Grants => vec![command.clone(), is_immutable, role.clone()],
+        PrivilegesAs::Revocations => vec![revocation.clone(), is_immutable, role.clone()],
+    };
+    row.extend(is_of_users.then(|| user.clone()));
+    Some(row)
 }
 
 /// The rows of a grant, one for each of its actions.
@@ -292,6 +340,7 @@ fn statement(privilege: Privilege, graph: &str, role: &str, shown_as: Privileges
         mode: None,
         options: Vec::new(),
         graph: None,
+        policy: None,
         body: StatementBody::Administration(Administration {
             command,
             span: Span::default(),

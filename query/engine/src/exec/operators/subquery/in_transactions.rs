@@ -16,7 +16,7 @@ use retrograph_graph::{CommitInfo, Committed, GraphError};
 use super::apply::{attach, entry};
 use crate::base::authorizer::RequiredPrivileges;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
-use crate::base::restriction;
+use crate::base::restriction::{Restriction, ViewRequest};
 use crate::base::summary::Counters;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
@@ -205,7 +205,8 @@ impl TransactionsState {
         let mut attempts = graph.attempts(HONOURED_MAX);
         loop {
             let transaction = attempts.begin(graph, commits.isolation);
-            transaction.restrict(restriction::visibility(commits.authorizer, graph)?);
+            transaction
+                .restrict(Restriction::of(commits.authorizer, &ViewRequest::WRITING)?.visibility);
             let reservation = context.reservation();
             let mut inner = context.for_transaction(&transaction, &reservation);
             let run = self
