@@ -75,6 +75,11 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Compaction of {{ $labels.graph }} on {{ $labels.instance }} falls behind"
+      - alert: RetrographResidencyRefused
+        expr: increase(retrograph_residency_refusals_total[15m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} refused to place or read a graph outside of its regions"
       - alert: RetrographFailedLogins
         expr: rate(retrograph_failed_logins_total[5m]) > 1
         for: 10m

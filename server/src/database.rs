@@ -40,6 +40,7 @@ use crate::registry::{
     self, GraphInfo, GraphList, Holders, Latest, OwnSince, RegistryError, SYSTEM_GROUP,
 };
 use crate::replication::Replication;
+use crate::residency::{self, Regional, ResidencyError};
 use crate::retention::Keeper;
 
 /// The name of the graph that describes the others.
@@ -154,6 +155,14 @@ pub enum DatabaseError {
         /// Its name.
         name: String,
     },
+    /// A graph is to be placed or read outside of its regions.
+    #[error(transparent)]
+    Residency(#[from] ResidencyError),
+    /// A rule is to be stored that some member would ignore.
+    #[error(
+        "policies and residency rules need format 7: upgrade all members, and start them without --format-level"
+    )]
+    PolicyFormatHeld,
     /// There is such a graph already.
     #[error("there is a graph `{name}` already")]
     GraphExists {
@@ -327,6 +336,7 @@ pub struct Database {
     pub(crate) own_since: Latest<HashMap<GroupId, OwnSince>>,
     pub(crate) others: Others,
     pub(crate) leaving: Leaving,
+    pub(crate) regional: Regional,
     list: Latest<GraphList>,
     pub(crate) holders: Latest<Holders>,
     pub(crate) directory: DataDir,
@@ -499,6 +509,7 @@ impl Database {
             levels,
             others: Others::default(),
             leaving: Leaving::default(),
+            regional: Regional::default(),
             list: Latest::new(GraphList::read),
             holders: Latest::new(Holders::read),
             receipts: Receipts::default(),
@@ -506,6 +517,7 @@ impl Database {
         });
         procedures::register(&database);
         receipts::register(&database);
+        residency::register(&database);
         // In a cluster that was done before, and the thread for the places of graphs removes what was dropped.
         if !database.is_read_only() && database.member.is_none() {
             registry::complete(&database.engine, database.system.graph())?;
@@ -595,6 +607,16 @@ impl Database {
         let graph = self.open_graph_for(self.list()?.named(name)?, true)?;
         graph.expect_load();
         Ok(graph)
+    }
+
+    /// The number of the group of an open graph. Unlike its name, it never comes to stand for another graph.
+    #[must_use]
+    pub fn group_number(&self, graph: &Arc<Graph>) -> Option<u64> {
+        let groups = self.groups.lock();
+        let found = groups
+            .iter()
+            .find(|(_, group)| Arc::ptr_eq(group.graph(), graph));
+        found.map(|(id, _)| id.0)
     }
 
     /// The graph that describes the others.

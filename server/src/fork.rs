@@ -27,6 +27,7 @@ use crate::cluster::fork_copies::CopyOrder;
 use crate::cluster::{FIRST_ELECTION_TIME, PAUSE};
 use crate::database::{Database, DatabaseError};
 use crate::graphs::check_name;
+use crate::registry::policies::Inheritance;
 use crate::registry::{self, GraphInfo, doing};
 use crate::replication::Replication;
 
@@ -97,6 +98,18 @@ impl Database {
             .map(|moment| version_named(&read, original.now().0, moment).map_err(ForkError::from));
         let version = version.transpose().map_err(failed)?;
         let turn = self.turn_of_copy(source, &parent, &original)?;
+        let (inheritance, ruling) = match self.has_listed(&parent)? {
+            true => (Inheritance::Graph(parent.group), self),
+            false => (
+                Inheritance::of_backup(source.system.graph(), parent.group)?,
+                source,
+            ),
+        };
+        let residency = ruling.residency_of(GroupId(parent.group))?;
+        self.check_region(name, &residency)?;
+        if inheritance.brings_policies() || !residency.is_empty() {
+            self.require_policy_format()?;
+        }
         let incarnation = original.identity().map_or(1, |of| of.incarnation + 1);
         // A fork does not show who asked what of its parent. A restored graph is the same one to its users.
         let own_since = match std::ptr::eq(self, source) {
@@ -123,7 +136,15 @@ impl Database {
             let _opening = self.opening.lock();
             self.check_free(to)?;
             let origin = is_shared.then_some((GroupId(parent.group), last));
-            registry::add_fork(&self.engine, system, &info, origin, own_since, by)?;
+            registry::add_fork(
+                &self.engine,
+                system,
+                &info,
+                origin,
+                own_since,
+                (&inheritance, &residency),
+                by,
+            )?;
             Ok(fork)
         });
         // If the fork may be on the list, the thread for the places of graphs finds out, and uses or removes what there is.
@@ -160,12 +181,9 @@ impl Database {
             );
             return Ok(None);
         }
-        let listed = self.list()?;
-        let is_here = listed
-            .of_group(GroupId(parent.group))
-            .is_some_and(|it| it.created == parent.created);
+
         Ok(Some(Wanted {
-            cause: match (is_fork, is_here) {
+            cause: match (is_fork, self.has_listed(parent)?) {
                 (true, _) => Cause::Fork,
                 (false, true) => Cause::Restore,
                 (false, false) => Cause::Replace,
@@ -173,6 +191,14 @@ impl Database {
             parent: original.identity().map(|of| (of.graph, of.incarnation)),
             kept: Kept::All,
         }))
+    }
+
+    /// Whether a graph of this database, or of one of its backups, is here now.
+    fn has_listed(&self, info: &GraphInfo) -> Result<bool, DatabaseError> {
+        let listed = self.list()?;
+        Ok(listed
+            .of_group(GroupId(info.group))
+            .is_some_and(|it| it.created == info.created))
     }
 
     /// Whether a commit of a graph is one of a group here, too, and with it all before it.

@@ -32,6 +32,7 @@ mod read_only;
 mod receipts;
 mod registry;
 mod replication;
+mod residency;
 mod retention;
 mod statistics;
 
@@ -49,8 +50,10 @@ pub use health::Trouble;
 pub use receipts::{
     Difference, JobKind, JobState, JobStep, Receipt, ReceiptError, ReceiptPolicy, Recorder, Replay,
     ReplayError, Scope, Verdict, Wanted, check_openings, is_time_observed, is_uncommitted,
-    write_output,
+    policies_in_force, write_output,
 };
+pub use registry::policies::{StoredPolicy, StoredPrivilege};
 pub use registry::{GraphInfo, RegistryError};
+pub use residency::ResidencyError;
 pub use retention::Retention;
 pub use statistics::{GraphStatistics, Statistics};

@@ -12,6 +12,7 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
+use retrograph_graph::GraphError;
 use retrograph_graph::value::text::to_text;
 use retrograph_graph::value::{Value, temporal};
 use retrograph_raft::GroupId;
@@ -106,7 +107,11 @@ fn comparison(database: &Arc<Database>) -> Procedure {
         needs: Needs::INSPECT,
 body: Arc::new(move |context, arguments, _| {
             let names = [text(arguments, 0), text(arguments, 1)];
-            let found = open(&database)?.related([&names[0], &names[1]]);
+            let authorizer = context.caller.authorizer.as_ref();
+if authorizer.is_some_and(|it| names.iter().any(|name| it.is_restricted_on(name))) {
+    return Err(GraphError::Restricted("a comparison of two graphs").into());
+}
+let found = open(&database)?.related([&names[0], &names[1]]);
             let ([one, other], common) =
                 found.map_err(|error| RuntimeError::argument(chain(&error)))?;
             context.later = Some(compare(&one, &other, common, context)?);
@@ -149,7 +154,11 @@ fn retention_cuts(database: &Arc<Database>) -> Procedure {
         required: 2,
         results: [("elements", Type::Integer), ("warning", Type::String)].map(named).into(),
         needs: Needs::INSPECT,
-        body: Arc::new(move |_, arguments, sink| {
+        body: Arc::new(move |context, arguments, sink| {
+            let authorizer = context.caller.authorizer.as_ref();
+            if authorizer.is_some_and(|it| it.is_restricted_on(&text(arguments, 0))) {
+                return Err(GraphError::Restricted("a count of what retention would cut off").into());
+            }
             let failed = |error: DatabaseError| RuntimeError::argument(chain(&error));
             let Some(hot) = hot_of(arguments).map_err(failed)? else {
                 return sink(vec![Value::Int(0), Value::Null]);

@@ -173,15 +173,15 @@ impl Admission {
         let mut inside = self.inside.lock();
         let pools = &mut inside.pools;
         let tenant_bytes = of.tenant_limits.memory_bytes_max;
-        let tenant = known(pools, (Arc::clone(&of.tenant), None), || {
-            let whose = format!("the tenant `{}`", of.tenant);
+        let tenant = known(pools, (Arc::clone(&of.quota), None), || {
+            let whose = format!("the tenant `{}`", of.quota);
             Pool::within(&self.memory, whose, tenant_bytes)
         });
         tenant.limit(tenant_bytes);
         let user_bytes = of.user_limits.memory_bytes_max;
         let user = known(
             pools,
-            (Arc::clone(&of.tenant), Some(Arc::clone(&of.user))),
+            (Arc::clone(&of.quota), Some(Arc::clone(&of.user))),
             || Pool::within(&tenant, format!("the user `{}`", of.user), user_bytes),
         );
         user.limit(user_bytes);
@@ -374,6 +374,7 @@ mod tests {
     fn somebody(tenant: &str) -> Requester {
         Requester {
             tenant: tenant.into(),
+            quota: tenant.into(),
             user: "u".into(),
             tenant_limits: Arc::default(),
             user_limits: Arc::default(),

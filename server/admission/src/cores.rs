@@ -88,6 +88,7 @@ mod tests {
         };
         let requester = Requester {
             tenant: "t".into(),
+            quota: "t".into(),
             user: "u".into(),
             tenant_limits: Arc::default(),
             user_limits: Arc::new(limits),

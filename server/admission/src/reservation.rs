@@ -146,6 +146,7 @@ mod tests {
             &admission,
             Requester {
                 tenant: "t".into(),
+                quota: "t".into(),
                 user: "u".into(),
                 tenant_limits: Arc::default(),
                 user_limits: Arc::default(),

@@ -93,9 +93,11 @@ impl Length {
 pub struct Requester {
     /// The name of the tenant.
     pub tenant: Arc<str>,
+    /// The tenant against whose limits the query counts: its own, or one whose quota it shares.
+    pub quota: Arc<str>,
     /// The id of the user.
     pub user: Arc<str>,
-    /// The limits of the tenant.
+    /// The limits of the quota.
     pub tenant_limits: Arc<Limits>,
     /// The limits of the user.
     pub user_limits: Arc<Limits>,
@@ -336,7 +338,7 @@ impl Scheduler {
         self.forget_idle(now);
         let tenant = self
             .tenants
-            .entry(Arc::clone(&of.tenant))
+            .entry(Arc::clone(&of.quota))
             .or_insert_with(|| Tenant {
                 side: Side::new(&of.tenant_limits, now),
                 users: HashMap::default(),
@@ -359,7 +361,7 @@ impl Scheduler {
             && (self.terms.is_scarce(self.running) || length > self.terms.longest(self.long));
         let mut starts = is_free && !is_for_others;
         for (side, kind, name) in [
-            (&mut tenant.side, "the tenant", &of.tenant),
+            (&mut tenant.side, "the tenant", &of.quota),
             (&mut user.side, "the user", &of.user),
         ] {
             let wait = side.bucket.as_mut().map(|bucket| bucket.wait(now));
@@ -409,7 +411,7 @@ impl Scheduler {
         self.tickets.insert(
             id,
             Ticket {
-                tenant: Arc::clone(&of.tenant),
+                tenant: Arc::clone(&of.quota),
                 user: Arc::clone(&of.user),
                 length,
                 stage: if starts {

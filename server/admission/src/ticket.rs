@@ -203,6 +203,7 @@ mod tests {
     fn ticket(admission: &Arc<Admission>) -> Arc<Ticket> {
         let requester = Requester {
             tenant: "t".into(),
+            quota: "t".into(),
             user: "u".into(),
             tenant_limits: Arc::default(),
             user_limits: Arc::default(),

@@ -21,6 +21,8 @@ settings! {
         /// The highest format of stores that is written, 5 or more, so that an upgrade can be taken back. One member
         /// holds a whole cluster back. Not set: the newest that all members know.
         format_level: Option<usize>;
+        /// The region in which this server runs, for residency rules and for policies. Not set: none, or in a cluster as before.
+        region: Option<String>;
     }
 
     /// Who may connect.

@@ -78,6 +78,12 @@ impl OpenedDaemon {
                 (Arc::clone(&member.database), Some(member))
             }
         };
+        if let Some(region) = &settings.general.region {
+            database.run_in_region(region)?;
+            if let Some(member) = &member {
+                member.cluster.announce_region(region);
+            }
+        }
         limit_queries(&database, &settings.engine)?;
         database.trust_stale_users(settings.access.trust_stale_users);
         read_csv_from(&database, settings.general.import_dir.as_deref())?;

@@ -266,6 +266,7 @@ impl Authenticator {
             proof: Proof::Token {
                 issuer: vouched.issuer,
                 roles: vouched.roles.map(Into::into),
+                claims: vouched.claims,
             },
             // Whoever has a token need not change a password that they do not use.
             must_change_password: false,

@@ -2,7 +2,9 @@
 
 use std::fmt;
 
+use retrograph_engine::Refusal;
 use retrograph_graph::ids::SystemTime;
+use retrograph_policy::Standing;
 
 use crate::{Action, EVERY_GRAPH, Grant, Principal};
 
@@ -49,6 +51,19 @@ impl Decision {
     pub const fn is_allowed(&self) -> bool {
         matches!(self, Self::Allow)
     }
+
+    /// The same as the engine takes it.
+    ///
+    /// # Errors
+    /// It may not be done.
+    pub fn into_result(self) -> Result<(), Refusal> {
+        match self {
+            Self::Allow => Ok(()),
+            Self::Expired => Err(Refusal::Expired(self.to_string())),
+            Self::MustChangePassword => Err(Refusal::ChangeCredentials(self.to_string())),
+            Self::Deny { .. } => Err(Refusal::Forbidden(self.to_string())),
+        }
+    }
 }
 
 impl fmt::Display for Decision {
@@ -90,18 +105,7 @@ pub fn decide(
     let is_allowed = match resource.graph {
         SYSTEM => principal.is_operator,
         EVERY_GRAPH if action == Action::Admin => principal.is_operator,
-        graph => {
-            let allows = |grants: &[Grant]| {
-                let mut grants = grants.iter();
-                grants.any(|grant| {
-                    let reaches = &*grant.graph == EVERY_GRAPH || &*grant.graph == graph;
-                    reaches && grant.actions.contains(action)
-                })
-            };
-            let is_own = *principal.tenant == *resource.tenant;
-            let is_reached = principal.is_operator || is_own || allows(&principal.tenant_grants);
-            is_reached && allows(&principal.grants)
-        }
+        _ => standing(principal, action, resource) == Standing::Granted,
     };
     if is_allowed {
         Decision::Allow
@@ -110,6 +114,22 @@ pub fn decide(
             action,
             graph: resource.graph.to_owned(),
         }
+    }
+}
+
+/// What the grants on a whole graph say about an action. Policies can permit it only where the tenant is let.
+pub(crate) fn standing(principal: &Principal, action: Action, resource: &Resource<'_>) -> Standing {
+    let allows = |grants: &[Grant]| {
+        grants.iter().any(|grant| {
+            let reaches = &*grant.graph == EVERY_GRAPH || &*grant.graph == resource.graph;
+            reaches && grant.actions.contains(action)
+        })
+    };
+    let is_own = *principal.tenant == *resource.tenant;
+    match principal.is_operator || is_own || allows(&principal.tenant_grants) {
+        false => Standing::Barred,
+        true if allows(&principal.grants) => Standing::Granted,
+        true => Standing::ByPermit,
     }
 }
 

@@ -6,14 +6,15 @@
 //! ```text
 //! (:User {id, name, tenant, password, mustChangePassword, suspended})-[:HAS_ROLE]->(:Role {name})
 //! (:Role {name})-[:GRANTS]->(:Grant {graph, actions})
-//! (:Tenant {name, weight, concurrent, …})-[:HOLDS]->(:Grant {graph, actions})
+//! (:Tenant {name, quotaOf, weight, concurrent, …})-[:HOLDS]->(:Grant {graph, actions})
 //! (:Graph {name, tenant, …})
 //! (:ApiKey {id, hash, label, expires})-[:OF]->(:User)
 //! (:FailedLogin {user, peer, addresses, count, first, last})
 //! ```
 //!
 //! [`Directory`] reads and changes it, [`Authenticator`] says who a client is, and [`decide`] whether they
-//! may do something. Nothing else decides that.
+//! may do something. [`UserAuthorizer`] asks that for statements, and applies the [policies](retrograph_server::StoredPolicy)
+//! of their graph.
 
 mod api_key;
 mod audit;
@@ -28,11 +29,13 @@ mod permits;
 mod principal;
 mod procedures;
 mod recovery;
+mod restrictions;
 mod role;
 mod secret;
 mod snapshot;
 mod throttle;
 mod token;
+mod user_authorizer;
 
 pub use api_key::NewApiKey;
 pub use audit::{AuditedChange, AuditedFailure};
@@ -40,7 +43,8 @@ pub use authenticator::{Authenticator, Credentials, LoginError};
 pub use author::Author;
 pub use authorizer::{Context, Decision, Resource, decide};
 pub use directory::{
-    ApiKeyInfo, Directory, DirectoryError, Existing, RoleGrant, TenantInfo, UserChanges, UserInfo,
+    ApiKeyInfo, Directory, DirectoryError, Existing, RoleGrant, STALE_USERS, TenantInfo,
+    UserChanges, UserInfo,
 };
 pub use first_start::{CREDENTIAL_FILE, FirstStartError, ensure_admin, read_credential};
 pub use password::PasswordError;
@@ -52,6 +56,7 @@ pub use secret::Secret;
 pub use token::{
     Algorithm, IssuerError, IssuerSettings, KeySource, TokenError, read_issuers, web_agent,
 };
+pub use user_authorizer::UserAuthorizer;
 
 /// The tenant of users and graphs that name none.
 pub const DEFAULT_TENANT: &str = "main";

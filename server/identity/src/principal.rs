@@ -21,6 +21,8 @@ pub enum Proof {
         issuer: Arc<str>,
         /// Their roles; none if those count that the user of the name has.
         roles: Option<Arc<[Arc<str>]>>,
+        /// All claims of the token, in JSON. Policies read them as attributes.
+        claims: Arc<str>,
     },
     /// This administrator acts for them, for as long as they may.
     Impersonated(Arc<Principal>),

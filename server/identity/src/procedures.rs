@@ -8,7 +8,10 @@
 mod arguments;
 mod audit;
 mod entry;
+mod explanation;
 mod keys;
+mod policies;
+mod privileges;
 mod roles;
 mod tenants;
 mod users;
@@ -29,6 +32,9 @@ pub fn procedures(authenticator: &Arc<Authenticator>) -> Vec<Procedure> {
     let entries = [
         users::entries(),
         roles::entries(),
+        policies::entries(),
+        privileges::entries(),
+        vec![explanation::entry()],
         keys::entries(),
         tenants::entries(),
         audit::entries(),

@@ -1,5 +1,6 @@
 //! All users, roles and keys of one version of the `system` graph, in memory.
 
+use std::collections::HashSet;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -8,7 +9,9 @@ use retrograph_admission::Limits;
 use retrograph_engine::Output;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
+use retrograph_server::StoredPolicy;
 
+use crate::restrictions::Decisions;
 use crate::role::built_in;
 use crate::{Action, Actions, DEFAULT_TENANT, EVERY_GRAPH, Grant, Principal, Proof};
 
@@ -29,6 +32,8 @@ pub(crate) struct User {
     pub(crate) must_change_password: bool,
     pub(crate) is_suspended: bool,
     pub(crate) roles: Vec<Arc<str>>,
+    /// What policies may read of them.
+    pub(crate) attributes: BTreeMap<String, Value>,
 }
 
 /// A key as the graph says.
@@ -45,6 +50,8 @@ pub(crate) struct ApiKey {
 struct Tenant {
     limits: Arc<Limits>,
     grants: Arc<[Grant]>,
+    /// The tenant whose quota it shares, in place of its own limits.
+    quota_of: Option<Arc<str>>,
 }
 
 /// See the module.
@@ -60,6 +67,13 @@ pub(crate) struct Snapshot {
     roles: BTreeMap<Arc<str>, Vec<Grant>>,
     /// By the sets of roles that were asked about.
     granted: RwLock<HashMap<Vec<Arc<str>>, Granted>>,
+    /// The names of the graphs by their groups.
+    names: HashMap<u64, Arc<str>>,
+    /// By name.
+    pub(crate) policies: Vec<StoredPolicy>,
+    /// The groups that have policies; none stands for all.
+    with_policies: HashSet<Option<u64>>,
+    pub(crate) decisions: Decisions,
 }
 
 /// A row of the graph is not what this program writes.
@@ -78,7 +92,16 @@ pub(crate) const KEYS: &str =
     "MATCH (k:ApiKey)-[:OF]->(u:User) RETURN k.id, k.hash, k.expires, u.name, k.label";
 
 /// What is read of graphs, one row for each.
-pub(crate) const GRAPHS: &str = "MATCH (g:Graph) RETURN g.name, g.tenant";
+pub(crate) const GRAPHS: &str = "MATCH (g:Graph) RETURN g.name, g.tenant, g.group";
+
+/// What the properties of a user begin with that are attributes.
+pub(crate) const ATTRIBUTE: &str = "attribute.";
+/// What is read of attributes, one row for each. Its text has [`ATTRIBUTE`].
+pub(crate) const ATTRIBUTES: &str = "MATCH (u:User) UNWIND keys(u) AS key WITH u, key WHERE key STARTS WITH 'attribute.' \
+     RETURN u.name, key, u[key]";
+/// What is read of shared quotas, one row for each tenant that uses another's.
+pub(crate) const QUOTAS: &str =
+    "MATCH (t:Tenant) WHERE t.quotaOf IS NOT NULL RETURN t.name, t.quotaOf";
 
 /// What is read of the grants of tenants, one row for each.
 pub(crate) const TENANT_GRANTS: &str =
@@ -124,7 +147,8 @@ impl Snapshot {
             snapshot.keys.insert(id, key);
         }
         for row in graphs {
-            let (name, tenant) = owned(row).ok_or(Malformed("a graph"))?;
+            let (name, tenant, group) = owned(row).ok_or(Malformed("a graph"))?;
+            snapshot.names.insert(group, Arc::clone(&name));
             snapshot.owners.insert(name, tenant);
         }
         Ok(snapshot)
@@ -159,6 +183,7 @@ impl Snapshot {
             let tenant = Tenant {
                 limits: Arc::new(limits),
                 grants: grants.into(),
+                quota_of: None,
             };
             self.tenants.insert(name, tenant);
         }
@@ -169,6 +194,52 @@ impl Snapshot {
             }
         }
         Ok(())
+    }
+
+    /// Takes over the policies, the attributes of users, and the shared quotas.
+    pub(crate) fn read_rules(
+        &mut self,
+        policies: Vec<StoredPolicy>,
+        attributes: &[Vec<Output>],
+        quotas: &[Vec<Output>],
+    ) -> Result<(), Malformed> {
+        self.with_policies = policies.iter().map(|policy| policy.group).collect();
+        self.policies = policies;
+        for row in attributes {
+            let (user, name, value) = attribute(row).ok_or(Malformed("an attribute of a user"))?;
+            if let Some(user) = self.users.get_mut(&user) {
+                user.attributes.insert(name, value);
+            }
+        }
+        for row in quotas {
+            let [Some(name), Some(owner)] =
+                [row.first(), row.get(1)].map(|cell| cell.and_then(text))
+            else {
+                return Err(Malformed("a shared quota"));
+            };
+            self.tenants.entry(name).or_default().quota_of = Some(owner);
+        }
+        Ok(())
+    }
+
+    /// Whether the graph of a group has a policy or a privilege on elements.
+    pub(crate) fn has_policies(&self, group: u64) -> bool {
+        let all = &self.with_policies;
+        !all.is_empty() && (all.contains(&None) || all.contains(&Some(group)))
+    }
+
+    pub(crate) fn name_of(&self, group: u64) -> Option<&Arc<str>> {
+        self.names.get(&group)
+    }
+
+    pub(crate) fn group_of(&self, graph: &str) -> Option<u64> {
+        let found = self.names.iter().find(|(_, name)| ***name == *graph);
+        found.map(|(group, _)| *group)
+    }
+
+    /// The tenant whose quota a tenant shares, if any.
+    pub(crate) fn quota_of(&self, tenant: &str) -> Option<&Arc<str>> {
+        self.tenants.get(tenant)?.quota_of.as_ref()
     }
 
     /// The names of the tenants, in order.
@@ -256,6 +327,42 @@ impl Snapshot {
         granted
     }
 
+    /// A principal with the roles of this version; none if the user is gone or suspended, or their key is.
+    pub(crate) fn refreshed(&self, principal: &Principal) -> Option<Principal> {
+        let user = self.users.get(&principal.name);
+        if let Proof::Token {
+            roles: Some(roles), ..
+        } = &principal.proof
+        {
+            // A user who was made since has the name now, and a tenant that was dropped has nobody.
+            let (grants, is_operator) = self.granted(roles);
+            let is_somebody = user.is_none() && self.has_tenant(&principal.tenant);
+            return is_somebody.then(|| Principal {
+                grants,
+                tenant_grants: self.grants_of_tenant(&principal.tenant),
+                is_operator,
+                ..principal.clone()
+            });
+        }
+        let same = user.filter(|user| user.id == principal.id && !user.is_suspended);
+        let is_proven = match &principal.proof {
+            Proof::ApiKey(id) => self.keys.contains_key(id),
+            Proof::Password | Proof::Certificate | Proof::Impersonated(_) | Proof::Token { .. } => {
+                true
+            }
+        };
+        same.filter(|_| is_proven).map(|user| {
+            let now = self.principal(user, principal.expires);
+            Principal {
+                proof: principal.proof.clone(),
+                // Whoever was not recognised by a password need not change it.
+                must_change_password: now.must_change_password
+                    && principal.proof == Proof::Password,
+                ..now
+            }
+        })
+    }
+
     /// The user as one who was recognised.
     pub(crate) fn principal(&self, user: &User, expires: Option<SystemTime>) -> Principal {
         let (grants, is_operator) = self.granted(&user.roles);
@@ -338,6 +445,7 @@ fn user(row: &[Output]) -> Option<User> {
         must_change_password: flag(must_change)?,
         is_suspended: flag(suspended)?,
         roles,
+        attributes: BTreeMap::new(),
     })
 }
 
@@ -373,11 +481,31 @@ fn key(row: &[Output]) -> Option<(Arc<str>, ApiKey)> {
     Some((text(id)?, key))
 }
 
-fn owned(row: &[Output]) -> Option<(Arc<str>, Option<Arc<str>>)> {
-    let [name, tenant] = row else {
+fn owned(row: &[Output]) -> Option<(Arc<str>, Option<Arc<str>>, u64)> {
+    let [name, tenant, Output::Value(Value::Int(group))] = row else {
         return None;
     };
-    Some((text(name)?, optional(tenant, text)?))
+    Some((text(name)?, optional(tenant, text)?, group.cast_unsigned()))
+}
+
+fn attribute(row: &[Output]) -> Option<(Arc<str>, String, Value)> {
+    let [user, key, stored] = row else {
+        return None;
+    };
+    let stored = match stored {
+        Output::List(items) => Value::List(
+            items
+                .iter()
+                .map(|item| value(item).cloned())
+                .collect::<Option<_>>()?,
+        ),
+        single => value(single)?.clone(),
+    };
+    Some((
+        text(user)?,
+        text(key)?.strip_prefix(ATTRIBUTE)?.to_owned(),
+        stored,
+    ))
 }
 
 fn limits(row: &[Output]) -> Option<(Arc<str>, Limits)> {

@@ -33,7 +33,6 @@ mod orders;
 mod outcomes;
 mod states;
 
-pub(crate) use clearing::STALE_USERS;
 pub(crate) use leaders::Located;
 pub(crate) use outcomes::{Leadership, Tag};
 pub(crate) use states::MemberState;
@@ -63,6 +62,10 @@ mod topic {
     pub const JOIN: &str = "join";
     /// A member is reached elsewhere.
     pub const MOVE: &str = "move";
+    /// A member is in a region.
+    pub const REGION: &str = "region";
+    /// The member is to catch up with `system`.
+    pub const RULES: &str = "rules";
     /// A graph is to be on some members.
     pub const MOVE_GRAPH: &str = "move-graph";
     /// Whether the group of a graph goes on without the member that asks.
@@ -210,6 +213,12 @@ impl Cluster {
         cluster.database.hear_of_leaving_by(move |group| {
             let cluster = leaving.upgrade();
             cluster.is_some_and(|cluster| cluster.has_left(group))
+        });
+        let spreading = Weak::clone(&cluster.this);
+        cluster.database.spread_rules_by(move || {
+            if let Some(cluster) = spreading.upgrade() {
+                cluster.spread_rules();
+            }
         });
         let telling = Weak::clone(&cluster.this);
         cluster.database.tell_others_by(move |order| {

@@ -99,6 +99,7 @@ pub fn of_database(error: &DatabaseError) -> Failure {
             ErrorCode::GraphNotFound
         }
         DatabaseError::NoTime | DatabaseError::TooShort => ErrorCode::ArgumentError,
+        DatabaseError::Residency(_) => ErrorCode::Forbidden,
         _ => ErrorCode::Unavailable,
     };
     Failure::new(code, chain(error))

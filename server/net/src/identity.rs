@@ -5,21 +5,18 @@ use std::sync::Arc;
 
 use retrograph_admission::Requester;
 use retrograph_bolt::Failure;
-use retrograph_cypher::ast::{SchemaCommand, StatementBody};
 use retrograph_engine::Right;
-use retrograph_engine::plan::Access as Touches;
-use retrograph_engine::{Authorizer, Refusal, RequiredPrivileges, Rights, Shape};
+use retrograph_engine::{Authorizer, Refusal};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
 use retrograph_identity::{
-    Action, Authenticator, CHANGE_PASSWORD, Context, Credentials, DEFAULT_TENANT, Decision,
-    Directory, DirectoryError, EVERY_GRAPH, LoginError, Principal, Proof, Resource, TokenError,
-    decide,
+    Action, Authenticator, Credentials, DEFAULT_TENANT, Decision, Directory, DirectoryError,
+    EVERY_GRAPH, LoginError, Principal, Proof, TokenError, UserAuthorizer,
 };
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{REMOVED, STALE_USERS};
+use crate::cluster::REMOVED;
 
 /// The graph that describes the others.
 const SYSTEM: &str = "system";
@@ -87,6 +84,9 @@ pub(crate) enum Recognition {
     Token {
         issuer: String,
         roles: Option<Vec<String>>,
+        /// Members before format 7 do not say, and serve no graph with a policy.
+        #[serde(default)]
+        claims: String,
     },
 }
 
@@ -104,7 +104,12 @@ impl Identity {
             Proof::Password => Recognition::Password,
             Proof::ApiKey(id) => Recognition::ApiKey { id: id.to_string() },
             Proof::Certificate => Recognition::Certificate,
-            Proof::Token { issuer, roles } => Recognition::Token {
+            Proof::Token {
+                issuer,
+                roles,
+                claims,
+            } => Recognition::Token {
+                claims: claims.to_string(),
                 issuer: issuer.to_string(),
                 roles: roles
                     .as_ref()
@@ -153,7 +158,12 @@ impl Identity {
                         Recognition::Password => Proof::Password,
                         Recognition::ApiKey { id } => Proof::ApiKey(id.into()),
                         Recognition::Certificate => Proof::Certificate,
-                        Recognition::Token { issuer, roles } => Proof::Token {
+                        Recognition::Token {
+                            issuer,
+                            roles,
+                            claims,
+                        } => Proof::Token {
+                            claims: claims.into(),
                             issuer: issuer.into(),
                             roles: roles.map(|roles| roles.into_iter().map(Arc::from).collect()),
                         },
@@ -224,7 +234,10 @@ impl Identity {
             (Err(failure), Self::User { directory, .. })
                 if failure.code == ErrorCode::Forbidden =>
             {
-                match has_news(directory).map_err(|refusal| of_refusal(&refusal))? {
+                match directory
+                    .has_news()
+                    .map_err(|refusal| of_refusal(&refusal))?
+                {
                     true => decide(),
                     false => Err(failure),
                 }
@@ -302,7 +315,7 @@ impl Identity {
             Right::Admin => (&[Action::Admin], EVERY_GRAPH),
         };
         let authorizer = UserAuthorizer::new(principal, directory, graph.into());
-        let decided = authorizer.surely(|| refusal_of(authorizer.decide(actions)?));
+        let decided = authorizer.require(actions);
         decided.map_err(|it| of_refusal(&it))
     }
 
@@ -335,7 +348,7 @@ impl Identity {
                 return Ok(());
             }
         }
-        refusal_of(last).map_err(|refusal| of_refusal(&refusal))
+        last.into_result().map_err(|refusal| of_refusal(&refusal))
     }
 
     /// Those of some graphs whose names may be told.
@@ -349,6 +362,7 @@ impl Identity {
         match self {
             Self::Owner(actor) => Ok(Requester {
                 tenant: DEFAULT_TENANT.into(),
+                quota: DEFAULT_TENANT.into(),
                 user: Arc::clone(actor),
                 tenant_limits: Arc::default(),
                 user_limits: Arc::default(),
@@ -358,42 +372,26 @@ impl Identity {
                 directory,
             } => {
                 let undecided = |error: DirectoryError| Refusal::Undecided(error.to_string());
-                let (tenant, tenant_limits, user_limits) =
-                    directory.limits(principal).map_err(undecided)?;
-                Ok(Requester {
-                    tenant,
-                    user: Arc::clone(&principal.id),
-                    tenant_limits,
-                    user_limits,
-                })
+                directory.requester(principal).map_err(undecided)
             }
         }
     }
 
+    /// Whether a policy hides anything of a graph from it.
+    pub(crate) fn is_restricted_on(&self, graph: &Arc<str>) -> bool {
+        self.authorizer(graph)
+            .is_some_and(|authorizer| authorizer.is_restricted_on(graph))
+    }
+
     /// What decides over its statements on a graph.
-    pub(crate) fn authorizer(&self, graph: &Arc<str>) -> Option<Arc<dyn Authorizer>> {
+    pub(crate) fn authorizer(&self, graph: &Arc<str>) -> Option<UserAuthorizer> {
         match self {
             Self::Owner(_) => None,
             Self::User {
                 principal,
                 directory,
-            } => Some(Arc::new(UserAuthorizer::new(
-                principal,
-                directory,
-                Arc::clone(graph),
-            ))),
+            } => Some(UserAuthorizer::new(principal, directory, Arc::clone(graph))),
         }
-    }
-}
-
-/// Fetches the changes of users that other members have acknowledged. False if there can be none, or none can be had,
-/// and an error if the users known here are then too old to decide by.
-fn has_news(directory: &Directory) -> Result<bool, Refusal> {
-    let database = directory.database();
-    let has_news = database.is_member() && database.refresh_users(None);
-    match database.are_users_recent() {
-        true => Ok(has_news),
-        false => Err(Refusal::Undecided(STALE_USERS.to_owned())),
     }
 }
 
@@ -417,188 +415,4 @@ pub(crate) fn of_refusal(refusal: &Refusal) -> Failure {
 
 fn undecided(error: &DirectoryError) -> Failure {
     Failure::new(ErrorCode::Unavailable, error.to_string())
-}
-
-/// Whether a statement lists something.
-fn is_show(text: &str) -> bool {
-    let statement = retrograph_cypher::parse(text).map(|statement| statement.body);
-    matches!(statement, Ok(StatementBody::Schema(SchemaCommand::Show(_))))
-}
-
-fn refusal_of(decision: Decision) -> Result<(), Refusal> {
-    match decision {
-        Decision::Allow => Ok(()),
-        Decision::Expired => Err(Refusal::Expired(decision.to_string())),
-        Decision::MustChangePassword => Err(Refusal::ChangeCredentials(decision.to_string())),
-        Decision::Deny { .. } => Err(Refusal::Forbidden(decision.to_string())),
-    }
-}
-
-/// The procedures that a member runs however long ago it last reached a majority.
-const WITHOUT_MAJORITY: [&str; 3] = ["cluster.members", "cluster.graphs", "backup.create"];
-
-/// Decides for one user on one graph, each time by what they may do then.
-#[derive(Clone)]
-struct UserAuthorizer {
-    principal: Principal,
-    directory: Arc<Directory>,
-    graph: Arc<str>,
-}
-
-impl std::fmt::Debug for UserAuthorizer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("UserAuthorizer")
-            .field("user", &self.principal.name)
-            .field("graph", &self.graph)
-            .finish_non_exhaustive()
-    }
-}
-
-impl UserAuthorizer {
-    fn new(principal: &Principal, directory: &Arc<Directory>, graph: Arc<str>) -> Self {
-        Self {
-            principal: principal.clone(),
-            directory: Arc::clone(directory),
-            graph,
-        }
-    }
-
-    /// The first decision against one of some actions.
-    fn decide(&self, actions: &[Action]) -> Result<Decision, Refusal> {
-        let undecided = |error: DirectoryError| Refusal::Undecided(error.to_string());
-        let context = Context {
-            now: MachineClock.now(),
-        };
-        let found = self.directory.refresh(&self.principal, context.now);
-        let Some(principal) = found.map_err(undecided)? else {
-            let name = &self.principal.name;
-            return Err(Refusal::Forbidden(match &self.principal.proof {
-                Proof::Impersonated(by) => {
-                    format!("`{}` may not act for `{name}` any more", by.name)
-                }
-                _ => format!("the user `{name}` may not log in any more"),
-            }));
-        };
-        let tenant = match &*self.graph {
-            // What is about no single graph is about the own tenant.
-            EVERY_GRAPH => Arc::clone(&principal.tenant),
-            graph => self.directory.tenant_of(graph).map_err(undecided)?,
-        };
-        let resource = Resource {
-            graph: &self.graph,
-            tenant: &tenant,
-        };
-        let decisions = actions
-            .iter()
-            .map(|action| decide(&principal, *action, &resource, &context));
-        let against = decisions
-            .into_iter()
-            .find(|decision| !decision.is_allowed());
-        Ok(against.unwrap_or(Decision::Allow))
-    }
-
-    /// See [`Identity::surely`].
-    fn surely(&self, decide: impl Fn() -> Result<(), Refusal>) -> Result<(), Refusal> {
-        match decide() {
-            Err(Refusal::Forbidden(_) | Refusal::ChangeCredentials(_))
-                if has_news(&self.directory)? =>
-            {
-                decide()
-            }
-            decided => decided,
-        }
-    }
-
-    fn decide_text(&self, text: &str) -> Result<(), Refusal> {
-        let decision = self.decide(&[Action::Read])?;
-        let shape = match &decision {
-            Decision::Allow => return Ok(()),
-            Decision::MustChangePassword | Decision::Deny { .. } => Shape::of(text),
-            _ => return refusal_of(decision),
-        };
-        match (&decision, shape) {
-            (_, Shape::Unreadable) => Ok(()),
-            (Decision::MustChangePassword, Shape::Call(name))
-                if name.eq_ignore_ascii_case(CHANGE_PASSWORD) =>
-            {
-                Ok(())
-            }
-            // What it calls or lists is decided on when it is known.
-            (Decision::Deny { .. }, Shape::Call(_)) if &*self.graph == SYSTEM => Ok(()),
-            (Decision::Deny { .. }, Shape::Other) if &*self.graph == SYSTEM && is_show(text) => {
-                Ok(())
-            }
-            (Decision::Deny { .. }, Shape::Schema) => refusal_of(self.decide(&[Action::Schema])?),
-            _ => refusal_of(decision),
-        }
-    }
-
-    fn decide_plan(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
-        let mut actions = match required.access {
-            Touches::Read => vec![Action::Read],
-            // What is written may hold what was read.
-            Touches::Write => vec![Action::Read, Action::Write],
-            Touches::Schema => vec![Action::Schema],
-        };
-        if required.reads_past {
-            actions.push(Action::ReadPast);
-        }
-        // Files of the server are for those who load data.
-        if required.reads_files {
-            actions.push(Action::Write);
-        }
-        let decision = self.decide(&actions)?;
-        let is_plain = actions == [Action::Read];
-        let changes_password =
-            required.needs_only_login && required.only_call == Some(CHANGE_PASSWORD);
-        let is_for_everybody = required.needs_only_login && &*self.graph == SYSTEM;
-        match decision {
-            Decision::MustChangePassword if is_plain && changes_password => Ok(()),
-            Decision::Deny { .. } if is_plain && is_for_everybody => Ok(()),
-            decision => refusal_of(decision),
-        }
-    }
-}
-
-impl Authorizer for UserAuthorizer {
-    fn authorize_text(&self, text: &str) -> Result<(), Refusal> {
-        self.surely(|| self.decide_text(text))
-    }
-
-    fn authorize(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
-        // Other graphs wait for a majority before they are read. `system` does not, because operators ask there how a
-        // cluster without one is.
-        let is_for_operators = required
-            .only_call
-            .is_some_and(|name| WITHOUT_MAJORITY.contains(&name));
-        if &*self.graph == SYSTEM
-            && !(required.needs_only_login || is_for_operators)
-            && !self.directory.database().are_users_recent()
-        {
-            has_news(&self.directory)?;
-        }
-        self.surely(|| self.decide_plan(required))
-    }
-
-    fn may_see(&self, database: &str) -> bool {
-        let graph = Self {
-            graph: database.into(),
-            ..self.clone()
-        };
-        let may = |action| matches!(graph.decide(&[action]), Ok(Decision::Allow));
-        Action::ALL.into_iter().any(may)
-    }
-
-    fn rights(&self) -> Rights {
-        let everywhere = Self {
-            graph: EVERY_GRAPH.into(),
-            ..self.clone()
-        };
-        let may = |action| matches!(everywhere.decide(&[action]), Ok(Decision::Allow));
-        let administers = may(Action::Admin);
-        Rights {
-            administers,
-            audits: administers || may(Action::Audit),
-        }
-    }
 }

@@ -7,6 +7,7 @@ use std::net::IpAddr;
 
 use hyper::HeaderMap;
 use retrograph_bolt::Failure;
+use retrograph_engine::Authorizer;
 use retrograph_errors::ErrorCode;
 use retrograph_heads::Response;
 
@@ -22,7 +23,9 @@ pub(crate) fn file(shared: &Shared, path: &str, headers: &HeaderMap, from: IpAdd
     }
     match auditor(shared, headers, from) {
         Ok(auditor) => {
-            let may_audit = |graph: &_| auditor.may_use(graph).is_ok();
+            // Entries tell of all commits, also of those that a policy hides.
+            let may_audit =
+                |graph: &_| auditor.may_use(graph).is_ok() && !auditor.is_restricted_on(graph);
             shared.database.ledger_file_for(path, &may_audit)
         }
         Err(failure) => Response {
@@ -49,7 +52,7 @@ fn auditor(shared: &Shared, headers: &HeaderMap, from: IpAddr) -> Result<Identit
     if !shared.database.are_users_recent() {
         return Err(Failure::new(
             ErrorCode::Unavailable,
-            crate::cluster::STALE_USERS,
+            retrograph_identity::STALE_USERS,
         ));
     }
     let authorizer = identity.authorizer(&retrograph_identity::EVERY_GRAPH.into());

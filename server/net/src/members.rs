@@ -26,6 +26,7 @@ pub(crate) fn procedures(cluster: &Arc<Cluster>) -> Vec<Procedure> {
         ("clockOffsetMs", Type::Integer),
         ("behind", Type::Map),
         ("isDrained", Type::Boolean),
+        ("region", Type::String),
     ];
     let members = Procedure {
         name: "cluster.members".to_owned(),
@@ -41,7 +42,9 @@ pub(crate) fn procedures(cluster: &Arc<Cluster>) -> Vec<Procedure> {
             let leader = cluster.leading_member();
             let states = cluster.members().map_err(RuntimeError::argument)?;
             let latest = latest(&states);
-            let rows = states.iter().map(|state| row(state, leader, &latest));
+            let rows = states.iter().map(|state| {
+let region = cluster.database().region_of(state.id).map_or(Value::Null, Value::String);
+[row(state, leader, &latest), vec![region]].concat() });
             rows.into_iter().try_for_each(sink)
         }),
     };

@@ -97,6 +97,8 @@ pub struct Target {
     pub graph: Arc<Graph>,
     /// The name of the graph, without a moment.
     graph_name: Arc<str>,
+    /// The group of the graph, by which its policies are found.
+    group: Option<u64>,
     as_of: Option<AsOf>,
     is_system: bool,
     cluster: Option<Arc<Cluster>>,
@@ -139,7 +141,11 @@ impl CatchUp for Copy {
         let consistency = if self.is_system && self.cluster.leading_member().is_none() {
             Consistency::Local
         } else {
-            match self.cluster.catch_up(&self.graph) {
+            let renew = |()| match self.is_of_user && !self.is_system {
+                true => self.cluster.renew_rules_lease(),
+                false => Ok(()),
+            };
+            match self.cluster.catch_up(&self.graph).and_then(renew) {
                 Ok(()) => Consistency::Linearizable,
                 // A member that was restarted remembers a leader, which may be gone.
                 Err(_) if self.is_system => Consistency::Local,
@@ -240,6 +246,8 @@ impl Target {
                 return Err(Failure::new(ErrorCode::Unavailable, message));
             }
         }
+        let authorizer = identity.authorizer(&self.graph_name);
+        let authorizer = authorizer.map(|it| it.for_statements(self.group, terms.purpose.clone()));
         let client = self.turns.client(identity, &self.name);
         Ok(RunOptions {
             as_of,
@@ -271,7 +279,7 @@ impl Target {
                 protocol: Some(caller.protocol.into()),
                 metadata: terms.metadata,
             },
-            authorizer: identity.authorizer(&self.graph_name),
+            authorizer: authorizer.map(|authorizer| Arc::new(authorizer) as _),
             tickets: Some(Arc::clone(&client) as _),
             listeners: Listeners::from_iter([client as Arc<dyn Listener>]),
             ..RunOptions::default()
@@ -338,6 +346,18 @@ impl Targets {
 
     /// The same for a graph that may be on other members of the cluster.
     pub fn locate(&mut self, named: Option<&str>, identity: &Identity) -> Result<Found, Failure> {
+        let found = self.locate_anywhere(named, identity)?;
+        let allowed = self.shared.database.check_residency(found.graph_name());
+        allowed.map_err(|error| failures::of_database(&error))?;
+        Ok(found)
+    }
+
+    /// The same even if the graph may not be read in this member's region, to tell a client where it may.
+    pub fn locate_anywhere(
+        &mut self,
+        named: Option<&str>,
+        identity: &Identity,
+    ) -> Result<Found, Failure> {
         if self.shared.database.is_removed() {
             return Err(Failure::new(ErrorCode::Unavailable, REMOVED));
         }
@@ -350,7 +370,7 @@ impl Targets {
             return Ok(found.clone());
         }
         if let Some(name) = named.and_then(|named| self.stands_for(named, identity)) {
-            return self.locate(Some(&name), identity);
+            return self.locate_anywhere(Some(&name), identity);
         }
         let name = match named {
             Some(name) => name.to_owned(),
@@ -384,6 +404,7 @@ impl Targets {
         let found = match graph {
             Ok(graph) => Found::Here(Target {
                 is_system: &*graph_name == SYSTEM,
+                group: database.group_number(&graph),
                 graph_name,
                 name: name.into(),
                 graph,

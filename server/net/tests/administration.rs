@@ -377,14 +377,13 @@ fn a_privilege_allows_what_it_says_and_no_more() {
     }
     // Privileges that others have are refused rather than widened.
     for text in [
-        "GRANT TRAVERSE ON GRAPH g TO clerk",
-        "GRANT READ {name} ON GRAPH g TO clerk",
-        "GRANT SET PROPERTY {name} ON GRAPH g TO clerk",
-        "GRANT MATCH {*} ON GRAPH g NODES Person TO clerk",
+        "GRANT MERGE {*} ON GRAPH g TO clerk",
+        "GRANT SET LABEL Person ON GRAPH g TO clerk",
+        "GRANT SCHEMA ON GRAPH g NODES Person TO clerk",
         "GRANT INDEX ON DATABASE g TO clerk",
         "GRANT ACCESS ON DATABASE g TO clerk",
         "GRANT ALL ON DBMS TO clerk",
-        "DENY WRITE ON GRAPH g TO clerk",
+        "DENY SCHEMA ON GRAPH g TO clerk",
     ] {
         fails(&mut admin, text, SYNTAX);
     }

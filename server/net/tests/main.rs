@@ -14,6 +14,7 @@ mod fixture;
 mod grpc;
 mod http;
 mod log;
+mod policies;
 mod rights;
 mod secrets;
 mod tenants;

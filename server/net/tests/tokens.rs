@@ -7,6 +7,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use retrograph_bolt::message::request::{AuthToken, NotificationFilter, Portion, Request};
 use retrograph_bolt::{Value, Version};
+use retrograph_identity::Existing;
 use retrograph_identity::{Authenticator, Directory, read_issuers};
 use retrograph_net::Access;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
@@ -226,4 +227,35 @@ fn a_token_names_the_tenant_whose_graphs_its_user_reaches() {
     directory.assign_graph("test", "main", "g").unwrap();
     directory.drop_tenant("test", "acme").unwrap();
     assert!(failure(&mut writer, "RETURN 1").is_some());
+}
+
+#[test]
+fn policies_read_the_claims_of_a_token_unless_the_user_has_the_attribute() {
+    let case = case();
+    let policy = r#"@properties("org: String") @attributes("org: String")
+        forbid (principal, action == Action::"traverse", resource)
+        unless { resource has org && principal has org && resource.org == principal.org };"#;
+    let mut writer = case.shown(case.token("staff", "zoe", &["writers"], 600));
+    writer.success();
+    writer.query("CREATE ({org: 'red'}), ({org: 'blue'}), ({org: 'blue'})");
+    case.directory
+        .create_policy("test", ("own", "g"), policy, Existing::Fail)
+        .unwrap();
+    let count = |issuer, user, organisation| {
+        let mut client = case.shown(case.token_of(issuer, user, &["readers"], 600, organisation));
+        client.success();
+        client
+            .outcome(run("MATCH (n) RETURN count(n)"))
+            .map(|rows| rows[0][0].clone())
+    };
+    for (issuer, user) in [("staff", "zoe"), ("known", "ana")] {
+        for (organisation, seen) in [(json!("red"), 1), (json!("blue"), 2), (Json::Null, 0)] {
+            assert_eq!(count(issuer, user, organisation), Ok(Value::Int(seen)));
+        }
+        assert!(count(issuer, user, json!(["red"])).is_err());
+    }
+    case.directory
+        .set_attributes("test", "ana", &[("org".into(), "red".into())].into())
+        .unwrap();
+    assert_eq!(count("known", "ana", json!("blue")), Ok(Value::Int(1)));
 }

@@ -3,8 +3,13 @@
 //! A graph and `system` have separate logs, so a member may have data that was written after a revocation, and not
 //! yet the revocation. A version of a graph is *cleared* on a member once the member has caught up with `system`
 //! after it had that version. Statements of users run only on cleared versions.
+//!
+//! A change of policies needs more, because it also hides data that was cleared before. It is acknowledged only after every
+//! member has it or the [lease](Database::RULES_LEASE) has run out, and a member whose lease has run out catches up with
+//! `system` before it reads the latest version for a user.
 
 use std::sync::Arc;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -32,9 +37,33 @@ pub(crate) struct Clearance {
     confirmed: Mutex<Option<Instant>>,
     trusts_stale_users: AtomicBool,
     is_removed: AtomicBool,
+    /// Has the other members catch up with `system`, once they can be asked.
+    spread: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
 
 impl Database {
+    /// For how long after it has caught up with `system` a member may read the latest version without doing so again.
+    pub const RULES_LEASE: Duration = CONFIRM_PERIOD.saturating_mul(2);
+
+    /// Says how it is awaited that all other members have caught up with `system`, or that their leases have run out.
+    pub fn spread_rules_by(&self, spread: impl Fn() + Send + Sync + 'static) {
+        // It is said once, by who connects the members.
+        let _ = self.clearance.spread.set(Box::new(spread));
+    }
+
+    /// Waits until no member reads the latest version of a graph by older rules than those that this member has.
+    pub fn spread_rules(&self) {
+        if let Some(spread) = self.clearance.spread.get() {
+            spread();
+        }
+    }
+
+    /// Whether this member has caught up with `system` within the [lease](Self::RULES_LEASE).
+    #[must_use]
+    pub fn has_rules_lease(&self) -> bool {
+        self.users_age().is_some_and(|age| age < Self::RULES_LEASE)
+    }
+
     /// Lets users work at this member however long ago it last reached a majority.
     pub fn trust_stale_users(&self, is_trusted: bool) {
         self.clearance

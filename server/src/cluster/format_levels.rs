@@ -11,7 +11,9 @@ use std::sync::{Arc, OnceLock};
 
 use retrograph_graph::entry::LEVEL;
 use retrograph_graph::graph::CanApply;
+use retrograph_graph::rows::meta::POLICY_FORMAT;
 
+use crate::RegistryError;
 use crate::data_dir::{DataDir, DataDirError, write_durably};
 use crate::database::{Database, DatabaseError};
 
@@ -116,6 +118,18 @@ impl Database {
             write_level(self.path(), AGREED_FILE, Some(level))?;
         }
         Ok(())
+    }
+
+    /// Keeps programs that know no policies from opening this database, on every member. Only where `system` is led.
+    ///
+    /// # Errors
+    /// A member is such a program or holds the format back, or the system graph cannot be changed.
+    pub fn require_policy_format(&self) -> Result<(), DatabaseError> {
+        match self.system.graph().require_format(POLICY_FORMAT) {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(DatabaseError::PolicyFormatHeld),
+            Err(error) => Err(RegistryError::from(error).into()),
+        }
     }
 
     /// Says how it is found out whether all members can apply the entries of a level.

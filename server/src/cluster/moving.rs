@@ -61,6 +61,7 @@ impl Database {
             let known = all.into_keys().collect();
             return Err(DatabaseError::NoSuchMember { member, known });
         }
+        self.check_holders(&info, members)?;
         let listed: Vec<_> = members.iter().map(MemberId::to_string).collect();
         let to = match listed.is_empty() {
             true => "all members".to_owned(),

@@ -39,6 +39,8 @@ pub(super) struct Answered {
     /// When that was, if it is known.
     pub time: Option<SystemTime>,
     pub valid_at: Option<SystemTime>,
+    /// The version of `system` by whose policies it was answered; 0 if none concerned the caller.
+    pub policy_epoch: u64,
     pub plan: Plan,
     /// What replay is to be given of the plan.
     pub pins: Option<Arc<[u8]>>,
@@ -164,7 +166,7 @@ impl Numbered {
             version: answered.version.0,
             system_time: self.system_time.0,
             valid_time: answered.valid_at.map(|instant| instant.0),
-            policy_epoch: 0,
+            policy_epoch: answered.policy_epoch,
             answered_at: self.answered_at,
             answer: answer.root,
             order: answered.order,

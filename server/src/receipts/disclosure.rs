@@ -12,9 +12,11 @@ use retrograph_graph::{Graph, ProvenEffect};
 use retrograph_receipt::{Claim, EffectProof, Opening, PropertyProof, sd_jwt};
 
 use super::keys::NAME;
+use super::procedures::refuse_restricted_auditor;
 use super::procedures::{Found, find, listing, sees_all};
 use super::releases::Release;
 use super::replay::ReplayError;
+use super::replay::Replayer;
 use crate::database::Database;
 use crate::procedures::text;
 
@@ -35,6 +37,7 @@ fn opening<'f>(
     let opening = found.opening.as_ref().ok_or(ReplayError::NoOpening);
     let opening = opening.map_err(|error| RuntimeError::argument(chain(&error)))?;
     if !sees_all(context) && opening.principal != context.caller.actor {
+        refuse_restricted_auditor(context)?;
         let reason = format!("`{procedure}` needs the action `audit` for answers to others");
         return Err(Refusal::Forbidden(reason).into());
     }
@@ -61,8 +64,9 @@ fn prove_row(database: &Arc<Database>) -> Procedure {
                 return Err(RuntimeError::type_error("the number of a row is an integer").into());
             };
             let number = u64::try_from(*number).unwrap_or(0);
-            let (graph, ending) = (&found.graph, &(context.ending)());
-            let proof = database.prove_row_until(graph, &found.statement, opening, number, ending);
+            let (graph, replayer) = (&found.graph, &Replayer::of(context)?);
+            let proof =
+                database.prove_row_until(graph, &found.statement, opening, number, replayer);
             (context.check)(0)?;
             let proof = proof.map_err(|error| RuntimeError::argument(chain(&error)))?;
             proof.map_or(Ok(()), |proof| {

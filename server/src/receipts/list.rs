@@ -13,7 +13,9 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_receipt::{Opening, Plan, Statement};
 
+use super::policies_in_force;
 use super::procedures::{int, listing, sees_all, unreadable};
+use super::procedures::{ledger_of, refuse_restricted_auditor};
 use super::records::LAST_RECEIPT;
 use super::releases::Release;
 use super::start_of_id;
@@ -46,6 +48,7 @@ pub(super) fn procedure(database: &Arc<Database>) -> Procedure {
             ("complete", Type::Boolean),
             ("run", Type::String),
             ("number", Type::Integer),
+            ("policies", Type::List(Box::new(Type::String))),
         ],
         Box::new(|database, context, arguments, sink| {
             let mut list = List::of(database, context, arguments)?;
@@ -70,6 +73,7 @@ impl List {
         context: &CallContext<'_>,
         arguments: &[Value],
     ) -> Result<Self, QueryError> {
+        refuse_restricted_auditor(context)?;
         let mut bounds = [[0; 16], [0xff; 16]];
         for (at, bound) in bounds.iter_mut().enumerate() {
             if let Some(time) = instant(arguments.get(at))? {
@@ -79,10 +83,7 @@ impl List {
         }
         let bounds = bounds.map(|bound| bound.min(LAST_RECEIPT));
         // With the answers that are given meanwhile it might never end.
-        let last = context
-            .read
-            .graph_for("the list of receipts")?
-            .last_statement(bounds)?;
+        let last = ledger_of(database, context)?.last_statement(bounds)?;
         Ok(Self {
             database: Arc::clone(database),
             arguments: arguments.to_vec(),
@@ -106,38 +107,31 @@ impl List {
                 tenants.get(actor).cloned(),
             )
         };
-        let own_since = self
-            .database
-            .own_since(context.read.graph_for("the list of receipts")?)
-            .map_err(failed)?;
+        let graph = ledger_of(&self.database, context)?;
+        let own_since = self.database.own_since(&graph).map_err(failed)?;
         let mut release = Release::to(context);
-        context
-            .read
-            .graph_for("the list of receipts")?
-            .statements([first, last], |stated| {
-                if bytes >= PORTION_BYTES {
-                    self.left = Some([stated.id, last]);
-                    return Ok(false);
+        graph.statements([first, last], |stated| {
+            if bytes >= PORTION_BYTES {
+                self.left = Some([stated.id, last]);
+                return Ok(false);
+            }
+            (context.check)(0)?;
+            let statement = Statement::decode(stated.public).map_err(|_| unreadable(&stated.id))?;
+            if statement.incarnation < own_since {
+                return Ok(true);
+            }
+            let opening = super::openings::kept_opening(&statement, stated.private)?;
+            let is_own = |opening: &Opening| opening.principal == context.caller.actor;
+            if sees_all(context) || opening.as_ref().is_some_and(is_own) {
+                if let Some(opening) = &opening {
+                    release.add(statement.id, opening);
                 }
-                (context.check)(0)?;
-                let statement =
-                    Statement::decode(stated.public).map_err(|_| unreadable(&stated.id))?;
-                if statement.incarnation < own_since {
-                    return Ok(true);
-                }
-                let opening = super::openings::kept_opening(&statement, stated.private)?;
-                let is_own = |opening: &Opening| opening.principal == context.caller.actor;
-                if sees_all(context) || opening.as_ref().is_some_and(is_own) {
-                    if let Some(opening) = &opening {
-                        release.add(statement.id, opening);
-                    }
-                    let row = row(&statement, opening, name);
-                    bytes +=
-                        size_of_val(&row[..]) + row.iter().map(Value::heap_bytes).sum::<usize>();
-                    rows.push(row);
-                }
-                Ok::<_, QueryError>(true)
-            })?;
+                let row = row(&statement, opening, name);
+                bytes += size_of_val(&row[..]) + row.iter().map(Value::heap_bytes).sum::<usize>();
+                rows.push(row);
+            }
+            Ok::<_, QueryError>(true)
+        })?;
         release.state(&self.database, context, ("graph.receipts", &self.arguments))?;
         Ok(rows)
     }
@@ -163,6 +157,7 @@ fn row(
     name: impl Fn(&Arc<str>) -> (Arc<str>, Option<Arc<str>>),
 ) -> Vec<Value> {
     let (mut asked, mut rows) = ([const { Value::Null }; 5], Value::Null);
+    let policies = opening.as_ref().map(policies_in_force).unwrap_or_default();
     if let Some(opening) = opening {
         let parameters = read_parameters(&opening.parameters).unwrap_or_default();
         let parameters = parameters.iter();
@@ -199,6 +194,7 @@ fn row(
         Value::Bool(statement.is_complete),
         run,
         number,
+        Value::List(policies.into_iter().map(Value::String).collect()),
     ]);
     row
 }

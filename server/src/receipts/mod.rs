@@ -19,6 +19,7 @@ mod pins;
 mod policy;
 mod procedures;
 mod queue;
+mod recorded_policy;
 mod records;
 mod releases;
 mod replay;
@@ -31,6 +32,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use retrograph_cypher::Concealed;
 use retrograph_engine::plan::corrected::SEMANTICS;
+use retrograph_engine::{Authorizer, ViewRequest};
 use retrograph_engine::{
     Engine, OpenTransaction, Parameters, QueryError, Repeats, RowSink, RunOptions, RuntimeError,
     RuntimeKind, Summary,
@@ -58,7 +60,7 @@ pub(crate) use jobs::record_builds;
 pub use jobs::{JobKind, JobState, JobStep};
 pub use openings::check_openings;
 use pins::{Pins, Trailer};
-pub use pins::{is_time_observed, is_uncommitted};
+pub use pins::{is_time_observed, is_uncommitted, policies_in_force};
 pub use policy::ReceiptPolicy;
 pub(crate) use procedures::register;
 pub use records::Recorder;
@@ -185,6 +187,12 @@ fn no_receipt(cause: &dyn std::error::Error, committed: Option<Version>) -> Quer
     .into()
 }
 
+/// The epoch of the policies that concern a caller now, for an answer that has no summary.
+fn policy_epoch(authorizer: Option<&dyn Authorizer>) -> u64 {
+    let restriction = authorizer.and_then(|it| it.view(&ViewRequest::READING).ok());
+    restriction.map_or(0, |restriction| restriction.epoch)
+}
+
 /// Where a statement runs.
 #[derive(Clone, Copy)]
 pub enum Scope<'s> {
@@ -309,6 +317,7 @@ impl Database {
                     version,
                     time: None,
                     valid_at: None,
+                    policy_epoch: policy_epoch(begun_with.authorizer.as_deref()),
                     plan: Plan::NotReplayable,
                     pins: None,
                     rows: seen.rows,
@@ -365,12 +374,18 @@ impl Database {
                 circumstances: summary.circumstances,
                 horizon,
                 database: begun_with.origin.database.clone(),
+                policy: summary
+                    .restriction
+                    .grounds
+                    .clone()
+                    .map(|grounds| (summary.restriction.present.unwrap_or(version), grounds)),
             }),
         };
         let answered = Answered {
             asked: asked(if summary.is_secret { &none } else { parameters }),
             version,
             time: summary.time,
+            policy_epoch: summary.restriction.epoch,
             // The statement is public, and an instant in the text may be a parameter that is not.
             valid_at: summary.valid_at.filter(|_| !summary.names_time),
             plan,

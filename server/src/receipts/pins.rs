@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! pins    := now(8) answers [trailer]
-//! trailer := semantics(1) flags(1) transaction clause latest last horizon database
+//! trailer := semantics(1) flags(1) transaction clause latest last horizon [present grounds] database
 //! ```
 //!
 //! The two times are zigzag differences from `now`, the versions are varints, and the name of the database is the rest.
@@ -14,6 +14,7 @@ use retrograph_engine::{Answers, Circumstances};
 use retrograph_graph::encoding::DecodeError;
 use retrograph_graph::encoding::varint::{Reader, put_i64, put_u64};
 use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_policy::Grounds;
 use retrograph_receipt::Opening;
 
 /// The time of the version is of this database's clock, and not asserted by an import.
@@ -24,6 +25,9 @@ pub(super) const UNCOMMITTED: u8 = 2;
 pub(super) const VALID_AT_ASKED: u8 = 4;
 /// The answer does not follow the plan, so `answers` is empty.
 const ANY_PLAN: u8 = 8;
+/// Policies concerned the caller. The trailer has the version whose attributes counted as the latest, and the
+/// [grounds](retrograph_policy::Grounds) of the decision with their length.
+const UNDER_POLICY: u8 = 16;
 
 pub(super) struct Pins {
     /// The start of the statement.
@@ -39,6 +43,7 @@ pub(super) struct Trailer {
     pub circumstances: Circumstances,
     pub horizon: Version,
     pub database: Option<Arc<str>>,
+    pub policy: Option<(Version, Arc<[u8]>)>,
 }
 
 impl Pins {
@@ -50,12 +55,22 @@ impl Pins {
                 trailer.circumstances,
                 if self.answers.is_none() { ANY_PLAN } else { 0 },
             );
-            out.extend([trailer.semantics, trailer.flags | any_plan]);
+            let under_policy = if trailer.policy.is_some() {
+                UNDER_POLICY
+            } else {
+                0
+            };
+            out.extend([trailer.semantics, trailer.flags | any_plan | under_policy]);
             for time in [told.transaction_us, told.clause_us] {
                 put_i64(time.wrapping_sub(self.now.0), &mut out);
             }
             for version in [told.latest, told.last, trailer.horizon] {
                 put_u64(version.0, &mut out);
+            }
+            if let Some((present, grounds)) = &trailer.policy {
+                put_u64(present.0, &mut out);
+                put_u64(grounds.len() as u64, &mut out);
+                out.extend_from_slice(grounds);
             }
             out.extend(trailer.database.as_deref().unwrap_or_default().bytes());
         }
@@ -78,9 +93,10 @@ impl Pins {
                 trailer: None,
             });
         }
+        let (semantics, flags) = (reader.u8("semantics")?, reader.u8("flags")?);
         let trailer = Trailer {
-            semantics: reader.u8("semantics")?,
-            flags: reader.u8("flags")?,
+            semantics,
+            flags,
             circumstances: Circumstances {
                 transaction_us: now
                     .0
@@ -90,6 +106,14 @@ impl Pins {
                 last: Version(reader.varint("last version")?),
             },
             horizon: Version(reader.varint("horizon")?),
+            policy: match flags & UNDER_POLICY {
+                0 => None,
+                _ => {
+                    let present = Version(reader.varint("present version")?);
+                    let length = reader.count(1, "grounds")?;
+                    Some((present, reader.take(length, "grounds")?.into()))
+                }
+            },
             database: Some(String::from_utf8_lossy(reader.rest()).into())
                 .filter(|name: &Arc<str>| !name.is_empty()),
         };
@@ -116,6 +140,19 @@ pub fn is_time_observed(opening: &Opening) -> bool {
 #[must_use]
 pub fn is_uncommitted(opening: &Opening) -> Option<bool> {
     flag_of(opening, UNCOMMITTED)
+}
+
+/// The names of the policies that concerned the caller of an opening, followed by those that `UNDER POLICY` brought in.
+#[must_use]
+pub fn policies_in_force(opening: &Opening) -> Vec<Arc<str>> {
+    let grounds = || Grounds::decode(&Pins::of(opening).ok()??.trailer?.policy?.1).ok();
+    let layers = grounds()
+        .into_iter()
+        .flat_map(|grounds| [grounds.own].into_iter().chain(grounds.past));
+    layers
+        .flat_map(|layer| layer.policies)
+        .map(|cited| cited.name)
+        .collect()
 }
 
 fn flag_of(opening: &Opening, flag: u8) -> Option<bool> {

@@ -13,11 +13,13 @@ use retrograph_engine::{
 };
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
+use retrograph_graph::GraphError;
 use retrograph_graph::ids::{ElementId, Version};
 use retrograph_graph::value::Value;
 use retrograph_receipt::{Opening, ReceiptId, Statement};
 
 use super::releases::Release;
+use super::replay::Replayer;
 use super::replay::{Difference, ReplayError, Verdict};
 use super::{ReceiptPolicy, disclosure, jobs, key_procedures, list};
 use crate::database::Database;
@@ -144,15 +146,46 @@ fn policies(database: &Arc<Database>) -> Procedure {
     )
 }
 
-/// Whether a caller may see the receipts of everybody.
+/// The graph that a procedure is called on, for its ledger. Whoever takes it has to keep hidden data from a restricted caller.
+pub(super) fn ledger_of(
+    database: &Database,
+    context: &CallContext<'_>,
+) -> Result<Arc<Graph>, QueryError> {
+    if let Ok(graph) = context.read.graph_for("the ledger") {
+        return Ok(Arc::clone(graph));
+    }
+    let groups = database.groups.lock();
+    let found = groups
+        .values()
+        .find(|group| context.read.is_of(group.graph()));
+    let gone = || RuntimeError::argument("the graph is not on this member any more");
+    Ok(Arc::clone(found.ok_or_else(gone)?.graph()))
+}
+
+/// Whether a caller may see the receipts of everybody. The questions of others may quote data that a policy hides.
 pub(super) fn sees_all(context: &CallContext<'_>) -> bool {
+    audits(context) && !context.read.is_restricted()
+}
+
+fn audits(context: &CallContext<'_>) -> bool {
     context.caller.is_auditor || !context.caller.is_confined
 }
 
+/// Refuses an auditor who is under a policy, and so cannot be shown the records of others.
+pub(super) fn refuse_restricted_auditor(context: &CallContext<'_>) -> Result<(), GraphError> {
+    match audits(context) && context.read.is_restricted() {
+        true => Err(GraphError::Restricted(
+            "auditing the receipts and jobs of others",
+        )),
+        false => Ok(()),
+    }
+}
+
 /// Refuses a procedure to those who may not audit.
-pub(super) fn may_audit(context: &CallContext<'_>, procedure: &str) -> Result<(), Refusal> {
+pub(super) fn may_audit(context: &CallContext<'_>, procedure: &str) -> Result<(), QueryError> {
+    refuse_restricted_auditor(context)?;
     let refused = || Refusal::Forbidden(format!("`{procedure}` needs the action `audit`"));
-    sees_all(context).then_some(()).ok_or_else(refused)
+    Ok(sees_all(context).then_some(()).ok_or_else(refused)?)
 }
 
 pub(super) fn int(number: u64) -> Value {
@@ -170,7 +203,7 @@ fn fetch(database: &Arc<Database>) -> Procedure {
         &[("receipt", Type::Bytes), ("opening", Type::Bytes)],
         Box::new(|database, context, arguments, sink| {
             let id = receipt_id(&text(arguments, 0))?;
-            let graph = Arc::clone(context.read.graph_for("this procedure")?);
+            let graph = ledger_of(database, context)?;
             let found = database.receipt(&graph, id);
             let found = found.map_err(|error| error.of_query(None))?;
             let Some(receipt) = found else {
@@ -210,7 +243,7 @@ fn fetch_of_commit(database: &Arc<Database>) -> Procedure {
                 return Err(RuntimeError::argument("a version is a number from 1 on").into());
             };
             let (graph, version) = (
-                context.read.graph_for("this procedure")?,
+                &ledger_of(database, context)?,
                 Version(version.cast_unsigned()),
             );
             if version > graph.latest() {
@@ -274,8 +307,14 @@ fn replay(database: &Arc<Database>) -> Procedure {
             let replayed = match &found.opening {
                 None => Err(ReplayError::NoOpening),
                 Some(opening) => {
-                    let ending = &(context.ending)();
-                    database.replay_until(&found.graph, &found.statement, opening, against, ending)
+                    let replayer = &Replayer::of(context)?;
+                    database.replay_until(
+                        &found.graph,
+                        &found.statement,
+                        opening,
+                        against,
+                        replayer,
+                    )
                 }
             };
             // A replay that was ended with this query has no verdict.
@@ -331,7 +370,7 @@ pub(super) fn find(
     opening: Option<&Value>,
 ) -> Result<Found, QueryError> {
     let id = receipt_id(&text(arguments, 0))?;
-    let graph = Arc::clone(context.read.graph_for("this procedure")?);
+    let graph = ledger_of(database, context)?;
     let leaf = graph.statement(&id.0)?.ok_or_else(|| unknown(id))?;
     let statement = Statement::decode(&leaf.public).map_err(|_| unreadable(&id.0))?;
     let opening = match opening {

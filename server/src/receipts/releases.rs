@@ -7,6 +7,7 @@ use retrograph_engine::{Parameters, QueryError};
 use retrograph_graph::value::Value;
 use retrograph_receipt::{Answer, Opening, Plan, ReceiptId, RowOrder, Secret};
 
+use super::procedures::ledger_of;
 use super::rows::Rows;
 use super::values::write_parameters;
 use super::{Answered, Asked, ReceiptError};
@@ -56,7 +57,7 @@ impl Release {
         let parameters: Parameters = keys.zip(arguments.iter().cloned()).collect();
         let kept = database.keep(Answered {
             asked: Asked {
-                graph: Arc::clone(context.read.graph_for("a receipt")?),
+                graph: ledger_of(database, context)?,
                 text: format!("CALL {procedure}({})", names.join(", ")),
                 parameters: write_parameters(&parameters),
                 principal: self.actor,
@@ -66,6 +67,7 @@ impl Release {
             version: context.read.version(),
             time: None,
             valid_at: None,
+            policy_epoch: super::policy_epoch(context.caller.authorizer.as_deref()),
             plan: Plan::NotReplayable,
             pins: None,
             rows: Rows::Hashed(answer),

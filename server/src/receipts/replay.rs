@@ -4,20 +4,24 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_cypher::Detail;
+use retrograph_engine::functions::CallContext;
 use retrograph_engine::functions::Ending;
 use retrograph_engine::plan::corrected::SEMANTICS;
 use retrograph_engine::{
     AsOf, Circumstances, Control, Drawn, Origin, Output, QueryError, RowSink, RunOptions, Source,
     Views,
 };
+use retrograph_engine::{Authorizer, ViewRequest};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
+use retrograph_graph::visibility::Visibility;
 use retrograph_graph::{CommitInfo, Graph, GraphError};
 use retrograph_ledger::Hash;
 use retrograph_receipt::{Opening, Plan, RowOrder, RowProof, Statement};
 use sha2::{Digest as _, Sha256};
 
 use super::pins::{Pins, VALID_AT_ASKED};
+use super::recorded_policy::RecordedPolicy;
 use super::rows::HashedRows;
 use super::values::read_parameters;
 use crate::database::Database;
@@ -79,9 +83,35 @@ pub enum ReplayError {
         "the receipt is of a release that answered this query differently: {0}; see the changelog"
     )]
     OtherSemantics(String),
+    /// The policies that the receipt names cannot be applied again.
+    #[error("the policies of the receipt cannot be applied: {0}")]
+    Policy(String),
     /// The query failed.
     #[error(transparent)]
     Query(#[from] QueryError),
+}
+
+/// For whom a query is run again. The default is the owner.
+#[derive(Default)]
+pub(super) struct Replayer {
+    /// What ends the run before its time.
+    ending: Ending,
+    /// What they may see today; `None` for everything. The verdict does not depend on it, but rows that are shown do.
+    visibility: Option<Arc<Visibility>>,
+}
+
+impl Replayer {
+    /// The caller of a procedure.
+    pub(super) fn of(context: &CallContext<'_>) -> Result<Self, QueryError> {
+        let authorizer = context.caller.authorizer.as_ref();
+        let restriction = authorizer
+            .map(|it| it.view(&ViewRequest::READING))
+            .transpose()?;
+        Ok(Self {
+            ending: (context.ending)(),
+            visibility: restriction.and_then(|restriction| restriction.visibility),
+        })
+    }
 }
 
 /// Rows by their bytes, each with how often it came.
@@ -122,7 +152,7 @@ impl Database {
         opening: &Opening,
         against: Option<Version>,
     ) -> Result<Replay, ReplayError> {
-        self.replay_until(graph, statement, opening, against, &Ending::default())
+        self.replay_until(graph, statement, opening, against, &Replayer::default())
     }
 
     /// The same for a procedure, whose query may be ended.
@@ -132,14 +162,14 @@ impl Database {
         statement: &Statement,
         opening: &Opening,
         against: Option<Version>,
-        ending: &Ending,
+        replayer: &Replayer,
     ) -> Result<Replay, ReplayError> {
         let not_replayable = Replay {
             verdict: Verdict::NotReplayable,
             columns: Vec::new(),
             differences: Vec::new(),
         };
-        let asking = match Asking::new(self, graph, statement, opening, ending) {
+        let asking = match Asking::new(self, graph, statement, opening, replayer) {
             Err(ReplayError::Once) => return Ok(not_replayable),
             asking => asking?,
         };
@@ -158,9 +188,18 @@ impl Database {
         let again = again?;
         let mut differences = Vec::new();
         if let Some(version) = against.map(|version| version.min(graph.latest())) {
-            let other = asking.answer(&asking.options_at(version)?, true)?;
-            differences.extend(missing(&again.rows, &other.rows, false));
-            differences.extend(missing(&other.rows, &again.rows, true));
+            let shown = |options| asking.answer(&asking.shown(options), true);
+            let visible = replayer
+                .visibility
+                .as_ref()
+                .map(|_| shown(asking.options.clone()))
+                .transpose()?;
+            let (before, other) = (
+                visible.as_ref().unwrap_or(&again),
+                shown(asking.options_at(version)?)?,
+            );
+            differences.extend(missing(&before.rows, &other.rows, false));
+            differences.extend(missing(&other.rows, &before.rows, true));
         }
         Ok(Replay {
             verdict: if fits {
@@ -185,7 +224,7 @@ impl Database {
         opening: &Opening,
         number: u64,
     ) -> Result<Option<RowProof>, ReplayError> {
-        self.prove_row_until(graph, statement, opening, number, &Ending::default())
+        self.prove_row_until(graph, statement, opening, number, &Replayer::default())
     }
 
     /// The same for a procedure, whose query may be ended.
@@ -195,13 +234,20 @@ impl Database {
         statement: &Statement,
         opening: &Opening,
         number: u64,
-        ending: &Ending,
+        replayer: &Replayer,
     ) -> Result<Option<RowProof>, ReplayError> {
-        let asking = Asking::new(self, graph, statement, opening, ending)?;
-        let proven = asking.fitting(|options| asking.proof(options, number), |(root, ..)| *root);
+        let asking = Asking::new(self, graph, statement, opening, replayer)?;
+        let proven = asking.fitting(
+            |options| asking.proof(&asking.shown(options.clone()), number),
+            |(root, ..)| *root,
+        );
         // A root that fits is a proof, whatever the clock was.
         let excuse = match proven {
             Ok((root, _, proof)) if root == statement.answer => return Ok(proof),
+            Ok(_) if replayer.visibility.is_some() => {
+                let reason = "a row is proven only if today's policies show you the whole answer";
+                return Err(ReplayError::Policy(reason.to_owned()));
+            }
             Ok((_, ref drawn, _)) => asking.excuse(Ok(drawn), false),
             Err(ref error) => asking.excuse(Err(error), false),
         };
@@ -218,6 +264,8 @@ struct Asking<'a> {
     pins: Option<Pins>,
     /// What it was run with, as far as the receipt says.
     options: RunOptions,
+    /// What gives the view in which rows may be shown, if the caller is restricted today.
+    shown: Option<Arc<dyn Authorizer>>,
 }
 
 impl<'a> Asking<'a> {
@@ -226,7 +274,7 @@ impl<'a> Asking<'a> {
         graph: &'a Arc<Graph>,
         statement: &'a Statement,
         opening: &'a Opening,
-        ending: &Ending,
+        replayer: &Replayer,
     ) -> Result<Self, ReplayError> {
         // A query that does not repeat may write, or call a procedure that does something.
         if statement.plan == Plan::NotReplayable || !statement.is_complete {
@@ -253,7 +301,18 @@ impl<'a> Asking<'a> {
                 )
             }
         };
+        let recorded = pins
+            .as_ref()
+            .and_then(|pins| pins.trailer.as_ref()?.policy.as_ref());
+        let recorded = recorded
+            .map(|(present, grounds)| RecordedPolicy::new(database, *present, grounds))
+            .transpose()?;
+        let shown = replayer
+            .visibility
+            .as_ref()
+            .map(|viewer| Arc::new(recorded.clone().unwrap_or_default().shown_to(viewer)) as _);
         let options = RunOptions {
+            authorizer: recorded.map(|recorded| Arc::new(recorded) as _),
             as_of: Some(AsOf::Version(then)),
             valid_at: statement.valid_time.map(SystemTime),
             now: Some(now),
@@ -266,8 +325,8 @@ impl<'a> Asking<'a> {
             is_anew: true,
             drops_failing_rows: true,
             is_read_only: true,
-            cancel: ending.cancel.clone(),
-            timeout: ending.timeout,
+            cancel: replayer.ending.cancel.clone(),
+            timeout: replayer.ending.timeout,
             commit: CommitInfo {
                 actor: Arc::clone(&opening.principal),
                 ..CommitInfo::default()
@@ -281,7 +340,16 @@ impl<'a> Asking<'a> {
             opening,
             pins,
             options,
+            shown,
         })
+    }
+
+    /// The options of a run whose rows are shown to the caller.
+    fn shown(&self, options: RunOptions) -> RunOptions {
+        RunOptions {
+            authorizer: self.shown.clone().or(options.authorizer),
+            ..options
+        }
     }
 
     /// Runs it as stated. An older receipt does not say which version was the latest, so if the root differs it is run

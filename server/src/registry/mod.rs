@@ -2,16 +2,17 @@
 //! transactions, so that it has versions and commits like any other.
 //!
 //! ```text
-//! (:Graph {name, group, incarnation, created, founders, members, retention, receipts, receiptsRequired, parent, forkedAt})
+//! (:Graph {name, group, incarnation, created, founders, members, residency, retention, receipts, receiptsRequired, parent, forkedAt})
 //!                                                name is unique; microseconds since 1970; with which members the group
 //!                                                began, in a cluster, until somebody chose those that are to hold it;
 //!                                                for how many microseconds history is kept, if not for ever; what share of answers is stated, and whether a query fails
 //!                                                without; from which group it was forked, and the last version of that
 //! (:DroppedGraph {name, group})                  one that was, whose files may still be there, or is not whole yet
 //! (:LastGroup {group})                           the highest group ever given: none is used again
-//! (:Member {id, address, drained})               a member of the cluster, where the others reach it, and whether it is
+//! (:Member {id, address, region, drained})       a member of the cluster, where the others reach it, and whether it is
 //!                                                to do without clients
 //! (:Role {receiptsOf})                           the groups of which all answers to its users are stated
+//! (:Policy {…}), (:FormerPolicy {…})             see the module `policies`
 //! (:LastMember {id})                             the highest id ever given
 //! ```
 
@@ -30,9 +31,10 @@ mod holders;
 mod incarnations;
 mod latest;
 pub(crate) mod list;
+pub(crate) mod policies;
 mod receipts;
 
-pub(crate) use holders::{Holders, choose_holders};
+pub(crate) use holders::{Holders, choose_holders, set_region, set_residency};
 pub(crate) use incarnations::{OwnSince, own_since, sharing_parents};
 pub(crate) use latest::Latest;
 pub(crate) use list::GraphList;
@@ -467,13 +469,14 @@ pub(crate) fn reserve(
 }
 
 /// Adds a graph that was made from another. If that is here, the new one has its history up to a version, and its retention
-/// and policy of receipts. Its receipts are those of incarnation `own_since` and later ones.
+/// and policy of receipts. It gets its access policies in the same commit. Its receipts are those of incarnation `own_since` and later ones.
 pub(crate) fn add_fork(
     engine: &Engine,
     system: &Arc<Graph>,
     info: &GraphInfo,
     origin: Option<(GroupId, Version)>,
     own_since: u64,
+    (inheritance, residency): (&policies::Inheritance, &[Arc<str>]),
     by: CommitInfo,
 ) -> Result<(), RegistryError> {
     let number =
@@ -481,7 +484,7 @@ pub(crate) fn add_fork(
     let text = "MATCH (reserved:DroppedGraph {group: $group}) DELETE reserved \
                 WITH count(*) AS reserved OPTIONAL MATCH (parent:Graph {group: $parent}) \
                 CREATE (:Graph {name: $name, group: $group, incarnation: $incarnation, ownSince: $ownSince, \
-                                created: $created, members: parent.members, parent: $parent, forkedAt: $version, \
+                                created: $created, members: parent.members, residency: $residency, parent: $parent, forkedAt: $version, \
                                 retention: parent.retention, receipts: parent.receipts, \
                                 receiptsRequired: parent.receiptsRequired}) \
                 WITH count(*) AS made MATCH (r:Role) WHERE $parent IN r.receiptsOf \
@@ -489,13 +492,21 @@ pub(crate) fn add_fork(
     let parameters = [
         ("incarnation", number(Some(info.incarnation))),
         ("ownSince", number(Some(own_since))),
+        ("residency", holders::regions_value(residency)),
         ("name", Value::String(Arc::clone(&info.name))),
         ("group", Value::Int(info.group.cast_signed())),
         ("created", Value::Int(info.created.0)),
         ("parent", number(origin.map(|(parent, _)| parent.0))),
         ("version", number(origin.map(|(_, version)| version.0))),
     ];
-    change(engine, system, by, text, parameters)
+    let text = format!("{}{text}", policies::Inheritance::GIVE);
+    change(
+        engine,
+        system,
+        by,
+        &text,
+        parameters.into_iter().chain(inheritance.parameters()),
+    )
 }
 
 /// The last version that the graphs of two groups have in common, if one was forked from the other, or both from a third.
@@ -536,7 +547,8 @@ pub(crate) fn remove(
     info: &GraphInfo,
     by: CommitInfo,
 ) -> Result<(), RegistryError> {
-    let text = "MATCH (g:Graph {name: $name}) DETACH DELETE g \
+    let text = "CALL () { MATCH (p:Policy {group: $group}) REMOVE p:Policy SET p:FormerPolicy } \
+                MATCH (g:Graph {name: $name}) DETACH DELETE g \
                 CREATE (:DroppedGraph {name: $name, group: $group}) \
                 WITH count(*) AS dropped \
                 MATCH (grant:Grant {graph: $name}) DETACH DELETE grant";
@@ -600,14 +612,16 @@ pub(crate) fn retentions(system: &Arc<Graph>) -> Result<HashMap<GroupId, i64>, R
     Ok(retentions)
 }
 
-fn change<const N: usize>(
+fn change<'p>(
     engine: &Engine,
     system: &Arc<Graph>,
     by: CommitInfo,
     text: &str,
-    parameters: [(&str, Value); N],
+    parameters: impl IntoIterator<Item = (&'p str, Value)>,
 ) -> Result<(), RegistryError> {
-    let parameters = parameters.map(|(name, value)| (name.to_owned(), value));
+    let parameters = parameters
+        .into_iter()
+        .map(|(name, value)| (name.to_owned(), value));
     let options = RunOptions {
         commit: by,
         ..RunOptions::default()
@@ -617,7 +631,7 @@ fn change<const N: usize>(
         .run(
             system,
             text,
-            &Parameters::from(parameters),
+            &Parameters::from_iter(parameters),
             &options,
             &mut found,
         )

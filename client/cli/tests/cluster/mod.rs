@@ -4,6 +4,7 @@ mod copies;
 mod history;
 mod imports;
 mod outcomes;
+mod policies;
 mod reads;
 mod receipts;
 mod rights;

@@ -10,9 +10,9 @@ use crate::cluster::{Cluster, eventually, run};
 
 const SECRETS: &str = "MATCH (s:Secret) RETURN count(s)";
 const PAST: &str = "AS OF VERSION 1 MATCH (s:Secret) RETURN count(s)";
-const PASSWORD: &str = "a long enough password";
+pub(super) const PASSWORD: &str = "a long enough password";
 
-fn administer(client: &mut Client<TcpStream>, text: &str) {
+pub(super) fn administer(client: &mut Client<TcpStream>, text: &str) {
     let mut statement = run(text, Mode::Write);
     statement.extra.database = Some("system".to_owned());
     client.ask(statement).expect("sent");
@@ -20,7 +20,7 @@ fn administer(client: &mut Client<TcpStream>, text: &str) {
 }
 
 /// A cluster with one version of data and the reader `ben`; its leader and a follower.
-fn with_reader() -> (Cluster, usize, usize) {
+pub(super) fn with_reader() -> (Cluster, usize, usize) {
     let cluster = Cluster::of_three();
     let leader = cluster.leader(0);
     cluster.query(leader, "CREATE (:Secret)").success();

@@ -12,6 +12,7 @@ impl Tickets for Giver {
     fn ticket(&self) -> Result<Arc<Ticket>, QueryError> {
         let requester = Requester {
             tenant: "t".into(),
+            quota: "t".into(),
             user: "u".into(),
             tenant_limits: Arc::default(),
             user_limits: Arc::default(),

@@ -18,6 +18,7 @@ fn terms(slots: u32) -> Terms {
 fn requester(tenant: &str, user: &str, limits: &Limits) -> Requester {
     Requester {
         tenant: tenant.into(),
+        quota: tenant.into(),
         user: user.into(),
         tenant_limits: Arc::new(limits.clone()),
         user_limits: Arc::default(),

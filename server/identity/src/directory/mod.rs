@@ -5,6 +5,8 @@
 //! transactions on the system graph, made one after the other, and name who made them.
 
 mod keys;
+mod policies;
+mod privileges;
 mod roles;
 mod tenants;
 mod users;
@@ -12,27 +14,36 @@ mod users;
 use std::sync::Arc;
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::Mutex;
+use retrograph_engine::Refusal;
 use retrograph_engine::{Collected, Output, Parameters, QueryError, RunOptions};
 use retrograph_graph::Graph;
 use retrograph_graph::ids::SystemTime;
+use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
+use retrograph_policy::PolicyError;
+use retrograph_server::StoredPolicy;
 use retrograph_server::{Database, DatabaseError};
 
 pub use keys::ApiKeyInfo;
+pub(crate) use privileges::{Privileges, command};
 pub use roles::RoleGrant;
 pub use tenants::TenantInfo;
 pub use users::{UserChanges, UserInfo};
 
 use crate::failures::FailedLogins;
+use crate::restrictions::Compiled;
 use crate::snapshot::{self, Malformed, Snapshot, User};
 use crate::{
     Action, Author, Context, EVERY_GRAPH, PasswordError, Principal, Proof, Resource, decide,
 };
 
 /// The graph that holds it all.
-const SYSTEM: &str = "system";
+pub(crate) const SYSTEM: &str = "system";
+/// What users are told by a member whose users may be out of date.
+pub const STALE_USERS: &str = "this member reaches no majority, so it cannot tell whether your \
+    rights still hold; use another member, or start this one with --trust-stale-users";
 /// What is done by a commit that records failed logins.
 pub(crate) const RECORDING: &str = "record failed logins";
 /// The longest name, in bytes.
@@ -104,6 +115,32 @@ pub enum DirectoryError {
         /// How long to wait.
         wait: Duration,
     },
+    /// A policy is wrong, or cannot be applied.
+    #[error(transparent)]
+    Policy(#[from] PolicyError),
+    /// A policy names a role or a user, and would no longer apply under another name.
+    #[error("the policy `{policy}` names `{name}`; change that policy first")]
+    NamedInPolicy {
+        /// The role or the user.
+        name: String,
+        /// The policy.
+        policy: Arc<str>,
+    },
+    /// A value that an attribute cannot have.
+    #[error(
+        "the attribute `{0}` has to be a string, an integer, a boolean, a zoned datetime, or a list of one of these"
+    )]
+    BadAttribute(String),
+    /// A quota would be shared through a third tenant.
+    #[error(
+        "the tenant `{tenant}` shares the quota of `{owner}`; a tenant cannot both use another's quota and lend its own"
+    )]
+    QuotaChain {
+        /// The tenant that uses the quota.
+        tenant: Arc<str>,
+        /// Whose it is.
+        owner: Arc<str>,
+    },
     /// The new password is the old one.
     #[error("the new password is the old one; choose another one")]
     SamePassword,
@@ -127,6 +164,9 @@ pub struct Directory {
     database: Arc<Database>,
     system: Arc<Graph>,
     latest: ArcSwap<Snapshot>,
+    /// The state that was last asked for by `UNDER POLICY`.
+    past: ArcSwapOption<Snapshot>,
+    pub(crate) compiled: Compiled,
     /// Held while that is read anew, so that one caller does it for all.
     reading: Mutex<()>,
     /// Held while the graph is changed.
@@ -144,6 +184,8 @@ impl Directory {
             database,
             system,
             latest: ArcSwap::default(),
+            past: ArcSwapOption::default(),
+            compiled: Compiled::default(),
             reading: Mutex::new(()),
             changing: Mutex::new(()),
         };
@@ -186,7 +228,39 @@ impl Directory {
     }
 
     fn read_again(&self) -> Result<Arc<Snapshot>> {
-        let version = self.system.latest();
+        let snapshot = self.read_at(self.system.latest())?;
+        self.compiled.keep_only(&snapshot.policies);
+        self.latest.store(Arc::clone(&snapshot));
+        Ok(snapshot)
+    }
+
+    /// The state at an instant; none before the first user or graph was made.
+    pub(crate) fn snapshot_at(&self, time: SystemTime) -> Result<Option<Arc<Snapshot>>> {
+        let Some(version) = self.system.reached_at(time).map_err(QueryError::from)? else {
+            return Ok(None);
+        };
+        let known = self
+            .past
+            .load_full()
+            .filter(|known| known.version == version);
+        let snapshot = known.map_or_else(|| self.read_at(version), Ok)?;
+        self.past.store(Some(Arc::clone(&snapshot)));
+        Ok(Some(snapshot))
+    }
+
+    /// Fetches the changes of users that other members have acknowledged. False if there can be none, or none can be had.
+    ///
+    /// # Errors
+    /// The users known here are then too old to decide by.
+    pub fn has_news(&self) -> std::result::Result<bool, Refusal> {
+        let has_news = self.database.is_member() && self.database.refresh_users(None);
+        match self.database.are_users_recent() {
+            true => Ok(has_news),
+            false => Err(Refusal::Undecided(STALE_USERS.to_owned())),
+        }
+    }
+
+    fn read_at(&self, version: Version) -> Result<Arc<Snapshot>> {
         let options = RunOptions {
             as_of: Some(retrograph_engine::AsOf::Version(version)),
             is_read_only: true,
@@ -201,9 +275,13 @@ impl Directory {
             &rows(snapshot::TENANT_GRANTS)?,
             &rows(&snapshot::user_limits())?,
         )?;
-        let snapshot = Arc::new(snapshot);
-        self.latest.store(Arc::clone(&snapshot));
-        Ok(snapshot)
+        let policies = StoredPolicy::all_at(&self.system, version).map_err(DatabaseError::from)?;
+        snapshot.read_rules(
+            policies,
+            &rows(snapshot::ATTRIBUTES)?,
+            &rows(snapshot::QUOTAS)?,
+        )?;
+        Ok(Arc::new(snapshot))
     }
 
     /// The tenant that owns a graph.
@@ -225,39 +303,7 @@ impl Directory {
         {
             return Ok(None);
         }
-        let snapshot = self.snapshot()?;
-        let user = snapshot.users.get(&principal.name);
-        if let Proof::Token {
-            roles: Some(roles), ..
-        } = &principal.proof
-        {
-            // A user who was made since has the name now, and a tenant that was dropped has nobody.
-            let (grants, is_operator) = snapshot.granted(roles);
-            let is_somebody = user.is_none() && snapshot.has_tenant(&principal.tenant);
-            return Ok(is_somebody.then(|| Principal {
-                grants,
-                tenant_grants: snapshot.grants_of_tenant(&principal.tenant),
-                is_operator,
-                ..principal.clone()
-            }));
-        }
-        let same = user.filter(|user| user.id == principal.id && !user.is_suspended);
-        let is_proven = match &principal.proof {
-            Proof::ApiKey(id) => snapshot.keys.contains_key(id),
-            Proof::Password | Proof::Certificate | Proof::Impersonated(_) | Proof::Token { .. } => {
-                true
-            }
-        };
-        Ok(same.filter(|_| is_proven).map(|user| {
-            let now = snapshot.principal(user, principal.expires);
-            Principal {
-                proof: principal.proof.clone(),
-                // Whoever was not recognised by a password need not change it.
-                must_change_password: now.must_change_password
-                    && principal.proof == Proof::Password,
-                ..now
-            }
-        }))
+        Ok(self.snapshot()?.refreshed(principal))
     }
 
     /// Whether somebody may act for others now.
@@ -321,19 +367,30 @@ impl Directory {
         Ok(collected.rows)
     }
 
-    fn change<const N: usize>(
+    fn change<'p>(
         &self,
         actor: impl Into<Author>,
         activity: &str,
         text: &str,
-        parameters: [(&str, Value); N],
+        parameters: impl IntoIterator<Item = (&'p str, Value)>,
     ) -> Result<()> {
-        let parameters = parameters.map(|(name, value)| (name.to_owned(), value));
+        let parameters = parameters
+            .into_iter()
+            .map(|(name, value)| (name.to_owned(), value));
         let options = RunOptions {
             commit: actor.into().commit(activity),
             ..RunOptions::default()
         };
-        self.query(text, Parameters::from(parameters), &options)?;
+        let has_policies = || {
+            self.snapshot()
+                .map(|snapshot| !snapshot.policies.is_empty())
+        };
+        let had_policies = has_policies()?;
+        self.query(text, Parameters::from_iter(parameters), &options)?;
+        // Roles, attributes and tenants decide which policies apply.
+        if activity != RECORDING && (had_policies || has_policies()?) {
+            self.database.spread_rules();
+        }
         Ok(())
     }
 }

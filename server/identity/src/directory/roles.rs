@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use retrograph_graph::value::Value;
 
+use super::policies::{PolicyChanges, check_unnamed};
+use super::privileges::{copies, of_role};
 use super::users::check_admin_remains;
 use super::{
     Directory, DirectoryError, Existing, Result, check_name, is_to_be_made, known_user, quoted,
@@ -169,7 +171,13 @@ impl Directory {
             ("name", name.into()),
             ("grants", Value::List(grants.into())),
         ];
-        self.change(actor, &activity, text, parameters)
+        let changes = PolicyChanges {
+            removed: of_role(&snapshot, name),
+            added: copy_of
+                .map(|other| copies(&snapshot, other, name))
+                .unwrap_or_default(),
+        };
+        self.change_policies(actor, &activity, &changes, text, parameters)
     }
 
     /// Gives a role another name; those who have it keep it.
@@ -182,9 +190,15 @@ impl Directory {
         own_role(&snapshot, name)?;
         check_name(to)?;
         is_to_be_made(Existing::Fail, snapshot.has_role(to), "role", to)?;
-        self.change(
+        check_unnamed(&snapshot, name)?;
+        let changes = PolicyChanges {
+            removed: of_role(&snapshot, name),
+            added: copies(&snapshot, name, to),
+        };
+        self.change_policies(
             actor,
             &format!("rename role `{name}` to `{to}`"),
+            &changes,
             "MATCH (r:Role {name: $name}) SET r.name = $to",
             [("name", name.into()), ("to", to.into())],
         )
@@ -196,12 +210,18 @@ impl Directory {
     /// There is none of the name, or it is built in.
     pub fn drop_role(&self, actor: impl Into<Author>, name: &str) -> Result<()> {
         let _changing = self.changing.lock();
-        own_role(&*self.snapshot()?, name)?;
+        let snapshot = self.snapshot()?;
+        own_role(&snapshot, name)?;
+        let changes = PolicyChanges {
+            removed: of_role(&snapshot, name),
+            added: Vec::new(),
+        };
         let text = "MATCH (r:Role {name: $name}) OPTIONAL MATCH (r)-[:GRANTS]->(g:Grant) \
                     DETACH DELETE g, r";
-        self.change(
+        self.change_policies(
             actor,
             &format!("drop role `{name}`"),
+            &changes,
             text,
             [("name", name.into())],
         )
@@ -305,7 +325,7 @@ fn known_role(snapshot: &Snapshot, name: &str) -> Result<()> {
 }
 
 /// A role that can be changed.
-fn own_role(snapshot: &Snapshot, name: &str) -> Result<()> {
+pub(super) fn own_role(snapshot: &Snapshot, name: &str) -> Result<()> {
     match built_in(name) {
         Some(_) => Err(DirectoryError::BuiltIn(name.to_owned())),
         None => known_role(snapshot, name),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_admission::Limits;
+use retrograph_admission::Requester;
 use retrograph_graph::value::Value;
 
 use super::{Directory, DirectoryError, Result, check_name, known_user};
@@ -16,6 +17,8 @@ pub struct TenantInfo {
     pub name: Arc<str>,
     /// What its users may take together.
     pub limits: Arc<Limits>,
+    /// The tenant whose limits count instead, and are shared with it.
+    pub quota_of: Option<Arc<str>>,
     /// The names of its users, sorted.
     pub users: Vec<Arc<str>>,
     /// The names of the graphs that it owns, sorted.
@@ -37,6 +40,7 @@ impl Directory {
             TenantInfo {
                 name: Arc::clone(name),
                 limits: snapshot.limits_of_tenant(name),
+                quota_of: snapshot.quota_of(name).cloned(),
                 users: users.map(|user| Arc::clone(&user.name)).collect(),
                 graphs: snapshot.graphs_of(name),
                 grants: snapshot.grants_of_tenant(name),
@@ -45,16 +49,64 @@ impl Directory {
         Ok(snapshot.tenants().iter().map(info).collect())
     }
 
-    /// The tenant of somebody as of now, what it may take, and what they may take of that.
+    /// For whom the statements of somebody run as of now, and what they may take.
     ///
     /// # Errors
     /// If the system graph cannot be read.
-    pub fn limits(&self, principal: &Principal) -> Result<(Arc<str>, Arc<Limits>, Arc<Limits>)> {
+    pub fn requester(&self, principal: &Principal) -> Result<Requester> {
         let snapshot = self.snapshot()?;
         let user = snapshot.users.get(&principal.name);
-        let tenant = Arc::clone(user.map_or(&principal.tenant, |user| &user.tenant));
-        let of_tenant = snapshot.limits_of_tenant(&tenant);
-        Ok((tenant, of_tenant, snapshot.limits_of_user(&principal.name)))
+        let tenant = user.map_or(&principal.tenant, |user| &user.tenant);
+        let quota = snapshot.quota_of(tenant).unwrap_or(tenant);
+        Ok(Requester {
+            tenant: Arc::clone(tenant),
+            quota: Arc::clone(quota),
+            user: Arc::clone(&principal.id),
+            tenant_limits: snapshot.limits_of_tenant(quota),
+            user_limits: snapshot.limits_of_user(&principal.name),
+        })
+    }
+
+    /// Has the users of a tenant count against the limits of another tenant, together with those of that one; or against
+    /// its own limits again.
+    ///
+    /// # Errors
+    /// There is no such tenant, or a quota would be shared through a third one.
+    pub fn share_quota(
+        &self,
+        actor: impl Into<Author>,
+        name: &str,
+        owner: Option<&str>,
+    ) -> Result<()> {
+        let _changing = self.changing.lock();
+        let snapshot = self.snapshot()?;
+        known_tenant(&snapshot, name)?;
+        let owner = owner.filter(|owner| *owner != name);
+        if let Some(owner) = owner {
+            known_tenant(&snapshot, owner)?;
+            let above = snapshot
+                .quota_of(owner)
+                .map(|other| (owner.into(), Arc::clone(other)));
+            if let Some((tenant, owner)) =
+                above.or_else(|| Some((borrower(&snapshot, name)?, name.into())))
+            {
+                return Err(DirectoryError::QuotaChain { tenant, owner });
+            }
+        }
+        let activity = format!(
+            "let tenant `{name}` use the quota of `{}`",
+            owner.unwrap_or(name)
+        );
+        let parameters = [
+            ("name", name.into()),
+            ("owner", owner.map_or(Value::Null, Value::from)),
+        ];
+        self.change(
+            actor,
+            &activity,
+            "MERGE (t:Tenant {name: $name}) SET t.quotaOf = $owner",
+            parameters,
+        )
     }
 
     /// Makes a tenant without users and graphs.
@@ -94,7 +146,9 @@ impl Directory {
         if name == DEFAULT_TENANT {
             return Err(DirectoryError::DefaultTenant(name.to_owned()));
         }
-        if let Some(of) = user.or(graph) {
+        let sharing =
+            borrower(&snapshot, name).map(|tenant| format!("the tenant `{tenant}` on its quota"));
+        if let Some(of) = user.or(graph).or(sharing) {
             return Err(DirectoryError::InUse {
                 tenant: name.to_owned(),
                 of,
@@ -225,6 +279,12 @@ impl Directory {
         };
         self.change(actor, &activity, text, parameters)
     }
+}
+
+/// A tenant that uses the quota of another.
+fn borrower(snapshot: &Snapshot, owner: &str) -> Option<Arc<str>> {
+    let mut tenants = snapshot.tenants().into_iter();
+    tenants.find(|tenant| snapshot.quota_of(tenant).is_some_and(|of| **of == *owner))
 }
 
 fn as_map(limits: &Limits) -> Value {

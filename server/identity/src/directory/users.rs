@@ -175,6 +175,7 @@ impl Directory {
         known_user(&snapshot, name)?;
         check_name(to)?;
         is_to_be_made(Existing::Fail, snapshot.users.contains_key(to), "user", to)?;
+        super::policies::check_unnamed(&snapshot, name)?;
         self.change(
             actor,
             &format!("rename user `{name}` to `{to}`"),

@@ -4,6 +4,7 @@ use retrograph_admission::Limits;
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
+use retrograph_graph::value::Map;
 use retrograph_graph::value::Value;
 
 use crate::{Action, Actions, Existing};
@@ -71,6 +72,13 @@ impl Arguments<'_> {
 
     pub(super) fn flag(&self, place: usize, unless_given: bool) -> Result<bool, QueryError> {
         Ok(self.optional_flag(place)?.unwrap_or(unless_given))
+    }
+
+    pub(super) fn map(&self, place: usize) -> Result<&Map, QueryError> {
+        match self.values.get(place) {
+            Some(Value::Map(map)) => Ok(map),
+            _ => Err(self.wrong(place, "a map")),
+        }
     }
 
     /// What happens to something that has the name already.

@@ -37,6 +37,7 @@ pub(super) fn entries() -> Vec<Entry> {
         .gives("users", texts())
         .gives("graphs", texts())
         .gives("grants", Type::List(Box::new(Type::Map)))
+        .gives("quotaOf", Type::String)
         .rows(|call| {
             let tenants = call.directory.tenants()?;
             Ok(tenants.into_iter().map(row).collect())
@@ -66,7 +67,18 @@ pub(super) fn entries() -> Vec<Entry> {
             let limits = call.arguments.limits(1, limits)?;
             Ok(call.directory.limit_user(call.actor(), &name, &limits)?)
         }),
-        Entry::new(Needs::ADMINISTER, "tenant.assignUser", "Moves a user to a tenant.")
+                Entry::new(Needs::ADMINISTER,
+            "tenant.shareQuota",
+            "Has the users of a tenant count against the limits of the tenant `owner`, together with its users. With null, the \
+             tenant's own limits count again.",
+        )
+        .takes("name", Type::String)
+        .takes("owner", Type::String)
+        .does(|call| {
+            let (name, owner) = (call.arguments.text(0)?, call.arguments.optional_text(1)?);
+            Ok(call.directory.share_quota(call.actor(), &name, owner.as_deref())?)
+        }),
+Entry::new(Needs::ADMINISTER, "tenant.assignUser", "Moves a user to a tenant.")
             .takes("tenant", Type::String)
             .takes("user", Type::String)
             .does(|call| {
@@ -114,6 +126,7 @@ fn row(tenant: TenantInfo) -> Vec<Value> {
         names(tenant.users),
         names(tenant.graphs),
         Value::List(grants.collect()),
+        tenant.quota_of.map_or(Value::Null, Value::String),
     ]
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use retrograph_graph::ids::SystemTime;
+use retrograph_graph::value::Value as Attribute;
 use serde_json::{Map, Value};
 
 use super::{IssuerSettings, TokenError};
@@ -23,6 +24,10 @@ impl Claims {
         claims
             .map(Self)
             .map_err(|_| TokenError::Malformed("its payload is no JSON object"))
+    }
+
+    pub(super) fn to_json(&self) -> Arc<str> {
+        Value::Object(self.0.clone()).to_string().into()
     }
 
     /// Who says they issued it.
@@ -157,5 +162,28 @@ impl Claims {
             return Err(TokenError::NoRole);
         }
         Ok(Some(mapped.into_iter().map(Arc::from).collect()))
+    }
+}
+
+/// A claim as an attribute of the principal, by its name or its path.
+pub(crate) fn attribute(json: &str, name: &str) -> Option<Attribute> {
+    Claims::read(json.as_bytes())
+        .ok()?
+        .find(name)
+        .map(converted)
+}
+
+fn converted(claim: &Value) -> Attribute {
+    match claim {
+        Value::Null => Attribute::Null,
+        Value::Bool(flag) => Attribute::Bool(*flag),
+        Value::Number(number) => number.as_i64().map_or(
+            Attribute::Float(number.as_f64().unwrap_or(f64::NAN)),
+            Attribute::Int,
+        ),
+        Value::String(text) => Attribute::string(text.as_str()),
+        Value::Array(items) => Attribute::List(items.iter().map(converted).collect()),
+        // No declared type fits, so the user is refused.
+        Value::Object(_) => Attribute::Map(Arc::default()),
     }
 }

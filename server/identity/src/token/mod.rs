@@ -17,6 +17,8 @@ mod jwk;
 mod jws;
 mod settings;
 mod store;
+
+pub(crate) use claims::attribute;
 #[cfg(test)]
 mod tests;
 
@@ -99,6 +101,8 @@ pub(crate) struct Vouched {
     pub(crate) tenant: Arc<str>,
     /// When the token ends.
     pub(crate) expires: SystemTime,
+    /// All claims, in JSON.
+    pub(crate) claims: Arc<str>,
 }
 
 struct Issuer {
@@ -163,6 +167,7 @@ impl Tokens {
             user,
             roles: claims.roles(settings)?,
             tenant: claims.tenant(settings)?,
+            claims: claims.to_json(),
             expires,
         })
     }

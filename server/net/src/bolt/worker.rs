@@ -545,7 +545,9 @@ impl Worker {
             .client
             .caller
             .acting_as(route.impersonated.as_deref())?;
-        let found = self.targets.locate(route.database.as_deref(), &identity)?;
+        let found = self
+            .targets
+            .locate_anywhere(route.database.as_deref(), &identity)?;
         let name = match &found {
             Found::Here(target) => &target.name,
             Found::Elsewhere(name) => name,

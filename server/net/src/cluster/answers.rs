@@ -47,6 +47,12 @@ impl Receive for Cluster {
                 let digested = serde_json::to_vec(&digested);
                 return Ok(digested.map_err(|error| error.to_string())?.into());
             }
+            if topic == topic::RULES {
+                let caught_up = cluster.database.catch_up(cluster.database.system_graph());
+                return caught_up
+                    .map(|_| bytes::Bytes::new())
+                    .map_err(|error| chain(&error));
+            }
             if topic == topic::STATE {
                 cluster.database.take_statements(&question)?;
                 return Ok(bytes::Bytes::new());
@@ -83,6 +89,7 @@ impl Receive for Cluster {
             let topics = [
                 topic::JOIN,
                 topic::MOVE,
+                topic::REGION,
                 topic::REMOVE,
                 topic::TRANSFER,
                 topic::DRAIN,
@@ -138,6 +145,10 @@ impl Cluster {
             topic::MOVE => {
                 let (id, address) = question.split_once(' ').ok_or("no address")?;
                 self.database.move_member(member(id)?, address)
+            }
+            topic::REGION => {
+                let (id, region) = question.split_once(' ').ok_or("no region")?;
+                self.database.note_region(member(id)?, region)
             }
             topic::REMOVE => {
                 // Older members do not say who wants it.

@@ -5,15 +5,17 @@ use std::time::Duration;
 
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
+use retrograph_identity::STALE_USERS;
 
-use super::Cluster;
+use futures_util::future::join_all;
+use retrograph_raft::Peer;
+use retrograph_server::{Database, MemberInfo};
+use tokio::time::{Instant, sleep_until, timeout_at};
+
+use super::{Cluster, topic};
 
 /// How soon what was written is cleared without a client asking for it.
 const PERIOD: Duration = Duration::from_millis(100);
-
-/// What users are told by a member whose users may be out of date.
-pub(crate) const STALE_USERS: &str = "this member reaches no majority, so it cannot tell whether your \
-    rights still hold; use another member, or start this one with --trust-stale-users";
 
 impl Cluster {
     /// Waits until a version of a graph may be read by users here.
@@ -27,6 +29,39 @@ impl Cluster {
             return Ok(());
         }
         self.with_majority(|| database.clear(graph).map_err(|_| STALE_USERS.to_owned()))
+    }
+
+    /// Catches up with `system` if the [lease](Database::RULES_LEASE) has run out, before a user reads the latest version.
+    pub(crate) fn renew_rules_lease(&self) -> Result<(), String> {
+        let database = &self.database;
+        if database.has_rules_lease() || database.trusts_stale_users() {
+            return Ok(());
+        }
+        let renewed = self.with_majority(|| {
+            database
+                .clear(database.system_graph())
+                .map_err(|_| STALE_USERS.to_owned())
+        });
+        // A graph on a few members may have a majority while `system` has none. It is then read as the past is.
+        renewed.or_else(|reason| database.has_moved_graphs().then_some(()).ok_or(reason))
+    }
+
+    /// Has all other members catch up with `system`. If one does not, its lease is waited out.
+    pub(super) fn spread_rules(&self) {
+        let end = Instant::now() + Database::RULES_LEASE;
+        let members = self.database.members().unwrap_or_default().into_iter();
+        let others = members.filter(|member| member.id != self.member);
+        let ask = |member: MemberInfo| async move {
+            let peer = Peer {
+                member: member.id,
+                address: member.address,
+            };
+            let asked = self.network.ask(&peer, topic::RULES, bytes::Bytes::new());
+            if !matches!(timeout_at(end, asked).await, Ok(Ok(_))) {
+                sleep_until(end).await;
+            }
+        };
+        self.runtime.block_on(join_all(others.map(ask)));
     }
 }
 

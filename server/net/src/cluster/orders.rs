@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::Weak;
+use std::time::Duration;
 
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
@@ -9,11 +11,16 @@ use retrograph_raft::{GroupId, MemberId};
 use retrograph_server::CopyOrder;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
 use tokio::time::timeout;
-use tracing::info;
+use tracing::{debug, info};
 
 use super::{COPY_TIME, Cluster, DIGEST_TIME, ELECTION_TIME, Located, PATIENCE, topic};
 use crate::comparison::{Digested, Question};
+
+/// How long to wait before a region is announced again.
+const ANNOUNCING_PAUSE: Duration = Duration::from_secs(1);
 
 /// Which members are to hold a graph, as one tells another.
 #[derive(Serialize, Deserialize)]
@@ -142,6 +149,21 @@ impl Cluster {
         self.ask_leader(topic::MOVE, format!("{} {address}", self.member))?;
         let noted = self.database.note_address(address);
         noted.map_err(|error| chain(&error))
+    }
+
+    /// Tells the cluster in which region this member is, in the background and until a leader has noted it.
+    pub fn announce_region(&self, region: &str) {
+        let (cluster, question) = (Weak::clone(&self.this), format!("{} {region}", self.member));
+        self.runtime.spawn(async move {
+            while let Some(cluster) = cluster.upgrade() {
+                let question = question.clone();
+                match spawn_blocking(move || cluster.ask_leader(topic::REGION, question)).await {
+                    Ok(Err(error)) => debug!(error, "the region of this member is not noted yet"),
+                    Ok(Ok(_)) | Err(_) => return,
+                }
+                sleep(ANNOUNCING_PAUSE).await;
+            }
+        });
     }
 
     /// Does what only the member can do that leads `system`, wherever that is. On a thread that may wait.

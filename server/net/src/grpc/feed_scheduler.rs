@@ -45,7 +45,7 @@ impl FeedTurns {
         let owners = [(Some(&reader.user), 1), (None, USERS_AT_ONCE)];
         Turns(owners.map(|(user, users)| {
             let known = all
-                .entry((Arc::clone(&reader.tenant), user.cloned()))
+                .entry((Arc::clone(&reader.quota), user.cloned()))
                 .or_default();
             known.upgrade().unwrap_or_else(|| {
                 let turns = Arc::new(Semaphore::new(users * self.of_user));
@@ -89,6 +89,7 @@ mod tests {
         let feeds = readers.map(|(tenant, user)| {
             all.of(&Requester {
                 tenant: tenant.into(),
+                quota: tenant.into(),
                 user: user.to_string().into(),
                 tenant_limits: Arc::default(),
                 user_limits: Arc::default(),

@@ -340,8 +340,10 @@ impl Method {
         // What is wrong with it is told by whoever answers.
         let graph = graph.unwrap_or_default();
         let named = (!graph.is_empty()).then_some(&*graph);
-        let found = Targets::new(Arc::clone(&api.shared)).locate(named, &caller.identity);
+        let found = Targets::new(Arc::clone(&api.shared)).locate_anywhere(named, &caller.identity);
         match found {
+            // Its data may not pass through this member, which refuses the call itself.
+            Ok(found) if !api.shared.database.is_in_region_of(found.graph_name()) => None,
             Ok(found) if is_for_leader || matches!(found, Found::Elsewhere(_)) => {
                 Some(Addressee::Leader(found.located()))
             }

@@ -68,6 +68,12 @@ impl Metrics {
             "Logins that failed.",
             self.failed_logins.load(Ordering::Relaxed) as f64,
         );
+        out.single(
+"retrograph_residency_refusals_total",
+Kind::Counter,
+"Requests that were refused because they would have placed or read a graph outside of its regions.",
+database.residency_refusals() as f64,
+);
         write_open(&mut out, database, open);
         write_queries(&mut out, turns);
         write_traces(&mut out, traces);

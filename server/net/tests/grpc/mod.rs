@@ -1,7 +1,7 @@
 //! The gRPC services over real sockets.
 
 mod access;
-mod call;
+pub mod call;
 mod imports;
 mod jobs;
 mod limits;

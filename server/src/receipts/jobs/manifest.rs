@@ -6,6 +6,7 @@ use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError, RuntimeError};
 use retrograph_errors::chain;
+use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 
 use super::builds::job_named;
@@ -13,6 +14,7 @@ use super::procedures::sees;
 use super::step::{JobKind, steps};
 use crate::database::Database;
 use crate::procedures::text;
+use crate::receipts::procedures::ledger_of;
 use crate::receipts::procedures::{int, listing, may_audit, sees_all};
 
 const NAME: &str = "graph.manifest";
@@ -41,23 +43,23 @@ pub(super) fn manifest(database: &Arc<Database>) -> Procedure {
             ("head", Type::String),
         ],
         Box::new(|database, context, arguments, sink| {
-            let job = text(arguments, 0);
+            let (graph, job) = (ledger_of(database, context)?, text(arguments, 0));
             let first = match arguments.get(2) {
                 Some(Value::Int(first)) => u32::try_from(*first.max(&0)).unwrap_or(u32::MAX),
                 _ => 0,
             };
             let steps = match &*text(arguments, 1) {
-                "" => of_any(context, &job, first)?,
+                "" => of_any(context, &graph, &job, first)?,
                 "import" => of_import(context, &job, first)?,
                 kind => {
                     let kind = kind.parse().map_err(RuntimeError::argument)?;
-                    of_kind(context, (kind, &job), first)?
+                    of_kind(context, &graph, (kind, &job), first)?
                 }
             };
             if steps.is_empty() {
                 return Ok(());
             }
-            let graph = Arc::clone(context.read.graph_for("a manifest")?);
+
             let head = database.latest_head(&graph);
             let Some(head) = head.map_err(|error| error.of_query(None))? else {
                 return Ok(());
@@ -85,14 +87,19 @@ pub(super) fn manifest(database: &Arc<Database>) -> Procedure {
 }
 
 /// The steps of the first kind of job that has one of a name.
-fn of_any(context: &CallContext<'_>, job: &str, first: u32) -> Result<Vec<Step>, QueryError> {
+fn of_any(
+    context: &CallContext<'_>,
+    graph: &Arc<Graph>,
+    job: &str,
+    first: u32,
+) -> Result<Vec<Step>, QueryError> {
     let mut found = match sees_all(context) {
         true => of_import(context, job, first)?,
         false => Vec::new(),
     };
     for kind in JobKind::ALL {
         if found.is_empty() {
-            found = of_kind(context, (kind, job), first)?;
+            found = of_kind(context, graph, (kind, job), first)?;
         }
     }
     if found.is_empty() {
@@ -116,10 +123,10 @@ fn of_import(context: &CallContext<'_>, job: &str, first: u32) -> Result<Vec<Ste
 
 fn of_kind(
     context: &CallContext<'_>,
+    graph: &Arc<Graph>,
     (kind, job): (JobKind, &str),
     first: u32,
 ) -> Result<Vec<Step>, QueryError> {
-    let graph = context.read.graph_for("a manifest")?;
     let job = match kind {
         JobKind::Index => job_named(graph, job),
         _ => job.to_owned(),

@@ -17,6 +17,7 @@ use super::step::{JobKind, JobState, JobStep, all_steps, last_step};
 use super::verification;
 use crate::database::Database;
 use crate::procedures::{is_true, text};
+use crate::receipts::procedures::ledger_of;
 use crate::receipts::procedures::{int, listing, sees_all};
 use crate::registry;
 
@@ -82,7 +83,7 @@ fn list(database: &Arc<Database>) -> Procedure {
         0,
         &COLUMNS,
         Box::new(|database, context, _, sink| {
-            let graph = context.read.graph_for("a job")?;
+            let graph = &ledger_of(database, context)?;
             let mut jobs = BTreeMap::new();
             all_steps(graph, |step| {
                 if sees(context, &step) {
@@ -138,7 +139,7 @@ fn record(database: &Arc<Database>) -> Procedure {
         8,
         &[("step", Type::Integer)],
         Box::new(|database, context, arguments, sink| {
-            let graph = context.read.graph_for("a job")?;
+            let graph = &ledger_of(database, context)?;
             let number = |at: usize, most: u64| match arguments.get(at) {
                 Some(Value::Int(number @ 0..)) if number.cast_unsigned() <= most => {
                     Ok(number.cast_unsigned())
@@ -183,7 +184,10 @@ fn verify(database: &Arc<Database>) -> Procedure {
             ("remark", Type::String),
         ],
         Box::new(|database, context, arguments, sink| {
-            let (graph, job) = (context.read.graph_for("a job")?, text(arguments, 0));
+            let (graph, job) = (
+                context.read.graph_for("a verification")?,
+                text(arguments, 0),
+            );
             let mut step = match last_step(graph, (JobKind::Verification, &job), 1)? {
                 None => verification::first(context, &job),
                 Some(last) => {
@@ -220,7 +224,7 @@ fn cancel(database: &Arc<Database>) -> Procedure {
         2,
         &[("step", Type::Integer)],
         Box::new(|database, context, arguments, sink| {
-            let (graph, kind) = (context.read.graph_for("a job")?, kind(arguments, 1)?);
+            let (graph, kind) = (&ledger_of(database, context)?, kind(arguments, 1)?);
             if kind == JobKind::Index {
                 return Err(RuntimeError::argument("DROP INDEX ends the build of one").into());
             }

@@ -128,7 +128,7 @@ impl Feed {
         let reading = self.reading.clone();
         let graph = &reading.target.graph;
         let mut bytes = 0;
-        api.read(&reading, text, &parameters, &mut |row, _| {
+        let summary = api.read(&reading, text, &parameters, &mut |row, _| {
             let [recorded, complete, id, before, after] = row else {
                 return Err(lost());
             };
@@ -161,6 +161,13 @@ impl Feed {
                 false => Control::Continue,
             })
         })?;
+        if let Some(read) = summary
+            .version
+            .filter(|read| messages.is_empty() && *read >= self.next)
+        {
+            // A policy hides all of these commits from the reader.
+            (self.next, self.after) = (read.next(), Value::Null);
+        }
         Ok((messages, self))
     }
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use retrograph_engine::ViewRequest;
 use retrograph_engine::plan::Access;
 use retrograph_engine::{CancelToken, RequiredPrivileges, RunOptions};
 use retrograph_errors::{ErrorCode, chain};
@@ -25,11 +26,13 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::admin::{author, database};
 use super::query::may_manage_others;
+use crate::failures;
 use crate::grpc::api::Api;
 use crate::grpc::caller::Call;
 use crate::grpc::import_source::ImportedSource;
 use crate::grpc::responses::{RequestStream, ResponseSender, cancelled};
 use crate::grpc::{status, transaction_options};
+use crate::identity::of_refusal;
 use crate::target::{Target, Terms};
 
 /// The level of entries that members have to be able to apply for a load in bulk.
@@ -185,6 +188,18 @@ impl Api {
         if target.is_past() || target.is_system() {
             let problem = "nothing can be written there";
             return Err(status::invalid("graph", problem));
+        }
+        // The loader writes past transactions, and looks for existing elements in the whole graph.
+        let restriction = options
+            .authorizer
+            .as_ref()
+            .map(|it| it.view(&ViewRequest::WRITING))
+            .transpose();
+        let restriction = restriction.map_err(|refusal| status::of(&of_refusal(&refusal)))?;
+        if restriction.is_some_and(|restriction| restriction.visibility.is_some()) {
+            return Err(status::of(&failures::of_graph(&GraphError::Restricted(
+                "an import",
+            ))));
         }
         Ok((target, options))
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use prost::Message as _;
+use retrograph_engine::Authorizer;
 use retrograph_engine::plan::Access;
 use retrograph_engine::{
     CancelToken, Consistency, Control, Effect, QueryError, Reservation, RowSink, Summary, Ticket,

@@ -1,0 +1,315 @@
+//! Decides for the statements of one user on one graph: whether they run, and what they see.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use retrograph_cypher::ast::{SchemaCommand, StatementBody};
+use retrograph_engine::plan::Access as Touches;
+use retrograph_engine::{
+    Authorizer, Refusal, RequiredPrivileges, Restriction, Rights, Shape, ViewRequest,
+};
+use retrograph_graph::clock::{Clock, MachineClock};
+
+use crate::directory::SYSTEM;
+use crate::restrictions::Asking;
+use crate::{
+    Action, CHANGE_PASSWORD, Context, Decision, Directory, DirectoryError, EVERY_GRAPH, Principal,
+    Proof, Resource, decide,
+};
+
+fn undecided(error: DirectoryError) -> Refusal {
+    Refusal::Undecided(error.to_string())
+}
+
+/// Whether a statement lists something.
+fn is_show(text: &str) -> bool {
+    let statement = retrograph_cypher::parse(text).map(|statement| statement.body);
+    matches!(statement, Ok(StatementBody::Schema(SchemaCommand::Show(_))))
+}
+
+/// The procedures that a member runs however long ago it last reached a majority.
+const WITHOUT_MAJORITY: [&str; 3] = ["cluster.members", "cluster.graphs", "backup.create"];
+
+/// Decides for one user on one graph, each time by what they may do then.
+pub struct UserAuthorizer {
+    principal: Principal,
+    directory: Arc<Directory>,
+    graph: Arc<str>,
+    /// The group of the graph, if it is known. Policies go by it, because a name may come to stand for another graph.
+    group: Option<u64>,
+    purpose: Option<Arc<str>>,
+    /// Whether something was allowed by a policy alone. If that policy is dropped, the user must not be left unrestricted.
+    has_relied_on_permit: AtomicBool,
+}
+
+impl std::fmt::Debug for UserAuthorizer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("UserAuthorizer")
+            .field("user", &self.principal.name)
+            .field("graph", &self.graph)
+            .finish_non_exhaustive()
+    }
+}
+
+impl UserAuthorizer {
+    /// Decides for a user on the graph of a name, or on [`EVERY_GRAPH`].
+    #[must_use]
+    pub fn new(principal: &Principal, directory: &Arc<Directory>, graph: Arc<str>) -> Self {
+        Self {
+            principal: principal.clone(),
+            directory: Arc::clone(directory),
+            graph,
+            group: None,
+            purpose: None,
+            has_relied_on_permit: AtomicBool::new(false),
+        }
+    }
+
+    /// The same for statements on the graph of a [group](retrograph_server::Database::group_number), with the purpose that
+    /// the user claims.
+    #[must_use]
+    pub fn for_statements(self, group: Option<u64>, purpose: Option<Arc<str>>) -> Self {
+        Self {
+            group,
+            purpose,
+            ..self
+        }
+    }
+
+    fn on(&self, graph: &str) -> Self {
+        Self::new(&self.principal, &self.directory, graph.into())
+            .for_statements(None, self.purpose.clone())
+    }
+
+    /// The user with the roles of now.
+    fn refreshed(&self, context: &Context) -> Result<Principal, Refusal> {
+        let found = self.directory.refresh(&self.principal, context.now);
+        found.map_err(undecided)?.ok_or_else(|| {
+            let name = &self.principal.name;
+            Refusal::Forbidden(match &self.principal.proof {
+                Proof::Impersonated(by) => {
+                    format!("`{}` may not act for `{name}` any more", by.name)
+                }
+                _ => format!("the user `{name}` may not log in any more"),
+            })
+        })
+    }
+
+    /// The first decision against one of some actions. To read and to write is also allowed to those whom a policy
+    /// permits it on some elements.
+    ///
+    /// # Errors
+    /// The user is gone, or it cannot be decided.
+    pub fn decide(&self, actions: &[Action]) -> Result<Decision, Refusal> {
+        let context = Context {
+            now: MachineClock.now(),
+        };
+        let principal = self.refreshed(&context)?;
+        let tenant = match &*self.graph {
+            // What is about no single graph is about the own tenant.
+            EVERY_GRAPH => Arc::clone(&principal.tenant),
+            graph => self.directory.tenant_of(graph).map_err(undecided)?,
+        };
+        let resource = Resource {
+            graph: &self.graph,
+            tenant: &tenant,
+        };
+        for action in actions {
+            match decide(&principal, *action, &resource, &context) {
+                Decision::Allow => {}
+                Decision::Deny {
+                    action: Action::Read | Action::Write,
+                    ..
+                } if self.is_permitted(*action, &context)? => {}
+                against => return Ok(against),
+            }
+        }
+        Ok(Decision::Allow)
+    }
+
+    /// Whether a policy permits reading, or writing, some elements.
+    fn is_permitted(&self, action: Action, context: &Context) -> Result<bool, Refusal> {
+        let snapshot = self.directory.snapshot().map_err(undecided)?;
+        let group = self.group.or_else(|| snapshot.group_of(&self.graph));
+        let Some(group) = group
+            .filter(|group| snapshot.name_of(*group).is_some() && snapshot.has_policies(*group))
+        else {
+            return Ok(false);
+        };
+        let decided = self
+            .directory
+            .decided(&snapshot, &self.asking(group, context))?;
+        let is_permitted = decided.permits(action);
+        self.has_relied_on_permit
+            .fetch_or(is_permitted, Ordering::Relaxed);
+        Ok(is_permitted)
+    }
+
+    fn asking(&self, group: u64, context: &Context) -> Asking<'_> {
+        Asking {
+            principal: &self.principal,
+            group,
+            purpose: self.purpose.as_ref(),
+            time: context.now,
+        }
+    }
+
+    /// Refuses a user who may not take some actions.
+    ///
+    /// # Errors
+    /// They may not, or it cannot be decided.
+    pub fn require(&self, actions: &[Action]) -> Result<(), Refusal> {
+        self.surely(|| self.decide(actions)?.into_result())
+    }
+
+    /// Decides, and once more after a refusal if a grant may not have reached this member yet.
+    fn surely(&self, decide: impl Fn() -> Result<(), Refusal>) -> Result<(), Refusal> {
+        match decide() {
+            Err(Refusal::Forbidden(_) | Refusal::ChangeCredentials(_))
+                if self.directory.has_news()? =>
+            {
+                decide()
+            }
+            decided => decided,
+        }
+    }
+
+    fn decide_text(&self, text: &str) -> Result<(), Refusal> {
+        let decision = self.decide(&[Action::Read])?;
+        let shape = match &decision {
+            Decision::Allow => return Ok(()),
+            Decision::MustChangePassword | Decision::Deny { .. } => Shape::of(text),
+            _ => return decision.into_result(),
+        };
+        match (&decision, shape) {
+            (_, Shape::Unreadable) => Ok(()),
+            (Decision::MustChangePassword, Shape::Call(name))
+                if name.eq_ignore_ascii_case(CHANGE_PASSWORD) =>
+            {
+                Ok(())
+            }
+            // What it calls or lists is decided on when it is known.
+            (Decision::Deny { .. }, Shape::Call(_)) if &*self.graph == SYSTEM => Ok(()),
+            (Decision::Deny { .. }, Shape::Other) if &*self.graph == SYSTEM && is_show(text) => {
+                Ok(())
+            }
+            (Decision::Deny { .. }, Shape::Schema) => self.decide(&[Action::Schema])?.into_result(),
+            _ => decision.into_result(),
+        }
+    }
+
+    fn decide_plan(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
+        let mut actions = match required.access {
+            Touches::Read => vec![Action::Read],
+            // What is written may hold what was read.
+            Touches::Write => vec![Action::Read, Action::Write],
+            Touches::Schema => vec![Action::Schema],
+        };
+        if required.reads_past {
+            actions.push(Action::ReadPast);
+        }
+        // Files of the server are for those who load data.
+        if required.reads_files {
+            actions.push(Action::Write);
+        }
+        let decision = self.decide(&actions)?;
+        let is_plain = actions == [Action::Read];
+        let changes_password =
+            required.needs_only_login && required.only_call == Some(CHANGE_PASSWORD);
+        let is_for_everybody = required.needs_only_login && &*self.graph == SYSTEM;
+        match decision {
+            Decision::MustChangePassword if is_plain && changes_password => Ok(()),
+            Decision::Deny { .. } if is_plain && is_for_everybody => Ok(()),
+            decision => decision.into_result(),
+        }
+    }
+}
+
+impl Authorizer for UserAuthorizer {
+    fn authorize_text(&self, text: &str) -> Result<(), Refusal> {
+        self.surely(|| self.decide_text(text))
+    }
+
+    fn authorize(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
+        // Other graphs wait for a majority before they are read. `system` does not, because operators ask there how a
+        // cluster without one is.
+        let is_for_operators = required
+            .only_call
+            .is_some_and(|name| WITHOUT_MAJORITY.contains(&name));
+        if &*self.graph == SYSTEM
+            && !(required.needs_only_login || is_for_operators)
+            && !self.directory.database().are_users_recent()
+        {
+            self.directory.has_news()?;
+        }
+        self.surely(|| self.decide_plan(required))
+    }
+
+    fn view(&self, request: &ViewRequest) -> Result<Restriction, Refusal> {
+        if &*self.graph == SYSTEM {
+            return match request.past {
+                None => Ok(Restriction::default()),
+                Some(_) => Err(Refusal::Forbidden(
+                    "the graph `system` has no policies".to_owned(),
+                )),
+            };
+        }
+        let snapshot = self.directory.snapshot().map_err(undecided)?;
+        // The policies of a graph are dropped with it, a moment before its readers are ended.
+        let group = self.group.or_else(|| snapshot.group_of(&self.graph));
+        let group = group.filter(|group| snapshot.name_of(*group).is_some());
+        let group = group.ok_or_else(|| {
+            Refusal::Undecided(format!("graph `{}` is not there any more", self.graph))
+        })?;
+        let has_relied = self.has_relied_on_permit.load(Ordering::Relaxed);
+        if !(snapshot.has_policies(group) || has_relied || request.past.is_some()) {
+            return Ok(Restriction::default());
+        }
+        let asking = self.asking(
+            group,
+            &Context {
+                now: MachineClock.now(),
+            },
+        );
+        let own = self.directory.decided(&snapshot, &asking)?;
+        match &request.past {
+            None if own.is_concerned() || has_relied => Ok(own.restriction(request.writes)),
+            None => Ok(Restriction::default()),
+            Some(past) => {
+                if past
+                    .user
+                    .as_ref()
+                    .is_some_and(|user| *user != self.principal.name)
+                {
+                    self.require(&[Action::Audit])?;
+                }
+                own.with_past(&*self.directory.decided_then(&snapshot, &asking, past)?)
+            }
+        }
+    }
+
+    fn is_restricted_on(&self, database: &str) -> bool {
+        let is_unknown = self
+            .directory
+            .snapshot()
+            .is_ok_and(|snapshot| !snapshot.has_graph(database));
+        let view = || self.on(database).view(&ViewRequest::READING);
+        !is_unknown && !view().is_ok_and(|restriction| restriction.visibility.is_none())
+    }
+
+    fn may_see(&self, database: &str) -> bool {
+        let graph = self.on(database);
+        let may = |action| matches!(graph.decide(&[action]), Ok(Decision::Allow));
+        Action::ALL.into_iter().any(may)
+    }
+
+    fn rights(&self) -> Rights {
+        let everywhere = self.on(EVERY_GRAPH);
+        let may = |action| matches!(everywhere.decide(&[action]), Ok(Decision::Allow));
+        let administers = may(Action::Admin);
+        Rights {
+            administers,
+            audits: administers || may(Action::Audit),
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! The policies that `system` keeps.
+//!
+//! ```text
+//! (:Policy {group, name, text, salt, role, effect, action, key, segment})
+//! ```
+//!
+//! A policy without a `group` is of every graph. The last five properties describe a privilege of a role. A policy that is
+//! dropped or changed stays as a `FormerPolicy`, so that receipts that name it can be replayed, also after a restore.
+
+use std::sync::Arc;
+
+use retrograph_graph::ids::Version;
+use retrograph_graph::value::Value;
+use retrograph_graph::{Graph, GraphRead};
+use retrograph_policy::Digest;
+use sha2::{Digest as _, Sha256};
+
+use super::{GROUP, NAME, RegistryError, key, nodes, property};
+
+const CURRENT: &str = "Policy";
+const FORMER: &str = "FormerPolicy";
+const KEYS: [&str; 9] = [
+    GROUP, NAME, "text", "salt", "role", "effect", "action", "key", "segment",
+];
+
+/// A policy as `system` keeps it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredPolicy {
+    /// The group of its graph; none for every graph.
+    pub group: Option<u64>,
+    /// Its name, which no other policy of the group has.
+    pub name: Arc<str>,
+    /// The Cedar text.
+    pub text: Arc<str>,
+    /// Random text that keeps the digest from revealing the policy.
+    pub salt: Arc<str>,
+    /// The privilege that it stands for. It then applies only to the users of that role.
+    pub privilege: Option<StoredPrivilege>,
+}
+
+/// A privilege in the words of its statement.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct StoredPrivilege {
+    /// The role that has it.
+    pub role: Arc<str>,
+    /// `GRANT` or `DENY`.
+    pub effect: Arc<str>,
+    /// Such as `TRAVERSE` or `READ`.
+    pub action: Arc<str>,
+    /// The property that it is about, unless it is about all or none.
+    pub key: Option<Arc<str>>,
+    /// Such as `NODES Person`.
+    pub segment: Arc<str>,
+}
+
+impl StoredPolicy {
+    /// The beginning of a statement on `system` that removes the policies `$removed` and adds the policies `$added`. Each
+    /// is a list of [values](Self::to_value).
+    pub const CHANGE: &str = "CALL () { UNWIND $removed AS old MATCH (p:Policy {name: old.name}) \
+         WHERE coalesce(p.group, -1) = coalesce(old.group, -1) REMOVE p:Policy SET p:FormerPolicy } \
+         CALL () { UNWIND $added AS new CREATE (p:Policy) SET p = new } ";
+
+    /// The policies that were in force at a version of `system`, by name.
+    ///
+    /// # Errors
+    /// The system graph cannot be read.
+    pub fn all_at(system: &Arc<Graph>, version: Version) -> Result<Vec<Self>, RegistryError> {
+        labelled(&system.read_at(version)?, CURRENT)
+    }
+
+    /// By what receipts name its text.
+    #[must_use]
+    pub fn digest(&self) -> Digest {
+        let hashed = Sha256::new().chain_update(&*self.salt).chain_update([0]);
+        hashed.chain_update(&*self.text).finalize().into()
+    }
+
+    /// Whether it is a policy of the graph of a group.
+    #[must_use]
+    pub fn is_of(&self, group: u64) -> bool {
+        self.group.is_none_or(|own| own == group)
+    }
+
+    /// The properties of its node.
+    #[must_use]
+    pub fn to_value(&self) -> Value {
+        let group = self.group.map(|group| Value::Int(group.cast_signed()));
+        let mut texts = vec![Some(&self.name), Some(&self.text), Some(&self.salt)];
+        if let Some(of) = &self.privilege {
+            texts.extend([
+                Some(&of.role),
+                Some(&of.effect),
+                Some(&of.action),
+                of.key.as_ref(),
+                Some(&of.segment),
+            ]);
+        }
+        let values = [group].into_iter().chain(
+            texts
+                .into_iter()
+                .map(|text| text.cloned().map(Value::String)),
+        );
+        Value::map(
+            KEYS.into_iter()
+                .zip(values)
+                .filter_map(|(key, value)| Some((key, value?))),
+        )
+    }
+
+    fn of_values([group, texts @ ..]: [Value; 9]) -> Option<Self> {
+        let [name, text, salt, role, effect, action, key, segment] =
+            texts.map(|value| match value {
+                Value::String(text) => Some(text),
+                _ => None,
+            });
+        Some(Self {
+            group: match group {
+                Value::Null => None,
+                Value::Int(group) => Some(group.cast_unsigned()),
+                _ => return None,
+            },
+            name: name?,
+            text: text?,
+            salt: salt?,
+            privilege: match role {
+                None => None,
+                Some(role) => Some(StoredPrivilege {
+                    role,
+                    effect: effect?,
+                    action: action?,
+                    key,
+                    segment: segment?,
+                }),
+            },
+        })
+    }
+}
+
+fn labelled(read: &GraphRead, label: &str) -> Result<Vec<StoredPolicy>, RegistryError> {
+    let keys = KEYS.map(|name| key(read, name));
+    let mut found = Vec::new();
+    for node in nodes(read, label)? {
+        let mut values = [const { Value::Null }; 9];
+        for (value, key) in values.iter_mut().zip(keys) {
+            *value = property(read, node.into(), key)?;
+        }
+        found.push(StoredPolicy::of_values(values).ok_or(RegistryError::Malformed(node))?);
+    }
+    found.sort_by(|one, other| (&one.name, one.group).cmp(&(&other.name, other.group)));
+    Ok(found)
+}
+
+/// The policies that are in force, and those that were.
+pub(crate) fn ever(system: &Arc<Graph>) -> Result<[Vec<StoredPolicy>; 2], RegistryError> {
+    let read = system.read_latest();
+    Ok([labelled(&read, CURRENT)?, labelled(&read, FORMER)?])
+}
+
+/// Where a fork or a restored graph gets its policies from.
+pub(crate) enum Inheritance {
+    /// From the graph of this group, as they are when the new graph is listed.
+    Graph(u64),
+    /// From a backup, whose graph is not here: those in force, and the former ones.
+    Backup([Vec<StoredPolicy>; 2]),
+}
+
+impl Inheritance {
+    /// The beginning of a statement that gives them to the graph of the group `$group`.
+    pub(super) const GIVE: &str = "CALL () { MATCH (old:Policy {group: $source}) CREATE (p:Policy) SET p = properties(old), p.group = $group } \
+         CALL () { UNWIND $policies AS old CREATE (p:Policy) SET p = old, p.group = $group } \
+         CALL () { UNWIND $former AS old CREATE (p:FormerPolicy) SET p = old, p.group = $group } ";
+
+    /// What a backup has for the graph of a group. Its policies on every graph become policies of that graph.
+    pub(crate) fn of_backup(system: &Arc<Graph>, group: u64) -> Result<Self, RegistryError> {
+        let [mut current, mut former] = ever(system)?;
+        current.retain(|policy| policy.is_of(group));
+        former.retain(|policy| policy.is_of(group));
+        let own = Vec::from_iter(
+            current
+                .iter()
+                .filter(|policy| policy.group.is_some())
+                .map(|policy| Arc::clone(&policy.name)),
+        );
+        for policy in &mut current {
+            if policy.group.is_none() && own.contains(&policy.name) {
+                policy.name = format!("{}.all", policy.name).into();
+            }
+        }
+        Ok(Self::Backup([current, former]))
+    }
+
+    /// Whether it brings policies that this database does not have.
+    pub(crate) fn brings_policies(&self) -> bool {
+        matches!(self, Self::Backup([current, _]) if !current.is_empty())
+    }
+
+    /// The parameters of [`Self::GIVE`].
+    pub(super) fn parameters(&self) -> [(&'static str, Value); 3] {
+        let (source, [current, former]) = match self {
+            Self::Graph(group) => (Value::Int(group.cast_signed()), &[const { Vec::new() }; 2]),
+            Self::Backup(policies) => (Value::Null, policies),
+        };
+        let list = |policies: &[StoredPolicy]| {
+            Value::List(policies.iter().map(StoredPolicy::to_value).collect())
+        };
+        [
+            ("source", source),
+            ("policies", list(current)),
+            ("former", list(former)),
+        ]
+    }
+}
