@@ -3,6 +3,7 @@
 mod import;
 mod job;
 mod key;
+mod policy;
 mod receipt;
 
 use std::path::PathBuf;
@@ -15,6 +16,7 @@ pub use import::{
 };
 pub use job::JobAction;
 pub use key::{KeyAction, TrustedArguments};
+pub use policy::{PolicyAction, WhyArguments};
 pub use receipt::{
     AuditArguments, DiscloseArguments, ManifestArguments, ManifestForm, ReceiptsAction,
     ReplayArguments, VerifyArguments, WitnessArguments,
@@ -120,6 +122,11 @@ pub enum Command {
     Key {
         #[command(subcommand)]
         action: KeyAction,
+    },
+    /// Check access policies in files, and explain what they hide
+    Policy {
+        #[command(subcommand)]
+        action: PolicyAction,
     },
     /// List, watch and cancel the long work of a server
     Job {

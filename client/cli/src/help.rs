@@ -7,7 +7,7 @@ use clap::{Command, CommandFactory as _, FromArgMatches as _};
 use crate::args::Arguments;
 
 /// The subcommands by group, the everyday ones first.
-const GROUPS: [(&str, &[&str]); 5] = [
+const GROUPS: [(&str, &[&str]); 6] = [
     (
         "Everyday commands",
         &[
@@ -21,6 +21,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "verify", "replay", "receipts", "audit", "disclose", "manifest", "key", "witness",
         ],
     ),
+    ("Access", &["policy"]),
     ("Backups", &["backup", "restore"]),
     ("Operating a server", &["config", "cluster", "job", "user"]),
 ];

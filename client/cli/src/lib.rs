@@ -22,6 +22,7 @@ mod moment;
 mod output;
 mod parameters;
 mod past;
+mod policy;
 mod progress;
 mod published;
 mod remote;
@@ -74,6 +75,7 @@ pub fn run() -> ExitCode {
             commands::disclose::disclose(&reachable(&arguments.server), &arguments)
         }
         Command::Key { action } => commands::key::run(&reachable, action),
+        Command::Policy { action } => commands::policy::run(&reachable, action),
         Command::Job { action } => commands::job::run(&reachable(action.server()), &action),
         Command::Witness(arguments) => commands::witness::witness(&arguments),
         Command::Import { source } => commands::import::run(&reachable(source.server()), source),

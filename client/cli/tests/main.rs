@@ -18,6 +18,7 @@ mod indexes;
 mod jepsen;
 mod neo4j;
 mod operating;
+mod policy;
 mod query;
 mod receipts;
 mod schema;

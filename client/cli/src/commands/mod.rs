@@ -14,6 +14,7 @@ mod job_file;
 pub mod key;
 pub mod manifest;
 pub mod past;
+pub mod policy;
 pub mod query;
 mod query_job;
 pub mod receipt;

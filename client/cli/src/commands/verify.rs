@@ -147,6 +147,8 @@ fn of_opening(
             .as_ref()
             .map(|purpose| ("purpose", purpose.to_string())),
     );
+    let policies = retrograph_server::policies_in_force(opening);
+    facts.extend((!policies.is_empty()).then(|| ("policies", policies.join(", "))));
     facts.push(("rows", opening.rows.to_string()));
     facts.push(("query", opening.text.to_string()));
     facts.push(("parameters", shown(&opening.parameters)));

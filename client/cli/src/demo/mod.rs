@@ -6,6 +6,7 @@ mod change;
 mod dice;
 mod load;
 mod names;
+mod policy;
 mod proof;
 mod story;
 mod tour;

@@ -148,7 +148,7 @@ const QUESTIONS: &[Question] = &[
 
 /// Asks the questions and prints the answers.
 pub fn take(database: Arc<Database>, data: &Path, loaded: &Loaded) -> Result<(), Failure> {
-    let mut session = Session::new(database, actor(None));
+    let mut session = Session::new(Arc::clone(&database), actor(None));
     session.use_graph(NAME)?;
     let mut text = Vec::new();
     introduce(&session, loaded, &mut text)?;
@@ -158,7 +158,8 @@ pub fn take(database: Arc<Database>, data: &Path, loaded: &Loaded) -> Result<(),
         ask(&session, &loaded.graph, number, question, &mut text)?;
         show(&text)?;
     }
-    proof::prove(&mut session, QUESTIONS.len() + 1, data)?;
+    super::policy::compare(&database, QUESTIONS.len() + 1)?;
+    proof::prove(&mut session, QUESTIONS.len() + 2, data)?;
     let data = data.display();
     show(
         format!(

@@ -1,0 +1,7 @@
+//! Trying policies out without a server: a scratch database with users, and the test files that fill it.
+
+mod sandbox;
+mod suite;
+
+pub use sandbox::Sandbox;
+pub use suite::Suite;

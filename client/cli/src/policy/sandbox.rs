@@ -1,0 +1,265 @@
+//! A database in a temporary folder, in which statements run as they would at a server whose users log in.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use retrograph_cypher::ast::{AdministrationCommand, NameOrParameter, PolicyChange, StatementBody};
+use retrograph_cypher::ast::{ExpressionKind, Literal};
+use retrograph_cypher::split_statements;
+use retrograph_engine::{Collected, Origin, Parameters, QueryError, RunOptions};
+use retrograph_graph::Graph;
+use retrograph_identity::{
+    Authenticator, Directory, DirectoryError, EVERY_GRAPH, Existing, UserAuthorizer, procedures,
+};
+use retrograph_policy::Policy;
+use retrograph_server::{Database, DatabaseError, OpenOptions};
+use tempfile::TempDir;
+
+use crate::evidence::read_text;
+use crate::failure::{Failure, Kind, chain};
+
+/// Who is recorded with the changes.
+const ACTOR: &str = "sandbox";
+
+/// See the module.
+pub struct Sandbox {
+    authenticator: Arc<Authenticator>,
+    graph: Arc<Graph>,
+    name: Arc<str>,
+    // It is removed after the database is closed.
+    _folder: TempDir,
+}
+
+impl From<DirectoryError> for Failure {
+    fn from(error: DirectoryError) -> Self {
+        Self::new(chain(&error))
+    }
+}
+
+impl Sandbox {
+    /// An empty database with one graph.
+    pub fn new(graph: &str) -> Result<Self, Failure> {
+        let folder = tempfile::tempdir().map_err(no_folder)?;
+        let database = Database::open(&folder.path().join("data"), OpenOptions::creating())?;
+        database.create_graph(graph)?;
+        Self::around(database, graph, folder)
+    }
+
+    /// A copy of a database, which shares its files.
+    pub fn copy_of(original: &Database, graph: &str) -> Result<Self, Failure> {
+        let folder = tempfile::Builder::new()
+            .prefix(".sandbox")
+            .tempdir_in(original.path())
+            .map_err(no_folder)?;
+        let data = folder.path().join("data");
+        original.back_up(&data)?;
+        Self::around(
+            Database::open(&data, OpenOptions::default())?,
+            graph,
+            folder,
+        )
+    }
+
+    fn around(database: Arc<Database>, name: &str, folder: TempDir) -> Result<Self, Failure> {
+        let directory = Arc::new(Directory::open(Arc::clone(&database))?);
+        let authenticator =
+            Authenticator::new(directory).map_err(|error| Failure::new(chain(&error)))?;
+        let authenticator = Arc::new(authenticator);
+        for procedure in procedures(&authenticator) {
+            database.engine().register_procedure(procedure);
+        }
+        Ok(Self {
+            graph: database.graph(name)?,
+            name: name.into(),
+            authenticator,
+            _folder: folder,
+        })
+    }
+
+    fn directory(&self) -> &Arc<Directory> {
+        self.authenticator.directory()
+    }
+
+    /// The database.
+    pub fn database(&self) -> &Database {
+        self.directory().database()
+    }
+
+    /// Runs a statement as the owner.
+    pub fn run(&self, text: &str, parameters: &Parameters) -> Result<Collected, QueryError> {
+        let mut rows = Collected::default();
+        self.database().engine().run(
+            &self.graph,
+            text,
+            parameters,
+            &RunOptions::default(),
+            &mut rows,
+        )?;
+        Ok(rows)
+    }
+
+    /// Runs a statement as a user, and takes back what it has written.
+    pub fn ask(
+        &self,
+        user: &str,
+        purpose: Option<&str>,
+        text: &str,
+    ) -> Result<Result<Collected, QueryError>, Failure> {
+        let principal = self.directory().principal(user)?;
+        let principal = principal
+            .ok_or_else(|| Failure::of(Kind::Usage, format!("there is no user `{user}`")))?;
+        let authorizer = UserAuthorizer::new(&principal, self.directory(), Arc::clone(&self.name));
+        let options = RunOptions {
+            authorizer: Some(Arc::new(
+                authorizer.for_statements(None, purpose.map(Arc::from)),
+            )),
+            origin: Origin {
+                user: Some(user.into()),
+                database: Some(Arc::clone(&self.name)),
+                ..Origin::default()
+            },
+            ..RunOptions::default()
+        };
+        let (engine, mut rows) = (self.database().engine(), Collected::default());
+        let ran = engine.begin(&self.graph, options.clone());
+        let ran = ran.and_then(|transaction| {
+            engine.run_in(&transaction, text, &Parameters::new(), &options, &mut rows)
+        });
+        Ok(ran.map(|_| rows))
+    }
+
+    /// Makes a user with some roles, and those of the roles that are not there.
+    pub fn add_user(&self, name: &str, roles: &[String]) -> Result<(), Failure> {
+        self.directory()
+            .make_user(ACTOR, name, &Default::default(), Existing::Replace)?;
+        for role in roles {
+            self.add_role(role)?;
+            self.directory().assign(ACTOR, name, role)?;
+        }
+        Ok(())
+    }
+
+    fn add_role(&self, name: &str) -> Result<(), Failure> {
+        Ok(self
+            .directory()
+            .make_role(ACTOR, name, None, Existing::Keep)?)
+    }
+
+    /// Applies a policy in Cedar, which is named after its file, or a script. `may_add` says which of the roles that it names
+    /// are made if they are not there; graphs always are. Returns the number of statements.
+    pub fn apply(&self, path: &Path, may_add: &dyn Fn(&str) -> bool) -> Result<usize, Failure> {
+        let (text, shown) = (read_text(path)?, path.display().to_string());
+        match path.extension().and_then(|extension| extension.to_str()) {
+            Some("cedar") => {
+                let name = path.file_stem().unwrap_or_default().to_string_lossy();
+                let in_file =
+                    |failure: Failure| Failure::new(format!("{shown}: {}", failure.reason()));
+                self.add_named(&roles_in(&text), &[], may_add)
+                    .map_err(in_file)?;
+                let created = self.directory().create_policy(
+                    ACTOR,
+                    (&name, &self.name),
+                    &text,
+                    Existing::Fail,
+                );
+                created.map(|()| 1).map_err(|error| in_file(error.into()))
+            }
+            Some("cypher") => self.script(&text, &shown, may_add),
+            _ => Err(Failure::of(
+                Kind::Usage,
+                format!("{shown} is neither a .cedar file nor a .cypher file"),
+            )),
+        }
+    }
+
+    /// Runs the statements of a script as the owner; see [`Self::apply`].
+    pub fn script(
+        &self,
+        script: &str,
+        shown: &str,
+        may_add: &dyn Fn(&str) -> bool,
+    ) -> Result<usize, Failure> {
+        let statements = split_statements(script);
+        for statement in &statements {
+            // With the lines before it left blank, errors have their places in the file.
+            let before = &script[..statement.as_ptr().addr() - script.as_ptr().addr()];
+            let line = before.matches('\n').count();
+            let text = "\n".repeat(line) + statement;
+            let (roles, graphs) = named_in(&text);
+            self.add_named(&roles, &graphs, may_add)?;
+            let failed = |error| {
+                Failure::query(&error, &text, shown)
+                    .of_statement(|| format!("{shown}, line {}", line + 1))
+            };
+            self.run(&text, &Parameters::new()).map_err(failed)?;
+        }
+        Ok(statements.len())
+    }
+
+    fn add_named(
+        &self,
+        roles: &[String],
+        graphs: &[String],
+        may_add: &dyn Fn(&str) -> bool,
+    ) -> Result<(), Failure> {
+        for graph in graphs.iter().filter(|graph| *graph != EVERY_GRAPH) {
+            match self.database().create_graph(graph) {
+                Ok(_) | Err(DatabaseError::GraphExists { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        roles
+            .iter()
+            .filter(|role| may_add(role))
+            .try_for_each(|role| self.add_role(role))
+    }
+}
+
+fn no_folder(error: std::io::Error) -> Failure {
+    Failure::of(
+        Kind::Data,
+        format!("cannot make a temporary folder: {error}"),
+    )
+}
+
+/// The roles that a Cedar text names. What is wrong with it is told when it is applied.
+fn roles_in(cedar: &str) -> Vec<String> {
+    Vec::from_iter(
+        Policy::parse("", cedar)
+            .map(|policy| policy.roles())
+            .unwrap_or_default(),
+    )
+}
+
+/// The roles and the graphs that a statement about access names.
+fn named_in(text: &str) -> (Vec<String>, Vec<String>) {
+    let written = |names: &[NameOrParameter]| {
+        let name = |name: &NameOrParameter| match name {
+            NameOrParameter::Name(name) => Some(name.to_string()),
+            NameOrParameter::Parameter(_) => None,
+        };
+        names.iter().filter_map(name).collect()
+    };
+    let Ok(StatementBody::Administration(statement)) =
+        retrograph_cypher::parse(text).map(|statement| statement.body)
+    else {
+        return Default::default();
+    };
+    match statement.command {
+        AdministrationCommand::Grant(grant) => (written(&grant.roles), Vec::new()),
+        AdministrationCommand::ElementPrivilege(privilege) => {
+            (written(&privilege.roles), written(&privilege.graphs))
+        }
+        AdministrationCommand::Policy(policy) => {
+            let roles = match policy.change {
+                PolicyChange::Create(_, text) | PolicyChange::Alter(text) => match text.kind {
+                    ExpressionKind::Literal(Literal::String(cedar)) => roles_in(&cedar),
+                    _ => Vec::new(),
+                },
+                PolicyChange::Drop { .. } => Vec::new(),
+            };
+            (roles, written(policy.graph.as_slice()))
+        }
+        _ => Default::default(),
+    }
+}
