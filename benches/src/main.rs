@@ -36,6 +36,7 @@ enum Benchmark {
     History(suites::history::Settings),
     Kinds(suites::kinds::Settings),
     Lengths(suites::lengths::Settings),
+    Policies(suites::policies::Settings),
     Repeats(suites::repeats::Settings),
     Transfers(suites::transfers::Settings),
 }
@@ -62,6 +63,7 @@ fn main() -> anyhow::Result<()> {
         Benchmark::History(settings) => suites::history::run(&settings),
         Benchmark::Kinds(settings) => suites::kinds::run(&settings),
         Benchmark::Lengths(settings) => suites::lengths::run(&settings),
+        Benchmark::Policies(settings) => suites::policies::run(&settings),
         Benchmark::Repeats(settings) => suites::repeats::run(&settings),
         Benchmark::Transfers(settings) => suites::transfers::run(&settings),
     }

@@ -7,5 +7,6 @@ pub mod hierarchies;
 pub mod history;
 pub mod kinds;
 pub mod lengths;
+pub mod policies;
 pub mod repeats;
 pub mod transfers;
