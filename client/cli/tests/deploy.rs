@@ -138,15 +138,26 @@ fn the_unit_starts_the_server_and_locks_it_up() {
     assert_eq!(command("ExecStart="), "serve --config FILE");
     assert_eq!(command("ExecStartPre="), "config check --config FILE");
     for line in [
-        "DynamicUser=yes",
+        "User=retrograph",
+        "Group=retrograph",
         "StateDirectory=retrograph",
+        "ReadWritePaths=-/var/backups/retrograph",
         "NoNewPrivileges=yes",
+        "PrivateTmp=yes",
+        "ProtectHome=yes",
         "ProtectSystem=strict",
+        "RemoveIPC=yes",
+        "RestrictSUIDSGID=yes",
         "CapabilityBoundingSet=",
         "SystemCallFilter=@system-service",
     ] {
         assert!(unit.lines().any(|found| found == line), "{line}");
     }
-    // The configuration puts data where the unit may write.
-    assert!(read("retrograph.toml").contains("data = \"/var/lib/retrograph\""));
+    // The user exists while the service is stopped, so that root's commands can act as that user.
+    assert!(!unit.contains("DynamicUser="));
+    assert!(read("systemd/retrograph.sysusers").contains("\nu retrograph - "));
+    // The configuration puts data and backups where the unit may write.
+    let configuration = read("retrograph.toml");
+    assert!(configuration.contains("data = \"/var/lib/retrograph\""));
+    assert!(configuration.contains("repository = \"file:///var/backups/retrograph/"));
 }
