@@ -16,7 +16,8 @@
 # The password of the first user, unless the directory had users:
 #   kubectl exec retrograph-0 -- cat /var/lib/retrograph/data/admin.credential
 #
-# A member whose volume is lost joins as a new one; the lost one keeps its vote until `retrograph cluster remove`.
+# A pod whose volume is lost waits in `Init`, because the lost member still has its address. The log of its container
+# `join` names that member. Once you have run `retrograph cluster remove` for it, the pod joins as a new member.
 # More: docs/operations/cluster.md.
 apiVersion: v1
 kind: ConfigMap
