@@ -11,10 +11,11 @@
 # The password of the first user: docker exec CONTAINER cat /var/lib/retrograph/data/admin.credential
 FROM rust:1.94-bookworm AS build
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends clang libjemalloc-dev liblz4-dev libzstd-dev \
+ && apt-get install --yes --no-install-recommends clang libjemalloc-dev liblz4-dev libzstd-dev python3 \
  && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY . .
+RUN scripts/notices.py THIRD-PARTY-NOTICES
 RUN scripts/rocksdb.sh && cargo build --release --locked --package retrograph-cli
 
 FROM debian:bookworm-slim
@@ -23,6 +24,7 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --system --uid 10001 --home-dir /var/lib/retrograph --create-home retrograph
 COPY --from=build /src/target/release/retrograph /usr/local/bin/retrograph
+COPY --from=build /src/LICENSE /src/THIRD-PARTY-NOTICES /usr/share/doc/retrograph/
 USER 10001:10001
 ENV RETROGRAPH_DATA=/var/lib/retrograph/data \
     RETROGRAPH_HTTP_LISTEN=127.0.0.1:7474

@@ -12,6 +12,8 @@ command -v dpkg-deb >/dev/null || { echo "package: dpkg-deb is missing (install 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+notices=$work/THIRD-PARTY-NOTICES
+scripts/notices.py --static "$notices"
 program=$(scripts/static.sh)/retrograph
 
 version=$("$program" --version | cut -d ' ' -f 2)
@@ -20,13 +22,14 @@ architecture=$(dpkg --print-architecture)
 name=retrograph-$version-linux-$architecture
 mkdir "$work/$name"
 install -m 0755 "$program" "$work/$name/retrograph"
-install -m 0644 LICENSE README.md deploy/retrograph.toml deploy/systemd/retrograph.{service,sysusers} "$work/$name"
+install -m 0644 LICENSE "$notices" README.md deploy/retrograph.toml deploy/systemd/retrograph.{service,sysusers} "$work/$name"
 tar -C "$work" --owner=0 --group=0 -czf "$out/$name.tar.gz" "$name"
 
 package=$work/package
 install -D -m 0755 "$program" "$package/usr/bin/retrograph"
 install -D -m 0644 deploy/retrograph.toml "$package/etc/retrograph/retrograph.toml"
 install -D -m 0644 LICENSE "$package/usr/share/doc/retrograph/copyright"
+install -m 0644 "$notices" "$package/usr/share/doc/retrograph"
 install -D -m 0644 deploy/systemd/retrograph.sysusers "$package/usr/lib/sysusers.d/retrograph.conf"
 mkdir -p "$package/lib/systemd/system" "$package/DEBIAN"
 grep -v '^# Put the program at' deploy/systemd/retrograph.service | sed 's|/usr/local/bin|/usr/bin|' \
