@@ -60,10 +60,10 @@ become() {
 
 # start NUMBER: serves a member, and waits until it listens.
 start() {
-  local number=$1 log=$directory/$1.log http=127.0.0.1:$((port + 5 + $1))
+  local number=$1 log=$directory/$1.log bolt=127.0.0.1:$((port + $1 - 1)) http=127.0.0.1:$((port + 5 + $1))
   # In a process group of its own, so that Ctrl-C is for this script alone.
   set -m
-  "$binary" serve --data "$directory/$number" --listen "127.0.0.1:$((port + number - 1))" \
+  RETROGRAPH_BOLT_ADVERTISE=$bolt "$binary" serve --data "$directory/$number" --listen "$bolt" \
     --http-listen "$http" --http-metrics "$http" </dev/null >"$log" 2>&1 &
   set +m
   members[$number]=$!

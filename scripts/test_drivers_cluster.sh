@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs the examples of the drivers through a cluster of three members on this machine, and kills the one that leads while
 # each of them runs. Meanwhile every driver makes payments: those that it was told are certain have to be at every member in
-# the end, once. What cannot be installed here is reported as skipped (scripts/skips.sh), never as passed.
+# the end, once. Those of the Python driver also have to go on while the leader is paused. What cannot be installed here is
+# reported as skipped (scripts/skips.sh), never as passed.
 #
 #   scripts/test_drivers_cluster.sh path/to/retrograph [python javascript go java rust]
 #
@@ -20,8 +21,11 @@ members=$data/members
 # The processes that make payments, by name; and the examples to run, as text for the shell.
 declare -A payers=()
 examples=()
+# The process of the member that is paused, if any.
+paused=
 
 finish() {
+  [ -z "$paused" ] || kill -CONT "$paused" 2>/dev/null || true
   rm -f "$data/is-open"
   kill "$cluster" "${payers[@]}" 2>/dev/null || true
   wait
@@ -132,6 +136,32 @@ survive() {
   result "$name" failed
 }
 
+# has_paid NAME COUNT: whether so many of its payments are certain.
+has_paid() { (($(wc -l <"$data/$1.certain") >= $2)); }
+
+# outlast_pause NAME: passes if its payments go on while the leader is stopped, which keeps its connections open and silent.
+outlast_pause() {
+  local name=$1 leader before deadline=$((SECONDS + 240)) outcome=failed
+  await is_settled
+  # The driver has to be connected to the present leader: its timeout for silence does not apply to a new connection.
+  await has_paid "$name" $(($(wc -l <"$data/$name.certain") + 20))
+  leader=$(leader_by 1)
+  echo "== $name, payments while member $leader is paused"
+  paused=$(<"$members/$leader/LOCK")
+  kill -STOP "$paused"
+  await is_led_by_another $((leader % 3 + 1)) "$leader"
+  before=$(wc -l <"$data/$name.certain")
+  while [ "$outcome" = failed ] && ((SECONDS < deadline)) && kill -0 "${payers[$name]}" 2>/dev/null; do
+    sleep 0.2
+    ! has_paid "$name" $((before + 5)) || outcome=passed
+  done
+  kill -CONT "$paused"
+  paused=
+  [ "$outcome" = passed ] || cat "$data/$name.log" >&2
+  result "$name, paused leader" "$outcome"
+  await is_settled
+}
+
 python() {
   toolchain python python3 && environment python || return 0
   local run=("$work/python/bin/python" -u)
@@ -206,6 +236,7 @@ each_language "$@"
 for example in "${examples[@]}"; do
   eval "survive $example"
 done
+[ -z "${payers[python]:-}" ] || outlast_pause python
 judge
 printf 'drivers: %s\n' "${summary[@]}"
 exit "$failed"
