@@ -48,9 +48,12 @@ struct Key {
 #[derive(Default)]
 pub(crate) struct Decisions(RwLock<HashMap<Key, Arc<Decided>>>);
 
-/// Validated policies by their names and digests.
+/// The name and the digest of a policy.
+type PolicyKey = (Arc<str>, Digest);
+
+/// Validated policies.
 #[derive(Default)]
-pub(crate) struct Compiled(Mutex<HashMap<(Arc<str>, Digest), Arc<Policy>>>);
+pub(crate) struct Compiled(Mutex<HashMap<PolicyKey, Arc<Policy>>>);
 
 impl Compiled {
     pub(crate) fn of(&self, stored: &StoredPolicy) -> Result<Arc<Policy>, PolicyError> {

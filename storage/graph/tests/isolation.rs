@@ -946,6 +946,6 @@ fn a_required_format_is_stored_so_that_older_programs_refuse_the_store() {
     assert!(graph.require_format(POLICY_FORMAT).unwrap());
     assert_eq!(format(), format_value(POLICY_FORMAT));
     graph
-        .verify_all_but_commits(&|| Ok::<_, retrograph_graph::GraphError>(()))
+        .verify_all_but_commits(&|| Ok::<_, GraphError>(()))
         .unwrap();
 }

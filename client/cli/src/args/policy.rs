@@ -36,7 +36,7 @@ pub enum PolicyAction {
     #[command(
         after_help = "Example: retrograph policy why harbor --query 'MATCH (a:Account {id: \"A-1177\"}) RETURN a' --for ana"
     )]
-    Why(WhyArguments),
+    Why(Box<WhyArguments>),
 }
 
 /// `retrograph policy why`

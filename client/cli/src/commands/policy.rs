@@ -18,7 +18,7 @@ pub fn run(place: &dyn Fn(&ServerArguments) -> Place, action: PolicyAction) -> R
     match action {
         PolicyAction::Validate { files, output } => validate(&files, output),
         PolicyAction::Test { files, output } => test(&files, output),
-        PolicyAction::Why(arguments) => why(place, arguments),
+        PolicyAction::Why(arguments) => why(place, *arguments),
     }
 }
 
