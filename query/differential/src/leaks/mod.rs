@@ -14,7 +14,9 @@ pub use plant::Plant;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
+use retrograph_engine::QueryError;
 use retrograph_engine::output::element_id;
 use retrograph_engine::{
     Authorizer, Collected, Counters, Engine, EngineSettings, Refusal, RequiredPrivileges, Rights,
@@ -30,6 +32,9 @@ use crate::answer::Lists;
 use crate::generate::{Generator, parameters};
 use crate::run::{QUERIES_PER_WORLD, Settings, past, range_query, some_rules};
 use crate::world::{World, engine_row};
+
+/// Some generated patterns have more paths than can be listed. They are given up after this time.
+const TIME_MAX: Duration = Duration::from_secs(2);
 
 /// A statement whose outcome depends on hidden data.
 #[derive(Clone, Debug)]
@@ -77,6 +82,8 @@ pub struct Report {
     pub restricted: u64,
     /// How many writes met the generic conflict.
     pub conflicts: u64,
+    /// The statements that took too long to be compared.
+    pub given_up: Vec<String>,
     /// The leaks.
     pub leaks: Vec<Leak>,
 }
@@ -87,8 +94,12 @@ impl fmt::Display for Report {
             queries,
             restricted,
             conflicts,
+            given_up,
             leaks,
         } = self;
+        given_up
+            .iter()
+            .try_for_each(|text| writeln!(f, "too slow to compare: {text}"))?;
         leaks.iter().try_for_each(|leak| writeln!(f, "{leak}"))?;
         write!(
             f,
@@ -149,6 +160,7 @@ struct Outcome {
     errors: Vec<String>,
     /// The warnings and the plans.
     remarks: Vec<String>,
+    is_given_up: bool,
 }
 
 impl Outcome {
@@ -180,6 +192,7 @@ fn outcome(
     let (options, given) = (
         RunOptions {
             authorizer,
+            timeout: Some(TIME_MAX),
             ..RunOptions::default()
         },
         parameters(),
@@ -201,6 +214,7 @@ fn outcome(
         let summary = match result {
             Ok(summary) => summary,
             Err(error) => {
+                outcome.is_given_up |= matches!(error, QueryError::TimedOut { .. });
                 outcome.errors.push(format!("error: {error}"));
                 continue;
             }
@@ -338,6 +352,10 @@ pub fn run(settings: Settings, plant: Option<Plant>) -> anyhow::Result<Report> {
             );
             let ask = |copy, policy| outcome(copy, rules, policy, &statements);
             let outcomes = [ask(&whole, Some(policy))?, ask(&twin, Some(policy))?];
+            if outcomes.iter().any(|outcome| outcome.is_given_up) {
+                report.given_up.push(statements.join("; "));
+                continue;
+            }
             report.queries += 1;
             if statements.len() == 1 {
                 report.restricted += u64::from(ask(&whole, None)?.rows != ask(&twin, None)?.rows);
