@@ -9,6 +9,7 @@
 //! Everything on the left exists on a leader only. Apply and views exist on every member. The rows are those of
 //! a [`Replica`], which can be exchanged for a newer one while the graph is in use.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -57,6 +58,8 @@ pub struct GraphOptions {
     pub can_apply: Option<CanApply>,
     /// How long a commit whose leadership ends under it waits for the next one, which tells whether it took place.
     pub outcome_patience: Duration,
+    /// While this is set, the files of bulk loads are written to the log even if no other member needs them.
+    pub is_log_archived: Arc<AtomicBool>,
 }
 
 /// By how much another member's clock may be ahead of this one's, in microseconds.
@@ -106,6 +109,7 @@ impl Default for GraphOptions {
             closer: None,
             can_apply: None,
             outcome_patience: Duration::ZERO,
+            is_log_archived: Arc::default(),
         }
     }
 }
@@ -525,6 +529,28 @@ impl Graph {
     #[must_use]
     pub fn ledger_root(&self) -> (u64, Hash) {
         self.replica.load().machine.lock().ledger_root()
+    }
+
+    /// How far the log has been applied, with the size and the root of the ledger at that very entry.
+    #[must_use]
+    pub fn position(&self) -> (Applied, u64, Hash) {
+        let replica = self.replica();
+        let machine = replica.machine.lock();
+        let (leaves, root) = machine.ledger_root();
+        (machine.applied(), leaves, root)
+    }
+
+    /// Copies the rows into a directory, as they are between two entries, and opens the copy. Only bulk loads wait for it.
+    ///
+    /// # Errors
+    /// The copy cannot be written.
+    pub fn checkpoint(&self, directory: &std::path::Path) -> Result<Self, GraphError> {
+        let replica = self.replica();
+        let copy = {
+            let _no_bulk_batch = replica.ingesting.lock();
+            replica.store.checkpoint(directory)?
+        };
+        Self::open(copy, GraphOptions::default())
     }
 
     /// A reader of the ledger, for proofs.

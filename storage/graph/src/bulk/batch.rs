@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use retrograph_ledger::Hash;
@@ -175,7 +176,8 @@ impl Batch {
             let (effect_count, effects_root) = self.root()?;
             let plan = self.plan(&tokens, &written)?;
             files.extend(written.into_iter().map(|(file, _)| file));
-            let contents = match leader.log.is_shared() {
+            let is_archived = graph.options.is_log_archived.load(Ordering::Relaxed);
+            let contents = match leader.log.is_shared() || is_archived {
                 true => contents(&files)?,
                 false => Vec::new(),
             };

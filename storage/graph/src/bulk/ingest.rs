@@ -202,6 +202,7 @@ impl Replica {
         self.note_batch();
         // Files are durable when they are taken over. Whatever else is in the store must be durable
         // before, or a crash would leave rows of this entry beside a state long before it.
+        let ingesting = self.ingesting.lock();
         self.store.flush()?;
         self.begin_writing(version);
         self.store.ingest(&files)?;
@@ -218,6 +219,7 @@ impl Replica {
         };
         self.finish_commit(machine, batch, kind, header, outcome)?;
         self.store.flush()?;
+        drop(ingesting);
         remove_files(&files);
         match followed {
             Some(elements) => self.tell_of_created(version, &elements)?,

@@ -69,6 +69,8 @@ pub(crate) struct Replica {
     pub summaries: Summaries,
     /// When the last batch of a bulk load came, while that lasts.
     pub last_batch: Mutex<Option<Instant>>,
+    /// Held while the store has the files of a bulk batch, but not yet its commit.
+    pub ingesting: Mutex<()>,
     /// The latest version that views may see.
     version: AtomicU64,
     pub published: Mutex<Applied>,
@@ -117,6 +119,7 @@ impl Replica {
             summaries: Summaries::default(),
             commit_times: CommitTimes::default(),
             last_batch: Mutex::default(),
+            ingesting: Mutex::default(),
             stated,
             version: AtomicU64::new(applied.version.0),
             published: Mutex::new(applied),
