@@ -7,7 +7,7 @@ command -v apt-get >/dev/null && [ "$(id -u)" = 0 ] || exit 0
 
 declare -A missing=()
 for tool in xfs_io=xfsprogs mkfs.ext4=e2fsprogs mount=mount losetup=mount fallocate=util-linux unshare=util-linux \
-  nsenter=util-linux setpriv=util-linux ip=iproute2 tc=iproute2 nft=nftables openssl=openssl; do
+  nsenter=util-linux setpriv=util-linux ip=iproute2 tc=iproute2 nft=nftables openssl=openssl curl=curl; do
   command -v "${tool%=*}" >/dev/null || missing[${tool#*=}]=1
 done
 python3 -c 'import ensurepip' 2>/dev/null || missing[python3-venv]=1

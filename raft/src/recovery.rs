@@ -21,6 +21,19 @@ pub fn take_over(
     address: &str,
 ) -> Result<(), LogError> {
     log.forget_stamps()?;
+    take_over_group(log, group, member, address)
+}
+
+/// The same in a cluster that goes on, so what this member knows of the logs of the others stays.
+///
+/// # Errors
+/// The log cannot be read or written.
+pub fn take_over_group(
+    log: &LogStore,
+    group: GroupId,
+    member: MemberId,
+    address: &str,
+) -> Result<(), LogError> {
     let last = log.last(group)?.unwrap_or_default();
     let vote = log.read_vote(group)?.unwrap_or_default();
     let term = Term(vote.term.max(last.term).0 + 1);

@@ -23,6 +23,9 @@ const FORMAT_FILE: &str = "FORMAT";
 const LOG: &str = "log";
 const GROUPS: &str = "groups";
 
+/// The folder of a data directory in which a restore from a repository works.
+pub const RESTORING_FOLDER: &str = "restoring";
+
 /// A data directory cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -40,6 +43,12 @@ pub enum DataDirError {
         path.display()
     )]
     Foreign {
+        /// The path.
+        path: PathBuf,
+    },
+    /// A restore into it was interrupted, or still runs.
+    #[error("the restore into {} is not finished; run `retrograph restore` again", path.display())]
+    Restoring {
         /// The path.
         path: PathBuf,
     },
@@ -167,6 +176,10 @@ impl DataDir {
         let format_file = path.join(FORMAT_FILE);
         let is_new = !format_file.exists();
         if is_new {
+            if path.join(RESTORING_FOLDER).exists() {
+                let path = path.to_owned();
+                return Err(DataDirError::Restoring { path });
+            }
             let is_foreign = path.is_dir() && holds_something_else(path)?;
             if is_foreign {
                 return Err(DataDirError::Foreign {

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 use retrograph_engine::functions::instant_utc;
@@ -18,7 +18,9 @@ use retrograph_graph::value::text::to_text;
 use retrograph_graph::{Graph, GraphError, GraphOptions, ImageOptions};
 use retrograph_raft::{DriverOptions, GroupId, LogError, LogOptions, LogStore, MemberId};
 
+use crate::backup::log_hold::{Archiving, LogHold};
 use crate::backup::marker::BackupNote;
+use crate::backup::repositories::Repositories;
 use crate::caches::{Caches, SharedCaches};
 use crate::cluster::auth_freshness::Clearance;
 use crate::cluster::clock::MemberClock;
@@ -170,7 +172,9 @@ pub enum DatabaseError {
         name: String,
     },
     /// The graph that describes the others stays as it is.
-    #[error("the graph `{SYSTEM}` describes the others; it cannot be dropped, renamed or forked")]
+    #[error(
+        "the graph `{SYSTEM}` describes the others; it cannot be dropped, renamed, forked, moved or restored by itself"
+    )]
     SystemGraph,
     /// A time to keep history for that is none.
     #[error(
@@ -235,11 +239,34 @@ pub enum DatabaseError {
         #[source]
         source: FlushError,
     },
-    /// There is no such member, or the others cannot do without it.
+    /// The cluster cannot do without a member.
+    #[error("member {member} is the last one {role}")]
+    LastMember {
+        /// The member.
+        member: MemberId,
+        /// In what it is the last one.
+        role: &'static str,
+    },
+    /// A new member has the address of one that is listed.
     #[error(
-        "member {member} is unknown, or the last one; the members are {}",
-        listed(known)
+        "member {member} has the address {address}; if that member is lost, run `retrograph cluster remove {member}` first"
     )]
+    AddressTaken {
+        /// The member that is listed.
+        member: MemberId,
+        /// The address.
+        address: String,
+    },
+    /// A graph is to be recovered by a member that is not its only remaining voter.
+    #[error("graph `{graph}` cannot be recovered: {reason}")]
+    NotRecoverable {
+        /// The graph.
+        graph: Arc<str>,
+        /// Why not, and what to do.
+        reason: String,
+    },
+    /// There is no such member.
+    #[error("there is no member {member}; the members are {}", listed(known))]
     NoSuchMember {
         /// The member.
         member: MemberId,
@@ -286,7 +313,7 @@ pub enum GroupError {
     Closing,
 }
 
-fn listed(members: &[MemberId]) -> String {
+pub(crate) fn listed(members: &[MemberId]) -> String {
     let members: Vec<_> = members.iter().map(MemberId::to_string).collect();
     members.join(", ")
 }
@@ -337,6 +364,8 @@ pub struct Database {
     pub(crate) others: Others,
     pub(crate) leaving: Leaving,
     pub(crate) regional: Regional,
+    pub(crate) archiving: Archiving,
+    pub(crate) repositories: OnceLock<Weak<dyn Repositories>>,
     list: Latest<GraphList>,
     pub(crate) holders: Latest<Holders>,
     pub(crate) directory: DataDir,
@@ -413,12 +442,12 @@ impl Database {
         }
     }
 
-    /// Opens a data directory without changing a byte of it. Several processes may do so at once.
+    /// Opens a data directory without changing a byte of it. Several processes may do so at once. That of a stopped member is
+    /// read with its whole log, whose last entries the other members may not have.
     ///
     /// # Errors
     /// As [`Self::open`].
     pub fn open_to_read(path: &Path) -> Result<Arc<Self>, DatabaseError> {
-        refuse_member(path)?;
         let directory = match DataDir::exists(path) {
             true => DataDir::open_to_read(path)?,
             // This says what the path is instead.
@@ -449,6 +478,7 @@ impl Database {
         let notifier = Notifier::default();
         let closer = SharedCloser::default();
         let clock = Arc::new(MemberClock::default());
+        let archiving = Archiving::default();
         let opening = Opening {
             directory: &directory,
             log: &log,
@@ -458,6 +488,7 @@ impl Database {
             clock: &clock,
             closer: &closer,
             levels: &levels,
+            archiving: &archiving,
             is_loading: false,
             turn: due.remove(&SYSTEM_GROUP),
         };
@@ -510,6 +541,8 @@ impl Database {
             others: Others::default(),
             leaving: Leaving::default(),
             regional: Regional::default(),
+            archiving,
+            repositories: OnceLock::new(),
             list: Latest::new(GraphList::read),
             holders: Latest::new(Holders::read),
             receipts: Receipts::default(),
@@ -716,6 +749,7 @@ impl Database {
             clock: &self.clock,
             closer: &self.closer,
             levels: &self.levels,
+            archiving: &self.archiving,
             is_loading,
             turn: self.due.lock().get(&id).copied(),
         };
@@ -764,6 +798,7 @@ struct Opening<'a> {
     clock: &'a Arc<MemberClock>,
     closer: &'a SharedCloser,
     levels: &'a Levels,
+    archiving: &'a Archiving,
     is_loading: bool,
     turn: Option<Wanted>,
 }
@@ -798,6 +833,7 @@ impl Opening<'_> {
             closer: self.member.map(|_| self.closer.of(id)),
             can_apply: Some(self.levels.for_graph()),
             outcome_patience: self.member.map(|_| OUTCOME_TIME).unwrap_or_default(),
+            is_log_archived: Arc::clone(&self.archiving.is_on),
             ..GraphOptions::default()
         };
         let graph = Arc::new(Graph::open(store, options).map_err(unusable)?);
@@ -818,10 +854,11 @@ impl Opening<'_> {
                 }
             }
         });
-        let group = group.map_err(|source| DatabaseError::Replay {
+        let mut group = group.map_err(|source| DatabaseError::Replay {
             graph: name.into(),
             source,
         })?;
+        group.hold = LogHold::new(self.archiving.clone());
         if self.directory.is_read_only() {
             let path = self.directory.path().display();
             graph.make_read_only(format!("{path} can only be read by this process"));

@@ -56,6 +56,10 @@ impl Database {
     /// # Errors
     /// If there is none of that name, or it is `system`.
     pub fn drop_graph_by(&self, name: &str, by: CommitInfo) -> Result<(), DatabaseError> {
+        // Its log goes with it, and whoever drops a graph by mistake wants the last commits back, too.
+        if let Some(repositories) = self.repositories() {
+            repositories.await_archive();
+        }
         let _opening = self.opening.lock();
         let info = self.known(name)?;
         let by = doing(by, format!("drop graph `{name}`"));
@@ -131,6 +135,15 @@ impl Database {
             return Err(DatabaseError::SystemGraph);
         }
         self.list()?.named(name).cloned()
+    }
+
+    /// Checks that a new graph could have a name.
+    ///
+    /// # Errors
+    /// If there is a graph of that name, or the name cannot be one.
+    pub fn check_new_name(&self, name: &str) -> Result<(), DatabaseError> {
+        check_name(name)?;
+        self.check_free(name)
     }
 
     pub(crate) fn check_free(&self, name: &str) -> Result<(), DatabaseError> {

@@ -17,6 +17,7 @@ use retrograph_raft::{
     Term,
 };
 
+use crate::backup::log_hold::LogHold;
 use crate::group_location::Place;
 use crate::health::report;
 use crate::replication::Replication;
@@ -100,6 +101,7 @@ pub(crate) struct Group {
     flush_failure: Mutex<Option<String>>,
     /// The latest version that is [cleared](crate::cluster::auth_freshness) for users.
     cleared: AtomicU64,
+    pub(crate) hold: LogHold,
 }
 
 impl Group {
@@ -130,6 +132,7 @@ impl Group {
             machine,
             flush_failure: Mutex::default(),
             cleared: AtomicU64::new(0),
+            hold: LogHold::default(),
         })
     }
 
@@ -199,19 +202,28 @@ impl Group {
         self.machine.unflushed_bytes.load(Ordering::Relaxed)
     }
 
-    /// Makes the state durable and removes the part of the log that it contains.
+    /// Makes the state durable and removes the part of the log that it contains, unless the archive still needs that.
     pub(crate) fn flush(&self) -> Result<(), FlushError> {
         // What is applied from here on is either in the flush too, or stays in the log.
-        let flushed = LogIndex(self.graph().applied().index);
+        let flushed = self.graph().applied().index;
         let unflushed_bytes = &self.machine.unflushed_bytes;
         let bytes = unflushed_bytes.swap(0, Ordering::Relaxed);
         let done = self.graph().flush().map_err(FlushError::from);
-        let done = done.and_then(|()| Ok(self.replication.purge_to(flushed)?));
+        let done = done.and_then(|()| {
+            Ok(self
+                .replication
+                .purge_to(LogIndex(self.hold.purgeable(flushed, bytes)))?)
+        });
         if done.is_err() {
             unflushed_bytes.fetch_add(bytes, Ordering::Relaxed);
         }
         *self.flush_failure.lock() = done.as_ref().err().map(|error| chain(error));
         done
+    }
+
+    /// Has the group open a copy of its store the next time. It is closed, and views may still hold the store that it had.
+    pub(crate) fn copy_store(&self) -> Result<(), GraphError> {
+        Ok(self.machine.place.use_copy_of(&self.graph().store())?)
     }
 
     /// Removes files that nobody reads any more.

@@ -93,9 +93,7 @@ impl Place {
 
     /// Moves the files of an image here, and opens them as a store that is not in use yet.
     pub(crate) fn move_in(&self, image: &Path) -> io::Result<(String, Arc<dyn OrderedStore>)> {
-        let numbers = stores(&self.groups, self.group)?;
-        let numbers = numbers.iter().filter_map(|name| number(name, self.group));
-        let name = format!("{}.{}", self.group, numbers.max().unwrap_or_default() + 1);
+        let name = self.next_name()?;
         let path = self.groups.join(&name);
         fs::rename(image, &path)?;
         File::open(&self.groups)?.sync_all()?;
@@ -109,6 +107,28 @@ impl Place {
         write_durably(&self.groups, &self.pointer(), name.as_bytes())?;
         self.left.lock().push((Arc::downgrade(before), old));
         Ok(())
+    }
+
+    /// Makes a copy of a store, and has that be the one in use from now on. The store itself goes when the group is opened next.
+    pub(crate) fn use_copy_of(&self, store: &Arc<dyn OrderedStore>) -> Result<(), StoreError> {
+        let failed = |source: io::Error| StoreError::Failed {
+            path: self.groups.clone(),
+            detail: source.to_string(),
+        };
+        let name = self.next_name().map_err(failed)?;
+        store.checkpoint(&self.groups.join(&name))?;
+        self.use_store(&name, store).map_err(failed)
+    }
+
+    /// A name that no store of the group has.
+    fn next_name(&self) -> io::Result<String> {
+        let numbers = stores(&self.groups, self.group)?;
+        let numbers = numbers.iter().filter_map(|name| number(name, self.group));
+        Ok(format!(
+            "{}.{}",
+            self.group,
+            numbers.max().unwrap_or_default() + 1
+        ))
     }
 
     /// Removes stores that nobody reads any more.

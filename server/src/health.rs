@@ -53,6 +53,14 @@ impl Database {
                 takes_writes: true,
             });
         }
+        if self.system.graph().identity().is_none() {
+            troubles.push(Trouble {
+                graph: None,
+                reason: "this member has not received the users and graphs of its cluster yet"
+                    .to_owned(),
+                takes_writes: false,
+            });
+        }
         let mut groups = self.open_groups();
         groups.sort_by(|left, right| left.0.cmp(&right.0));
         for (name, group) in groups {

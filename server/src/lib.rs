@@ -12,6 +12,7 @@
 //! <data>/MEMBER             as which member of a cluster it takes part, if it does
 //! <data>/WITHDRAWN          why it takes part no more, if its copy of a graph differed
 //! <data>/signing.keys       the keys that sign receipts, sealed with <data>/machine.key
+//! <data>/restoring/         what a restore from a repository has downloaded so far
 //! <data>/signing.pub        the public one, for those who check them
 //! ```
 
@@ -37,12 +38,17 @@ mod retention;
 mod statistics;
 
 pub use backup::Backup;
+pub use backup::assembly::Assembly;
+pub use backup::repositories::{
+    BackupJob, BackupRequest, BackupStatistics, Repositories, RepositoryError, RestoreRequest,
+};
+pub use backup::source::{Checkpoint, LogStretch};
 pub use caches::Caches;
 pub use cluster::clock::MemberClock;
 pub use cluster::fork_copies::CopyOrder;
 pub use cluster::member::{Member, MemberIdentity};
 pub use cluster::{Leader, MemberInfo};
-pub use data_dir::DataDirError;
+pub use data_dir::{DataDirError, RESTORING_FOLDER};
 pub use database::{Database, DatabaseError, GroupError, OpenOptions};
 pub use fork::ForkError;
 pub use group::FlushError;
@@ -50,7 +56,7 @@ pub use health::Trouble;
 pub use receipts::{
     Difference, JobKind, JobState, JobStep, Receipt, ReceiptError, ReceiptPolicy, Recorder, Replay,
     ReplayError, Scope, Verdict, Wanted, check_openings, is_time_observed, is_uncommitted,
-    policies_in_force, write_output,
+    ledger_name, policies_in_force, recorded_signing_keys, write_output,
 };
 pub use registry::policies::{StoredPolicy, StoredPrivilege};
 pub use registry::{GraphInfo, RegistryError};

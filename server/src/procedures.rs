@@ -3,13 +3,12 @@
 //! A call takes effect at once, whatever becomes of the transaction it is made in: what there is says the graph
 //! `system`, not the one the caller works on. They are for those who administer.
 
-use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use retrograph_engine::functions::{CHANGE, CallContext, Procedure, compare, instant_utc};
 use retrograph_engine::types::Type;
-use retrograph_engine::{Effect, Needs, Right, RuntimeError};
+use retrograph_engine::{Needs, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::GraphError;
@@ -65,10 +64,12 @@ pub(crate) fn register(database: &Arc<Database>) {
         retain(database),
         retention_cuts(database),
         retention(database),
-        backup(database),
-        restore(database),
     ];
-    for procedure in procedures.into_iter().chain(others) {
+    for procedure in procedures
+        .into_iter()
+        .chain(others)
+        .chain(crate::backup::procedures::all(database))
+    {
         database.engine().register_procedure(procedure);
     }
 }
@@ -232,72 +233,6 @@ body: Arc::new(move |_, _, sink| {
     }
 }
 
-fn backup(database: &Arc<Database>) -> Procedure {
-    const NAME: &str = "backup.create";
-    let results = [("graph", Type::String), ("version", Type::Integer)];
-    let database: Weak<Database> = Arc::downgrade(database);
-    Procedure {
-        name: NAME.to_owned(),
-        description: "Copies all graphs with their past, while they are used, into a new directory on the machine of this \
-                      server, which `retrograph serve` can open. Gives the latest version of each. If other members have \
-                      graphs that this one has not, the call fails after the backup is made, unless it may be `partial`."
-            .to_owned(),
-        parameters: vec![("directory".to_owned(), Type::String), ("partial".to_owned(), Type::Boolean)],
-        required: 1,
-        results: results.map(|(name, ty)| (name.to_owned(), ty)).into(),
-        needs: Needs::new(Right::Admin, Effect::Record),
-body: Arc::new(move |_, arguments, sink| {
-            let directory = text(arguments, 0);
-            if !Path::new(&*directory).is_absolute() {
-                let reason = "`directory` is a whole path, such as /var/backups/retrograph/monday";
-                return Err(RuntimeError::argument(reason).into());
-            }
-            let backup = open(&database)?.make_backup(Path::new(&*directory));
-            let backup = backup.map_err(|error| RuntimeError::argument(chain(&error)))?;
-            if let Some(shortfall) = backup.shortfall()
-                && arguments.get(1) != Some(&Value::Bool(true))
-            {
-                let reason = format!("{shortfall}; make one there, too, and allow this with --partial");
-                return Err(RuntimeError::argument(reason).into());
-            }
-            let mut rows = backup.graphs.into_iter().map(|(name, version)| {
-                let version = i64::try_from(version.0).unwrap_or(i64::MAX);
-                vec![Value::String(name), Value::Int(version)]
-            });
-            rows.try_for_each(sink)
-        }),
-    }
-}
-
-fn restore(database: &Arc<Database>) -> Procedure {
-    procedure(
-        database,
-        "backup.restore",
-        "Makes a graph that begins as one of a backup is, or was at a `moment`, with its whole past. The backup is a \
-         directory on the machine of this server, in a cluster of the one that leads; the graph has its old name unless \
-         there is a new one.",
-        &[
-            ("directory", Type::String),
-            ("name", Type::String),
-            ("newName", Type::String),
-            ("moment", Type::Any),
-        ],
-        2,
-        |database, by, arguments| {
-            let directory = text(arguments, 0);
-            let moment = arguments.get(3).filter(|moment| !moment.is_null());
-            let name = text(arguments, 1);
-            let to = match text(arguments, 2) {
-                none if none.is_empty() => Arc::clone(&name),
-                to => to,
-            };
-            let restored =
-                database.restore_graph_by(Path::new(&*directory), &name, &to, moment, by);
-            restored.map(drop)
-        },
-    )
-}
-
 /// The database, unless it was closed meanwhile.
 pub(crate) fn open(database: &Weak<Database>) -> Result<Arc<Database>, RuntimeError> {
     let database = database.upgrade();
@@ -336,7 +271,7 @@ pub(crate) fn procedure(
 }
 
 /// Who is recorded.
-fn author(context: &CallContext<'_>) -> CommitInfo {
+pub(crate) fn author(context: &CallContext<'_>) -> CommitInfo {
     CommitInfo {
         actor: Arc::clone(&context.caller.actor),
         on_behalf_of: context.caller.on_behalf_of.clone(),

@@ -1,4 +1,5 @@
 //! What the tests of several crates share. It has no dependencies, so any crate can use it.
 
+pub mod object_store;
 pub mod process;
 pub mod skip;

@@ -1,20 +1,25 @@
-//! Backups: data directories of their own, made while the database is used.
+//! Backups: data directories of their own, made while the database is used, and what backups in
+//! [repositories](repositories) need of a database.
 
+pub(crate) mod assembly;
+pub(crate) mod log_hold;
 pub(crate) mod marker;
+pub(crate) mod procedures;
+pub(crate) mod repositories;
 mod restore;
+pub(crate) mod source;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
+use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::{create_durably, sync_directory};
-use retrograph_graph::{Graph, GraphOptions};
 use retrograph_raft::{GroupId, LogIndex, LogOptions, LogPosition, LogStore, begin_after};
 
 use self::marker::{BackupNote, Copied};
-use crate::cluster::Leader;
 use crate::data_dir::{DataDir, DataDirError, private};
 use crate::database::{Database, DatabaseError, OpenOptions, Turning};
 use crate::group::Group;
@@ -104,9 +109,7 @@ impl Database {
         let mut copy = |id: GroupId, group: &Group| -> Result<Graph, DatabaseError> {
             // A follower may be behind. Without a majority it backs up what it has.
             let (graph, begun) = (group.graph(), group.graph().now());
-            is_in_touch = is_in_touch
-                && self.leader(graph) != Leader::Unknown
-                && self.catch_up(graph).is_ok();
+            is_in_touch = is_in_touch && self.is_current(graph);
             let (_, copy) = self.copy_group(id, group, &groups, &log, id)?;
             let copied = Copied {
                 version: copy.latest().0,
@@ -161,10 +164,10 @@ impl Database {
             graph: group.name(),
             source,
         };
-        let store = group.graph().store();
-        let copy = store.checkpoint(&groups.join(to.to_string()));
-        let copy = copy.map_err(|source| unusable(source.into()))?;
-        let applied = Graph::open(copy, GraphOptions::default()).map_err(unusable)?;
+        let applied = group
+            .graph()
+            .checkpoint(&groups.join(to.to_string()))
+            .map_err(unusable)?;
         let index = LogIndex(applied.applied().index);
         let unwritten = |source| log_failed(groups, source);
         // No entry that the state holds is of a later term than the log's last one.

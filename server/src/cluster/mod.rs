@@ -4,6 +4,7 @@ pub(crate) mod auth_freshness;
 pub(crate) mod clock;
 pub(crate) mod fork_copies;
 pub(crate) mod format_levels;
+mod graph_recovery;
 pub(crate) mod member;
 pub(crate) mod moving;
 pub(crate) mod placement;
@@ -419,6 +420,16 @@ impl Database {
     /// If the system graph cannot be changed here.
     pub fn add_member(&self, address: &str) -> Result<MemberId, DatabaseError> {
         let _opening = self.opening.lock();
+        if let Some(listed) = self
+            .members()?
+            .into_iter()
+            .find(|member| member.address == address)
+        {
+            return Err(DatabaseError::AddressTaken {
+                member: listed.id,
+                address: listed.address,
+            });
+        }
         Ok(registry::add_member(
             &self.engine,
             self.system.graph(),
@@ -458,9 +469,15 @@ impl Database {
         let (members, drained) = (registry::members(system)?, registry::drained(system)?);
         let mut others = members.keys().filter(|id| **id != member);
         let is_last = is_drained && others.all(|id| drained.contains(id));
-        if !members.contains_key(&member) || is_last {
+        if !members.contains_key(&member) {
             let known = members.into_keys().collect();
             return Err(DatabaseError::NoSuchMember { member, known });
+        }
+        if is_last {
+            return Err(DatabaseError::LastMember {
+                member,
+                role: "that serves clients",
+            });
         }
         registry::drain_member(&self.engine, system, member, is_drained, by)?;
         Ok(())
@@ -475,9 +492,15 @@ impl Database {
         {
             let _opening = self.opening.lock();
             let members = registry::members(self.system.graph())?;
-            if !members.contains_key(&member) || members.len() == 1 {
+            if !members.contains_key(&member) {
                 let known = members.into_keys().collect();
                 return Err(DatabaseError::NoSuchMember { member, known });
+            }
+            if members.len() == 1 {
+                return Err(DatabaseError::LastMember {
+                    member,
+                    role: "there is",
+                });
             }
             let mut holders = self.holders()?.into_iter();
             let only = holders.find(|(_, holders)| holders.iter().eq([&member]));

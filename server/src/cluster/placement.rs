@@ -6,6 +6,7 @@
 //! The member that leads `system` leads all groups that it belongs to: a statement may change both. So that of `system` is the
 //! only one that needs to notice when a leader is gone, and these others sleep while nothing happens in them.
 
+use super::Leader;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
@@ -115,6 +116,8 @@ struct Seen {
     /// The graphs that share their salt keys with copies.
     sharing: HashSet<GroupId>,
     trouble: Option<String>,
+    /// Who led `system`.
+    leader: Option<Leader>,
 }
 
 impl Database {
@@ -132,6 +135,15 @@ impl Database {
             let system = self.system.graph();
             (registry::members(system)?, self.holders.get(system)?)
         };
+        let leader = self.leader(self.system.graph());
+        match leader {
+            _ if seen.leader.replace(leader).unwrap_or(Leader::Unknown) == leader => {}
+            Leader::Here => tracing::info!("this member leads the cluster"),
+            Leader::Elsewhere(member) => {
+                tracing::info!(%member, "another member leads the cluster")
+            }
+            Leader::Unknown => tracing::warn!("the cluster has lost its leader"),
+        }
         let is_led_here = self.leads();
         let system_leader = self.system_leader();
         let absent = self.absent_among(&members);

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::turns::{Cause, Kept, Wanted};
+use retrograph_raft::LogError;
 use retrograph_raft::{
     Answering, GroupId, GroupOptions, LogOptions, LogStore, MemberId, Peer, Request, Transport,
     TransportError, take_over,
@@ -45,6 +46,20 @@ pub(crate) fn refuse_unfinished(path: &Path) -> Result<(), DataDirError> {
     }
 }
 
+/// How much of a member's log of a group the others surely had, too.
+pub(super) fn kept_by(log: &LogStore, group: GroupId, member: MemberId) -> Result<Kept, LogError> {
+    // A leader that was cut off may have entries that the others have replaced by their own.
+    let has_led = log
+        .read_vote(group)?
+        .is_some_and(|vote| vote.is_committed && vote.voted_for == Some(member));
+    let committed = log.read_committed(group)?.map_or(0, |index| index.0);
+    Ok(if has_led {
+        Kept::Index(committed)
+    } else {
+        Kept::All
+    })
+}
+
 /// Makes a member the only one of all groups of a data directory. Returns how much of each the others surely had, too.
 pub(crate) fn take_over_all(
     directory: &DataDir,
@@ -58,19 +73,7 @@ pub(crate) fn take_over_all(
     let log = LogStore::open(directory.log(), LogOptions::default()).map_err(unusable)?;
     let mut kept = HashMap::new();
     for group in directory.all_groups()? {
-        let vote = log.read_vote(group).map_err(unusable)?;
-        let committed = log.read_committed(group).map_err(unusable)?;
-        // A leader that was cut off may have entries that the others have replaced by their own.
-        let has_led = vote.is_some_and(|vote| vote.is_committed && vote.voted_for == Some(member));
-        let index = committed.map_or(0, |index| index.0);
-        kept.insert(
-            group,
-            if has_led {
-                Kept::Index(index)
-            } else {
-                Kept::All
-            },
-        );
+        kept.insert(group, kept_by(&log, group, member).map_err(unusable)?);
         take_over(&log, group, member, address).map_err(unusable)?;
     }
     Ok(kept)
@@ -130,6 +133,9 @@ impl Database {
             if member.id != id {
                 database.remove_member(member.id, registry::own())?;
             }
+        }
+        if database.drained_members()?.contains(&id) {
+            database.drain_member(id, false, registry::own())?;
         }
         let mut graphs = Vec::new();
         for info in database.graphs()? {

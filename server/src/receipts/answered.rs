@@ -190,7 +190,8 @@ fn unsent(graph: Arc<Graph>, statement: &Statement, opening: Vec<u8>) -> Unsent 
 }
 
 /// The name of the ledger of a graph, which its tree heads begin with.
-pub(super) fn ledger_name(graph: &Graph) -> Option<String> {
+#[must_use]
+pub fn ledger_name(graph: &Graph) -> Option<String> {
     Some(origin(graph.identity()?.graph, graph.ledger_incarnation()))
 }
 

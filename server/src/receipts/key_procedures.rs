@@ -13,7 +13,7 @@ use super::procedures::listing;
 use crate::database::{Database, DatabaseError};
 use crate::procedures::{is_true, procedure, text};
 
-pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 4] {
+pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 5] {
     let key = listing(
         database,
         ("graph.receiptKey", Needs::READ),
@@ -25,6 +25,25 @@ pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 4] {
             let key = database.signing_key();
             let key = key.map_err(|error| error.of_query(None))?;
             sink(vec![Value::string(key.key.to_string())])
+        }),
+    );
+    let keys = listing(
+        database,
+        ("graph.receiptKeys", Needs::READ),
+        "The public keys of all members, former ones included. A receipt is signed by the member that answered.",
+        &[],
+        0,
+        &[("key", Type::String)],
+        Box::new(|database, _, _, sink| {
+            let mut keys = super::recorded_signing_keys(database.system_graph())?;
+            let own = database
+                .signing_key()
+                .map_err(|error| error.of_query(None))?
+                .key;
+            keys.retain(|key| *key != own);
+            keys.push(own);
+            keys.iter()
+                .try_for_each(|key| sink(vec![Value::string(key.to_string())]))
         }),
     );
     let notes = listing(
@@ -71,7 +90,7 @@ pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 4] {
             database.record_key(&note).map_err(|error| failed(&error))
         },
     );
-    [key, notes, rotate, record]
+    [key, keys, notes, rotate, record]
 }
 
 fn failed(error: &dyn std::error::Error) -> DatabaseError {

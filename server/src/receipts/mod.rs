@@ -47,13 +47,15 @@ use retrograph_receipt::cbor::Malformed;
 use retrograph_receipt::{Plan, ReceiptId, Secret, promise};
 
 use crate::database::Database;
-use answered::{Answered, Asked, Made, Numbers, ledger_name, start_of_id};
+pub use answered::ledger_name;
+use answered::{Answered, Asked, Made, Numbers, start_of_id};
 pub(crate) use keys::has_keys;
 use keys::{NAME, SigningKeys};
 use ledgers::Heads;
 use outbox::Outbox;
 use policy::Policies;
 pub(crate) use records::LAST_SIGNED;
+pub use records::recorded_signing_keys;
 use rows::HashedRows;
 
 pub(crate) use jobs::record_builds;

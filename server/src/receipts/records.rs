@@ -18,7 +18,7 @@ use std::time::Duration;
 use retrograph_errors::chain;
 use retrograph_graph::{Graph, GraphError, background};
 use retrograph_heads::TreeHead;
-use retrograph_keys::{KeyError, KeyStore, SignedNote};
+use retrograph_keys::{KeyError, KeyStatement, KeyStore, SignedNote, VerifierKey};
 use sha2::{Digest, Sha256};
 
 use super::outbox::Unsent;
@@ -135,6 +135,29 @@ impl Database {
         }
         key.map(drop)
     }
+}
+
+/// The public keys of all members, former ones included, that have recorded one in the ledger of `system`.
+///
+/// # Errors
+/// The graph cannot be read.
+pub fn recorded_signing_keys(system: &Graph) -> Result<Vec<VerifierKey>, GraphError> {
+    let mut keys = Vec::new();
+    for (_, note) in records(
+        system,
+        [0, 0xff].map(|rest| id_of(&[KEY], rest)),
+        usize::MAX,
+    )? {
+        let statement = SignedNote::parse(&note)
+            .ok()
+            .and_then(|note| KeyStatement::read(&note).ok());
+        keys.extend(
+            statement
+                .map(|statement| statement.key)
+                .filter(|key| !keys.contains(key)),
+        );
+    }
+    Ok(keys)
 }
 
 fn key_record(note: &SignedNote) -> ([u8; 16], String) {

@@ -248,7 +248,20 @@ impl RegistryError {
 
 /// Every graph but `system`, by name.
 pub(crate) fn list(system: &Arc<Graph>) -> Result<Vec<GraphInfo>, RegistryError> {
-    let read = system.read_latest();
+    list_in(system, system.read_latest())
+}
+
+impl GraphInfo {
+    /// The graphs that there were at a version of `system`, by name.
+    ///
+    /// # Errors
+    /// The system graph cannot be read at that version.
+    pub fn all_at(system: &Arc<Graph>, version: Version) -> Result<Vec<Self>, RegistryError> {
+        list_in(system, system.read_at(version)?)
+    }
+}
+
+fn list_in(system: &Arc<Graph>, read: GraphRead) -> Result<Vec<GraphInfo>, RegistryError> {
     let keys = [NAME, GROUP, INCARNATION, CREATED].map(|name| key(&read, name));
     let mut graphs = Vec::new();
     for node in nodes(&read, LABEL)? {

@@ -1,0 +1,359 @@
+//! The backups and restores of one database, as jobs.
+
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::fs;
+use std::num::NonZeroU64;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
+use retrograph_engine::CancelToken;
+use retrograph_errors::chain;
+use retrograph_graph::CommitInfo;
+use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_objects::{Credentials, Objects};
+use retrograph_server::{
+    BackupJob, BackupRequest, BackupStatistics, Database, Repositories, RepositoryError,
+    RestoreRequest,
+};
+use tempfile::TempDir;
+use tracing::{info, warn};
+
+use crate::SYSTEM_GROUP;
+use crate::error::{BackupError, Result};
+use crate::index::{Backup, Snapshot};
+use crate::job::{Job, POLL};
+use crate::key::RepositoryKey;
+use crate::name;
+use crate::remote::{AskMember, Upload};
+use crate::repository::Repository;
+use crate::service::Status;
+
+/// The key in a data directory, which is used unless another one is named.
+pub(crate) const KEY_FILE: &str = "backup.key";
+/// The folder of a data directory with the checkpoints that are being uploaded.
+const CHECKPOINTS: &str = "checkpoints";
+/// How many jobs that have ended are remembered.
+const JOBS_KEPT: usize = 20;
+
+/// How repositories are reached. The files are read each time, so that they can be replaced while a server runs.
+#[derive(Clone, Debug, Default)]
+pub struct Access {
+    /// The file of the key; by default `backup.key` in the data directory.
+    pub key_file: Option<PathBuf>,
+    /// The credentials of the environment.
+    pub credentials: Credentials,
+    /// A file with more credentials, which take precedence.
+    pub credentials_file: Option<PathBuf>,
+}
+
+impl Access {
+    /// The file of the key, for a data directory.
+    #[must_use]
+    pub fn key_path(&self, data: &Path) -> PathBuf {
+        self.key_file.clone().unwrap_or_else(|| data.join(KEY_FILE))
+    }
+
+    /// Checks that a URL is valid and that there are credentials for it. No request is sent.
+    ///
+    /// # Errors
+    /// It is not, or there are none.
+    pub fn check(&self, url: &str) -> Result<()> {
+        Ok(Objects::check(url, &self.credentials()?)?)
+    }
+
+    /// All credentials.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn credentials(&self) -> Result<Credentials> {
+        let credentials = self.credentials.clone();
+        match &self.credentials_file {
+            Some(path) => Ok(credentials.with_file(path)?),
+            None => Ok(credentials),
+        }
+    }
+}
+
+/// How backups and restores run.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    /// How repositories are reached.
+    pub access: Access,
+    /// The rate at which one job transfers files at most.
+    pub bytes_per_second: Option<NonZeroU64>,
+    /// A chunk of this age is uploaded again, so that a new backup does not rest on an object whose lock ends soon.
+    pub renew_after: Option<Duration>,
+}
+
+/// A job, as it is listed.
+struct Listed {
+    job: Arc<Job>,
+    shown: BackupJob,
+}
+
+/// Backs a database up to repositories, and restores graphs into it.
+pub struct Backups {
+    pub(crate) this: Weak<Self>,
+    pub(crate) database: Arc<Database>,
+    pub(crate) options: Options,
+    pub(crate) ask_member: Option<AskMember>,
+    pub(crate) uploads: Mutex<HashMap<String, Upload>>,
+    pub(crate) status: OnceLock<Arc<Status>>,
+    jobs: Mutex<VecDeque<Listed>>,
+    /// A member runs one backup and one restore at a time. Others wait.
+    backing_up: Mutex<()>,
+    restoring: Mutex<()>,
+}
+
+impl Backups {
+    /// Lets the procedures of a database use repositories for as long as the result lives. In a cluster, `ask_member` reaches the
+    /// members that hold the graphs which this one does not.
+    #[must_use]
+    pub fn attach(
+        database: Arc<Database>,
+        options: Options,
+        ask_member: Option<AskMember>,
+    ) -> Arc<Self> {
+        if !database.is_read_only() {
+            // A killed process may have left some. If they cannot be removed, they only take room.
+            let _ = fs::remove_dir_all(database.path().join(CHECKPOINTS));
+        }
+        Arc::new_cyclic(|this: &Weak<Self>| {
+            database.use_repositories(Weak::<Self>::clone(this));
+            Self {
+                this: Weak::clone(this),
+                database,
+                options,
+                ask_member,
+                uploads: Mutex::default(),
+                status: OnceLock::new(),
+                jobs: Mutex::default(),
+                backing_up: Mutex::default(),
+                restoring: Mutex::default(),
+            }
+        })
+    }
+
+    /// Cancels all jobs.
+    pub fn cancel_all(&self) {
+        self.jobs
+            .lock()
+            .iter()
+            .filter(|listed| listed.shown.outcome.is_none())
+            .for_each(|listed| listed.job.cancel());
+        self.end_uploads();
+    }
+
+    pub(crate) fn new_job(&self, cancel: CancelToken) -> Job {
+        Job::new(cancel, self.options.bytes_per_second)
+    }
+
+    pub(crate) fn database_id(&self) -> String {
+        self.database
+            .system_graph()
+            .identity()
+            .map(|identity| hex::encode(identity.graph))
+            .unwrap_or_default()
+    }
+
+    /// A directory for a checkpoint. On the volume of the data, the checkpoint consists of hard links.
+    pub(crate) fn scratch(&self) -> Result<TempDir> {
+        let parent = match self.database.is_read_only() {
+            true => std::env::temp_dir(),
+            false => self.database.path().join(CHECKPOINTS),
+        };
+        let made = fs::create_dir_all(&parent).and_then(|()| tempfile::tempdir_in(&parent));
+        made.map_err(BackupError::file("write into", &parent))
+    }
+
+    pub(crate) fn open_to_write(&self, url: &str) -> Result<Repository> {
+        self.open_with_new_key(url)
+            .map(|(repository, _)| repository)
+    }
+
+    /// Opens a repository for writing. If it is new and there is no key, this makes one and returns its file.
+    fn open_with_new_key(&self, url: &str) -> Result<(Repository, Option<PathBuf>)> {
+        let (access, mut new_key) = (&self.options.access, None);
+        let path = access.key_path(self.database.path());
+        let repository = Repository::open_to_write(
+            url,
+            &access.credentials()?,
+            &self.database_id(),
+            |is_new| {
+                if !is_new
+                    || access.key_file.is_some()
+                    || path.exists()
+                    || self.database.is_read_only()
+                {
+                    return RepositoryKey::read(&path);
+                }
+                warn!(file = %path.display(), "a key for backups was made; keep a copy of it off this machine");
+                RepositoryKey::generate(new_key.insert(path))
+            },
+        )?;
+        Ok((repository, new_key))
+    }
+
+    /// Runs work as a listed job, once no other job of its kind runs. The work returns its result and a summary.
+    fn run<T>(
+        &self,
+        kind: &'static str,
+        turn: &Mutex<()>,
+        url: &str,
+        cancel: &CancelToken,
+        work: impl FnOnce(&Job) -> Result<(T, String)>,
+    ) -> Result<T> {
+        let job = Arc::new(self.new_job(cancel.clone()));
+        // A URL with credentials is refused later, and is not to be listed.
+        let url = if url.contains(['@', '?']) {
+            String::new()
+        } else {
+            url.to_owned()
+        };
+        let shown = BackupJob {
+            kind,
+            url,
+            begun: SystemTime(name::now()),
+            done: 0,
+            total: 0,
+            outcome: None,
+        };
+        self.jobs.lock().push_back(Listed {
+            job: Arc::clone(&job),
+            shown,
+        });
+        let result = await_turn(turn, &job).and_then(|_turn| work(&job));
+        let outcome = result
+            .as_ref()
+            .map(|(_, summary)| summary.clone())
+            .map_err(|error| chain(error));
+        match &outcome {
+            Ok(summary) => info!(summary, "a {kind} has ended"),
+            Err(cause) => warn!(cause, "a {kind} has failed"),
+        }
+        let mut jobs = self.jobs.lock();
+        if let Some(listed) = jobs
+            .iter_mut()
+            .find(|listed| Arc::ptr_eq(&listed.job, &job))
+        {
+            listed.shown.outcome = Some(outcome);
+        }
+        if let Some(oldest) = jobs
+            .iter()
+            .position(|listed| listed.shown.outcome.is_some())
+            .filter(|_| jobs.len() > JOBS_KEPT)
+        {
+            jobs.remove(oldest);
+        }
+        result.map(|(value, _)| value)
+    }
+
+    /// Makes a backup of the graphs of some groups, or of all, as a job.
+    pub(crate) fn run_backup(
+        &self,
+        url: &str,
+        groups: Option<&HashSet<u64>>,
+        is_partial: bool,
+        cancel: &CancelToken,
+    ) -> Result<Backup> {
+        self.run("backup", &self.backing_up, url, cancel, |job| {
+            let (repository, new_key) = self.open_with_new_key(url)?;
+            let backup = self.create(&repository, groups, is_partial, job)?;
+            let sum = |of: fn(&Snapshot) -> u64| backup.snapshots.iter().map(of).sum::<u64>();
+            let mut summary = format!("backup {} has {} bytes, of which {} were uploaded", backup.id, sum(|it| it.bytes), sum(|it| it.uploaded));
+            if groups.is_none() && !backup.is_complete {
+                summary.push_str("; it lacks graphs whose members did not upload them");
+            }
+            if let Some(path) = new_key {
+                summary += &format!("; it is encrypted with the new key {}: keep a copy off this machine, because nothing can be restored without it", path.display());
+            }
+            Ok((backup, summary))
+        })
+    }
+}
+
+fn await_turn<'a>(turn: &'a Mutex<()>, job: &Job) -> Result<MutexGuard<'a, ()>> {
+    loop {
+        job.check()?;
+        if let Some(turn) = turn.try_lock_for(POLL) {
+            return Ok(turn);
+        }
+    }
+}
+
+impl Repositories for Backups {
+    fn back_up(
+        &self,
+        request: &BackupRequest,
+        cancel: &CancelToken,
+    ) -> Result<Vec<(Arc<str>, Version)>, RepositoryError> {
+        let backup = self.run_backup(
+            &request.url,
+            self.chosen(request)?.as_ref(),
+            request.is_partial,
+            cancel,
+        )?;
+        let graphs = backup
+            .snapshots
+            .into_iter()
+            .filter(|snapshot| snapshot.group != SYSTEM_GROUP);
+        Ok(graphs
+            .map(|snapshot| (snapshot.name.into(), Version(snapshot.version)))
+            .collect())
+    }
+
+    fn restore(
+        &self,
+        request: &RestoreRequest,
+        by: CommitInfo,
+        cancel: &CancelToken,
+    ) -> Result<(), RepositoryError> {
+        self.database.check_new_name(&request.into)?;
+        Ok(
+            self.run("restore", &self.restoring, &request.url, cancel, |job| {
+                let access = &self.options.access;
+                let key = RepositoryKey::read(&access.key_path(self.database.path()))?;
+                let repository = Repository::open(&request.url, &access.credentials()?, key)?;
+                self.await_archive();
+                let restored = repository.restore_graph(&self.database, request, by, job)?;
+                Ok((
+                    (),
+                    format!(
+                        "graph {} is restored as of version {} and {}",
+                        request.into,
+                        restored.version,
+                        name::shown(restored.through.0)
+                    ),
+                ))
+            })?,
+        )
+    }
+
+    fn await_archive(&self) {
+        if let Some(status) = self.status.get() {
+            status.await_archive();
+        }
+    }
+
+    fn answer(&self, question: &[u8]) -> Result<Vec<u8>, RepositoryError> {
+        self.answer_member(question)
+    }
+
+    fn jobs(&self) -> Vec<BackupJob> {
+        let shown = |listed: &Listed| {
+            let (done, total) = listed.job.progress();
+            BackupJob {
+                done,
+                total,
+                ..listed.shown.clone()
+            }
+        };
+        self.jobs.lock().iter().map(shown).collect()
+    }
+
+    fn statistics(&self) -> Option<BackupStatistics> {
+        self.status.get().map(|status| status.statistics())
+    }
+}

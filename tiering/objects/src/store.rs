@@ -1,0 +1,282 @@
+//! The requests to a store.
+
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use object_store::path::Path;
+use object_store::{Error, GetOptions, ObjectStore, ObjectStoreExt, PutMode};
+use tokio::runtime::{Builder, Runtime};
+
+use crate::connect::connect;
+use crate::error::describe;
+use crate::{Credentials, ObjectError};
+
+/// No larger object is read into memory.
+const OBJECT_BYTES_MAX: u64 = 1 << 30;
+/// The pauses before a failed request is repeated.
+const PAUSES: [Duration; 4] = [
+    Duration::from_millis(100),
+    Duration::from_millis(300),
+    Duration::from_secs(1),
+    Duration::from_secs(3),
+];
+/// A request is not repeated after this time. Each attempt has 30 seconds.
+const RETRY_TIME: Duration = Duration::from_secs(45);
+
+static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
+    Builder::new_multi_thread()
+        .worker_threads(2)
+        .thread_name("retrograph-objects")
+        .enable_all()
+        .build()
+});
+
+/// An object that was read.
+#[derive(Debug)]
+pub struct Object {
+    /// Its content.
+    pub bytes: Vec<u8>,
+    /// Its version, in a bucket that keeps versions.
+    pub version: Option<String>,
+}
+
+/// An object in a listing.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Listed {
+    /// Its name below the URL of the store.
+    pub name: String,
+    /// Its size.
+    pub bytes: u64,
+}
+
+/// The objects below a URL. All methods block, so none may be called by an asynchronous task.
+#[derive(Clone, Debug)]
+pub struct Objects {
+    url: String,
+    store: Arc<dyn ObjectStore>,
+    runtime: &'static Runtime,
+}
+
+impl Objects {
+    /// Prepares requests to a store. A directory is created if `creates` says so; a bucket has to exist.
+    ///
+    /// # Errors
+    /// The URL is wrong, or there are no credentials for it.
+    pub fn open(url: &str, credentials: &Credentials, creates: bool) -> Result<Self, ObjectError> {
+        let store = connect(url, credentials, creates)?;
+        let url = url.trim_end_matches('/').to_owned();
+        match &*RUNTIME {
+            Ok(runtime) => Ok(Self {
+                url,
+                store,
+                runtime,
+            }),
+            Err(error) => Err(ObjectError::Open {
+                url,
+                cause: describe(error),
+            }),
+        }
+    }
+
+    /// Checks the URL and the credentials, as far as that needs no request. A directory need not exist yet.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn check(url: &str, credentials: &Credentials) -> Result<(), ObjectError> {
+        match connect(url, credentials, false) {
+            Err(ObjectError::Open { .. }) if url.starts_with("file:") => Ok(()),
+            connected => connected.map(drop),
+        }
+    }
+
+    /// The URL of the store.
+    #[must_use]
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// The URL of an object.
+    #[must_use]
+    pub fn url_of(&self, name: &str) -> String {
+        format!("{}/{name}", self.url)
+    }
+
+    /// Writes an object durably, unless one of that name exists. Returns its version, in a bucket that keeps versions.
+    ///
+    /// # Errors
+    /// The request fails.
+    pub fn create(&self, name: &str, bytes: Vec<u8>) -> Result<Option<String>, ObjectError> {
+        let (path, bytes) = (Path::from(name), Bytes::from(bytes));
+        self.request("write", name, async || {
+            match self
+                .store
+                .put_opts(&path, bytes.clone().into(), PutMode::Create.into())
+                .await
+            {
+                // An earlier attempt may have succeeded although its answer was lost.
+                Err(Error::AlreadyExists { .. }) => Ok(self.store.head(&path).await?.version),
+                written => Ok(written?.version),
+            }
+        })
+    }
+
+    /// Reads an object, or a version of it. Returns none if there is none.
+    ///
+    /// # Errors
+    /// The request fails, or the object has more than 1 GiB.
+    pub fn get(&self, name: &str, version: Option<&str>) -> Result<Option<Object>, ObjectError> {
+        let path = Path::from(name);
+        let found = self.request("read", name, async || {
+            let options = GetOptions {
+                version: version.map(str::to_owned),
+                ..GetOptions::default()
+            };
+            let found = match self.store.get_opts(&path, options).await {
+                Err(Error::NotFound { .. }) => return Ok(Ok(None)),
+                found => found?,
+            };
+            if found.meta.size > OBJECT_BYTES_MAX {
+                return Ok(Err(found.meta.size));
+            }
+            let version = found.meta.version.clone();
+            Ok(Ok(Some(Object {
+                bytes: found.bytes().await?.into(),
+                version,
+            })))
+        })?;
+        found.map_err(|bytes| ObjectError::TooLarge {
+            url: self.url_of(name),
+            bytes,
+        })
+    }
+
+    /// The current version of an object, in a bucket that keeps versions.
+    ///
+    /// # Errors
+    /// The request fails, or there is no such object.
+    pub fn version(&self, name: &str) -> Result<Option<String>, ObjectError> {
+        let path = Path::from(name);
+        self.request("read", name, async || {
+            Ok(self.store.head(&path).await?.version)
+        })
+    }
+
+    /// All objects below a folder, by name.
+    ///
+    /// # Errors
+    /// The request fails.
+    pub fn list(&self, folder: &str) -> Result<Vec<Listed>, ObjectError> {
+        let path = Path::from(folder);
+        let mut listed: Vec<_> = self.request("list", folder, async || {
+            let found = self.store.list(Some(&path));
+            found
+                .map_ok(|meta| Listed {
+                    name: meta.location.into(),
+                    bytes: meta.size,
+                })
+                .try_collect()
+                .await
+        })?;
+        listed.sort_unstable();
+        Ok(listed)
+    }
+
+    /// The folders directly below a folder, by name.
+    ///
+    /// # Errors
+    /// The request fails.
+    pub fn folders(&self, folder: &str) -> Result<Vec<String>, ObjectError> {
+        let path = Path::from(folder);
+        let found = self.request("list", folder, async || {
+            self.store.list_with_delimiter(Some(&path)).await
+        })?;
+        let mut folders: Vec<_> = found
+            .common_prefixes
+            .into_iter()
+            .map(String::from)
+            .collect();
+        folders.sort_unstable();
+        Ok(folders)
+    }
+
+    /// Deletes objects. It is no error if some do not exist.
+    ///
+    /// # Errors
+    /// A request fails.
+    pub fn delete(&self, names: &[String]) -> Result<(), ObjectError> {
+        for batch in names.chunks(256) {
+            self.request("delete", &batch[0], async || {
+                let paths: Vec<_> = batch
+                    .iter()
+                    .map(|name| Ok(Path::from(name.as_str())))
+                    .collect();
+                let results: Vec<_> = self
+                    .store
+                    .delete_stream(stream::iter(paths).boxed())
+                    .collect()
+                    .await;
+                let mut errors = results.into_iter().filter_map(Result::err);
+                errors
+                    .find(|error| !matches!(error, Error::NotFound { .. }))
+                    .map_or(Ok(()), Err)
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Sends a request, and repeats it while its failure may pass.
+    fn request<T>(
+        &self,
+        action: &'static str,
+        name: &str,
+        send: impl AsyncFn() -> Result<T, Error>,
+    ) -> Result<T, ObjectError> {
+        let (begun, mut pauses) = (Instant::now(), PAUSES.into_iter());
+        loop {
+            let error = match self.runtime.block_on(send()) {
+                Ok(answer) => return Ok(answer),
+                Err(error) => error,
+            };
+            let may_pass = matches!(error, Error::Generic { .. })
+                && !self.url.starts_with("file:")
+                && begun.elapsed() < RETRY_TIME;
+            if let Some(pause) = pauses.next().filter(|_| may_pass) {
+                thread::sleep(pause);
+                continue;
+            }
+            let (url, cause) = (self.url_of(name), describe(&error));
+            return Err(match error {
+                Error::PermissionDenied { .. } | Error::Unauthenticated { .. } => {
+                    ObjectError::Denied { url, cause }
+                }
+                _ => ObjectError::Request { action, url, cause },
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    use super::*;
+
+    #[test]
+    fn an_object_is_never_replaced() {
+        let directory = tempfile::tempdir().unwrap();
+        let url = format!("file://{}/new folder/", directory.path().display());
+        assert!(Objects::open(&url, &Credentials::default(), false).is_err());
+        let objects = Objects::open(&url, &Credentials::default(), true).unwrap();
+        objects.create("a/b/c", b"first".to_vec()).unwrap();
+        objects.create("a/b/c", b"second".to_vec()).unwrap();
+        assert_eq!(objects.get("a/b/c", None).unwrap().unwrap().bytes, b"first");
+        assert_eq!(objects.folders("a").unwrap(), ["a/b"]);
+        objects
+            .delete(&["a/none".to_owned(), "a/b/c".to_owned()])
+            .unwrap();
+        assert_eq!(objects.list("a").unwrap(), []);
+    }
+}
