@@ -155,6 +155,13 @@ impl Connection {
         }
     }
 
+    /// Sends an empty chunk, which tells a client that got the hint of a timeout that its answer is still to come.
+    pub fn send_noop(&mut self) {
+        if !self.is_closed && self.version().is_some_and(Version::has_hints) {
+            self.output.extend_from_slice(&[0, 0]);
+        }
+    }
+
     /// Whether rows may be sent now.
     #[must_use]
     pub fn is_streaming(&self) -> bool {

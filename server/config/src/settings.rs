@@ -65,6 +65,35 @@ settings! {
         passphrase_file: Option<PathBuf>;
     }
 
+    /// Backups in repositories, and the archive of the log. Commands that use a repository themselves heed these settings too.
+    ["backup"] backup: Backup {
+        /// The repository that the server keeps current, such as s3://bucket/prod. It is the same on all members. Not set:
+        /// backups are made only on request.
+        repository: Option<String>;
+        /// The file with the key of the repository, from `retrograph backup key`. Not set: backup.key in the data directory.
+        key_file: Option<PathBuf>;
+        /// A file with lines such as AWS_ACCESS_KEY_ID=…, which take precedence over the environment. Not set: none.
+        credentials_file: Option<PathBuf>;
+        /// Ask the cloud's metadata service if there are no other credentials.
+        metadata_service: bool = "false";
+        /// A backup is made once in each period of this length.
+        interval: Duration = "24h", from "1s" to "8760h";
+        /// By how much the periods are shifted from midnight UTC. With "2h", the daily backup begins at 02:00 UTC.
+        offset: Duration = "0s", from "0s" to "8760h";
+        /// How far back a restore has to reach, such as "30d". Older backups and log are pruned. Not set: nothing is pruned.
+        keep: Option<Duration>;
+        /// Upload the log continuously, so that a restore reaches any moment.
+        archive: bool = "true";
+        /// How often new log is uploaded. This time and one upload are lost with the cluster.
+        archive_interval: Duration = "1s", from "50ms" to "1h";
+        /// How much log of one graph is kept while the repository cannot be reached. Beyond that, the archive gets a gap.
+        log_bytes_max: Bytes = "4GiB", from "1MiB" to "1024TiB";
+        /// The rate at which one backup or restore transfers files at most, per second. Not set: no limit.
+        bandwidth: Option<Bytes>;
+        /// A backup uploads unchanged data again if its object has this age. It is for buckets with Object Lock. Not set: never.
+        renew_after: Option<Duration>;
+    }
+
     /// What all listeners share.
     ["server"] server: Server {
         /// Connections there may be; further ones are refused. There are fewer where the system does not allow
@@ -172,6 +201,10 @@ settings! {
         listen: Option<SocketAddr>, flag "cluster-listen";
         /// Where the other members reach this one from now on. Not set: as before.
         address: Option<String>, flag "cluster-address";
+        /// Refuse to start unless the data directory belongs to a cluster, so that an empty volume never becomes a server of its own.
+        required: bool = "false";
+        /// Bolt drivers give a member up if it is silent for this long; a member that is busy sends signs of life. 0s: they wait.
+        driver_timeout: Duration = "5s", from "0s" to "1h";
     }
 
     /// What the server says of itself on standard error. Never what users write or send: no statements, no
@@ -237,6 +270,9 @@ impl Settings {
                 "tls.client_revocations",
                 "needs `tls.client_authorities`, whose certificates it is about",
             ));
+        }
+        if self.backup.repository.is_some() && self.backup.key_file.is_none() {
+            found.push(("backup.repository", "needs `backup.key_file`, the same on all members; `retrograph backup key FILE` makes one"));
         }
         if self.access.open && self.access.plaintext {
             found.push((

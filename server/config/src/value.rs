@@ -146,7 +146,7 @@ impl Value for SocketAddr {
 
 impl Value for Duration {
     const TYPE: &'static str = "time";
-    const EXPECTED: &'static str = "a time with its unit ms, s, m or h, such as \"10s\"";
+    const EXPECTED: &'static str = "a time with its unit ms, s, m, h or d, such as \"10s\"";
 
     fn from_text(text: &str) -> Option<Self> {
         // A number alone would leave the reader to guess the unit.
@@ -387,7 +387,8 @@ fn quoted(text: &str) -> String {
 /// # Errors
 /// If the text is none of these; the error says what is.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    let wrong = || format!("`{text}` is no time; write a number with ms, s, m or h, such as 10s");
+    let wrong =
+        || format!("`{text}` is no time; write a number with ms, s, m, h or d, such as 10s");
     let unit_at = text
         .find(|c: char| !c.is_ascii_digit() && c != '.')
         .unwrap_or(text.len());
@@ -398,6 +399,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
         "" | "s" => number,
         "m" => number * 60.0,
         "h" => number * 3_600.0,
+        "d" => number * 86_400.0,
         _ => return Err(wrong()),
     };
     Duration::try_from_secs_f64(seconds).map_err(|_| wrong())

@@ -135,7 +135,7 @@ key = 'k'
             "r.toml:2:1: there is no setting `listen`; did you mean `bolt.listen`?",
             "r.toml:4:10: `bolt.listen` is an address with a port, such as 127.0.0.1:7687, 0.0.0.0:7687 or \
              [::1]:7687, not `127.0.0.1`",
-            "r.toml:5:15: `bolt.worker_idle` is a time with its unit ms, s, m or h, such as \"10s\", not `10`",
+            "r.toml:5:15: `bolt.worker_idle` is a time with its unit ms, s, m, h or d, such as \"10s\", not `10`",
             "r.toml:6:20: `bolt.open_results_max` is between 1 and 100000, not `0`",
             "r.toml:7:20: `bolt.compatible_agent` is `true` or `false`, not `yes`",
             "r.toml:8:1: there is no setting `bolt.message_byte_max`; did you mean `bolt.message_bytes_max`?",

@@ -63,6 +63,10 @@ pub fn surroundings(settings: &Settings, loaded: &Loaded, running: bool) -> Vec<
             described.map_err(|error| chain(&error)),
         );
     }
+    judge(
+        "backup.repository",
+        crate::backups::check(&settings.backup).map_err(|error| chain(&error)),
+    );
     for (key, address) in clients(settings) {
         let checked = protection(settings).check(address);
         judge(key, checked.map_err(|error| chain(&error)));

@@ -13,6 +13,7 @@ use retrograph_raft::MemberId;
 use retrograph_server::{Database, DatabaseError, MemberIdentity, OpenOptions, Recorder};
 use tracing::{info, warn};
 
+use crate::backups::{self, ServerBackups};
 use crate::database::{actor, disabled_rules, limit_queries, read_csv_from, read_passphrase};
 use crate::member::Member;
 use crate::options::{caches, options};
@@ -25,6 +26,7 @@ const FORMAT_LEVEL_MIN: usize = 5;
 pub struct OpenedDaemon {
     options: Options,
     new_credential: Option<PathBuf>,
+    backups: ServerBackups,
     database: Arc<Database>,
     member: Option<Member>,
 }
@@ -33,6 +35,7 @@ pub struct OpenedDaemon {
 pub struct Daemon {
     server: Server,
     recorder: Recorder,
+    backups: ServerBackups,
     database: Arc<Database>,
     member: Option<Member>,
 }
@@ -56,6 +59,10 @@ impl OpenedDaemon {
             check::listeners(settings)?;
         }
         disabled_rules(&settings.engine)?;
+        backups::check(&settings.backup)?;
+        if settings.cluster.required && MemberIdentity::read(data)?.is_none() {
+            return Err(DaemonError::NoMember(data.clone()));
+        }
         let hold = settings.general.format_level;
         if hold.is_some_and(|level| level < FORMAT_LEVEL_MIN) {
             return Err(DaemonError::FormatLevel);
@@ -103,6 +110,11 @@ impl OpenedDaemon {
             false => users(&database, settings.access.token_issuers.as_deref())
                 .map_err(DaemonError::Users)?,
         };
+        let backups = ServerBackups::start(
+            &settings.backup,
+            &database,
+            member.as_ref().map(|member| &member.cluster),
+        )?;
         let options = Options {
             cluster: member.as_ref().map(|member| Arc::clone(&member.cluster)),
             ..options(settings, access)
@@ -110,6 +122,7 @@ impl OpenedDaemon {
         Ok(Self {
             options,
             new_credential,
+            backups,
             database,
             member,
         })
@@ -128,6 +141,7 @@ impl OpenedDaemon {
     pub fn listen(self) -> Result<Daemon, DaemonError> {
         let Self {
             options,
+            backups,
             database,
             member,
             ..
@@ -148,6 +162,7 @@ impl OpenedDaemon {
         Ok(Daemon {
             server,
             recorder,
+            backups,
             database,
             member,
         })
@@ -191,6 +206,7 @@ impl Daemon {
         let Self {
             server,
             recorder,
+            backups,
             database,
             member,
         } = self;
@@ -214,6 +230,7 @@ impl Daemon {
         address_file::withdraw(database.path());
         info!("stopping: making everything durable");
         drop(recorder);
+        drop(backups);
         database.flush()?;
         drop(database);
         if let Some(member) = member {

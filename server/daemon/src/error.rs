@@ -13,6 +13,12 @@ type Cause = Box<dyn std::error::Error + Send + Sync>;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DaemonError {
+    /// The settings of backups cannot be used.
+    #[error(transparent)]
+    Backup(#[from] retrograph_backup::BackupError),
+    /// The data directory has to belong to a cluster, and does not.
+    #[error("{} belongs to no cluster, which `cluster.required` demands; run `retrograph cluster join` or `cluster init` first", .0.display())]
+    NoMember(PathBuf),
     /// The setting `format_level` names a format that cannot be held back.
     #[error("format_level: formats up to 5 cannot be held back; say 5 or more")]
     FormatLevel,

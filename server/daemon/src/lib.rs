@@ -16,6 +16,7 @@
 //! The crate prints nothing, handles no signals and installs no log subscriber. These are left to the program.
 
 pub mod address_file;
+mod backups;
 pub mod check;
 mod daemon;
 mod database;
@@ -25,6 +26,7 @@ pub mod member;
 mod options;
 mod session;
 
+pub use backups::backup_options;
 pub use daemon::{Daemon, OpenedDaemon, RunningDaemon};
 pub use database::{actor, limit_queries, read_csv_from, read_passphrase};
 pub use error::DaemonError;

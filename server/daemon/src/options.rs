@@ -112,7 +112,7 @@ fn grpc_options(settings: &Settings) -> Option<grpc::Options> {
 }
 
 fn bolt_options(settings: &Settings) -> bolt::Options {
-    let stall = settings.server.stall;
+    let (stall, driver_timeout) = (settings.server.stall, Some(settings.cluster.driver_timeout));
     let settings = &settings.bolt;
     let mut options = bolt::Options::new(settings.listen);
     if !settings.compatible_agent {
@@ -133,6 +133,7 @@ fn bolt_options(settings: &Settings) -> bolt::Options {
     bolt::Options {
         advertised: settings.advertise.clone(),
         worker_idle: settings.worker_idle,
+        driver_timeout,
         stall,
         kept_bytes_max: settings.kept_bytes_max.size(),
         limits,

@@ -66,15 +66,35 @@ pub(crate) fn leave_password(
     data: &Path,
     user: &str,
 ) -> Result<(PathBuf, Secret), FirstStartError> {
+    let password = new_password();
+    Ok((leave_credential(data, user, &password)?, password))
+}
+
+/// Makes up a password.
+#[must_use]
+pub fn new_password() -> Secret {
+    Alphanumeric
+        .sample_string(&mut rand::rng(), PASSWORD_CHARACTERS)
+        .into()
+}
+
+/// Leaves a password in a file of the data directory that its owner reads, and returns the file.
+///
+/// # Errors
+/// If the file cannot be written.
+pub fn leave_credential(
+    data: &Path,
+    user: &str,
+    password: &Secret,
+) -> Result<PathBuf, FirstStartError> {
     let path = credential_file(data, user);
-    let password = Alphanumeric.sample_string(&mut rand::rng(), PASSWORD_CHARACTERS);
-    let written = write(&path, &format!("{user}:{password}\n"));
+    let written = write(&path, &format!("{user}:{}\n", password.expose()));
     written.map_err(|source| FirstStartError::File {
         action: "write",
         path: path.clone(),
         source,
     })?;
-    Ok((path, password.into()))
+    Ok(path)
 }
 
 /// Where a password is left that was made up.

@@ -46,7 +46,9 @@ pub use directory::{
     ApiKeyInfo, Directory, DirectoryError, Existing, RoleGrant, STALE_USERS, TenantInfo,
     UserChanges, UserInfo,
 };
-pub use first_start::{CREDENTIAL_FILE, FirstStartError, ensure_admin, read_credential};
+pub use first_start::{
+    CREDENTIAL_FILE, FirstStartError, ensure_admin, leave_credential, new_password, read_credential,
+};
 pub use password::PasswordError;
 pub use principal::{Principal, Proof};
 pub use procedures::{CHANGE_PASSWORD, procedures};

@@ -1,7 +1,7 @@
 //! A lost password, set anew by the owner of the data directory.
 //!
 //! Whoever can write the data directory can do everything with its graphs anyway, so nobody is asked for an old
-//! password. That no server runs is seen to by the lock of the directory.
+//! password. A single server has to be stopped, and a cluster is asked with the keys of a member.
 
 use std::path::{Path, PathBuf};
 

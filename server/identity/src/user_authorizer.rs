@@ -28,7 +28,12 @@ fn is_show(text: &str) -> bool {
 }
 
 /// The procedures that a member runs however long ago it last reached a majority.
-const WITHOUT_MAJORITY: [&str; 3] = ["cluster.members", "cluster.graphs", "backup.create"];
+const WITHOUT_MAJORITY: [&str; 4] = [
+    "cluster.members",
+    "cluster.graphs",
+    "backup.create",
+    "backup.jobs",
+];
 
 /// Decides for one user on one graph, each time by what they may do then.
 pub struct UserAuthorizer {

@@ -61,6 +61,14 @@ pub enum AskError {
     Refused(String),
 }
 
+impl AskError {
+    /// Whether the member has not looked at the question, and will be able to in a moment.
+    #[must_use]
+    pub fn is_starting(&self) -> bool {
+        matches!(self, Self::Refused(reason) if reason.ends_with(crate::service::STARTING))
+    }
+}
+
 /// A call has no answer.
 pub(crate) enum CallError {
     /// The other side said why.

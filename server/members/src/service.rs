@@ -24,6 +24,9 @@ use crate::wire::members_server::{Members, MembersServer};
 use crate::wire::raft_response::Response as Answered;
 use crate::wire::{Answer, Question, RaftRequest, RaftResponse};
 
+/// How a member that listens, and cannot answer yet, ends its refusal.
+pub(crate) const STARTING: &str = "is starting";
+
 /// How many answers may wait to be sent in each call.
 const UNSENT_MAX: usize = 64;
 
@@ -63,7 +66,7 @@ impl Service {
     pub(crate) fn receiver(&self) -> Result<Arc<dyn Receive>, String> {
         let member = self.identity.member;
         match &*self.receiver.read() {
-            None => Err(format!("member {member} is starting")),
+            None => Err(format!("member {member} {STARTING}")),
             Some(receiver) => {
                 let receiver = receiver.upgrade();
                 receiver.ok_or_else(|| format!("member {member} is stopping"))

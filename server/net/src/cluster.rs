@@ -28,12 +28,14 @@ mod answers;
 mod clearing;
 mod clocks;
 pub(crate) mod forwarding;
+mod guards;
 mod leaders;
 mod orders;
 mod outcomes;
 mod states;
 
 pub(crate) use leaders::Located;
+pub use orders::PasswordReset;
 pub(crate) use outcomes::{Leadership, Tag};
 pub(crate) use states::MemberState;
 
@@ -88,6 +90,14 @@ mod topic {
     pub const LEADERSHIP: &str = "leadership";
     /// Statements are to be put into the log of a graph.
     pub const STATE: &str = "state";
+    /// A graph is to be uploaded to a repository.
+    pub const BACKUP: &str = "backup";
+    /// The member is to go on with its copy of a graph alone.
+    pub const RECOVER_GRAPH: &str = "recover-graph";
+    /// The copies of a graph are to be compared.
+    pub const COMPARE: &str = "compare";
+    /// A user is to have a new password, as the owner of a member's data directory wants it.
+    pub const RESET_PASSWORD: &str = "reset-password";
     /// What became of a write whose answer was lost.
     pub const OUTCOME: &str = "outcome";
 }
@@ -119,6 +129,9 @@ struct Status {
     /// The graphs that it leads. Older programs do not say, as they know none that is not on all members.
     #[serde(default)]
     led: Option<BTreeSet<String>>,
+    /// The voters of its graphs that do not have those of `system`. Older programs do not say.
+    #[serde(default)]
+    voters: BTreeMap<String, BTreeSet<u64>>,
     /// Its members.
     members: Vec<u64>,
     /// Which [entries](retrograph_graph::entry::LEVEL) it allows; programs before this was told can apply the least.
@@ -290,7 +303,14 @@ impl Cluster {
         let leaders = self.database.leaders().into_iter();
         let led = leaders.filter(|(_, leader)| *leader == Leader::Here);
         let members = self.database.members().unwrap_or_default();
+        let mut voters = self.database.voters_by_graph();
+        let usual = voters.remove(SYSTEM);
+        voters.retain(|_, own| Some(&*own) != usual.as_ref());
         Status {
+            voters: voters
+                .into_iter()
+                .map(|(name, ids)| (name.to_string(), ids.iter().map(|id| id.0).collect()))
+                .collect(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             clock: MachineClock.now().0,
             bolt: self.bolt.get().map(|(service, _)| service.advertised()),

@@ -38,7 +38,7 @@ pub mod traces;
 mod workers;
 
 pub use admission::TurnOptions;
-pub use cluster::Cluster;
+pub use cluster::{Cluster, PasswordReset};
 pub use identity::Access;
 pub use open_files::{OpenFiles, allow_most_open_files, allow_open_files};
 pub use retrograph_admission::{Settings as AdmissionSettings, machine_bytes};

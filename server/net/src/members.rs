@@ -50,12 +50,19 @@ let region = cluster.database().region_of(state.id).map_or(Value::Null, Value::S
     };
     vec![
         members,
-        on_member(
+        removal(cluster),
+        on_graph(
             cluster,
-            "cluster.remove",
-            "Takes a member out of the cluster, whether it runs or not. It cannot come back: its data directory joins as \
-             a new member once it is empty.",
-            |cluster, member, context| cluster.remove(member, &context.caller.actor),
+            "cluster.cancelMove",
+            "Ends the move of a graph, which stays on the members that vote on it now.",
+            |cluster, graph, context| cluster.cancel_move(graph, &context.caller.actor),
+        ),
+        on_graph(
+            cluster,
+            "cluster.recoverGraph",
+            "Has the only remaining holder of a graph go on with its copy, after the other holders were removed from the cluster. \
+             What they acknowledged without it is lost.",
+            |cluster, graph, _| cluster.recover_graph(graph),
         ),
         on_member(
             cluster,
@@ -120,6 +127,60 @@ fn row(state: &MemberState, leader: Option<MemberId>, latest: &BTreeMap<&str, u6
     ]
 }
 
+/// `cluster.remove`.
+fn removal(cluster: &Arc<Cluster>) -> Procedure {
+    let cluster = Arc::downgrade(cluster);
+    Procedure {
+        name: "cluster.remove".to_owned(),
+        description: "Takes a member out of the cluster, whether it runs or not. It cannot come back: its data directory joins as a new \
+                      member once it is empty. Without `force`, the call fails if a graph would lose its majority."
+            .to_owned(),
+        parameters: vec![("member".to_owned(), Type::Integer), ("force".to_owned(), Type::Boolean)],
+        required: 1,
+        results: Vec::new(),
+        needs: Needs::ADMINISTER,
+        body: Arc::new(move |context, arguments, _| {
+            let is_forced = arguments.get(1) == Some(&Value::Bool(true));
+            let removed = found(&cluster)?.remove(member_of(arguments)?, is_forced, &context.caller.actor);
+            removed.map_err(|reason| RuntimeError::argument(reason).into())
+        }),
+    }
+}
+
+fn member_of(arguments: &[Value]) -> Result<MemberId, QueryError> {
+    match arguments.first() {
+        Some(Value::Int(id)) => Ok(MemberId(id.cast_unsigned())),
+        _ => Err(RuntimeError::argument("a member has a number").into()),
+    }
+}
+
+/// What is done to a graph, for somebody.
+type ActOnGraph = fn(&Cluster, &str, &CallContext<'_>) -> Result<(), String>;
+
+fn on_graph(
+    cluster: &Arc<Cluster>,
+    name: &'static str,
+    description: &str,
+    act: ActOnGraph,
+) -> Procedure {
+    let cluster = Arc::downgrade(cluster);
+    Procedure {
+        name: name.to_owned(),
+        description: description.to_owned(),
+        parameters: vec![("graph".to_owned(), Type::String)],
+        required: 1,
+        results: Vec::new(),
+        needs: Needs::ADMINISTER,
+        body: Arc::new(move |context, arguments, _| {
+            let Some(Value::String(graph)) = arguments.first() else {
+                return Err(RuntimeError::argument("a graph has a name").into());
+            };
+            act(&*found(&cluster)?, graph, context)
+                .map_err(|reason| RuntimeError::argument(reason).into())
+        }),
+    }
+}
+
 /// `cluster.compare`.
 fn comparison(cluster: &Arc<Cluster>) -> Procedure {
     const NAME: &str = "cluster.compare";
@@ -144,7 +205,7 @@ fn comparison(cluster: &Arc<Cluster>) -> Procedure {
             let Some(Value::String(graph)) = arguments.first() else {
                 return Err(RuntimeError::argument("a graph has a name").into());
             };
-            let compared = cluster.compare(graph, |_| {});
+            let compared = cluster.compare_anywhere(graph);
             let compared = compared.map_err(RuntimeError::argument)?;
             let rows = compared.members.iter().map(|(member, is_equal)| {
                 vec![
@@ -200,10 +261,11 @@ fn graphs(cluster: &Arc<Cluster>) -> Procedure {
         ("leader", Type::Integer),
         ("members", numbers()),
         ("copies", numbers()),
+        ("needsRecovery", Type::Boolean),
     ];
     Procedure {
         name: NAME.to_owned(),
-        description: "Which members are to hold each graph, which have a copy, and who leads it."
+        description: "Which members are to hold each graph, which have a copy, who leads it, and whether too many of its voters have left the cluster."
             .to_owned(),
         parameters: Vec::new(),
         required: 0,
@@ -214,6 +276,7 @@ fn graphs(cluster: &Arc<Cluster>) -> Procedure {
             let states = cluster.members().map_err(RuntimeError::argument)?;
             let holders = cluster.database().holders();
             let holders = holders.map_err(|error| RuntimeError::argument(chain(&error)))?;
+            let stranded = cluster.stranded_graphs();
             for (graph, holders) in holders {
                 let copies = states
                     .iter()
@@ -229,6 +292,7 @@ fn graphs(cluster: &Arc<Cluster>) -> Procedure {
                         .collect::<Vec<_>>()
                         .into(),
                     there.map(|(id, _)| count(id.0)).collect::<Vec<_>>().into(),
+                    Value::Bool(stranded.contains(&graph)),
                 ])?;
             }
             Ok(())
@@ -254,10 +318,7 @@ fn on_member(cluster: &Arc<Cluster>, name: &'static str, description: &str, act:
         needs: Needs::ADMINISTER,
         body: Arc::new(move |context, arguments, _| {
             let cluster = found(&cluster)?;
-            let member = match arguments.first() {
-                Some(Value::Int(id)) => MemberId(id.cast_unsigned()),
-                _ => return Err(RuntimeError::argument("a member has a number").into()),
-            };
+            let member = member_of(arguments)?;
             act(&cluster, member, context).map_err(|reason| RuntimeError::argument(reason).into())
         }),
     }

@@ -55,6 +55,17 @@ impl Servers {
         }
     }
 
+    /// Those of a member that reaches no majority. It can still serve reads of the past.
+    pub fn without_majority(own: &str, others: Vec<String>) -> Self {
+        let all: Vec<_> = others.iter().cloned().chain([own.to_owned()]).collect();
+        Self {
+            route: all.clone(),
+            read: all,
+            write: others,
+            is_cluster: true,
+        }
+    }
+
     /// Adds a member that is up. Who has no copy of the database can still tell who has one.
     pub fn add(&mut self, address: String, has_copy: bool, is_leader: bool) {
         match (is_leader, has_copy) {

@@ -45,6 +45,8 @@ pub struct Options {
     pub kept_bytes_max: usize,
     /// How long a client may read nothing of what is sent to it before the connection is closed.
     pub stall: Duration,
+    /// In a cluster, drivers are told to give a connection up that is silent for this long.
+    pub driver_timeout: Option<Duration>,
     /// What a connection may do.
     pub limits: Limits,
 }
@@ -65,6 +67,7 @@ impl Options {
             worker_idle: Duration::from_secs(10),
             kept_bytes_max: 64 << 20,
             stall: Duration::from_secs(600),
+            driver_timeout: None,
             limits: Limits::default(),
         }
     }
@@ -114,6 +117,20 @@ impl Service {
             address,
             count: AtomicU64::new(0),
         }
+    }
+
+    /// Who may connect.
+    pub(crate) fn access(&self) -> &crate::identity::Access {
+        &self.shared.access
+    }
+
+    /// After how many silent seconds drivers give up. Without a cluster they have nowhere else to go.
+    pub(super) fn driver_timeout(&self) -> Option<u32> {
+        let timeout = self
+            .options
+            .driver_timeout
+            .filter(|timeout| !timeout.is_zero() && self.shared.cluster.is_some())?;
+        Some(u32::try_from(timeout.as_millis().div_ceil(1_000)).unwrap_or(u32::MAX))
     }
 
     /// Where clients reach it.

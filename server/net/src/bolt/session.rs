@@ -36,6 +36,8 @@ use crate::target::Caller;
 use crate::timer::until;
 use crate::workers::{STACK_BYTES, WAIT, WorkerPermit};
 
+/// The hint that tells drivers after how many silent seconds to give a connection up.
+const RECEIVE_TIMEOUT: &str = "connection.recv_timeout_seconds";
 /// How much is read at once.
 const READ_BYTES: usize = 16 << 10;
 
@@ -119,6 +121,8 @@ enum Event {
     /// The client does not read.
     Stalled,
     Idle,
+    /// The client has waited for a while, and is to hear that the server lives.
+    Silent,
     /// The server stops.
     Stop,
     /// The client's time to end what it has begun is over.
@@ -134,10 +138,17 @@ impl Session {
         refusal: Option<Refusal>,
     ) -> Self {
         let name = connection_id.as_str().into();
+        let mut hints = map([(SERVER_SIDE_ROUTING, true)]);
+        if let Some(seconds) = service.driver_timeout() {
+            hints.insert(
+                RECEIVE_TIMEOUT.to_owned(),
+                retrograph_bolt::Value::Int(seconds.into()),
+            );
+        }
         let connection = Connection::new(Settings {
             agent: service.options.agent.clone(),
             connection_id,
-            hints: map([(SERVER_SIDE_ROUTING, true)]),
+            hints,
             limits: service.options.limits,
         });
         Self {
@@ -195,9 +206,17 @@ impl Session {
         // Bytes that TLS holds back are not sent before they are flushed.
         let mut is_unflushed = false;
         let mut moved = Instant::now();
+        // When the client last heard something, or began to wait.
+        let mut spoke = moved;
         // When the client last took something, or there was nothing to take.
         let mut taken = Instant::now();
         let stall = self.service.options.stall;
+        // A member that has passed a client on sends these signs of life itself.
+        let silence_max = self
+            .service
+            .driver_timeout()
+            .filter(|_| self.introduced.is_none())
+            .map(|seconds| Duration::from_secs(seconds.into()) / 5);
         // Until when the client may end what it has begun, once the server stops.
         let mut stops_at = None;
         let mut stopping = pin!(stop.changed());
@@ -254,6 +273,12 @@ impl Session {
                         (self.authentication_ends, Event::Late),
                         (is_writing.then(|| taken + stall), Event::Stalled),
                         (idle_ends, Event::Idle),
+                        (
+                            silence_max
+                                .filter(|_| !is_writing && self.connection.is_busy())
+                                .map(|silence| spoke + silence),
+                            Event::Silent,
+                        ),
                     ];
                     let limits = limits.into_iter().filter(|(at, _)| at.is_some());
                     let (limit, reached) = limits
@@ -304,11 +329,14 @@ impl Session {
                 }
                 Event::Read(Ok(read)) => {
                     moved = Instant::now();
+                    if !self.connection.is_busy() {
+                        spoke = moved;
+                    }
                     self.connection.receive(&input[..read]);
                 }
                 Event::Written(Ok(written)) => {
                     moved = Instant::now();
-                    taken = moved;
+                    (taken, spoke) = (moved, moved);
                     is_unflushed = true;
                     sent += written;
                 }
@@ -362,6 +390,10 @@ impl Session {
                     }
                 }
                 Event::Idle => self.worker = None,
+                Event::Silent => {
+                    spoke = Instant::now();
+                    self.connection.send_noop();
+                }
             }
         }
         debug!(connection = &*self.name, "over");

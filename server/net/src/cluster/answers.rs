@@ -1,5 +1,6 @@
 //! What other members ask of this one, and what it does for them.
 
+use crate::identity::Access;
 use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -7,11 +8,14 @@ use std::sync::Arc;
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::SystemTime;
+use retrograph_identity::reset_password;
 use retrograph_members::{MemberStream, Receive};
 use retrograph_raft::{GroupId, MemberId, Request, Response};
 use tracing::{info, warn};
 
+use super::guards::listed;
 use super::orders::MoveOrder;
+use super::orders::{Compared, PasswordReset};
 use super::{About, Answer, Cluster, topic};
 
 impl Receive for Cluster {
@@ -57,6 +61,16 @@ impl Receive for Cluster {
                 cluster.database.take_statements(&question)?;
                 return Ok(bytes::Bytes::new());
             }
+            if topic == topic::BACKUP {
+                let repositories = cluster
+                    .database
+                    .repositories()
+                    .ok_or("this member is starting or stopping")?;
+                return Ok(repositories
+                    .answer(&question)
+                    .map_err(|error| chain(&*error))?
+                    .into());
+            }
             if topic == topic::COPY {
                 let order = serde_json::from_slice(&question);
                 let order = order.map_err(|error| error.to_string())?;
@@ -69,6 +83,23 @@ impl Receive for Cluster {
                 let (name, reason) = question.split_once('\n').ok_or("no reason")?;
                 cluster.give_up(&cluster.graph(name)?, reason)?;
                 return Ok(bytes::Bytes::new());
+            }
+            if topic == topic::RECOVER_GRAPH {
+                return cluster
+                    .recover_own_graph(question)
+                    .map(|()| bytes::Bytes::new());
+            }
+            if topic == topic::COMPARE {
+                let compared = cluster.compare(question, |_| {})?;
+                let members = compared
+                    .members
+                    .iter()
+                    .map(|(member, is_equal)| (member.0, *is_equal))
+                    .collect();
+                let told: Compared = (compared.version.0, compared.elements, members);
+                return Ok(serde_json::to_vec(&told)
+                    .map_err(|error| error.to_string())?
+                    .into());
             }
             if topic == topic::LEADERSHIP {
                 return Ok(cluster.tell_leadership(question)?.into());
@@ -94,6 +125,7 @@ impl Receive for Cluster {
                 topic::TRANSFER,
                 topic::DRAIN,
                 topic::MOVE_GRAPH,
+                topic::RESET_PASSWORD,
             ];
             let topic = topics.into_iter().find(|known| *known == topic);
             let topic = topic.ok_or("this member does not know what it was asked")?;
@@ -180,6 +212,7 @@ impl Cluster {
                 Ok(())
             }
             topic::MOVE_GRAPH => return self.order_move(question).map(|()| String::new()),
+            topic::RESET_PASSWORD => return self.reset_password(question),
             topic::TRANSFER => {
                 let to = member(question)?;
                 let transferred = self.database.try_transfer_leadership(to);
@@ -191,6 +224,31 @@ impl Cluster {
         done.map(|()| String::new()).map_err(|error| chain(&error))
     }
 
+    /// Sets a password. Whoever can ask has the keys of a member, and so all data.
+    fn reset_password(&self, order: &str) -> Result<String, String> {
+        let order: PasswordReset =
+            serde_json::from_str(order).map_err(|_| "the request is malformed")?;
+        let (service, _) = self
+            .bolt
+            .get()
+            .ok_or("the member that leads is starting; try again")?;
+        let Access::Users(authenticator) = service.access() else {
+            return Err("the member that leads runs with --no-auth; start it without".to_owned());
+        };
+        let password = Some(order.password.into());
+        let reset = reset_password(
+            authenticator.directory(),
+            self.database.path(),
+            &order.actor,
+            &order.user,
+            password,
+        );
+        Ok(reset
+            .map_err(|error| chain(&error))?
+            .is_new_admin
+            .to_string())
+    }
+
     /// Says which members are to hold a graph, if all know that there can be some.
     fn order_move(&self, order: &str) -> Result<(), String> {
         let order: MoveOrder = serde_json::from_str(order).map_err(|error| error.to_string())?;
@@ -198,6 +256,21 @@ impl Cluster {
         let (mut old, mut leaving) = (Vec::new(), Vec::new());
         let holders = self.database.holders().map_err(|error| chain(&error))?;
         let holders = holders.get(&*order.graph);
+        let (up, voters) = (self.probe()?, self.voters().remove(&*order.graph));
+        let is_voter = |id: &MemberId| voters.as_ref().is_none_or(|voters| voters.contains(id));
+        let down: Vec<_> = wanted
+            .iter()
+            .filter(|id| !up.contains(id) && self.peer(**id).is_ok())
+            .collect();
+        // A member that is down may keep a graph that it has, as long as most of the holders are up.
+        let stays = voters.as_ref() == Some(&wanted)
+            || down.len() * 2 < wanted.len() && down.iter().all(|id| is_voter(id));
+        if !down.is_empty() && !stays {
+            return Err(format!(
+                "these members are down: {}; move the graph to members that are up",
+                listed(down)
+            ));
+        }
         let own = self.status();
         {
             let heard = self.heard.lock();
@@ -206,7 +279,9 @@ impl Cluster {
                     true => Some(&own),
                     false => heard.get(&member.id).map(|heard| &heard.status),
                 };
-                if status.is_none_or(|status| status.led.is_none()) {
+                if status.is_none_or(|status| status.led.is_none())
+                    && !(status.is_none() && self.database.has_moved_graphs())
+                {
                     old.push(member.id.to_string());
                 }
                 // It has to be done with the copy that it had before it can get another.
@@ -214,7 +289,12 @@ impl Cluster {
                     status.is_some_and(|status| status.graphs.contains_key(&order.graph));
                 let is_holder = holders.is_none_or(|holders| holders.contains(&member.id));
                 let is_wanted = wanted.is_empty() || wanted.contains(&member.id);
-                if has_copy && !is_holder && is_wanted {
+                if has_copy
+                    && !is_holder
+                    && is_wanted
+                    && up.contains(&member.id)
+                    && !is_voter(&member.id)
+                {
                     leaving.push(member.id.to_string());
                 }
             }

@@ -39,12 +39,9 @@ impl Cluster {
         }
     }
 
-    /// Whether a member that was heard of before has stopped answering.
+    /// Whether a member did not answer when it was last asked. After a restart, the last leader may never have answered.
     pub(super) fn was_heard_down(&self, member: MemberId) -> bool {
-        self.heard
-            .lock()
-            .get(&member)
-            .is_some_and(|heard| !heard.is_up)
+        self.silent.lock().contains(&member)
     }
 
     pub(super) fn leadership_of(&self, graph: &Located) -> Leader {

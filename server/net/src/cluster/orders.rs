@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
+use retrograph_graph::ids::Version;
 use retrograph_raft::{GroupId, MemberId};
 use retrograph_server::CopyOrder;
+use retrograph_server::DatabaseError;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 use tokio::task::spawn_blocking;
@@ -17,10 +19,30 @@ use tokio::time::timeout;
 use tracing::{debug, info};
 
 use super::{COPY_TIME, Cluster, DIGEST_TIME, ELECTION_TIME, Located, PATIENCE, topic};
+use crate::comparison::Comparison;
 use crate::comparison::{Digested, Question};
 
 /// How long to wait before a region is announced again.
 const ANNOUNCING_PAUSE: Duration = Duration::from_secs(1);
+
+/// A comparison as one member tells it to another: the version, the number of elements, and whose copy is equal.
+pub(super) type Compared = (u64, u64, Vec<(u64, Option<bool>)>);
+
+/// A new password for a user, from the owner of the data directory of a member.
+#[derive(Serialize, Deserialize)]
+pub struct PasswordReset {
+    /// Who is recorded.
+    pub actor: String,
+    /// The user.
+    pub user: String,
+    /// The password.
+    pub password: String,
+}
+
+impl PasswordReset {
+    /// The topic under which a member is asked for it. The answer is `true` if the user was made an administrator.
+    pub const TOPIC: &str = topic::RESET_PASSWORD;
+}
 
 /// Which members are to hold a graph, as one tells another.
 #[derive(Serialize, Deserialize)]
@@ -34,7 +56,15 @@ pub(super) struct MoveOrder {
 
 impl Cluster {
     /// Has a member leave, whether it runs or not, as somebody wants it.
-    pub(crate) fn remove(&self, member: MemberId, actor: &str) -> Result<(), String> {
+    pub(crate) fn remove(
+        &self,
+        member: MemberId,
+        is_forced: bool,
+        actor: &str,
+    ) -> Result<(), String> {
+        if !is_forced {
+            self.check_removal(member)?;
+        }
         let removed = self.ask_leader(topic::REMOVE, format!("{member} {actor}"));
         match removed {
             // A leader of an older version takes the member alone, and the rest for a part of its name.
@@ -86,6 +116,58 @@ impl Cluster {
             let answer = self.network.ask(peer, topic::LEFT, question.into());
             let answer = self.wait(PATIENCE, peer, answer);
             answer.is_ok_and(|answer| &answer[..] == b"true")
+        })
+    }
+
+    /// Passes a question to the backups of another member. On a thread that may wait.
+    ///
+    /// # Errors
+    /// The member does not answer, or refuses.
+    pub fn ask_about_backup(&self, member: MemberId, question: Vec<u8>) -> Result<Vec<u8>, String> {
+        let peer = self.peer(member)?;
+        let answer = self.network.ask(&peer, topic::BACKUP, question.into());
+        self.wait(DIGEST_TIME, &peer, answer).map(Vec::from)
+    }
+
+    /// Compares the copies of a graph, here or at the member that leads it if this one has no copy.
+    pub(crate) fn compare_anywhere(&self, graph: &str) -> Result<Comparison, String> {
+        if !matches!(
+            self.database.graph(graph),
+            Err(DatabaseError::Elsewhere { .. })
+        ) {
+            return self.compare(graph, |_| {});
+        }
+        let leader = self
+            .reach_leader(&Located::Elsewhere(graph.into()), Ok)
+            .map_err(|failure| failure.message)?;
+        let peer = self.peer(leader.unwrap_or(self.member))?;
+        let mut asked = std::pin::pin!(self.network.ask(
+            &peer,
+            topic::COMPARE,
+            graph.to_owned().into()
+        ));
+        // It takes as long as the graph is large.
+        let answer = self.runtime.block_on(async {
+            loop {
+                match timeout(PATIENCE, &mut asked).await {
+                    Ok(answer) => return answer.map_err(|error| chain(&error)),
+                    Err(_) if self.is_down(peer.member) => {
+                        return Err(format!("{peer} does not answer"));
+                    }
+                    Err(_) => {}
+                }
+            }
+        })?;
+        let (version, elements, members): Compared =
+            serde_json::from_slice(&answer).map_err(|error| error.to_string())?;
+        let members = members
+            .into_iter()
+            .map(|(member, is_equal)| (MemberId(member), is_equal))
+            .collect();
+        Ok(Comparison {
+            version: Version(version),
+            elements,
+            members,
         })
     }
 

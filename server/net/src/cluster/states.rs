@@ -1,6 +1,7 @@
 //! How each member is, and which graphs it has.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use retrograph_engine::{ServedDatabase, ServerDescription};
@@ -80,16 +81,51 @@ impl Cluster {
         Ok(members.collect())
     }
 
-    /// Where a graph is served; that of `system` if there is none of the name. This member goes by the address that its
-    /// client knows.
-    pub(crate) fn servers(&self, own: &str, graph: &str) -> Servers {
+    /// Where a graph is served; that of `system` if there is none of the name. If this member listens on all its addresses, it
+    /// goes by `found`, the one that its client knows. Otherwise it must not: that may be a name for the whole cluster.
+    pub(crate) fn servers(&self, found: &str, graph: &str) -> Servers {
+        let is_wildcard = |address: &String| {
+            address
+                .parse::<SocketAddr>()
+                .is_ok_and(|address| address.ip().is_unspecified())
+        };
+        let own = self
+            .bolt
+            .get()
+            .map(|(service, _)| service.advertised())
+            .filter(|address| !is_wildcard(address));
+        let own = own.as_deref().unwrap_or(found);
         let mut members = self.members().unwrap_or_default();
         let is_known = |member: &MemberState| member.graphs.contains_key(graph);
         let graph = match members.iter().any(is_known) {
             true => graph,
             false => SYSTEM,
         };
-        members.retain(|member| member.is_up && !member.is_drained);
+        let (silent, total): (Vec<_>, _) = (
+            members
+                .iter()
+                .filter(|member| !member.is_up)
+                .cloned()
+                .collect(),
+            members.len(),
+        );
+        members.retain(|member| member.is_up);
+        // A member that is cut off cannot tell whether the others are down. Drivers find out, and any member takes their writes.
+        if members.len() <= total / 2 {
+            let others: Vec<_> = silent
+                .into_iter()
+                .filter_map(|member| member.bolt)
+                .collect();
+            let is_elsewhere =
+                graph != SYSTEM && self.database.has_moved_graphs() && members.len() > 1;
+            if !others.is_empty() && !is_elsewhere {
+                return Servers::without_majority(own, others);
+            }
+        }
+        // Drained members are better than none.
+        if members.iter().any(|member| !member.is_drained) {
+            members.retain(|member| !member.is_drained);
+        }
         let copies = members.iter().filter_map(|member| member.graphs.get(graph));
         let are_all_stopped = copies.clone().all(|copy| copy.is_stopped);
         let is_empty = copies

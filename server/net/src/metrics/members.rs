@@ -1,5 +1,7 @@
 //! Metrics of a cluster: how the members are, as this one knows them.
 
+use std::collections::BTreeSet;
+
 use super::exposition::{Exposition, Kind};
 use crate::cluster::Cluster;
 
@@ -20,6 +22,25 @@ pub(super) fn write(out: &mut Exposition, cluster: &Cluster) {
     );
     // One that cannot be listed is told of by the health of the database.
     let members = cluster.members().unwrap_or_default();
+    let led: BTreeSet<_> = members
+        .iter()
+        .filter(|member| member.is_up)
+        .flat_map(|member| &member.graphs)
+        .filter(|(_, copy)| copy.is_led)
+        .map(|(graph, _)| graph)
+        .collect();
+    let graphs: BTreeSet<_> = members
+        .iter()
+        .flat_map(|member| member.graphs.keys())
+        .collect();
+    let mut family = out.family(
+        "retrograph_graph_has_leader",
+        Kind::Gauge,
+        "1 for each graph that a member leads; the others cannot be written.",
+    );
+    for graph in graphs {
+        family.sample("", &[("graph", graph)], flag(led.contains(graph)));
+    }
     let mut family = out.family(
         "retrograph_cluster_member_up",
         Kind::Gauge,

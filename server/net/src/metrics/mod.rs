@@ -4,6 +4,7 @@
 //! is when somebody asks: what nobody asks for costs nothing. No label holds what a user wrote, but for the
 //! names of graphs and tenants.
 
+mod backups;
 mod exposition;
 mod members;
 mod requests;
@@ -79,6 +80,12 @@ database.residency_refusals() as f64,
         write_traces(&mut out, traces);
         write_engine(&mut out, database);
         write_storage(&mut out, database);
+        if let Some(statistics) = database
+            .repositories()
+            .and_then(|repositories| repositories.statistics())
+        {
+            backups::write(&mut out, &statistics);
+        }
         if let Some(cluster) = cluster {
             members::write(&mut out, cluster);
         }
