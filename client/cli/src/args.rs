@@ -1,5 +1,6 @@
 //! The command line: subcommands, options and their help.
 
+mod backup;
 mod import;
 mod job;
 mod key;
@@ -9,6 +10,7 @@ mod receipt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 pub use import::{
@@ -151,19 +153,19 @@ pub enum Command {
         #[command(subcommand)]
         action: GraphAction,
     },
-    /// Copy the graphs of a server with their past and the users, while they are used
+    /// Back up graphs with their history and the users; list, verify and prune backups
     Backup {
         #[command(subcommand)]
         action: BackupAction,
     },
-    /// Bring back a graph from a backup, as it is there or was
+    /// Bring back one graph, or everything, as of any moment
     Restore(RestoreArguments),
     /// Make a cluster of several servers, join one, see how it is
     Cluster {
         #[command(subcommand)]
         action: ClusterAction,
     },
-    /// Let users in again who have lost their password, while no server runs
+    /// Let users in again who have lost their password
     User {
         #[command(subcommand)]
         action: UserAction,
@@ -189,61 +191,6 @@ pub enum Command {
 pub struct ServeArguments {
     #[command(flatten)]
     pub settings: SettingArguments,
-}
-
-/// `retrograph backup …`
-#[derive(Debug, Subcommand)]
-pub enum BackupAction {
-    /// Make a backup: a data directory of its own, which `retrograph serve` can open
-    #[command(
-        after_help = "On the volume of the data it takes little time and room, for it shares files with them: copy it to \
-        another one. With --server, the directory is on the server's machine.\n\n\
-        Example: retrograph backup create /var/backups/retrograph/monday --data ./data"
-    )]
-    Create {
-        /// The directory, which must not exist, or be empty
-        #[arg(value_name = "DIR", value_parser = local_path())]
-        directory: PathBuf,
-        /// Succeed although other members have graphs that this one has not, and that the backup lacks
-        #[arg(long)]
-        partial: bool,
-        /// How the graphs in it are printed, with their latest versions
-        #[arg(long, value_enum, default_value_t = Format::Table)]
-        output: Format,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-}
-
-impl BackupAction {
-    /// The server that is asked, if one is.
-    pub const fn server(&self) -> &ServerArguments {
-        let Self::Create { server, .. } = self;
-        server
-    }
-}
-
-/// `retrograph restore`
-#[derive(Debug, Args)]
-#[command(
-    after_help = "The graph comes back with its whole past, beside those there are. In a cluster the backup has to be on the \
-    machine of the member that leads.\n\n\
-    Example: retrograph restore /var/backups/retrograph/monday harbor --into harbor-monday --data ./data"
-)]
-pub struct RestoreArguments {
-    /// The backup
-    #[arg(value_name = "DIR", value_parser = local_path())]
-    pub directory: PathBuf,
-    /// The graph in it
-    pub graph: String,
-    /// The name it gets [default: the one it has]
-    #[arg(long, value_name = "GRAPH")]
-    pub into: Option<String>,
-    /// The version or instant whose state it begins with [default: that of the backup]
-    #[arg(long, value_name = "MOMENT", value_parser = Point::parse)]
-    pub as_of: Option<Point>,
-    #[command(flatten)]
-    pub server: ServerArguments,
 }
 
 /// `retrograph cluster …`
@@ -298,12 +245,29 @@ pub enum ClusterAction {
     Remove {
         /// Its number, as `cluster status` lists it
         member: u64,
+        /// Remove it although that leaves the cluster or a graph without a majority
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Have the only remaining holder of a graph go on with its copy
+    #[command(
+        after_help = "Remove the lost holders first. What they acknowledged without the survivor is lost.\n\n\
+        Example: retrograph cluster recover-graph harbor --data ./data"
+    )]
+    RecoverGraph {
+        /// The graph
+        graph: String,
         #[command(flatten)]
         server: ServerArguments,
     },
     /// Have the member leave whose data directory this is
     #[command(after_help = "Example: retrograph cluster leave --data ./data")]
     Leave {
+        /// Leave although that leaves the cluster or a graph without a majority
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         server: ServerArguments,
     },
@@ -340,11 +304,14 @@ pub enum ClusterAction {
         /// Its name
         graph: String,
         /// Their numbers, as `cluster status` lists them
-        #[arg(required_unless_present = "all")]
+        #[arg(required_unless_present_any = ["all", "cancel"])]
         members: Vec<u64>,
         /// Have all members hold it, as those that were never moved
         #[arg(long, conflicts_with = "members")]
         all: bool,
+        /// End a move that is under way; the graph stays on the members that vote on it
+        #[arg(long, conflicts_with_all = ["members", "all"])]
+        cancel: bool,
         #[command(flatten)]
         server: ServerArguments,
     },
@@ -365,7 +332,8 @@ impl ClusterAction {
             Self::Init { .. } | Self::Join { .. } | Self::Recover => None,
             Self::Status { server, .. }
             | Self::Remove { server, .. }
-            | Self::Leave { server }
+            | Self::Leave { server, .. }
+            | Self::RecoverGraph { server, .. }
             | Self::Drain { server, .. }
             | Self::Compare { server, .. }
             | Self::MoveGraph { server, .. }
@@ -380,7 +348,8 @@ pub enum UserAction {
     /// Set a user's password anew, without the old one: for the owner of the data directory
     #[command(
         after_help = "The new password is made up and left in NAME.credential of the data directory, readable by its \
-        owner only, unless a file has one. Where nobody is left who can administer, the user can from then on.\n\n\
+        owner only, unless a file has one. Where nobody is left who can administer, the user can from then on. \
+        A single server has to be stopped. A member of a cluster has to run, and so does a majority.\n\n\
         Example: retrograph user reset-password admin --data ./demo-data"
     )]
     ResetPassword {

@@ -20,6 +20,7 @@ mod log;
 mod manifest;
 mod moment;
 mod output;
+mod owner;
 mod parameters;
 mod past;
 mod policy;
@@ -85,10 +86,8 @@ pub fn run() -> ExitCode {
         Command::Info(arguments) => commands::info::run(&reachable(&arguments.server), &arguments),
         Command::Demo(arguments) => demo::run(&data, &arguments),
         Command::Graph { action } => commands::graph::run(&reachable(action.server()), &action),
-        Command::Backup { action } => commands::backup::run(&reachable(action.server()), &action),
-        Command::Restore(arguments) => {
-            commands::backup::restore(&reachable(&arguments.server), &arguments)
-        }
+        Command::Backup { action } => commands::backup::run(&data, &reachable, &action),
+        Command::Restore(arguments) => commands::backup::restore(&data, &reachable, &arguments),
         Command::Cluster { action } => {
             let place = match action.server() {
                 Some(server) => reachable(server),

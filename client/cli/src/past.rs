@@ -121,17 +121,6 @@ pub fn undo(what: &str, to: Option<&Point>, neighbours: bool) -> Result<String, 
     }
 }
 
-/// Makes a graph of one of a backup.
-pub fn restore(backup: &str, graph: &str, into: Option<&str>, moment: Option<&Point>) -> String {
-    format!(
-        "CALL backup.restore({}, {}, {}, {})",
-        literal(backup),
-        literal(graph),
-        into.map_or_else(|| "null".to_owned(), literal),
-        moment.map_or("null", |moment| &moment.0)
-    )
-}
-
 /// The last commits.
 pub fn log(limit: u64) -> String {
     format!(

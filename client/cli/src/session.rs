@@ -10,6 +10,7 @@ use retrograph_engine::{
     AsOf, CancelToken, Control, Parameters, QueryError, RowSink, Summary, Views,
 };
 use retrograph_graph::value::Value;
+use retrograph_server::MemberIdentity;
 use retrograph_server::{Database, OpenOptions, Receipt, Wanted};
 
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Proof, Ran, parameter};
@@ -24,9 +25,10 @@ pub fn open(data: &Path) -> Result<Arc<Database>, Failure> {
     open_with(data, OpenOptions::default(), &settings::of_engine()?)
 }
 
-/// Opens a data directory for a command that changes nothing. A backup stays as it is, byte for byte.
+/// Opens a data directory for a command that changes nothing. A backup, and the directory of a stopped member, stay as
+/// they are, byte for byte.
 pub fn open_to_look(data: &Path) -> Result<Arc<Database>, Failure> {
-    if !Database::is_backup(data) {
+    if !Database::is_backup(data) && MemberIdentity::read(data)?.is_none() {
         return open(data);
     }
     let database = Database::open_to_read(data)?;

@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
+use retrograph_config::settings::Backup;
 use retrograph_config::settings::{Engine, SECTIONS, declarations};
 use retrograph_config::{CONFIG_VARIABLE, Declaration, Loaded, Settings, Sources, load};
 
@@ -19,6 +20,8 @@ const CONFIG: &str = "config";
 
 /// How the variables of the section `engine` begin.
 const ENGINE_VARIABLES: &str = "RETROGRAPH_ENGINE_";
+/// How those of the section `backup` begin.
+const BACKUP_VARIABLES: &str = "RETROGRAPH_BACKUP_";
 
 /// What the command line says about settings.
 #[derive(Clone, Debug, Default)]
@@ -59,6 +62,21 @@ pub fn of_engine() -> Result<Engine, Failure> {
         ..Sources::default()
     };
     Ok(checked(load(&sources))?.engine)
+}
+
+/// What a file and the environment say about backups, for commands that use a repository themselves.
+pub fn of_backup(file: Option<&Path>) -> Result<Backup, Failure> {
+    let named = std::env::var_os(CONFIG_VARIABLE)
+        .filter(|path| !path.is_empty())
+        .map(PathBuf::from);
+    let environment = std::env::vars_os()
+        .filter(|(name, _)| name.to_string_lossy().starts_with(BACKUP_VARIABLES));
+    let sources = Sources {
+        file: file.map(Path::to_owned).or(named),
+        environment: environment.collect(),
+        ..Sources::default()
+    };
+    Ok(checked(load(&sources))?.backup)
 }
 
 fn checked(loaded: Loaded) -> Result<Settings, Failure> {

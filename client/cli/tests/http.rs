@@ -293,7 +293,14 @@ fn dashboard_alerts_and_docs_name_metrics_that_exist() {
     retrograph
         .run(&["cluster", "init", "--address", &address])
         .success();
-    let served = Served::start_on(retrograph, &[&BOTH[..], &grpc].concat(), |command| command);
+    retrograph.run(&["backup", "key", "key"]).success();
+    let url = format!("file://{}/repository", retrograph.directory().display());
+    let backup = ["--backup-repository", &url, "--backup-key-file", "key"];
+    let served = Served::start_on(
+        retrograph,
+        &[&BOTH[..], &grpc, &backup].concat(),
+        |command| command,
+    );
     // A tenant is told of once it has run something.
     served.query("RETURN 1").success();
     let (_, metrics) = ask(&served.metrics, "GET", "/metrics");

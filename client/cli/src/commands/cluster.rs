@@ -2,9 +2,12 @@
 
 use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::{self, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use retrograph_daemon::member::{CREDENTIALS, FOLDER};
+use retrograph_members::AskError;
 use retrograph_members::{Authority, Credentials, ask_once};
 use retrograph_raft::MemberId;
 use retrograph_server::{Database, MemberIdentity, OpenOptions as Opening};
@@ -13,7 +16,9 @@ use crate::args::{ClusterAction, QueryArguments};
 use crate::commands::query;
 use crate::failure::{Failure, Kind, chain};
 use crate::moment::format_instant;
+use crate::owner::act_as_owner_of;
 use crate::past::literal;
+use crate::remote::Connection;
 use crate::remote::Place;
 use crate::terminal;
 
@@ -22,6 +27,10 @@ const AUTHORITY: &str = "authority.pem";
 
 /// The graph on which what is about all of them is asked.
 const SYSTEM: &str = "system";
+
+/// How long `join` waits for a member that is starting, and between its attempts.
+const STARTING_TIME: Duration = Duration::from_secs(10);
+const STARTING_PAUSE: Duration = Duration::from_millis(100);
 
 /// Runs the action.
 pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Failure> {
@@ -34,15 +43,26 @@ pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Fail
         } => join(data, &address, &authority, &member),
         ClusterAction::Recover => recover(data),
         ClusterAction::Status { output, .. } => {
-            let text = "CALL cluster.members() YIELD id, address, bolt, role, isUp, clockOffsetMs, behind, version";
+            let text = "CALL cluster.members() YIELD id, address, bolt, role, isUp, clockOffsetMs, behind, version, isDrained";
             ask(place, text.to_owned(), output)
         }
-        ClusterAction::Remove { member, .. } => {
-            ask(place, format!("CALL cluster.remove({member})"), None)?;
+        ClusterAction::RecoverGraph { graph, .. } => {
+            ask(
+                place,
+                format!("CALL cluster.recoverGraph({})", literal(&graph)),
+                None,
+            )?;
+            terminal::remark(&format!(
+                "graph {graph} is recovered as a new incarnation; what its lost holders acknowledged without the survivor is lost"
+            ));
+            Ok(())
+        }
+        ClusterAction::Remove { member, force, .. } => {
+            remove(place, member, force)?;
             say(&format!("member {member} leaves the cluster"));
             Ok(())
         }
-        ClusterAction::Leave { .. } => {
+        ClusterAction::Leave { force, .. } => {
             let Some(identity) = MemberIdentity::read(data)? else {
                 return Err(Failure::new(format!(
                     "{} belongs to no cluster",
@@ -50,7 +70,7 @@ pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Fail
                 )));
             };
             let id = identity.id;
-            ask(place, format!("CALL cluster.remove({id})"), None)?;
+            remove(place, id.0, force)?;
             say(&format!(
                 "member {id} leaves the cluster; stop its server once `retrograph cluster status` does not list it any \
                  more"
@@ -70,9 +90,27 @@ pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Fail
             let text = format!("CALL cluster.compare({})", literal(&graph));
             ask(place, text, output)
         }
+        ClusterAction::MoveGraph {
+            graph,
+            cancel: true,
+            ..
+        } => {
+            ask(
+                place,
+                format!("CALL cluster.cancelMove({})", literal(&graph)),
+                None,
+            )?;
+            say(&format!("graph {graph} stays where it is"));
+            Ok(())
+        }
         ClusterAction::MoveGraph { graph, members, .. } => {
             let text = format!("CALL cluster.moveGraph({}, {members:?})", literal(&graph));
             ask(place, text, None)?;
+            if matches!(members.len(), 1 | 2) {
+                terminal::complain(&format!(
+                    "warning: on fewer than three members, graph {graph} stops when one of them fails"
+                ));
+            }
             say(&format!(
                 "graph {graph} is being moved; `CALL cluster.graphs()` tells who has it"
             ));
@@ -87,8 +125,44 @@ pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Fail
     }
 }
 
+/// Removes a member, and tells of the graphs that it leaves without a majority for good.
+fn remove(place: &Place, member: u64, is_forced: bool) -> Result<(), Failure> {
+    // Older servers know no second argument, and no such column.
+    ask(
+        place,
+        format!(
+            "CALL cluster.remove({member}{})",
+            if is_forced { ", true" } else { "" }
+        ),
+        None,
+    )?;
+    let Place::There(server) = place else {
+        return Ok(());
+    };
+    let stranded = Connection::open(server).ok().and_then(|connection| {
+        let query = connection
+            .client()
+            .graph(SYSTEM)
+            .query("CALL cluster.graphs()")
+            .read_only();
+        connection.wait(query.fetch_all()).ok()
+    });
+    for row in stranded
+        .into_iter()
+        .flat_map(|(rows, _)| rows)
+        .filter(|row| row.get("needsRecovery").unwrap_or(false))
+    {
+        let graph: String = row.get("graph").unwrap_or_default();
+        terminal::complain(&format!(
+            "warning: graph {graph} has no majority without that member; run `retrograph cluster recover-graph {graph}`"
+        ));
+    }
+    Ok(())
+}
+
 fn init(data: &Path, address: &str) -> Result<(), Failure> {
     check_address(address)?;
+    act_as_owner_of(data)?;
     if MemberIdentity::read(data)?.is_some() {
         return Err(Failure::new(format!(
             "{} belongs to a cluster already",
@@ -114,6 +188,7 @@ fn init(data: &Path, address: &str) -> Result<(), Failure> {
 }
 
 fn recover(data: &Path) -> Result<(), Failure> {
+    act_as_owner_of(data)?;
     let authority = Authority::create().map_err(|error| Failure::new(chain(&error)))?;
     let credentials = authority.issue();
     let credentials = credentials.map_err(|error| Failure::new(chain(&error)))?;
@@ -161,18 +236,23 @@ fn join(data: &Path, address: &str, authority: &Path, member: &str) -> Result<()
     })?;
     let credentials = authority.issue();
     let credentials = credentials.map_err(|error| Failure::new(chain(&error)))?;
+    act_as_owner_of(data)?;
     leave(data, &authority, &credentials)?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| Failure::new(format!("cannot start a thread: {error}")))?;
-    let question = address.to_owned().into();
-    let id = runtime
-        .block_on(ask_once(&credentials, member, "join", question))
-        .map_err(|error| {
-            let message = format!("{member} does not let this member join: {}", chain(&error));
-            Failure::of(Kind::Data, message)
-        })?;
+    let id = ask_to_join(&credentials, member, address).map_err(|error| {
+        let hint = match error {
+            AskError::Unreachable(_) => {
+                "; name the address that `cluster status` lists for a member, not its Bolt port"
+            }
+            _ => "",
+        };
+        Failure::of(
+            Kind::Data,
+            format!(
+                "{member} does not let this member join: {}{hint}",
+                chain(&error)
+            ),
+        )
+    })?;
     let id = std::str::from_utf8(&id).ok().and_then(|id| id.parse().ok());
     let Some(id) = id.map(MemberId) else {
         return Err(Failure::new(format!(
@@ -186,6 +266,47 @@ fn join(data: &Path, address: &str, authority: &Path, member: &str) -> Result<()
         data.display()
     ));
     Ok(())
+}
+
+/// Asks a member for the number of a new one. A member that is just starting is waited for.
+fn ask_to_join(
+    credentials: &Credentials,
+    member: &str,
+    address: &str,
+) -> Result<Vec<u8>, AskError> {
+    let begun = Instant::now();
+    let is_closed = || {
+        TcpStream::connect(member)
+            .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+    };
+    while begun.elapsed() < STARTING_TIME && is_closed() {
+        std::thread::sleep(STARTING_PAUSE);
+    }
+    loop {
+        match ask_member(credentials, member, "join", address.into()) {
+            Err(error) if error.is_starting() && begun.elapsed() < STARTING_TIME => {
+                std::thread::sleep(STARTING_PAUSE)
+            }
+            answer => return answer,
+        }
+    }
+}
+
+/// Asks a member with the keys of its cluster.
+pub fn ask_member(
+    credentials: &Credentials,
+    member: &str,
+    topic: &str,
+    question: Vec<u8>,
+) -> Result<Vec<u8>, AskError> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    let runtime = runtime
+        .map_err(|error| AskError::Unreachable(format!("cannot start a thread: {error}")))?;
+    runtime
+        .block_on(ask_once(credentials, member, topic, question.into()))
+        .map(Vec::from)
 }
 
 /// Whether others can be told an address.

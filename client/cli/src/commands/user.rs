@@ -1,14 +1,21 @@
-//! `retrograph user`: what the owner of a data directory does about its users while no server runs.
+//! `retrograph user`: what the owner of a data directory does about its users without logging in.
 
 use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 
 use retrograph_daemon::actor;
+use retrograph_daemon::member::{CREDENTIALS, FOLDER};
 use retrograph_identity::{Directory, Secret, reset_password};
+use retrograph_identity::{Reset, leave_credential, new_password};
+use retrograph_members::{AskError, Credentials};
+use retrograph_net::PasswordReset;
+use retrograph_server::MemberIdentity;
 
 use crate::args::UserAction;
+use crate::commands::cluster::ask_member;
 use crate::failure::{Failure, Kind, chain};
+use crate::owner::act_as_owner_of;
 use crate::session::open;
 use crate::terminal;
 
@@ -19,12 +26,12 @@ pub fn run(data: &Path, action: &UserAction) -> Result<(), Failure> {
         password_file,
     } = action;
     let password = password_file.as_deref().map(read).transpose()?;
-    let database = open(data)?;
-    let directory = Directory::open(Arc::clone(&database));
-    let directory = directory.map_err(|error| Failure::new(chain(&error)))?;
-    let reset = reset_password(&directory, data, &actor(None), name, password);
-    let reset = reset.map_err(|error| Failure::new(chain(&error)))?;
-    database.flush()?;
+    let actor = actor(None);
+    act_as_owner_of(data)?;
+    let reset = match MemberIdentity::read(data)? {
+        None => reset_here(data, &actor, name, password)?,
+        Some(member) => reset_in_cluster(data, &member.address, &actor, name, password)?,
+    };
     if reset.is_new_admin {
         terminal::remark(&format!(
             "nobody could administer any more; `{name}` can now"
@@ -38,6 +45,65 @@ pub fn run(data: &Path, action: &UserAction) -> Result<(), Failure> {
         None => terminal::remark(&format!("the user `{name}` has the new password")),
     }
     Ok(())
+}
+
+fn reset_here(
+    data: &Path,
+    actor: &str,
+    name: &str,
+    password: Option<Secret>,
+) -> Result<Reset, Failure> {
+    let database = open(data)?;
+    let directory =
+        Directory::open(Arc::clone(&database)).map_err(|error| Failure::new(chain(&error)))?;
+    let reset = reset_password(&directory, data, actor, name, password)
+        .map_err(|error| Failure::new(chain(&error)))?;
+    database.flush()?;
+    Ok(reset)
+}
+
+/// Has the running member of a data directory pass the password to the leader. The keys of the member prove who asks.
+fn reset_in_cluster(
+    data: &Path,
+    address: &str,
+    actor: &str,
+    name: &str,
+    given: Option<Secret>,
+) -> Result<Reset, Failure> {
+    let path = data.join(FOLDER).join(CREDENTIALS);
+    let unusable = |cause: String| {
+        Failure::of(
+            Kind::Data,
+            format!("cannot read {}: {cause}", path.display()),
+        )
+    };
+    let keys = Credentials::read(
+        &std::fs::read_to_string(&path).map_err(|error| unusable(chain(&error)))?,
+    )
+    .map_err(|error| unusable(chain(&error)))?;
+    let is_made_up = given.is_none();
+    let password = given.unwrap_or_else(new_password);
+    let order = PasswordReset {
+        actor: actor.to_owned(),
+        user: name.to_owned(),
+        password: password.expose().to_owned(),
+    };
+    let order = serde_json::to_vec(&order).map_err(|error| Failure::new(chain(&error)))?;
+    let answer =
+        ask_member(&keys, address, PasswordReset::TOPIC, order).map_err(|error| match error {
+            AskError::Unreachable(_) => Failure::of(
+                Kind::Data,
+                format!("{error}; start this member and a majority first, which needs no password"),
+            ),
+            refused => Failure::new(refused.to_string()),
+        })?;
+    let credential = is_made_up
+        .then(|| leave_credential(data, name, &password))
+        .transpose();
+    Ok(Reset {
+        credential: credential.map_err(|error| Failure::new(chain(&error)))?,
+        is_new_admin: answer == b"true",
+    })
 }
 
 /// Reads a password from the first line of a file, or of standard input.

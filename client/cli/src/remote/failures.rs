@@ -18,7 +18,12 @@ pub fn failure(error: &Error) -> Failure {
                     "{}; credentials are taken from --credential, from RETROGRAPH_API_KEY, from \
                      RETROGRAPH_USER with RETROGRAPH_PASSWORD, from a certificate (--client-certificate), or \
                      for a server on this machine from its data directory (--data)",
-                    error.message
+                    // How other clients send credentials is of no use here.
+                    error
+                        .message
+                        .split(": send `authorization")
+                        .next()
+                        .unwrap_or_default()
                 ),
             );
         }

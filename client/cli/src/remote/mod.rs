@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 pub use failures::failure;
 pub use login::{Place, Server};
+use retrograph_client::RetryPolicy;
 use retrograph_client::{Client, Error, Graph, Query, Rows, Statement, Timestamp, Transaction};
 use retrograph_engine::Parameters;
 use retrograph_errors::ErrorCode;
@@ -66,6 +67,23 @@ impl Connection {
                 error => failure(&error),
             })?;
         Ok(Self { runtime, client })
+    }
+
+    /// The same for long work, which waits half a minute for a server that restarts. A wrong address is still told at once.
+    pub fn open_patiently(server: &Server) -> Result<Self, Failure> {
+        let connection = Self::open(server)?;
+        let builder = server.builder()?.retry(RetryPolicy {
+            attempts_max: u32::MAX,
+            ..RetryPolicy::default()
+        });
+        let client = connection
+            .runtime
+            .block_on(builder.connect())
+            .map_err(|error| failure(&error))?;
+        Ok(Self {
+            client,
+            ..connection
+        })
     }
 
     /// The client.

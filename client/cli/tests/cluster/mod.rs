@@ -1,5 +1,6 @@
 //! Several servers as one: the real command in processes of their own, through every protocol.
 
+mod backups;
 mod copies;
 mod history;
 mod imports;
@@ -7,6 +8,8 @@ mod outcomes;
 mod policies;
 mod reads;
 mod receipts;
+mod recovery_model;
+mod repairs;
 mod rights;
 mod shared_connections;
 mod transfers;
@@ -55,6 +58,8 @@ fn free_address() -> String {
 struct Member {
     retrograph: Retrograph,
     address: String,
+    /// What it is always started with. Members that join it have the same.
+    flags: Vec<String>,
     running: Option<Running>,
 }
 
@@ -70,6 +75,7 @@ impl Member {
         Self {
             retrograph: Retrograph::empty(),
             address: free_address(),
+            flags: Vec::new(),
             running: None,
         }
     }
@@ -84,6 +90,7 @@ impl Member {
         let mut command = self.retrograph.command(&["serve", "--http-listen", &http]);
         let mut child = command
             .args(listen)
+            .args(&self.flags)
             .args(flags)
             .spawn()
             .expect("the server starts");
@@ -184,6 +191,7 @@ impl Cluster {
         let mut members = vec![first];
         for _ in 0..2 {
             let mut member = Member::new();
+            member.flags.clone_from(&members[0].flags);
             let own = member.address.clone();
             let join = [
                 "cluster",

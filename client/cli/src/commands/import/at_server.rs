@@ -325,7 +325,7 @@ pub fn import<S: Source>(
         let message = "a server records who is logged in; --actor is for data directories";
         return Err(Failure::of(Kind::Usage, message));
     }
-    let connection = Connection::open(server)?;
+    let connection = Connection::open_patiently(server)?;
     let graph = connection.client().graph(&arguments.graph);
     let options = options(&source, arguments, path);
     let mut watcher = Watcher {
@@ -353,6 +353,13 @@ pub fn import<S: Source>(
     let progress = match imported {
         Ok(Ok(progress)) => progress,
         Ok(Err(Trouble::Source(failure))) => return Err(failure),
+        Ok(Err(Trouble::Client(Error::Unreachable { .. } | Error::Broken { .. }))) => {
+            let message = format!(
+                "the connection to {} is lost; what was committed stays, and the same command goes on from there, also with --server of another member",
+                server.endpoint()
+            );
+            return Err(Failure::of(Kind::Data, message));
+        }
         Ok(Err(Trouble::Client(error))) => {
             let is_of_rejects = error.code() == Some(ErrorCode::TooManyRejects.reason());
             return Err(match is_of_rejects {
