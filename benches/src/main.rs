@@ -37,6 +37,7 @@ enum Benchmark {
     Kinds(suites::kinds::Settings),
     Lengths(suites::lengths::Settings),
     Policies(suites::policies::Settings),
+    Backups(suites::backups::Settings),
     Repeats(suites::repeats::Settings),
     Transfers(suites::transfers::Settings),
 }
@@ -63,6 +64,7 @@ fn main() -> anyhow::Result<()> {
         Benchmark::History(settings) => suites::history::run(&settings),
         Benchmark::Kinds(settings) => suites::kinds::run(&settings),
         Benchmark::Lengths(settings) => suites::lengths::run(&settings),
+        Benchmark::Backups(settings) => suites::backups::run(&settings),
         Benchmark::Policies(settings) => suites::policies::run(&settings),
         Benchmark::Repeats(settings) => suites::repeats::run(&settings),
         Benchmark::Transfers(settings) => suites::transfers::run(&settings),

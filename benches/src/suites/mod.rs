@@ -1,5 +1,6 @@
 //! Suites that time each query against a plainer one that does the same work.
 
+pub mod backups;
 pub mod changing;
 pub mod clauses;
 pub mod explorers;
