@@ -28,6 +28,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} finds no leader of its cluster, so nothing can be written there; do most members run?"
+      - alert: RetrographGraphWithoutLeader
+        expr: retrograph_graph_has_leader == 0 and on (job, instance) retrograph_cluster_has_leader == 1
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} finds no leader of graph {{ $labels.graph }}; do most of its holders run?"
       - alert: RetrographMemberDown
         expr: retrograph_cluster_member_up == 0
         for: 5m
@@ -75,6 +81,22 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Compaction of {{ $labels.graph }} on {{ $labels.instance }} falls behind"
+      - alert: RetrographBackupOld
+        expr: retrograph_backup_age_seconds > 1.5 * retrograph_backup_interval_seconds + 3600
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} knows no complete backup of the last {{ $value | humanizeDuration }}"
+      - alert: RetrographArchiveLags
+        expr: retrograph_archive_lag_seconds > 60
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}; its log says why"
+      - alert: RetrographArchiveGap
+        expr: increase(retrograph_archive_gaps_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} purged log that was not archived; check that a new backup followed"
       - alert: RetrographResidencyRefused
         expr: increase(retrograph_residency_refusals_total[15m]) > 0
         labels: {severity: ticket}
