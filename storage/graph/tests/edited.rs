@@ -181,8 +181,9 @@ fn each_row_that_is_taken_away_or_changed_is_found() {
         let mut changed = value.clone();
         if let Some(last) = changed.last_mut() {
             // A relationship's row is read only at the versions of its segment, so its beginning is moved into these.
-            let is_adjacency = matches!(kind.as_str(), "Adjacency 0" | "Closed 1");
-            *last ^= if is_adjacency { 0x20 } else { 0x01 };
+            // The next format may be a known one, which changes no answer.
+            let is_coarse = matches!(kind.as_str(), "Adjacency 0" | "Closed 1" | "Meta 1");
+            *last ^= if is_coarse { 0x20 } else { 0x01 };
             if check(&rows, (*family, key), Some(&changed)).is_ok() {
                 missed.insert(format!("{kind} changed"));
             }
