@@ -226,9 +226,12 @@ impl Archiver {
                 last,
                 through,
             };
+            // An earlier backup would lead to the same gap again.
+            let later = snapshot
+                .filter(|snapshot| record.is_none_or(|record| snapshot.index > record.last));
             let candidates = [
                 record.map(|record| run(record.since, record.last, record.through)),
-                snapshot.map(|snapshot| run(snapshot.index, snapshot.index, snapshot.through)),
+                later.map(|snapshot| run(snapshot.index, snapshot.index, snapshot.through)),
             ];
             let mut chosen = None;
             for candidate in candidates.into_iter().flatten() {

@@ -5,6 +5,7 @@ use std::process::Command;
 use retrograph_backup::{Backups, Job, Point};
 use retrograph_engine::AsOf;
 use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::value::Value;
 use retrograph_server::{Database, OpenOptions, Repositories};
 
 use crate::support::{SUM, Site, as_of, ask, eventually};
@@ -153,4 +154,33 @@ fn an_older_copy_of_the_directory_does_not_spoil_the_archive() {
     });
     drop(service);
     assert_eq!(site.sum_of_everything(&Point::default()), Ok(1));
+}
+
+fn load_in_bulk(database: &Database, x: i64) {
+    let mut loader = database.graph("g").unwrap().bulk().unwrap();
+    let (label, key) = (loader.label_id("N"), loader.key_id("x"));
+    loader
+        .create_node(&[label], vec![(key, Value::Int(x))])
+        .unwrap();
+    loader.commit(Default::default()).unwrap();
+}
+
+#[test]
+fn a_bulk_load_is_archived_and_one_without_the_archive_is_a_gap() {
+    let site = Site::new();
+    let service = site.archive();
+    let backups = site.objects("index").len();
+    load_in_bulk(&site.database, 1);
+    drop(service);
+    assert_eq!(site.objects("index").len(), backups);
+    assert_eq!(site.sum_of_everything(&Point::default()), Ok(1));
+
+    // The log is not flushed, so it still has the entry of this load, but not its files.
+    let site = site
+        .reopened(|data| load_in_bulk(&Database::open(data, OpenOptions::default()).unwrap(), 2));
+    let service = site.archive();
+    assert_eq!(site.backups.statistics().unwrap().archive_gaps, 1);
+    site.write(4);
+    drop(service);
+    assert_eq!(site.sum_of_everything(&Point::default()), Ok(7));
 }
