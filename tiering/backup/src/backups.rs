@@ -295,11 +295,11 @@ impl Repositories for Backups {
             request.is_partial,
             cancel,
         )?;
-        let graphs = backup
-            .snapshots
-            .into_iter()
-            .filter(|snapshot| snapshot.group != SYSTEM_GROUP);
+        let mut graphs = backup.snapshots;
+        graphs.retain(|snapshot| snapshot.group != SYSTEM_GROUP);
+        graphs.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         Ok(graphs
+            .into_iter()
             .map(|snapshot| (snapshot.name.into(), Version(snapshot.version)))
             .collect())
     }

@@ -11,7 +11,7 @@ use crate::error::{BackupError, Result};
 use crate::index::{Backup, Snapshot};
 use crate::job::{Job, in_parallel};
 use crate::name::{self, CLOCK_MARGIN};
-use crate::repository::Repository;
+use crate::repository::{MISSING, Repository};
 use crate::{SYSTEM, SYSTEM_GROUP};
 
 impl Backups {
@@ -70,6 +70,7 @@ impl Backups {
         let mut snapshots: Vec<_> = listed.iter().filter_map(&mut take).collect();
         let (is_complete, timeline) = (snapshots.len() == listed.len(), system.line.clone());
         snapshots.push(system);
+        snapshots.sort_unstable_by_key(|snapshot| snapshot.group);
         let backup = Backup {
             id: name::unique(begun),
             begun,
@@ -150,9 +151,11 @@ impl Backups {
 fn commit(repository: &Repository, backup: &Backup) -> Result<()> {
     let needed = in_parallel(&backup.snapshots, |snapshot| {
         match repository.chunks_of(snapshot) {
-            Err(error) if error.is_damage() => Err(BackupError::Pruned(
-                repository.objects.url_of(&snapshot.manifest.object),
-            )),
+            Err(BackupError::Damaged {
+                url,
+                fault: MISSING,
+                ..
+            }) => Err(BackupError::Pruned(url)),
             chunks => chunks,
         }
     })?;

@@ -106,7 +106,7 @@ pub(crate) struct Backup {
     pub is_of_all: bool,
     /// Whether it has all graphs that its copy of `system` lists.
     pub is_complete: bool,
-    /// `system` is among them.
+    /// By group, so `system` is the first.
     pub snapshots: Vec<Snapshot>,
 }
 
@@ -116,9 +116,10 @@ impl Backup {
     }
 
     pub(crate) fn snapshot(&self, group: u64) -> Option<&Snapshot> {
-        self.snapshots
-            .iter()
-            .find(|snapshot| snapshot.group == group)
+        let at = self
+            .snapshots
+            .binary_search_by_key(&group, |snapshot| snapshot.group);
+        self.snapshots.get(at.ok()?)
     }
 }
 

@@ -123,7 +123,9 @@ fn find<'p>(
     let target = plan.target(None);
     let system = replayed(workshop, plan.system(target)?, SYSTEM, target)?;
     let (latest, timeline) = (system.graph.latest(), &system.snapshot.line);
-    for version in (1..=latest.0).rev().map(Version) {
+    // A mistyped name is not looked for in the whole history.
+    let oldest = if plan.has_graph(name) { 1 } else { latest.0 };
+    for version in (oldest..=latest.0).rev().map(Version) {
         let Some(group) = group_at(&system, version)? else {
             continue;
         };

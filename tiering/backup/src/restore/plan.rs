@@ -141,6 +141,14 @@ impl Plan {
             .filter_map(move |backup| backup.snapshot(group))
     }
 
+    /// Whether some backup has a graph of a name.
+    pub(super) fn has_graph(&self, name: &str) -> bool {
+        self.backups
+            .iter()
+            .flat_map(|backup| &backup.snapshots)
+            .any(|snapshot| snapshot.name == name)
+    }
+
     /// The time of the oldest snapshot.
     pub(super) fn earliest(&self) -> i64 {
         self.backups
