@@ -1,0 +1,269 @@
+//! The errors of a database.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use retrograph_engine::functions::instant_utc;
+use retrograph_graph::GraphError;
+use retrograph_graph::ids::SystemTime;
+use retrograph_graph::replicate::LeadError;
+use retrograph_graph::value::text::to_text;
+use retrograph_raft::{LogError, MemberId};
+
+use super::{NAME_BYTES_MAX, SYSTEM};
+use crate::data_dir::DataDirError;
+use crate::fork::ForkError;
+use crate::group::FlushError;
+use crate::registry::RegistryError;
+use crate::residency::ResidencyError;
+
+/// The database cannot do what it was asked.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum DatabaseError {
+    /// The data directory cannot be used.
+    #[error(transparent)]
+    DataDir(#[from] DataDirError),
+    /// The log cannot be opened.
+    #[error("the log of {directory} cannot be opened")]
+    Log {
+        /// The data directory.
+        directory: String,
+        /// Why not.
+        #[source]
+        source: LogError,
+    },
+    /// A graph's store cannot be opened or flushed.
+    #[error("graph {graph} is unusable")]
+    Graph {
+        /// Its name.
+        graph: Arc<str>,
+        /// Why.
+        #[source]
+        source: GraphError,
+    },
+    /// A graph's log cannot be brought into its store.
+    #[error("graph {graph} cannot be brought up to its log")]
+    Replay {
+        /// Its name.
+        graph: Arc<str>,
+        /// Why not.
+        #[source]
+        source: GroupError,
+    },
+    /// The system graph cannot be read or changed.
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
+    /// There is no such graph.
+    #[error("graph `{name}` does not exist{}", suggestion(known))]
+    NoSuchGraph {
+        /// The name asked for.
+        name: String,
+        /// The graphs there are.
+        known: Vec<Arc<str>>,
+    },
+    /// A backup's files do not fit their checksums, or it has less than it was made with.
+    #[error("graph `{graph}` of the backup {} is damaged: {detail}", path.display())]
+    DamagedBackup {
+        /// The backup.
+        path: PathBuf,
+        /// The graph in it.
+        graph: String,
+        /// What is wrong.
+        detail: String,
+    },
+    /// A graph is to be restored as of a moment after its backup was made.
+    #[error(
+        "the backup has graph `{name}` only up to {}; leave out the moment to restore that state",
+        to_text(&instant_utc(through.0))
+    )]
+    AfterBackup {
+        /// Its name.
+        name: String,
+        /// How far the backup goes.
+        through: SystemTime,
+    },
+    /// A graph was on other members when a backup was made.
+    #[error(
+        "graph `{name}` was on other members when this backup was made; restore it from one of theirs"
+    )]
+    NotInBackup {
+        /// Its name.
+        name: String,
+    },
+    /// A graph has a format that may not be written here yet.
+    #[error(
+        "graph `{name}` has format 6, which is held back here: upgrade all members, and start them without \
+         --format-level"
+    )]
+    FormatHeld {
+        /// Its name.
+        name: String,
+    },
+    /// A graph is to be placed or read outside of its regions.
+    #[error(transparent)]
+    Residency(#[from] ResidencyError),
+    /// A rule is to be stored that some member would ignore.
+    #[error(
+        "policies and residency rules need format 7: upgrade all members, and start them without --format-level"
+    )]
+    PolicyFormatHeld,
+    /// There is such a graph already.
+    #[error("there is a graph `{name}` already")]
+    GraphExists {
+        /// Its name.
+        name: String,
+    },
+    /// The graph that describes the others stays as it is.
+    #[error(
+        "the graph `{SYSTEM}` describes the others; it cannot be dropped, renamed, forked, moved or restored by itself"
+    )]
+    SystemGraph,
+    /// A time to keep history for that is none.
+    #[error(
+        "history is kept for a number of days, hours and so on; months and years are of different lengths"
+    )]
+    NoTime,
+    /// A graph is to forget what has just happened.
+    #[error("a graph keeps its history for a minute at least")]
+    TooShort,
+    /// There is no other signing key.
+    #[error("the key that signs receipts cannot be changed: {0}")]
+    Key(String),
+    /// No share of answers.
+    #[error("the share of answers that are stated is between 0 and 1")]
+    NoShare,
+    /// No role has the name.
+    #[error("there is no role `{0}`; SHOW ROLES lists them")]
+    NoSuchRole(Arc<str>),
+    /// A fork is not safe yet.
+    #[error(
+        "the graph was forked, but this member stopped leading the cluster before a majority had the fork: if this \
+         member is lost, so is that"
+    )]
+    ForkInCluster,
+    /// This member cannot copy a graph by itself.
+    #[error("this member does not have the graph as it is to be copied")]
+    NoCopy,
+    /// A graph cannot be forked.
+    #[error("graph `{name}` cannot be forked")]
+    Fork {
+        /// Its name.
+        name: String,
+        /// Why not.
+        #[source]
+        source: ForkError,
+    },
+    /// Graphs without a common past are to be compared.
+    #[error(
+        "neither of the graphs `{one}` and `{other}` was forked from the other, nor both from a third"
+    )]
+    NoCommonPast {
+        /// The name of one.
+        one: String,
+        /// That of the other.
+        other: String,
+    },
+    /// A name that graphs cannot have.
+    #[error(
+        "`{name}` cannot be the name of a graph: use up to {NAME_BYTES_MAX} lower-case letters, \
+         digits, `-`, `_` and `.`, beginning with a letter; `{SYSTEM}` is taken"
+    )]
+    BadName {
+        /// The name.
+        name: String,
+    },
+    /// The state of a group was not made durable, or its log not shortened.
+    #[error("the graph of group {group} cannot be made durable")]
+    Flush {
+        /// The group.
+        group: u64,
+        /// Why not.
+        #[source]
+        source: FlushError,
+    },
+    /// The cluster cannot do without a member.
+    #[error("member {member} is the last one {role}")]
+    LastMember {
+        /// The member.
+        member: MemberId,
+        /// In what it is the last one.
+        role: &'static str,
+    },
+    /// A new member has the address of one that is listed.
+    #[error(
+        "member {member} has the address {address}; if that member is lost, run `retrograph cluster remove {member}` first"
+    )]
+    AddressTaken {
+        /// The member that is listed.
+        member: MemberId,
+        /// The address.
+        address: String,
+    },
+    /// A graph is to be recovered by a member that is not its only remaining voter.
+    #[error("graph `{graph}` cannot be recovered: {reason}")]
+    NotRecoverable {
+        /// The graph.
+        graph: Arc<str>,
+        /// Why not, and what to do.
+        reason: String,
+    },
+    /// There is no such member.
+    #[error("there is no member {member}; the members are {}", listed(known))]
+    NoSuchMember {
+        /// The member.
+        member: MemberId,
+        /// Those there are.
+        known: Vec<MemberId>,
+    },
+    /// A member is the only one that has a graph.
+    #[error(
+        "member {member} is the only one that is to hold graph `{graph}`: move that to others first, or drop it"
+    )]
+    OnlyCopy {
+        /// The member.
+        member: MemberId,
+        /// The graph.
+        graph: Arc<str>,
+    },
+    /// The graph is on other members of the cluster.
+    #[error("graph `{graph}` is not on this member; it is on {}", listed(members))]
+    Elsewhere {
+        /// Its name.
+        graph: Arc<str>,
+        /// Those that hold it.
+        members: Vec<MemberId>,
+    },
+    /// The only member of a cluster was not elected.
+    #[error("this member does not lead its graphs; its log says why")]
+    NoLeader,
+    /// The background thread cannot be started.
+    #[error("cannot start a thread")]
+    Thread(#[source] std::io::Error),
+}
+
+/// Why a group's driver did not open.
+#[derive(Debug, thiserror::Error)]
+pub enum GroupError {
+    /// The driver.
+    #[error(transparent)]
+    Driver(#[from] retrograph_raft::OpenError),
+    /// The graph would not lead.
+    #[error(transparent)]
+    Lead(#[from] LeadError),
+    /// The process is ending.
+    #[error("this member is stopping")]
+    Closing,
+}
+
+pub(crate) fn listed(members: &[MemberId]) -> String {
+    let members: Vec<_> = members.iter().map(MemberId::to_string).collect();
+    members.join(", ")
+}
+
+fn suggestion(known: &[Arc<str>]) -> String {
+    if known.is_empty() {
+        return "; there is none yet: `import` and `graph create` make one".to_owned();
+    }
+    format!("; there are: {}", known.join(", "))
+}
