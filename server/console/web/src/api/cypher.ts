@@ -54,7 +54,9 @@ export function quoteString(text: string): string {
  */
 export function mayHoldSecret(text: string): boolean {
   const signs = [
-    /passw(or)?d|passphrase|secret|credential|(api|private|access)[_ -]?key/i,
+    /pas+wo?r?d|passphrase|secret(?!ar)|credential|(api|private|access|auth)[_ -]?(key|token)/i,
+    // The start of an API key.
+    /\brgk_/,
     // The user information of a URL.
     /:\/\/[^\s/:@]*:[^\s/@]+@/,
   ];

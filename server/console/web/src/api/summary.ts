@@ -8,6 +8,8 @@ export interface Summary {
   /** The version that was read or written. */
   version?: number;
   consistency?: string;
+  /** The instant of valid time that was read, if the graph has stated valid times. */
+  validAt?: string;
   counters?: Record<string, number | boolean>;
   notifications?: Notification[];
   queryPlan?: PlanOperator;

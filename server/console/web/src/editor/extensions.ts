@@ -1,0 +1,87 @@
+import {
+  acceptCompletion,
+  autocompletion,
+  type CompletionSource,
+  closeBrackets,
+  closeBracketsKeymap,
+  closeCompletion,
+} from '@codemirror/autocomplete';
+import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
+import { bracketMatching } from '@codemirror/language';
+import { nextDiagnostic } from '@codemirror/lint';
+import { EditorState, type Extension, Prec } from '@codemirror/state';
+import { Decoration, EditorView, keymap, placeholder } from '@codemirror/view';
+import { suggest, type Vocabulary } from './suggestions';
+import { styledTokens } from './syntax';
+import { theme } from './theme';
+
+export interface EditorHooks {
+  vocabulary: Vocabulary;
+  onText: (text: string) => void;
+  onRun: () => void;
+}
+
+export const RUN_KEYS = /Mac|iPhone|iPad/.test(navigator.userAgent) ? '⌘+Enter' : 'Ctrl+Enter';
+
+const highlighting = EditorView.decorations.compute(['doc'], ({ doc }) =>
+  Decoration.set(
+    styledTokens(doc.toString()).map(({ token, style }) =>
+      Decoration.mark({ class: `syntax-${style}` }).range(token.from, token.to),
+    ),
+  ),
+);
+
+const languageData = EditorState.languageData.of(() => [
+  {
+    closeBrackets: { brackets: ['(', '[', '{', "'", '"', '`'] },
+    commentTokens: { line: '//', block: { open: '/*', close: '*/' } },
+  },
+]);
+
+/** The behaviour of the editor. `hooks` gives the current ones at each use. */
+export function extensions(hooks: () => EditorHooks): Extension {
+  const complete: CompletionSource = ({ state, pos, explicit }) => {
+    const { from, to, options } = suggest(state.doc.toString(), pos, hooks().vocabulary, explicit);
+    const completions = options.map(({ text, ...option }) => ({ ...option, apply: text }));
+    return { from, to, options: completions, filter: false };
+  };
+  const run = (view: EditorView): boolean => {
+    closeCompletion(view);
+    hooks().onRun();
+    return true;
+  };
+  return [
+    Prec.highest(
+      keymap.of([
+        { key: 'Mod-Enter', run },
+        { key: 'Ctrl-Enter', run },
+      ]),
+    ),
+    // Tab is taken only while completions are offered, so it always leads out of the editor.
+    keymap.of([
+      { key: 'Tab', run: acceptCompletion },
+      { key: 'F8', run: nextDiagnostic },
+      ...closeBracketsKeymap,
+      ...defaultKeymap,
+      ...historyKeymap,
+    ]),
+    history(),
+    autocompletion({ override: [complete], icons: false }),
+    closeBrackets(),
+    bracketMatching(),
+    languageData,
+    highlighting,
+    theme,
+    placeholder(`Write a Cypher query, and run it with ${RUN_KEYS}.`),
+    EditorView.lineWrapping,
+    // The explicit tab stop tells checkers of accessibility that the keyboard can scroll the text.
+    EditorView.contentAttributes.of({ 'aria-label': 'Query', tabindex: '0' }),
+    EditorView.updateListener.of(({ docChanged, transactions, state }) => {
+      const isOwn = transactions.some((transaction) => !transaction.isUserEvent(REPLACEMENT));
+      if (docChanged && isOwn) hooks().onText(state.doc.toString());
+    }),
+  ];
+}
+
+/** Marks a change that comes from the page, which need not be told of it. */
+export const REPLACEMENT = 'replacement';
