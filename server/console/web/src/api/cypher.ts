@@ -63,7 +63,8 @@ export function mayHoldSecret(text: string): boolean {
   const code = codeTokens(text)
     .map((token) => token.text.replaceAll('`', ''))
     .join(' ');
-  const administersUser = /\b(create|alter|replace|current) user\b|\buser \. (create|alter)\b/i;
+  const administersUser =
+    /\b(create|alter|replace|alter current) user\b|\buser \. (create|alter)\b/i;
   return administersUser.test(code) || signs.some((sign) => sign.test(text));
 }
 
