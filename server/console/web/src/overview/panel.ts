@@ -1,0 +1,102 @@
+// What a panel of the overview consists of, and how it asks the server.
+
+import type { ComponentChildren } from 'preact';
+import { quoteString } from '../api/cypher';
+import { ApiError, records, runQuery } from '../api/query';
+import type { Value } from '../api/values';
+import { countOf } from '../ui/format';
+import type { IconName } from '../ui/Icon';
+
+export type Row = Record<string, Value | undefined>;
+
+export interface Column {
+  title: string;
+  /** `number` is aligned to the right. `text` is long, and takes the width that is left. */
+  kind?: 'number' | 'text';
+  cell(row: Row): ComponentChildren;
+}
+
+export interface PanelData {
+  rows: Row[];
+  /** Sentences under the table. They say what was left out, among other things. */
+  notes?: string[];
+}
+
+/** One table of the overview. To add one, write it in panels/ and list it in Overview.tsx. */
+export interface Panel {
+  title: string;
+  icon: IconName;
+  /** A column is left out if none of its cells has content. */
+  columns: Column[];
+  /** What the panel says if it has no rows. */
+  empty: string;
+  /** What the panel says if the server refuses for lack of a right. */
+  forbidden: string;
+  load(source: Source): Promise<PanelData>;
+}
+
+/** Some panels ask each graph, which would be too much for a server with thousands. */
+const GRAPHS_ASKED_MAX = 25;
+const QUERY_SECONDS_MAX = 10;
+
+export function isForbidden(error: unknown): boolean {
+  return error instanceof ApiError && error.code.endsWith('.Forbidden');
+}
+
+/** Reads from the server for one load of a panel. */
+export class Source {
+  constructor(
+    private readonly graphs: string[],
+    private readonly signal: AbortSignal,
+  ) {}
+
+  async ask(statement: string, graph = 'system'): Promise<Row[]> {
+    const { signal } = this;
+    return records(
+      await runQuery({ graph, statement, readOnly: true, secondsMax: QUERY_SECONDS_MAX, signal }),
+    );
+  }
+
+  /** Asks for what only administrators may know. Other users get no rows. */
+  async askIfAllowed(statement: string, graph?: string): Promise<Row[]> {
+    try {
+      return await this.ask(statement, graph);
+    } catch (error) {
+      if (isForbidden(error)) return [];
+      throw error;
+    }
+  }
+
+  /** Some procedures exist only in a cluster, or only on a server with logins. */
+  async hasProcedure(name: string): Promise<boolean> {
+    return (
+      (await this.ask(`SHOW PROCEDURES YIELD name WHERE name = ${quoteString(name)}`)).length > 0
+    );
+  }
+
+  /**
+   * Loads rows from each graph but `system`, and gives them the field `graph`. A graph that fails
+   * gets a note, so that it does not hide the others. `subject` is a plural, such as "Jobs".
+   */
+  async fromEachGraph(
+    subject: string,
+    load: (graph: string) => Promise<Row[]>,
+  ): Promise<Required<PanelData>> {
+    const graphs = this.graphs.filter((graph) => graph !== 'system');
+    const data: Required<PanelData> = { rows: [], notes: [] };
+    for (const graph of graphs.slice(0, GRAPHS_ASKED_MAX)) {
+      try {
+        data.rows = data.rows.concat((await load(graph)).map((row) => ({ ...row, graph })));
+      } catch (error) {
+        if (!(error instanceof ApiError && error.kind === 'query')) throw error;
+        data.notes.push(`${subject} of ${graph} are left out: ${error.message}`);
+      }
+    }
+    if (graphs.length > GRAPHS_ASKED_MAX) {
+      data.notes.push(
+        `${subject} are shown for the first ${GRAPHS_ASKED_MAX} of ${countOf(graphs.length, 'graph')}.`,
+      );
+    }
+    return data;
+  }
+}
