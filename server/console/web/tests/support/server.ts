@@ -17,8 +17,8 @@ export interface ServerOptions {
   demo?: DemoSize | 'none';
   /** Whether users must log in, as they do by default. */
   logins?: boolean;
-  /** Further arguments of `retrograph serve`. `folder` is the server's temporary folder. */
-  args?: (folder: string) => string[];
+  /** Work on the data directory before the server starts. */
+  prepare?: (data: string) => Promise<unknown>;
 }
 
 export interface BoltOptions {
@@ -48,19 +48,14 @@ export class TestServer {
   static async start({
     demo = 'tiny',
     logins = true,
-    args,
+    prepare,
   }: ServerOptions = {}): Promise<TestServer> {
     const folder = await mkdtemp(join(tmpdir(), 'retrograph-console-'));
     const data = join(folder, 'data');
     try {
       if (demo !== 'none') await copyDemo(demo, data);
-      const all = [
-        '--data',
-        data,
-        '--http-console',
-        ...(logins ? [] : ['--no-auth']),
-        ...(args?.(folder) ?? []),
-      ];
+      await prepare?.(data);
+      const all = ['--data', data, '--http-console', ...(logins ? [] : ['--no-auth'])];
       const process = await serve([
         ...all,
         '--listen',
