@@ -13,10 +13,30 @@ interface ButtonProps extends Omit<ComponentProps<'button'>, 'class' | 'icon' | 
 }
 
 export function Button(props: ButtonProps): JSX.Element {
-  const { variant = 'normal', isSmall, icon, label, class: extraClass, children, ...attributes } = props;
-  const classes = ['button', `button-${variant}`, isSmall && 'button-small', !children && 'button-icon', extraClass];
+  const {
+    variant = 'normal',
+    isSmall,
+    icon,
+    label,
+    class: extraClass,
+    children,
+    ...attributes
+  } = props;
+  const classes = [
+    'button',
+    `button-${variant}`,
+    isSmall && 'button-small',
+    !children && 'button-icon',
+    extraClass,
+  ];
   return (
-    <button type="button" class={classes.filter(Boolean).join(' ')} aria-label={label} title={label} {...attributes}>
+    <button
+      type="button"
+      class={classes.filter(Boolean).join(' ')}
+      aria-label={label}
+      title={label}
+      {...attributes}
+    >
       {icon && <Icon name={icon} size={isSmall ? 14 : 16} />}
       {children}
     </button>

@@ -17,9 +17,20 @@ interface TabsProps<Id extends string> {
   onSelect: (id: Id) => void;
 }
 
-export function Tabs<Id extends string>({ name, label, tabs, selected, onSelect }: TabsProps<Id>): JSX.Element {
+export function Tabs<Id extends string>({
+  name,
+  label,
+  tabs,
+  selected,
+  onSelect,
+}: TabsProps<Id>): JSX.Element {
   function onKeyDown(event: KeyboardEvent, index: number): void {
-    const targets: Record<string, number> = { ArrowLeft: index - 1, ArrowRight: index + 1, Home: 0, End: -1 };
+    const targets: Record<string, number> = {
+      ArrowLeft: index - 1,
+      ArrowRight: index + 1,
+      Home: 0,
+      End: -1,
+    };
     const target = targets[event.key];
     const tab = target === undefined ? undefined : tabs.at(target % tabs.length);
     if (!tab) return;
@@ -57,9 +68,21 @@ interface TabPanelProps {
   children: ComponentChildren;
 }
 
-export function TabPanel({ name, selected, class: className, children }: TabPanelProps): JSX.Element {
+export function TabPanel({
+  name,
+  selected,
+  class: className,
+  children,
+}: TabPanelProps): JSX.Element {
   return (
-    <div role="tabpanel" id={`${name}-panel`} aria-labelledby={`${name}-tab-${selected}`} class={className}>
+    <div
+      role="tabpanel"
+      id={`${name}-panel`}
+      aria-labelledby={`${name}-tab-${selected}`}
+      class={className}
+      // biome-ignore lint/a11y/noNoninteractiveTabindex: A panel without controls is scrolled with the keyboard.
+      tabIndex={0}
+    >
       {children}
     </div>
   );

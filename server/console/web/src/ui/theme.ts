@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { readStored, writeStored } from '../api/storage';
 
 export type Theme = 'light' | 'dark';
 
@@ -11,12 +12,12 @@ function systemTheme(): Theme {
 }
 
 function currentTheme(): Theme {
-  const chosen = localStorage.getItem(STORAGE_KEY);
+  const chosen = readStored(STORAGE_KEY);
   return chosen === 'light' || chosen === 'dark' ? chosen : systemTheme();
 }
 
 function applyTheme(): void {
-  document.documentElement.dataset['theme'] = currentTheme();
+  document.documentElement.dataset.theme = currentTheme();
   for (const listener of listeners) listener();
 }
 
@@ -29,8 +30,7 @@ export function startTheme(): void {
 /** Switches to the other theme. After a switch back to the system's theme, the console follows the system again. */
 export function toggleTheme(): void {
   const next: Theme = currentTheme() === 'dark' ? 'light' : 'dark';
-  if (next === systemTheme()) localStorage.removeItem(STORAGE_KEY);
-  else localStorage.setItem(STORAGE_KEY, next);
+  writeStored(STORAGE_KEY, next === systemTheme() ? undefined : next);
   applyTheme();
 }
 
@@ -46,9 +46,5 @@ export function useTheme(): Theme {
 
 /** Returns the value of a colour token in the current theme, for a canvas, which cannot use CSS variables. */
 export function tokenColor(token: `--color-${string}`): string {
-  const probe = document.body.appendChild(document.createElement('span'));
-  probe.style.color = `var(${token})`;
-  const { color } = getComputedStyle(probe);
-  probe.remove();
-  return color;
+  return getComputedStyle(document.documentElement).getPropertyValue(token).trim();
 }
