@@ -1,0 +1,213 @@
+import cytoscape, { type Core, type ElementDefinition, type EventObjectNode } from 'cytoscape';
+import { formatCount } from '../ui/format';
+import { tokenColor } from '../ui/theme';
+import { type Appearance, shorten } from './appearance';
+import type { Layout } from './layout';
+import { MARK_SIGNS } from './MarkSign';
+import { type GraphElement, nodesOf, relationshipsOf, type Scene } from './scene';
+import { stylesheet } from './stylesheet';
+
+export interface DrawingEvents {
+  onSelect(id: string | undefined): void;
+  onExpand(id: string): void;
+  onDrop(id: string): void;
+}
+
+export interface Picture {
+  scene: Scene;
+  appearance: Appearance;
+  selectedId: string | undefined;
+  /** The elements that a search has found. The others are faded. */
+  matches: Set<string> | undefined;
+}
+
+/** With more relationships than this, they are plain lines, which are drawn several times faster. */
+const DETAILED_RELATIONSHIPS_MAX = 700;
+const FIT_PADDING = 36;
+const FIT_ZOOM_MAX = 1.15;
+
+/** Keeps a Cytoscape canvas equal to a scene, changing only what differs. */
+export class Drawing {
+  private readonly cy: Core;
+  private readonly observer: ResizeObserver;
+  /** The data and classes of each drawn element, as text. */
+  private readonly drawn = new Map<string, string>();
+  /** Until the user pans or zooms, the view adapts to keep all nodes in sight. */
+  private isFollowing = true;
+
+  constructor(
+    container: HTMLElement,
+    private readonly layout: Layout,
+    events: DrawingEvents,
+  ) {
+    const cy = cytoscape({
+      container,
+      style: stylesheet(),
+      minZoom: 0.03,
+      maxZoom: 3,
+      autounselectify: true,
+      boxSelectionEnabled: false,
+    });
+    this.cy = cy;
+    cy.on('tap', ({ target }) => events.onSelect(target === cy ? undefined : target.id()));
+    cy.on('dbltap', 'node', ({ target }: EventObjectNode) => events.onExpand(target.id()));
+    cy.on('dragfree', 'node', ({ target }: EventObjectNode) => {
+      layout.move(target.id(), target.position());
+      events.onDrop(target.id());
+    });
+    cy.on('dragpan scrollzoom pinchzoom', () => {
+      this.isFollowing = false;
+    });
+    this.observer = new ResizeObserver(() => {
+      cy.resize();
+      if (this.isFollowing) this.fit();
+    });
+    this.observer.observe(container);
+  }
+
+  destroy(): void {
+    this.observer.disconnect();
+    this.cy.destroy();
+  }
+
+  restyle(): void {
+    this.cy.style(stylesheet());
+  }
+
+  show(picture: Picture): void {
+    const { cy, layout, drawn } = this;
+    const { scene } = picture;
+    const [nodes, relationships] = [nodesOf(scene), relationshipsOf(scene)];
+    const isCrowded = relationships.length > DETAILED_RELATIONSHIPS_MAX;
+    const hasNewNodes = nodes.some(({ id }) => !drawn.has(id));
+    layout.place(
+      nodes.map(({ id }) => id),
+      relationships,
+    );
+    cy.batch(() => {
+      cy.remove(cy.elements().filter((element) => !scene.elements.has(element.id())));
+      for (const id of drawn.keys()) if (!scene.elements.has(id)) drawn.delete(id);
+      const added: ElementDefinition[] = [];
+      for (const element of [...nodes, ...relationships]) {
+        const { id } = element;
+        const data = dataOf(element, picture);
+        const classes = this.classesOf(element, picture, isCrowded);
+        const description = JSON.stringify([data, classes]);
+        if (drawn.has(id)) {
+          if (drawn.get(id) !== description) cy.getElementById(id).data(data).classes(classes);
+        } else if (element.kind === 'node') {
+          added.push({
+            group: 'nodes',
+            data: { ...data, id },
+            classes,
+            position: layout.positionOf(id),
+          });
+        } else {
+          added.push({
+            group: 'edges',
+            data: { ...data, id, source: element.start, target: element.end },
+            classes,
+          });
+        }
+        drawn.set(id, description);
+      }
+      cy.add(added);
+    });
+    if (hasNewNodes && this.isFollowing && !nodes.every(({ id }) => this.isInSight(id))) this.fit();
+  }
+
+  /** Lays out anew all nodes that are not pinned. */
+  arrange(scene: Scene): void {
+    this.layout.reset();
+    this.layout.place(
+      nodesOf(scene).map(({ id }) => id),
+      relationshipsOf(scene),
+    );
+    this.cy.nodes().positions((node) => this.layout.positionOf(node.id()));
+    this.fit();
+  }
+
+  fit(): void {
+    const { cy } = this;
+    this.isFollowing = true;
+    if (cy.nodes().empty() || cy.width() === 0) return;
+    const { x1, y1, w, h } = cy.nodes().boundingBox();
+    const room = Math.min((cy.width() - 2 * FIT_PADDING) / w, (cy.height() - FIT_PADDING) / h);
+    const zoom = Math.max(cy.minZoom(), Math.min(FIT_ZOOM_MAX, room));
+    cy.viewport({
+      zoom,
+      pan: { x: cy.width() / 2 - zoom * (x1 + w / 2), y: cy.height() / 2 - zoom * (y1 + h / 2) },
+    });
+  }
+
+  zoomBy(factor: number): void {
+    const { cy } = this;
+    const selected = cy.nodes('.selected');
+    const renderedPosition = selected.empty()
+      ? { x: cy.width() / 2, y: cy.height() / 2 }
+      : selected.first().renderedPosition();
+    this.isFollowing = false;
+    cy.zoom({ level: cy.zoom() * factor, renderedPosition });
+  }
+
+  /** Pans to an element that is out of sight. */
+  reveal(id: string): void {
+    const element = this.cy.getElementById(id);
+    const nodes = element.union(element.connectedNodes()).nodes();
+    if (nodes.nonempty() && !nodes.toArray().some((node) => this.isInSight(node.id())))
+      this.cy.center(element);
+  }
+
+  /** The whole scene as a PNG, including the parts that are out of sight. */
+  toPng(): Promise<Blob> {
+    const { w, h } = this.cy.elements().boundingBox();
+    const scale = Math.min(2, 4096 / Math.max(w, h));
+    return this.cy.png({
+      output: 'blob-promise',
+      full: true,
+      scale,
+      bg: tokenColor('--color-surface'),
+    });
+  }
+
+  private isInSight(id: string): boolean {
+    const { x, y } = this.layout.positionOf(id);
+    const { x1, x2, y1, y2 } = this.cy.extent();
+    return x > x1 + 30 && x < x2 - 30 && y > y1 + 18 && y < y2 - 34;
+  }
+
+  private classesOf(
+    { id, kind }: GraphElement,
+    { scene, selectedId, matches }: Picture,
+    isCrowded: boolean,
+  ): string {
+    const classes = [
+      scene.marks.get(id) ?? (scene.before && 'unchanged'),
+      id === selectedId && 'selected',
+      matches && !matches.has(id) && 'unmatched',
+      this.layout.pinned.has(id) && 'pinned',
+      isCrowded &&
+        kind === 'relationship' &&
+        id !== selectedId &&
+        !scene.marks.has(id) &&
+        'crowded',
+    ];
+    return classes.filter(Boolean).join(' ');
+  }
+}
+
+function dataOf(
+  element: GraphElement,
+  { scene, appearance }: Picture,
+): { caption: string; color?: string } {
+  const caption = shorten(appearance.captionOf(element), 22);
+  if (element.kind === 'relationship') {
+    const mark = scene.marks.get(element.id);
+    return { caption: mark ? `${MARK_SIGNS[mark]} ${caption}` : caption };
+  }
+  const more = scene.unexpanded.get(element.id);
+  return {
+    caption: more ? `${caption}\n${formatCount(more)} more` : caption,
+    color: appearance.colorOf(element),
+  };
+}

@@ -1,0 +1,129 @@
+import type { StylesheetJson } from 'cytoscape';
+import { tokenColor } from '../ui/theme';
+import type { Mark } from './scene';
+
+/** Each mark has its own sign and line, so that it can be told without its colour. */
+const MARKS = {
+  added: { token: '--color-success', glyph: 'M12 7v10M7 12h10', border: 'solid', line: 'solid' },
+  removed: { token: '--color-danger', glyph: 'M7 12h10', border: 'dashed', line: 'dashed' },
+  changed: { token: '--color-warning', glyph: 'M12 7l5 9H7z', border: 'double', line: 'dotted' },
+} as const satisfies Record<Mark, unknown>;
+
+const PIN_GLYPH = 'M9 6h6M10 6v5l-2 3h8l-2-3V6M12 14v4';
+
+function glyphImage(path: string, color: string): string {
+  const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="96" height="96" viewBox="0 0 24 24"><path d="${path}" fill="none" stroke="${color}" stroke-width="2" stroke-linecap="round" stroke-linejoin="round"/></svg>`;
+  return `data:image/svg+xml,${encodeURIComponent(svg)}`;
+}
+
+/** The styles of the canvas in the current theme. Text from the graph reaches them only as data. */
+export function stylesheet(): StylesheetJson {
+  const [surface, accent, edge] = [
+    tokenColor('--color-surface'),
+    tokenColor('--color-accent'),
+    tokenColor('--color-edge'),
+  ];
+  const text = {
+    label: 'data(caption)',
+    'font-family': getComputedStyle(document.body).fontFamily,
+    'text-background-color': surface,
+    'text-background-padding': '1.5px',
+    'text-background-shape': 'roundrectangle',
+    'min-zoomed-font-size': 6,
+  } as const;
+  return [
+    {
+      selector: 'node',
+      style: {
+        ...text,
+        width: 34,
+        height: 34,
+        'background-color': 'data(color)',
+        'background-fit': 'contain',
+        'border-width': 2,
+        'border-color': surface,
+        color: tokenColor('--color-text'),
+        'font-size': 13,
+        'font-weight': 500,
+        'text-valign': 'bottom',
+        'text-margin-y': 5,
+        'text-wrap': 'wrap',
+        'text-background-opacity': 0.85,
+      },
+    },
+    {
+      selector: 'edge',
+      style: {
+        ...text,
+        width: 1.4,
+        'curve-style': 'bezier',
+        'control-point-step-size': 26,
+        'line-color': edge,
+        'target-arrow-color': edge,
+        'target-arrow-shape': 'triangle',
+        'arrow-scale': 0.9,
+        color: tokenColor('--color-text-muted'),
+        'font-size': 9,
+        'text-rotation': 'autorotate',
+        'text-background-opacity': 1,
+      },
+    },
+    {
+      selector: 'edge.crowded',
+      style: { 'curve-style': 'haystack', 'haystack-radius': 0, label: '' },
+    },
+    { selector: 'node.pinned', style: { 'background-image': glyphImage(PIN_GLYPH, '#141a29') } },
+    { selector: 'edge.unchanged', style: { 'line-opacity': 0.55 } },
+    {
+      selector: 'node.unchanged',
+      style: { 'background-opacity': 0.55, color: tokenColor('--color-text-muted') },
+    },
+    ...Object.entries(MARKS).flatMap(([mark, { token, glyph, border, line }]): StylesheetJson => {
+      const color = tokenColor(token);
+      const isRemoved = mark === 'removed';
+      return [
+        {
+          selector: `node.${mark}`,
+          style: {
+            width: 38,
+            height: 38,
+            'border-width': border === 'double' ? 6 : 3,
+            'border-style': border,
+            'border-color': color,
+            'background-opacity': isRemoved ? 0.25 : 1,
+            'background-image': glyphImage(glyph, isRemoved ? color : '#141a29'),
+            color,
+            'font-weight': 600,
+          },
+        },
+        {
+          selector: `edge.${mark}`,
+          style: {
+            width: 2.6,
+            'line-style': line,
+            'line-color': color,
+            'target-arrow-color': color,
+            color,
+            'font-weight': 600,
+            'z-index': 1,
+          },
+        },
+      ];
+    }),
+    { selector: '.unmatched', style: { opacity: 0.18 } },
+    {
+      selector: '.selected',
+      style: {
+        'underlay-color': accent,
+        'underlay-opacity': 0.28,
+        'underlay-padding': 5,
+        'z-index': 2,
+      },
+    },
+    {
+      selector: 'node.selected',
+      style: { 'underlay-shape': 'ellipse', 'underlay-padding': 9, 'min-zoomed-font-size': 0 },
+    },
+    { selector: ':active', style: { 'overlay-opacity': 0 } },
+  ];
+}
