@@ -1,0 +1,53 @@
+// What the text of a statement says about running it again at another moment.
+import { codeTokens, planKeyword, type Token } from '../api/cypher';
+
+export interface TimeClause {
+  /** Empty if the statement has no time clause. */
+  text: string;
+  hasSystemTime: boolean;
+  hasValidTime: boolean;
+}
+
+const CLAUSE_START =
+  /^(MATCH|OPTIONAL|CALL|UNWIND|WITH|RETURN|USE|LET|CREATE|MERGE|FOREACH|LOAD|SHOW)$/;
+const READING_PROCEDURE =
+  /^(ALGO\.|DB\.|APOC\.(COLL|CONVERT|META|NEIGHBORS|PATH)\.|GRAPH\.(CHANGES|COMMITS|DIFF|EXPLAINCHANGE|HISTORY|VERSIONS)$)/;
+
+/** The tokens after EXPLAIN or PROFILE, in upper case. */
+function wordsOf(statement: string): Token[] {
+  const start = planKeyword(statement)?.to ?? 0;
+  return codeTokens(statement)
+    .filter(({ from }) => from >= start)
+    .map((token) => ({ ...token, text: token.text.toUpperCase() }));
+}
+
+/**
+ * Whether the console may run a statement that the user has not just asked for. Such runs are in read
+ * mode, in which the server refuses writes. Read mode still allows backups, receipts and other
+ * records, so commands and all but the known reading procedures are excluded here.
+ */
+export function isPlainQuery(statement: string): boolean {
+  const words = wordsOf(statement).map(({ text }) => text);
+  if (!/^(MATCH|OPTIONAL|CALL|UNWIND|WITH|RETURN|AS|FOR)$/.test(words[0] ?? '')) return false;
+  return words.every((word, at) => {
+    if (word !== 'CALL' || !/^[\p{L}_`]/u.test(words[at + 1] ?? '')) return true;
+    let end = at + 2;
+    while (words[end] === '.') end += 2;
+    return READING_PROCEDURE.test(words.slice(at + 1, end).join(''));
+  });
+}
+
+/** The `AS OF`, `FOR SYSTEM_TIME` and `FOR VALID_TIME` clauses with which a statement begins. */
+export function timeClauseOf(statement: string): TimeClause {
+  const words = wordsOf(statement);
+  const end = words.findIndex(
+    ({ text }, at) => CLAUSE_START.test(text) && !/^[$.]$/.test(words[at - 1]?.text ?? ''),
+  );
+  const clause = /^(AS|FOR)$/.test(words[0]?.text ?? '') && end > 0 ? words.slice(0, end) : [];
+  const keywords = clause.flatMap(({ kind, text }) => (kind === 'word' ? text : [])).join(' ');
+  return {
+    text: statement.slice(clause[0]?.from ?? 0, clause.at(-1)?.to ?? 0),
+    hasSystemTime: /\bSYSTEM_TIME\b|(?<!VALID_TIME )\bAS OF\b/.test(keywords),
+    hasValidTime: /\bVALID_TIME\b/.test(keywords),
+  };
+}
