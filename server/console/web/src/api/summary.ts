@@ -1,4 +1,5 @@
 import type { Position } from './errors';
+import type { Typed } from './typed';
 
 /** What the server says about a query after its last row. */
 export interface Summary {
@@ -31,7 +32,7 @@ export interface Notification {
 
 export interface PlanOperator {
   operatorType: string;
-  arguments: Record<string, unknown>;
+  arguments: Record<string, Typed>;
   identifiers: string[];
   children?: PlanOperator[];
   records?: number;

@@ -49,11 +49,11 @@ export function QueryEditor(props: QueryEditorProps): JSX.Element {
   const parameters = useMemo(() => readParameters(parametersText), [parametersText]);
 
   // The position of an error is in the text as it was run, which the user may have changed since.
-  const ran = useRef({ text, parametersText });
+  const ran = useRef(text);
   const wasRunning = useRef(false);
-  if (isRunning && !wasRunning.current) ran.current = { text, parametersText };
+  if (isRunning && !wasRunning.current) ran.current = text;
   wasRunning.current = isRunning;
-  const isAsRun = ran.current.text === text;
+  const isAsRun = ran.current === text;
   const checked = useDiagnostics(graph, text, schema);
   const diagnostics = useMemo((): Diagnostic[] => {
     if (!error?.position || !isAsRun) return checked;
@@ -63,14 +63,12 @@ export function QueryEditor(props: QueryEditorProps): JSX.Element {
   }, [checked, error, isAsRun, text]);
 
   function run(): void {
-    // A key that is held down must not send a write again and again.
-    if (isRunning && isAsRun && ran.current.parametersText === parametersText) return;
+    if (isRunning) return;
     if (text.trim() === '') {
       view.current?.focus();
     } else if (parameters.problem) {
       setShowsParameters(true);
     } else {
-      ran.current = { text, parametersText };
       remember(user, { graph, statement: text, parametersText, time: Date.now() });
       props.onRun();
     }

@@ -1,15 +1,16 @@
 import type { JSX } from 'preact';
 import type { QueryResult } from '../api/query';
 import type { PlanOperator } from '../api/summary';
+import type { Value } from '../api/values';
 import { EmptyState } from '../ui/EmptyState';
 import { formatCount } from '../ui/format';
-import { type PlanStep, planSteps } from './plan';
+import { argumentOf, type PlanStep, planSteps } from './plan';
 import './grid.css';
 import './PlanView.css';
 
 interface Measure {
   title: string;
-  of: (operator: PlanOperator) => unknown;
+  of: (operator: PlanOperator) => Value | undefined;
   format: (amount: number) => string;
 }
 
@@ -17,7 +18,7 @@ const whole = (amount: number): string => formatCount(Math.round(amount));
 
 const ESTIMATE: Measure = {
   title: 'Estimated rows',
-  of: (operator) => operator.arguments.EstimatedRows,
+  of: (operator) => argumentOf(operator, 'EstimatedRows'),
   format: whole,
 };
 
@@ -55,7 +56,7 @@ export function PlanView({ result }: { result: QueryResult }): JSX.Element {
     ...measure,
     greatest: Math.max(1, ...steps.map(({ operator }) => Number(measure.of(operator) ?? 0))),
   }));
-  const text = plan.arguments['string-representation'];
+  const text = argumentOf(plan, 'string-representation');
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: The keyboard must be able to scroll it.
     <section class="result-scroller plan" aria-label="Operators" tabIndex={0}>
@@ -76,18 +77,19 @@ export function PlanView({ result }: { result: QueryResult }): JSX.Element {
             <tr key={step.operator}>
               <OperatorCell step={step} isLast={step.operator === plan} />
               <td class="plan-details">
-                <code>{String(step.operator.arguments.Details ?? '')}</code>
+                <code>{String(argumentOf(step.operator, 'Details') ?? '')}</code>
               </td>
               {columns.map(({ title, of, format, greatest }) => {
-                const amount = of(step.operator);
+                // The root only hands the rows over, and is not measured.
+                const amount = step.operator === plan ? undefined : of(step.operator);
                 return (
                   <td key={title} class="result-number">
-                    {typeof amount === 'number' && (
+                    {amount !== undefined && (
                       <div
                         class="plan-amount"
-                        style={{ '--share': `${(100 * amount) / greatest}%` }}
+                        style={{ '--share': `${(100 * Number(amount)) / greatest}%` }}
                       >
-                        {format(amount)}
+                        {format(Number(amount))}
                       </div>
                     )}
                   </td>
@@ -123,7 +125,7 @@ function OperatorCell({ step, isLast }: { step: PlanStep; isLast: boolean }): JS
       {!isFirst && <span class="plan-line-in" />}
       {!isLast && <span class={joins ? 'plan-line-join' : 'plan-line-out'} />}
       <span class="plan-dot" />
-      {operator.operatorType.replace(/@.*/, '')}
+      {operator.operatorType}
       {depth > 0 && <span class="visually-hidden"> (in a branch of depth {depth})</span>}
     </th>
   );

@@ -1,4 +1,6 @@
 import type { PlanOperator } from '../api/summary';
+import { decodeValue } from '../api/typed';
+import type { Value } from '../api/values';
 
 export interface PlanStep {
   operator: PlanOperator;
@@ -8,6 +10,11 @@ export interface PlanStep {
   isFirst: boolean;
   /** Whether it is the last of a branch, whose rows go to the line at its left. */
   joins: boolean;
+}
+
+export function argumentOf(operator: PlanOperator, name: string): Value | undefined {
+  const typed = operator.arguments[name];
+  return typed && decodeValue(typed);
 }
 
 /**
