@@ -3,8 +3,8 @@
 
     scripts/notices.py [--static] FILE
 
-It needs only Python's standard library and the Rust toolchain. It writes nothing if a crate has no licence that
-deny.toml allows, or if a licence text cannot be found.
+It needs only Python's standard library and the Rust toolchain. It writes nothing if a crate or a library of the
+console has no licence that deny.toml allows, or if a licence text cannot be found.
 """
 
 import argparse
@@ -36,7 +36,7 @@ Third-party notices for Retrograph
 
 The program `retrograph` contains the following software. Each text is given once, after the list of all that it
 applies to. Where a component offers a choice of licences, all texts that it comes with are given. The source of each
-crate is available from https://crates.io under its name and version.
+crate is available from https://crates.io under its name and version. The libraries of the console are npm packages.
 """
 
 GLIBC = """\
@@ -140,6 +140,19 @@ def crate_notices(crate: Crate, allowed: list[str], standard: Path) -> Iterator[
         yield f"{title}, by {holders}", re.sub(r"<year> <(copyright holders|owner)>", holders, read(file))
 
 
+def console_notices(allowed: list[str]) -> Iterator[tuple[str, str]]:
+    """The libraries in the console's built files, from the list that is built with them."""
+    file = ROOT / "server/console/dist/licenses.txt"
+    _, *parts = re.split(r"^={80}\n(\S+ \S+) \((.+)\)\n-{80}\n", read(file), flags=re.MULTILINE)
+    if not parts:
+        raise NoticeError(f"{file} lists no libraries")
+    for library, licence, text in zip(parts[0::3], parts[1::3], parts[2::3], strict=True):
+        title = f"{library} ({licence}), in the console"
+        if chosen_licences(licence, allowed) is None:
+            raise NoticeError(f"{title} has no licence that deny.toml allows")
+        yield title, text
+
+
 def static_notices() -> Iterator[tuple[str, str]]:
     """The libraries of the build system, a Debian or a derivative, that scripts/static.sh links in."""
     glibc = "GNU C Library, " + run("dpkg-query", "--show", "--showformat=${source:Package} ${source:Version}", "libc6-dev")
@@ -159,6 +172,7 @@ def notices(is_static: bool) -> Iterator[tuple[str, str]]:
     yield "The Rust standard library (MIT OR Apache-2.0), by the Rust Project Developers", apache
     yield "The English stop words of Apache Lucene (Apache-2.0), by the Apache Software Foundation", apache
     yield "The stop words of Snowball", read(ROOT / "storage/text/src/analysis/stop/LICENSE-SNOWBALL")
+    yield from console_notices(allowed)
     for crate in linked_crates():
         yield from crate_notices(crate, allowed, standard)
 
