@@ -9,7 +9,7 @@ import {
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { bracketMatching } from '@codemirror/language';
 import { nextDiagnostic } from '@codemirror/lint';
-import { EditorState, type Extension, Prec } from '@codemirror/state';
+import { EditorState, type Extension, Prec, type Transaction } from '@codemirror/state';
 import { Decoration, EditorView, keymap, placeholder } from '@codemirror/view';
 import { suggest, type Vocabulary } from './suggestions';
 import { styledTokens } from './syntax';
@@ -37,6 +37,23 @@ const languageData = EditorState.languageData.of(() => [
     commentTokens: { line: '//', block: { open: '/*', close: '*/' } },
   },
 ]);
+
+/**
+ * When typing replaces coloured text, Chromium tries to keep the colour in a style attribute, which
+ * violates the CSP. The editor therefore makes such a change itself.
+ */
+const typingOverSelection = EditorView.domEventHandlers({
+  beforeinput({ inputType, data, cancelable }, view) {
+    const { state } = view;
+    const { from, to } = state.selection.main;
+    if (inputType !== 'insertText' || !data || !cancelable || from === to) return false;
+    const insert = (): Transaction =>
+      state.update(state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true });
+    const handlers = state.facet(EditorView.inputHandler);
+    if (!handlers.some((handler) => handler(view, from, to, data, insert))) view.dispatch(insert());
+    return true;
+  },
+});
 
 /** The behaviour of the editor. `hooks` gives the current ones at each use. */
 export function extensions(hooks: () => EditorHooks): Extension {
@@ -71,6 +88,7 @@ export function extensions(hooks: () => EditorHooks): Extension {
     bracketMatching(),
     languageData,
     highlighting,
+    typingOverSelection,
     theme,
     placeholder(`Write a Cypher query, and run it with ${RUN_KEYS}.`),
     EditorView.lineWrapping,
