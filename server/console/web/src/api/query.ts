@@ -44,8 +44,6 @@ type StreamEvent =
   | { $event: 'Summary'; _body: Summary }
   | { $event: 'Error'; _body: ServerError[] };
 
-const CONNECTION_LOST = 'The connection to the server was lost before the result was complete.';
-
 /** Runs one statement in a transaction of its own. Rejects with an `ApiError`. */
 export async function runQuery(request: QueryRequest): Promise<QueryResult> {
   try {
@@ -87,7 +85,7 @@ async function collect(request: QueryRequest): Promise<QueryResult> {
       throw new ApiError('query', error?.code ?? '', error?.message ?? '', error?.position);
     }
   }
-  if (summary === undefined && !isCut) throw interruption(request.signal, CONNECTION_LOST);
+  if (summary === undefined && !isCut) throw brokenOff(request);
   return {
     request,
     fields,
@@ -135,11 +133,17 @@ async function* events(request: QueryRequest): AsyncGenerator<StreamEvent> {
       isDone = done;
     }
   } catch {
-    throw interruption(request.signal, CONNECTION_LOST);
+    throw brokenOff(request);
   } finally {
     // This fails if the stream has already failed, which was reported above.
     reader.cancel().catch(() => undefined);
   }
+}
+
+function brokenOff({ signal, readOnly }: QueryRequest): ApiError {
+  const lost = 'The connection to the server was lost before the result was complete.';
+  const doubt = 'If the statement writes, look for its changes before you run it again.';
+  return interruption(signal, readOnly ? lost : `${lost} ${doubt}`);
 }
 
 function requestBody(request: QueryRequest): object {

@@ -33,8 +33,10 @@ const COUNT_SECONDS_MAX = 5;
 
 /** The graphs that the user may see, by name, with `system` last. */
 export async function listGraphs(): Promise<string[]> {
-  const statement = 'SHOW DATABASES YIELD name RETURN DISTINCT name ORDER BY name';
-  const names = firstColumn((await runQuery({ graph: 'system', statement, readOnly: true })).rows);
+  // With RETURN, only administrators may run it. A cluster lists each graph once for each member.
+  const statement = 'SHOW DATABASES YIELD name';
+  const { rows } = await runQuery({ graph: 'system', statement, readOnly: true });
+  const names = [...new Set(firstColumn(rows))].sort();
   return names.sort((a, b) => Number(a === 'system') - Number(b === 'system'));
 }
 
