@@ -98,19 +98,6 @@ export function QueryEditor(props: QueryEditorProps): JSX.Element {
       />
       <div class="query-editor-actions">
         <Button
-          variant="quiet"
-          icon="code"
-          aria-expanded={showsParameters}
-          onClick={() => setShowsParameters(!showsParameters)}
-        >
-          Parameters
-          {parameters.names.length > 0 && <Badge tone="accent">{parameters.names.length}</Badge>}
-          {parameters.problem && <Badge tone="danger">invalid</Badge>}
-        </Button>
-        <Dropdown button={{ variant: 'quiet', icon: 'history', children: 'History' }}>
-          {(close) => <HistoryList user={user} onChoose={restore} onCleared={close} />}
-        </Dropdown>
-        <Button
           class="query-editor-run"
           variant={isRunning ? 'normal' : 'primary'}
           icon={isRunning ? 'stop' : 'play'}
@@ -119,6 +106,22 @@ export function QueryEditor(props: QueryEditorProps): JSX.Element {
         >
           {isRunning ? 'Cancel' : 'Run'}
         </Button>
+        <Button
+          variant="quiet"
+          isSmall
+          icon="code"
+          aria-expanded={showsParameters}
+          onClick={() => setShowsParameters(!showsParameters)}
+        >
+          Parameters
+          {parameters.names.length > 0 && <Badge tone="accent">{parameters.names.length}</Badge>}
+          {parameters.problem && <Badge tone="danger">invalid</Badge>}
+        </Button>
+        <Dropdown
+          button={{ variant: 'quiet', isSmall: true, icon: 'history', children: 'History' }}
+        >
+          {(close) => <HistoryList user={user} onChoose={restore} onCleared={close} />}
+        </Dropdown>
       </div>
       {showsParameters && (
         <div class="query-editor-parameters">

@@ -43,7 +43,7 @@ export const theme = EditorView.theme({
   '.cm-tooltip.cm-tooltip-autocomplete > ul': {
     minWidth: '240px',
     maxWidth: 'min(420px, 90vw)',
-    maxHeight: '248px',
+    maxHeight: '244px',
     padding: 'var(--space-1)',
     fontFamily: 'var(--font-code)',
     '& > li': {
@@ -63,6 +63,8 @@ export const theme = EditorView.theme({
     color: 'var(--color-text-muted)',
     font: 'var(--text-small) / 20px var(--font-text)',
   },
+  // On a narrow screen the description would cover the list.
+  '.cm-completionInfo-left-narrow, .cm-completionInfo-right-narrow': { visibility: 'hidden' },
   '.cm-tooltip.cm-completionInfo': {
     padding: 'var(--space-2) var(--space-3)',
     fontSize: 'var(--text-small)',

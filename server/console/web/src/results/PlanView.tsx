@@ -17,7 +17,7 @@ interface Measure {
 const whole = (amount: number): string => formatCount(Math.round(amount));
 
 const ESTIMATE: Measure = {
-  title: 'Estimated rows',
+  title: 'Est. rows',
   of: (operator) => argumentOf(operator, 'EstimatedRows'),
   format: whole,
 };

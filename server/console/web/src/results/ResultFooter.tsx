@@ -65,8 +65,10 @@ export function ResultFooter({ result }: { result: QueryResult }): JSX.Element {
                 kind={severity === 'WARNING' ? 'warning' : 'info'}
                 title={title}
               >
-                {description}
-                {position && ` (line ${position.line}, column ${position.column})`}
+                <p>
+                  {description}
+                  {position && ` (line ${position.line}, column ${position.column})`}
+                </p>
               </Notice>
             );
           })}

@@ -43,7 +43,7 @@ function Contents({ graph, schema, onAsk }: PartProps): JSX.Element {
   const { nodeCount, relationshipCount, refusal } = schema;
   if (graph === 'system') {
     return (
-      <Heading title="The graph system">
+      <Heading title="The system graph">
         This graph holds the users, roles and policies of the server. Administration commands read
         and change it. To explore data, choose another graph.
       </Heading>
@@ -58,7 +58,7 @@ function Contents({ graph, schema, onAsk }: PartProps): JSX.Element {
   }
   if (nodeCount === 0) {
     return (
-      <Heading title={`There is nothing to see in ${graph} yet`}>
+      <Heading title="There is nothing to see yet">
         The graph has no nodes, or none that you may see. Add some with <code>CREATE</code>, or load
         files with <code>retrograph import</code>. For a case with a history to explore, run{' '}
         <code>retrograph demo</code>.
@@ -70,7 +70,7 @@ function Contents({ graph, schema, onAsk }: PartProps): JSX.Element {
     <>
       <Heading title={`What is in ${graph}`}>
         {isCounted &&
-          `It now has ${countOf(nodeCount, 'node')} and ${countOf(relationshipCount, 'relationship')}. `}
+          `It has ${countOf(nodeCount, 'node')} and ${countOf(relationshipCount, 'relationship')}. `}
         Choose a name to see examples.
       </Heading>
       <NameList

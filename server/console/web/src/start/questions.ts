@@ -46,7 +46,7 @@ export function valuesOf(key: string): string {
 /** Questions that suit a graph with this schema. The user may lack the right to ask some of them. */
 export function questionsFor(graph: string, schema: Schema): Question[] {
   if (graph === 'system') return SYSTEM_QUESTIONS;
-  if (schema.nodeCount === 0) return [...EMPTY_QUESTIONS, COMMITS];
+  if (schema.nodeCount === 0) return EMPTY_QUESTIONS;
   const [label] = commonest(schema.labels);
   const types = commonest(schema.types);
   const node = label === undefined ? '(n)' : `(n:${escapeName(label)})`;
@@ -59,7 +59,7 @@ export function questionsFor(graph: string, schema: Schema): Question[] {
   if (type === undefined) return [sample, COMMITS];
   return [
     {
-      title: `What surrounds the best-connected of the ${noun}?`,
+      title: `What surrounds the best-connected ${label ?? 'node'}?`,
       statement: `MATCH ${node}\nWITH n ORDER BY COUNT { (n)--() } DESC LIMIT 1\nMATCH (n)-[r]-(other)\nRETURN n, r, other LIMIT 75`,
     },
     { title: `What does ${type} connect?`, statement: relationshipsOf(type) },
