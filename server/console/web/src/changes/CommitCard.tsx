@@ -100,7 +100,10 @@ function partsOf(state: State | undefined): Map<string, [string, Value]> {
 }
 
 function Differences({ before, after }: Pick<Change, 'before' | 'after'>): JSX.Element | null {
-  const [old, current] = [partsOf(before), partsOf(after)];
+  // A write without a period reports no periods, although those stated earlier remain.
+  const keepsPeriods = after?.periods.length === 0;
+  const old = partsOf(before && keepsPeriods ? { ...before, periods: [] } : before);
+  const current = partsOf(after);
   const differing = [...new Map([...old, ...current])].filter(
     ([key]) => !isSameValue(old.get(key)?.[1], current.get(key)?.[1]),
   );
@@ -108,7 +111,7 @@ function Differences({ before, after }: Pick<Change, 'before' | 'after'>): JSX.E
   return (
     <dl class="commit-values">
       {differing.map(([key, [name]]) => (
-        <div key={key}>
+        <div key={key} class={key.startsWith('period') ? 'commit-period' : undefined}>
           <dt>{name}</dt>
           <dd>
             <ValueChange before={old.get(key)?.[1]} after={current.get(key)?.[1]} />

@@ -21,11 +21,17 @@ interface Placed {
   parent?: Placed;
 }
 
+interface Grid {
+  row: number;
+  column: number;
+  margin: number;
+  lastColumn: number;
+}
+
 const SOURCES_MAX = 5;
-const ROW = 34;
-const COLUMN = 104;
-const MARGIN = 44;
-const LEAF_WIDTH = 170;
+/** Direct sources have their names at the side. With further hops, all names are below, in narrower columns. */
+const FAN: Grid = { row: 34, column: 104, margin: 44, lastColumn: 170 };
+const CHAINS: Grid = { row: 46, column: 80, margin: 36, lastColumn: 42 };
 
 /** The source of a change: the caption of an element, or else the text that was recorded. */
 export function sourceName(change: Change, appearance: Appearance): string | undefined {
@@ -64,16 +70,21 @@ function treeOf(subject: GraphElement, changes: Change[], appearance: Appearance
 }
 
 /** Gives each leaf a row of its own, and puts each other source in the middle of its own sources. */
-function arrange(root: Origin): { placed: Placed[]; rows: number } {
+function arrange(root: Origin, grid: Grid): { placed: Placed[]; rows: number } {
   const placed: Placed[] = [];
   let rows = 0;
   const visit = (origin: Origin, parent?: Placed): void => {
-    const place: Placed = { origin, x: parent ? parent.x + COLUMN : MARGIN, y: 0, parent };
+    const place: Placed = {
+      origin,
+      x: parent ? parent.x + grid.column : grid.margin,
+      y: 0,
+      parent,
+    };
     const firstRow = rows;
     placed.push(place);
     if (origin.origins.size === 0) rows += 1;
     for (const each of origin.origins.values()) visit(each, place);
-    place.y = ((firstRow + rows) / 2) * ROW;
+    place.y = ((firstRow + rows) / 2) * grid.row;
   };
   visit(root);
   return { placed, rows };
@@ -91,8 +102,10 @@ export function Provenance({ subject, changes, appearance }: ProvenanceProps): J
   if (root.origins.size === 0) return null;
   const omitted = root.origins.size - SOURCES_MAX;
   root.origins = new Map([...root.origins].slice(0, SOURCES_MAX));
-  const { placed, rows } = arrange(root);
-  const width = Math.max(...placed.map(({ x }) => x)) + LEAF_WIDTH;
+  const hasHops = [...root.origins.values()].some(({ origins }) => origins.size > 0);
+  const grid = hasHops ? CHAINS : FAN;
+  const { placed, rows } = arrange(root, grid);
+  const width = Math.max(...placed.map(({ x }) => x)) + grid.lastColumn;
   const sentences = placed.flatMap(({ origin, parent }) =>
     parent ? `${parent.origin.name} comes from ${origin.name}.` : [],
   );
@@ -101,7 +114,7 @@ export function Provenance({ subject, changes, appearance }: ProvenanceProps): J
       <figcaption class="eyebrow">Provenance</figcaption>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: A long chain is scrolled with the keyboard. */}
       <div tabIndex={0} role="img" aria-label={sentences.join(' ')}>
-        <svg width={width} height={rows * ROW + 12} aria-hidden="true">
+        <svg width={width} height={rows * grid.row + 12} aria-hidden="true">
           {placed.map(({ x, y, parent }) => {
             if (!parent) return null;
             const [tip, middle] = [parent.x + 12, (x + parent.x) / 2];
@@ -109,7 +122,11 @@ export function Provenance({ subject, changes, appearance }: ProvenanceProps): J
             return <path key={`${x} ${y}`} d={`${curve}m5 -4l-5 4l5 4`} />;
           })}
           {placed.map((place) => (
-            <OriginShape key={`${place.x} ${place.y}`} place={place} />
+            <OriginShape
+              key={`${place.x} ${place.y}`}
+              place={place}
+              isNameBelow={hasHops || !place.parent}
+            />
           ))}
         </svg>
       </div>
@@ -120,7 +137,13 @@ export function Provenance({ subject, changes, appearance }: ProvenanceProps): J
   );
 }
 
-function OriginShape({ place: { origin, x, y } }: { place: Placed }): JSX.Element {
+function OriginShape({
+  place: { origin, x, y },
+  isNameBelow,
+}: {
+  place: Placed;
+  isNameBelow: boolean;
+}): JSX.Element {
   const actors = [...origin.actors].join(', ');
   return (
     <g transform={`translate(${x} ${y})`}>
@@ -130,9 +153,9 @@ function OriginShape({ place: { origin, x, y } }: { place: Placed }): JSX.Elemen
       ) : (
         <rect x={-6} y={-7} width={12} height={14} rx={3} />
       )}
-      {origin.origins.size > 0 ? (
+      {isNameBelow ? (
         <text y={23} text-anchor="middle">
-          {shorten(origin.name, 14)}
+          {shorten(origin.name, 13)}
         </text>
       ) : (
         <>

@@ -21,6 +21,13 @@ interface DetailsProps {
   controls: SceneControls;
 }
 
+/** An element can enter or leave the picture without being created or deleted. */
+const MARK_TEXTS = {
+  added: 'New in the picture',
+  removed: 'No longer in the picture',
+  changed: 'Changed',
+};
+
 export function Details({ scene, element, isInResult, controls }: DetailsProps): JSX.Element {
   const { appearance, layout } = controls;
   if (!element) {
@@ -52,7 +59,7 @@ export function Details({ scene, element, isInResult, controls }: DetailsProps):
           <code class="muted">{id}</code>
           {mark && (
             <span class="details-mark">
-              <MarkSign mark={mark} /> {mark}
+              <MarkSign mark={mark} /> {MARK_TEXTS[mark]}
             </span>
           )}
         </div>

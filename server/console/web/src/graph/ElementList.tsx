@@ -15,6 +15,8 @@ interface ElementListProps {
   controls: SceneControls;
 }
 
+const KEY_ALIASES: Record<string, string> = { Backspace: 'Delete', P: 'p' };
+
 /** The caption of a node, or those of the two nodes of a relationship. */
 export function titleOf(element: GraphElement, scene: Scene, appearance: Appearance): string {
   if (element.kind === 'node') return appearance.captionOf(element);
@@ -58,7 +60,7 @@ export function ElementList({ scene, elements, controls }: ElementListProps): JS
       p: () => node && controls.setPinned(node.id, !layout.pinned.has(node.id)),
       Delete: () => selected && controls.takeStep({ kind: 'hide', id: selected.id }),
     };
-    const action = actions[event.key];
+    const action = actions[KEY_ALIASES[event.key] ?? event.key];
     if (!action) return;
     event.preventDefault();
     action();
@@ -82,6 +84,7 @@ export function ElementList({ scene, elements, controls }: ElementListProps): JS
           const title = titleOf(element, scene, appearance);
           const kind = element.kind === 'node' ? element.labels.join(', ') : element.type;
           const isPinned = layout.pinned.has(id);
+          const unseen = [element.kind === 'node' && kind, mark, isPinned && 'pinned'];
           return (
             // biome-ignore lint/a11y/useKeyWithClickEvents lint/a11y/useFocusableInteractive: The list has the focus and handles the keys.
             <div
@@ -91,7 +94,6 @@ export function ElementList({ scene, elements, controls }: ElementListProps): JS
               data-id={id}
               data-mark={mark}
               aria-selected={id === selectedId}
-              aria-label={[title, kind, mark, isPinned && 'pinned'].filter(Boolean).join(', ')}
               title={`${title} (${kind || 'no label'})`}
               onClick={() => controls.select(id)}
               onDblClick={() => element.kind === 'node' && controls.expand(id)}
@@ -104,6 +106,7 @@ export function ElementList({ scene, elements, controls }: ElementListProps): JS
               <span class="element-list-title truncate">{title}</span>
               {isPinned && <Icon name="pin" size={12} />}
               {mark && <MarkSign mark={mark} />}
+              <span class="visually-hidden">{unseen.filter(Boolean).join(', ')}</span>
             </div>
           );
         })}

@@ -43,7 +43,8 @@ export function GraphView({
   const { appearance, layout, selectedId, steps } = controls;
   const canvas = useRef<HTMLDivElement>(null);
   const [search, setSearch] = useState('');
-  const [isListShown, setIsListShown] = useState(true);
+  // On a narrow screen, the list would push the slider out of sight.
+  const [isListShown, setIsListShown] = useState(() => !matchMedia('(max-width: 860px)').matches);
   const theme = useTheme();
   const latest = useRef(controls);
   latest.current = controls;

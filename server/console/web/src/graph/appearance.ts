@@ -66,7 +66,10 @@ export function useAppearance(graph: string, labels: unknown): Appearance {
         if (element.kind === 'relationship') return element.type;
         const key = chosen(element, 'captionKey') ?? defaultCaptionKey(element);
         const value = key === undefined ? undefined : element.properties.get(key);
-        return shorten(formatValue(value ?? ''), CAPTION_LENGTH_MAX) || element.id;
+        // A number alone says too little.
+        const prefix =
+          typeof value === 'bigint' && element.labels[0] ? `${element.labels[0]} ` : '';
+        return shorten(prefix + formatValue(value ?? ''), CAPTION_LENGTH_MAX) || element.id;
       },
     };
   }, [storageKey, styles, labels]);

@@ -2,10 +2,10 @@ import cytoscape, { type Core, type ElementDefinition, type EventObjectNode } fr
 import { formatCount } from '../ui/format';
 import { tokenColor } from '../ui/theme';
 import { type Appearance, shorten } from './appearance';
-import type { Layout } from './layout';
+import type { Layout, Link } from './layout';
 import { MARK_SIGNS } from './MarkSign';
 import { type GraphElement, nodesOf, relationshipsOf, type Scene } from './scene';
-import { stylesheet } from './stylesheet';
+import { magnificationAt, stylesheet } from './stylesheet';
 
 export interface DrawingEvents {
   onSelect(id: string | undefined): void;
@@ -23,8 +23,11 @@ export interface Picture {
 
 /** With more relationships than this, they are plain lines, which are drawn several times faster. */
 const DETAILED_RELATIONSHIPS_MAX = 700;
-const FIT_PADDING = 36;
-const FIT_ZOOM_MAX = 1.15;
+const ZOOM_PAUSE_MILLISECONDS = 150;
+/** The room around the centres of the nodes: for captions in the picture's units, and for the tools in pixels. */
+const CAPTION_ROOM = { x: 130, y: 84 };
+const TOOL_ROOM = { x: 40, y: 20 };
+const FIT_ZOOM_MAX = 1.1;
 
 /** Keeps a Cytoscape canvas equal to a scene, changing only what differs. */
 export class Drawing {
@@ -34,6 +37,8 @@ export class Drawing {
   private readonly drawn = new Map<string, string>();
   /** Until the user pans or zooms, the view adapts to keep all nodes in sight. */
   private isFollowing = true;
+  private magnification = 1;
+  private zoomTimer: number | undefined;
 
   constructor(
     container: HTMLElement,
@@ -42,7 +47,7 @@ export class Drawing {
   ) {
     const cy = cytoscape({
       container,
-      style: stylesheet(),
+      style: stylesheet(this.magnification),
       minZoom: 0.03,
       maxZoom: 3,
       autounselectify: true,
@@ -58,6 +63,15 @@ export class Drawing {
     cy.on('dragpan scrollzoom pinchzoom', () => {
       this.isFollowing = false;
     });
+    cy.on('zoom', () => {
+      clearTimeout(this.zoomTimer);
+      this.zoomTimer = setTimeout(() => this.adaptToZoom(), ZOOM_PAUSE_MILLISECONDS);
+    });
+    // Captions are not drawn from afar, so a tooltip names the element under the pointer.
+    cy.on('mouseover mouseout', 'node, edge', ({ type, target }) => {
+      container.title = type === 'mouseover' ? target.data('caption') : '';
+      container.style.cursor = type === 'mouseover' ? 'pointer' : '';
+    });
     this.observer = new ResizeObserver(() => {
       cy.resize();
       if (this.isFollowing) this.fit();
@@ -66,12 +80,14 @@ export class Drawing {
   }
 
   destroy(): void {
+    clearTimeout(this.zoomTimer);
     this.observer.disconnect();
     this.cy.destroy();
   }
 
   restyle(): void {
-    this.cy.style(stylesheet());
+    this.magnification = magnificationAt(this.cy.zoom());
+    this.cy.style(stylesheet(this.magnification));
   }
 
   show(picture: Picture): void {
@@ -84,6 +100,7 @@ export class Drawing {
       nodes.map(({ id }) => id),
       relationships,
     );
+    const above = hasNewNodes ? this.nodesAboveTheirLinks(relationships) : new Set<string>();
     cy.batch(() => {
       cy.remove(cy.elements().filter((element) => !scene.elements.has(element.id())));
       for (const id of drawn.keys()) if (!scene.elements.has(id)) drawn.delete(id);
@@ -98,7 +115,7 @@ export class Drawing {
         } else if (element.kind === 'node') {
           added.push({
             group: 'nodes',
-            data: { ...data, id },
+            data: { ...data, id, hasCaptionAbove: above.has(id) },
             classes,
             position: layout.positionOf(id),
           });
@@ -123,7 +140,13 @@ export class Drawing {
       nodesOf(scene).map(({ id }) => id),
       relationshipsOf(scene),
     );
-    this.cy.nodes().positions((node) => this.layout.positionOf(node.id()));
+    const above = this.nodesAboveTheirLinks(relationshipsOf(scene));
+    this.cy.batch(() => {
+      for (const node of this.cy.nodes())
+        node
+          .position(this.layout.positionOf(node.id()))
+          .data('hasCaptionAbove', above.has(node.id()));
+    });
     this.fit();
   }
 
@@ -131,13 +154,20 @@ export class Drawing {
     const { cy } = this;
     this.isFollowing = true;
     if (cy.nodes().empty() || cy.width() === 0) return;
-    const { x1, y1, w, h } = cy.nodes().boundingBox();
-    const room = Math.min((cy.width() - 2 * FIT_PADDING) / w, (cy.height() - FIT_PADDING) / h);
+    const places = cy.nodes().map((node) => node.position());
+    const [xs, ys] = [places.map(({ x }) => x), places.map(({ y }) => y)];
+    const [x1, y1] = [Math.min(...xs), Math.min(...ys)];
+    const [w, h] = [Math.max(...xs) - x1, Math.max(...ys) - y1];
+    const room = Math.min(
+      (cy.width() - TOOL_ROOM.x) / (w + CAPTION_ROOM.x),
+      (cy.height() - TOOL_ROOM.y) / (h + CAPTION_ROOM.y),
+    );
     const zoom = Math.max(cy.minZoom(), Math.min(FIT_ZOOM_MAX, room));
     cy.viewport({
       zoom,
       pan: { x: cy.width() / 2 - zoom * (x1 + w / 2), y: cy.height() / 2 - zoom * (y1 + h / 2) },
     });
+    this.adaptToZoom();
   }
 
   zoomBy(factor: number): void {
@@ -170,10 +200,26 @@ export class Drawing {
     });
   }
 
+  private adaptToZoom(): void {
+    if (magnificationAt(this.cy.zoom()) !== this.magnification) this.restyle();
+  }
+
+  /** The nodes most of whose relationships lead downwards. A caption below them would hide the arrows. */
+  private nodesAboveTheirLinks(links: Link[]): Set<string> {
+    const balance = new Map<string, number>();
+    for (const { start, end } of links) {
+      const [from, to] = [this.layout.positionOf(start), this.layout.positionOf(end)];
+      const slope = Math.sin(Math.atan2(to.y - from.y, to.x - from.x));
+      balance.set(start, (balance.get(start) ?? 0) + slope);
+      balance.set(end, (balance.get(end) ?? 0) - slope);
+    }
+    return new Set([...balance].filter(([, sum]) => sum > 0.15).map(([id]) => id));
+  }
+
   private isInSight(id: string): boolean {
     const { x, y } = this.layout.positionOf(id);
     const { x1, x2, y1, y2 } = this.cy.extent();
-    return x > x1 + 30 && x < x2 - 30 && y > y1 + 18 && y < y2 - 34;
+    return x > x1 + 30 && x < x2 - 30 && y > y1 + 34 && y < y2 - 34;
   }
 
   private classesOf(

@@ -14,16 +14,20 @@ interface Body extends Point {
   vx: number;
   vy: number;
   isFree: boolean;
+  /** Whether a path leads to a node that has its place already. Gravity does not act on such a body. */
+  isAnchored?: boolean;
   neighbours: Body[];
 }
 
 const LINK_LENGTH = 125;
 /** The distance that leaves room for two nodes and their captions. */
-const CLEARANCE = 84;
-const REPULSION = 420;
+const CLEARANCE = 74;
+const REPULSION = 380;
+const REACH = 400;
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5));
-/** Pictures are wider than high, so the pull towards the centre is stronger along the y axis. */
-const GRAVITY = { x: 0.018, y: 0.05 };
+const GRAVITY = 0.04;
+/** Captions and pictures are wider than high, so the result of the simulation is widened by this. */
+const STRETCH = 1.45;
 /** The simulation takes fewer rounds rather than compare more pairs than this. */
 const PAIRS_MAX = 80_000_000;
 
@@ -63,8 +67,10 @@ export class Layout {
 
     const bodies = new Map<string, Body>();
     for (const id of this.reserved) {
+      const { x, y } = this.positionOf(id);
       bodies.set(id, {
-        ...this.positionOf(id),
+        x: x / STRETCH,
+        y,
         vx: 0,
         vy: 0,
         isFree: !this.positions.has(id),
@@ -81,7 +87,7 @@ export class Layout {
     const center = centerOf(all.filter((body) => !body.isFree));
     scatter(all, center);
     simulate(all, center);
-    for (const [id, body] of bodies) this.move(id, body);
+    for (const [id, { x, y, isFree }] of bodies) if (isFree) this.move(id, { x: x * STRETCH, y });
   }
 
   private isCovered(id: string): boolean {
@@ -121,10 +127,11 @@ function scatter(bodies: Body[], center: Point): void {
     }
   };
   spread([...placed], center);
+  for (const body of placed) body.isAnchored = true;
   for (const root of [...bodies].sort((a, b) => b.neighbours.length - a.neighbours.length)) {
     if (placed.has(root)) continue;
     const radius = 0.7 * CLEARANCE * Math.sqrt(placed.size);
-    root.x = center.x + 1.4 * radius * Math.cos(placed.size * GOLDEN_ANGLE);
+    root.x = center.x + radius * Math.cos(placed.size * GOLDEN_ANGLE);
     root.y = center.y + radius * Math.sin(placed.size * GOLDEN_ANGLE);
     placed.add(root);
     spread([root], root);
@@ -149,13 +156,17 @@ function simulate(bodies: Body[], center: Point): void {
 
 function accelerate(body: Body, bodies: Body[], center: Point, heat: number): void {
   const { x, y, neighbours } = body;
-  let ax = (center.x - x) * GRAVITY.x * heat;
-  let ay = (center.y - y) * GRAVITY.y * heat;
+  // The pull grows with the number of nodes, which keeps a large picture compact.
+  const gravity = body.isAnchored ? 0 : GRAVITY * (1 + Math.log10(1 + bodies.length / 15)) * heat;
+  let ax = (center.x - x) * gravity;
+  let ay = (center.y - y) * gravity;
   for (const other of bodies) {
     const dx = x - other.x;
     const dy = y - other.y;
     const squared = dx * dx + dy * dy + 1;
-    let push = (REPULSION * heat) / squared;
+    // Distant nodes must not drive an anchored node away from its neighbours.
+    if (body.isAnchored && squared > REACH * REACH) continue;
+    let push = ((other.isFree ? 1 : 3) * REPULSION * heat) / squared;
     // Overlaps are resolved at full strength until the end.
     if (squared < CLEARANCE * CLEARANCE) push += 0.35 * (CLEARANCE / Math.sqrt(squared) - 1);
     ax += dx * push;
@@ -170,7 +181,11 @@ function accelerate(body: Body, bodies: Body[], center: Point, heat: number): vo
       ? other.neighbours.length / (neighbours.length + other.neighbours.length)
       : 1;
     const stiffness = share / Math.min(neighbours.length, other.neighbours.length);
-    const pull = (1 - LINK_LENGTH / distance) * stiffness * heat;
+    // Longer links give the new neighbours of a hub room on its free side.
+    const length = other.isFree
+      ? LINK_LENGTH
+      : Math.max(LINK_LENGTH, 36 * Math.sqrt(other.neighbours.length));
+    const pull = (1 - length / distance) * stiffness * heat;
     ax += dx * pull;
     ay += dy * pull;
   }

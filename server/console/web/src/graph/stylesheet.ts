@@ -16,8 +16,16 @@ function glyphImage(path: string, color: string): string {
   return `data:image/svg+xml,${encodeURIComponent(svg)}`;
 }
 
+/** By how much shapes are enlarged at a zoom, so that they remain visible from afar. */
+export function magnificationAt(zoom: number): number {
+  if (zoom >= 0.5) return 1;
+  if (zoom >= 0.22) return 1.5;
+  return zoom >= 0.12 ? 1.8 : 2.1;
+}
+
 /** The styles of the canvas in the current theme. Text from the graph reaches them only as data. */
-export function stylesheet(): StylesheetJson {
+export function stylesheet(magnification: number): StylesheetJson {
+  const stroke = magnification ** 1.6;
   const [surface, accent, edge] = [
     tokenColor('--color-surface'),
     tokenColor('--color-accent'),
@@ -29,21 +37,21 @@ export function stylesheet(): StylesheetJson {
     'text-background-color': surface,
     'text-background-padding': '1.5px',
     'text-background-shape': 'roundrectangle',
-    'min-zoomed-font-size': 6,
+    'min-zoomed-font-size': 7,
   } as const;
   return [
     {
       selector: 'node',
       style: {
         ...text,
-        width: 34,
-        height: 34,
+        width: 34 * magnification,
+        height: 34 * magnification,
         'background-color': 'data(color)',
         'background-fit': 'contain',
         'border-width': 2,
         'border-color': surface,
         color: tokenColor('--color-text'),
-        'font-size': 13,
+        'font-size': 12 * magnification ** 0.7,
         'font-weight': 500,
         'text-valign': 'bottom',
         'text-margin-y': 5,
@@ -55,13 +63,13 @@ export function stylesheet(): StylesheetJson {
       selector: 'edge',
       style: {
         ...text,
-        width: 1.4,
+        width: 1.4 * stroke,
         'curve-style': 'bezier',
         'control-point-step-size': 26,
         'line-color': edge,
         'target-arrow-color': edge,
         'target-arrow-shape': 'triangle',
-        'arrow-scale': 0.9,
+        'arrow-scale': 0.9 / Math.sqrt(magnification),
         color: tokenColor('--color-text-muted'),
         'font-size': 9,
         'text-rotation': 'autorotate',
@@ -72,8 +80,9 @@ export function stylesheet(): StylesheetJson {
       selector: 'edge.crowded',
       style: { 'curve-style': 'haystack', 'haystack-radius': 0, label: '' },
     },
+    { selector: 'node[?hasCaptionAbove]', style: { 'text-valign': 'top', 'text-margin-y': -5 } },
     { selector: 'node.pinned', style: { 'background-image': glyphImage(PIN_GLYPH, '#141a29') } },
-    { selector: 'edge.unchanged', style: { 'line-opacity': 0.55 } },
+    { selector: 'edge.unchanged', style: { 'line-opacity': 0.7 } },
     {
       selector: 'node.unchanged',
       style: { 'background-opacity': 0.55, color: tokenColor('--color-text-muted') },
@@ -85,9 +94,9 @@ export function stylesheet(): StylesheetJson {
         {
           selector: `node.${mark}`,
           style: {
-            width: 38,
-            height: 38,
-            'border-width': border === 'double' ? 6 : 3,
+            width: 38 * magnification ** 1.4,
+            height: 38 * magnification ** 1.4,
+            'border-width': (border === 'double' ? 6 : 3) * stroke,
             'border-style': border,
             'border-color': color,
             'background-opacity': isRemoved ? 0.25 : 1,
@@ -99,7 +108,7 @@ export function stylesheet(): StylesheetJson {
         {
           selector: `edge.${mark}`,
           style: {
-            width: 2.6,
+            width: 2.6 * stroke,
             'line-style': line,
             'line-color': color,
             'target-arrow-color': color,
@@ -116,13 +125,18 @@ export function stylesheet(): StylesheetJson {
       style: {
         'underlay-color': accent,
         'underlay-opacity': 0.28,
-        'underlay-padding': 5,
+        'underlay-padding': 5 * stroke,
         'z-index': 2,
       },
     },
     {
       selector: 'node.selected',
-      style: { 'underlay-shape': 'ellipse', 'underlay-padding': 9, 'min-zoomed-font-size': 0 },
+      style: {
+        'underlay-shape': 'ellipse',
+        'underlay-padding': 9 * stroke,
+        'font-size': 12 * magnification ** 2.8,
+        'min-zoomed-font-size': 0,
+      },
     },
     { selector: ':active', style: { 'overlay-opacity': 0 } },
   ];

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { countOf } from '../ui/format';
 import { Bars } from './Bars';
-import { DAY, formatDay, formatInstant, type Instant, SECOND, toIso } from './instant';
+import { DAY, formatDay, formatInstant, type Instant, MINUTE, SECOND } from './instant';
 import { edgeFrom, edgesOf, fractionOf, type Histogram, nearestEdge, spanOf } from './stops';
 import './Slider.css';
 
@@ -146,15 +146,18 @@ function ticksOf(histogram: Histogram): { instant: Instant; text: string }[] {
   const span = spanOf(histogram);
   const instants = edgesOf(span, 14);
   const days = instants.map(formatDay);
-  const format = (instant: Instant): string => {
+  const format = (instant: Instant, previous: Instant | undefined): string => {
     const day = formatDay(instant);
     if (days.every((each) => each.startsWith('1 Jan')) && instant % DAY === 0) return day.slice(6);
     if (days.every((each) => each.startsWith('1 ')) && instant % DAY === 0) return day.slice(2);
-    if (instant % DAY === 0) return day.slice(0, -5);
-    const time = toIso(instant).slice(11, -1);
-    return instants.every((each) => each % (60 * SECOND) === 0) ? time.slice(0, 5) : time;
+    const isNewYear = previous === undefined || formatDay(previous).slice(-4) !== day.slice(-4);
+    if (instant % DAY === 0) return isNewYear ? day : day.slice(0, -5);
+    const time = new Date(instant / 1000).toISOString().slice(11, -1);
+    const areWhole = (unit: number): boolean => instants.every((each) => each % unit === 0);
+    if (areWhole(MINUTE)) return time.slice(0, 5);
+    return areWhole(SECOND) ? time.slice(0, 8) : time;
   };
   return instants
     .filter((instant) => Math.abs(fractionOf(instant, span) - 0.5) < 0.48)
-    .map((instant) => ({ instant, text: format(instant) }));
+    .map((instant, at, shown) => ({ instant, text: format(instant, shown[at - 1]) }));
 }

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useCallback, useEffect, useState } from 'preact/hooks';
+import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import { Button } from '../ui/Button';
 import { countOf } from '../ui/format';
 import { Icon } from '../ui/Icon';
@@ -101,11 +101,12 @@ function RecordedTimeline(props: TimelineProps & { history: History }): JSX.Elem
   );
 
   // A zoomed slider follows a moment that has left it.
+  const shown = useRef(span);
+  shown.current = histogram ? spanOf(histogram) : span;
   useEffect(() => {
     const center = Math.min(at ?? Infinity, history.span.end);
-    setZoom((old) =>
-      old && (center < old.start || center > old.end) ? zoomed(old, 1, center, history.span) : old,
-    );
+    if (center >= shown.current.start && center <= shown.current.end) return;
+    setZoom((old) => old && zoomed(old, 1, center, history.span));
   }, [at, history]);
 
   const moveTo = useCallback(

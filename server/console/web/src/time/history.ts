@@ -46,7 +46,8 @@ export async function loadCommitHistogram(
   span: Span,
   signal: AbortSignal,
 ): Promise<Histogram> {
-  const edges = edgesOf(span);
+  // The last edge must lie after the latest commit, because it stands for the present.
+  const edges = edgesOf({ ...span, end: span.end + 1 });
   const statement = `UNWIND $edges AS edge
     CALL graph.versions(null, edge, 1) YIELD version
     RETURN edge, version`;
