@@ -23,7 +23,7 @@ export function Contents({ evidence, statement, opening }: ContentsProps): JSX.E
     // An import can assert the time of a version, so that time is only stated.
     ['Version', `${statement.version}, dated ${formatMicroseconds(statement.systemTime)}`],
     ['Valid at', statement.validTime !== undefined && formatMicroseconds(statement.validTime)],
-    ['User', opening?.principal],
+    ['User id', opening?.principal],
     ['Purpose', opening?.purpose],
     ['Rows', opening && formatCount(opening.rowCount)],
     ['Complete', !statement.isComplete && 'No, the query ended early'],

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { formatLiteral } from '../api/values';
 import { Button } from '../ui/Button';
 import { countOf, formatCount } from '../ui/format';
@@ -18,12 +18,12 @@ const VERDICTS: Record<
 > = {
   identical: {
     kind: 'success',
-    title: 'Identical',
+    title: 'The replay is identical',
     text: 'The receipt’s version still gives the same rows.',
   },
   differs: {
     kind: 'error',
-    title: 'Differs',
+    title: 'The replay differs',
     text: 'The receipt’s version gives other rows than it did.',
   },
   'not replayable': {
@@ -38,6 +38,12 @@ const VERDICTS: Record<
 export function ReplaySection(request: Omit<ReplayRequest, 'isAgainstToday'>): JSX.Element {
   const [outcome, setOutcome] = useState<Replay>();
   const task = useTask();
+  const section = useRef<HTMLElement>(null);
+
+  // The answer usually appears below the visible part of the panel.
+  useEffect(() => {
+    if (outcome || task.error) section.current?.scrollIntoView({ block: 'nearest' });
+  }, [outcome, task.error]);
 
   function start(isAgainstToday: boolean): void {
     setOutcome(undefined);
@@ -47,7 +53,7 @@ export function ReplaySection(request: Omit<ReplayRequest, 'isAgainstToday'>): J
   const verdict =
     outcome && (VERDICTS[outcome.verdict] ?? { kind: 'error', title: 'The replay failed' });
   return (
-    <section class="receipt-section" aria-label="Ask again">
+    <section ref={section} class="receipt-section receipt-replay" aria-label="Ask again">
       <h3 class="eyebrow">Ask again</h3>
       <div class="receipt-actions">
         <Button isSmall icon="refresh" onClick={() => start(false)}>

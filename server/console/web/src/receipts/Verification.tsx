@@ -8,7 +8,7 @@ const VERDICTS = {
   verified: {
     kind: 'success',
     title: 'Verified',
-    text: 'The receipt proves the result on screen.',
+    text: 'The server signed exactly the rows in the table.',
   },
   authentic: {
     kind: 'info',
@@ -23,7 +23,7 @@ const VERDICTS = {
   otherResult: {
     kind: 'error',
     title: 'Not the result on screen',
-    text: 'The receipt is for a run with another result. This happens if the query uses the clock or random numbers, or if policies differ.',
+    text: 'The receipt is for another run than the one on screen. The query may use the clock or random numbers, or the graph or its policies may have changed in between.',
   },
   refused: { kind: 'error', title: 'Refused', text: 'Do not rely on this receipt.' },
 } as const;

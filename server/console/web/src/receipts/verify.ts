@@ -82,7 +82,7 @@ function signatureSteps(receipt: Receipt, keys: PublicKey[]): Step[] {
     }),
     step(inclusion, () => {
       const { index, size } = checkInclusion(receipt, keys);
-      return `It is entry ${formatCount(index + 1n)} of ${formatCount(size)} in a ledger that was signed with your key.`;
+      return `It is entry ${formatCount(index + 1n)} of ${formatCount(size)} in the signed ledger.`;
     }),
   ];
 }
@@ -95,7 +95,7 @@ function openingStep(opening: Opening | Refusal | undefined): Step {
   return {
     title,
     status: 'passed',
-    detail: 'The query, the user and the row count match the statement’s commitments.',
+    detail: 'Its fields match the statement’s commitments.',
   };
 }
 
@@ -124,7 +124,7 @@ function screenSteps(
       throw new Refusal('The query ended early, so the receipt covers only some rows.');
     checkRows(statement, opening, screen);
     const order = statement.isOrdered ? 'in this order' : 'in any order';
-    return `The Merkle root matches the columns and ${countOf(screen.rows.length, 'row')}, ${order}.`;
+    return `The Merkle root matches ${countOf(screen.rows.length, 'row')}, ${order}.`;
   });
   return [query, rows];
 }
@@ -151,7 +151,7 @@ function checkQuery(
     const difference = Number(statement.validTime) / 1000 - Date.parse(request.validAt);
     if (Math.abs(difference) >= 1) throw new Refusal('The receipt is for another valid time.');
   }
-  return 'The text, the parameters and the version are the same.';
+  return 'The text, parameters and version are the same.';
 }
 
 function attempt<T>(check: () => T): T | Refusal {
