@@ -67,28 +67,30 @@ function PanelTable({ panel, rows }: { panel: Panel; rows: Row[] }): JSX.Element
   const columns = panel.columns.filter((column) => shown.some((row) => column.cell(row)));
   return (
     <>
-      <table class="overview-table" aria-label={panel.title}>
-        <thead>
-          <tr>
-            {columns.map(({ title, kind }) => (
-              <th key={title} scope="col" data-kind={kind}>
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {shown.map((row, index) => (
-            <tr key={index}>
-              {columns.map(({ title, kind, cell }) => (
-                <td key={title} data-kind={kind} data-title={title}>
-                  {cell(row) || null}
-                </td>
+      <div class="overview-scroller">
+        <table class="overview-table" aria-label={panel.title}>
+          <thead>
+            <tr>
+              {columns.map(({ title, kind }) => (
+                <th key={title} scope="col" data-kind={kind}>
+                  {title}
+                </th>
               ))}
             </tr>
-          ))}
-        </tbody>
-      </table>
+          </thead>
+          <tbody>
+            {shown.map((row, index) => (
+              <tr key={index}>
+                {columns.map(({ title, kind, cell }) => (
+                  <td key={title} data-kind={kind} data-title={title}>
+                    {cell(row) || null}
+                  </td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
       {rows.length > ROWS_PER_PAGE && (
         <div class="overview-more">
           <Button

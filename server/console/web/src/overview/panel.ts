@@ -3,6 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { quoteString } from '../api/cypher';
 import { ApiError, records, runQuery } from '../api/query';
+import { listGraphs } from '../api/schema';
 import type { Value } from '../api/values';
 import { countOf } from '../ui/format';
 import type { IconName } from '../ui/Icon';
@@ -50,7 +51,15 @@ export class Source {
     private readonly signal: AbortSignal,
   ) {}
 
-  async ask(statement: string, graph = 'system'): Promise<Row[]> {
+  /** Without `graph`, the question is about the server. A user who may not read `system` asks it on another graph. */
+  async ask(statement: string, graph?: string): Promise<Row[]> {
+    if (graph === undefined) {
+      return this.ask(statement, 'system').catch((error: unknown) => {
+        const other = this.graphs.find((name) => name !== 'system');
+        if (!isForbidden(error) || other === undefined) throw error;
+        return this.ask(statement, other);
+      });
+    }
     const { signal } = this;
     return records(
       await runQuery({ graph, statement, readOnly: true, secondsMax: QUERY_SECONDS_MAX, signal }),
@@ -82,7 +91,8 @@ export class Source {
     subject: string,
     load: (graph: string) => Promise<Row[]>,
   ): Promise<Required<PanelData>> {
-    const graphs = this.graphs.filter((graph) => graph !== 'system');
+    // Graphs may have been created or dropped since the page was loaded.
+    const graphs = (await listGraphs()).filter((graph) => graph !== 'system');
     const data: Required<PanelData> = { rows: [], notes: [] };
     for (const graph of graphs.slice(0, GRAPHS_ASKED_MAX)) {
       try {

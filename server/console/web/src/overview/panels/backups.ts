@@ -21,7 +21,9 @@ export const backups: Panel = {
   async load(source) {
     return {
       rows: (await source.ask('CALL backup.jobs()')).reverse(),
-      notes: ['The command “retrograph backup list” shows all backups in a repository.'],
+      notes: [
+        'A server remembers its last 20 backups and restores. “retrograph backup list” shows all backups in a repository.',
+      ],
     };
   },
 };

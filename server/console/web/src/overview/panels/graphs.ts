@@ -2,11 +2,13 @@ import { countOf } from '../../ui/format';
 import { count, name, state, text, time } from '../cells';
 import type { Panel, Row } from '../panel';
 
-/** SHOW DATABASES has a row for each copy. The least status in the alphabet is `online`, if any copy is. */
-const GRAPHS = `SHOW DATABASES YIELD name, currentStatus
-  RETURN name AS graph, min(currentStatus) AS status ORDER BY graph = 'system', graph`;
+/** In a cluster, this has a row for each copy of a graph. */
+const COPIES = 'SHOW DATABASES YIELD name AS graph, currentStatus AS status';
 
-const SIZE = 'RETURN COUNT { MATCH () } AS nodes, COUNT { MATCH ()-[]->() } AS relationships';
+/** In this form, the planner reads the stored counts and scans nothing. */
+const SIZE = `CALL () { MATCH (n) RETURN count(n) AS nodes }
+  CALL () { MATCH ()-[r]->() RETURN count(r) AS relationships }
+  RETURN nodes, relationships`;
 const LAST_COMMIT = 'CALL graph.versions(null, null, 1) YIELD version, time';
 
 export const graphs: Panel = {
@@ -26,7 +28,10 @@ export const graphs: Panel = {
   empty: 'There is no graph that you may use.',
   forbidden: 'You may not list the graphs.',
   async load(source) {
-    const listed = await source.ask(GRAPHS);
+    const rows = new Map<Row['graph'], Row>();
+    for (const copy of await source.ask(COPIES)) {
+      if (rows.get(copy.graph)?.status !== 'online') rows.set(copy.graph, copy);
+    }
     const sizes = await source.fromEachGraph('The figures', async (graph) => [
       ...(await source.askIfAllowed(SIZE, graph)),
       ...(await source.askIfAllowed(LAST_COMMIT, graph)),
@@ -38,14 +43,19 @@ export const graphs: Panel = {
         ? await source.askIfAllowed('CALL cluster.graphs()')
         : []),
     ];
-    const rows = new Map(listed.map((row) => [row.graph, row]));
     for (const detail of details) Object.assign(rows.get(detail.graph) ?? {}, detail);
-    return { rows: [...rows.values()], notes: sizes.notes };
+    return { rows: [...rows.values()].sort(byName), notes: sizes.notes };
   },
 };
 
+/** The graph `system` comes last. */
+function byName(left: Row, right: Row): number {
+  const system = Number(left.graph === 'system') - Number(right.graph === 'system');
+  return system || text(left.graph).localeCompare(text(right.graph));
+}
+
 function retention({ hot }: Row): string {
-  if (hot === null) return 'For ever';
+  if (hot === null) return 'Forever';
   const days = /^P(\d+)D$/.exec(text(hot))?.[1];
   return days ? countOf(Number(days), 'day') : text(hot);
 }

@@ -6,7 +6,7 @@ const COMMITS_SEARCHED = 10_000;
 
 /** Short transactions are left out, among them those of the overview itself. */
 const TRANSACTIONS = `SHOW TRANSACTIONS YIELD transactionId, database, username, currentQuery, startTime, status, elapsedTime
-  WHERE datetime() - elapsedTime < datetime() - duration('PT1S')
+  WHERE elapsedTime.seconds >= 1
   RETURN 'transaction' AS kind, transactionId AS job, database AS graph, toLower(status) AS state,
     username AS user, startTime AS started, currentQuery AS query`;
 
@@ -17,8 +17,8 @@ const INDEX_BUILDS = `SHOW INDEXES YIELD name, state, populationPercent, failure
 /** The steps of an import are its commits. */
 const IMPORTS = `CALL graph.commits(null, null, ${COMMITS_SEARCHED}) YIELD time, actor, actorName, commit
   WHERE commit.job IS NOT NULL
-  RETURN 'import' AS kind, commit.job AS job, min(coalesce(actorName, actor)) AS user, min(time) AS started,
-    max(time) AS lastStep, count(*) AS steps`;
+  RETURN 'import' AS kind, commit.job AS job, min(time) AS started, max(time) AS lastStep,
+    count(*) AS steps, collect(DISTINCT coalesce(actorName, actor)) AS users`;
 
 export const jobs: Panel = {
   title: 'Jobs',
@@ -29,7 +29,7 @@ export const jobs: Panel = {
     { title: 'Graph', cell: (row) => text(row.graph) },
     { title: 'State', cell: (row) => state(row.state) },
     { title: 'Progress', cell: (row) => row.state !== 'complete' && progress(row.done, row.total) },
-    { title: 'User', cell: (row) => text(row.user) },
+    { title: 'User', cell: author },
     { title: 'Started', cell: (row) => time(row.started) },
     { title: 'Details', kind: 'text', cell: (row) => code(row.query) || details(row) },
   ],
@@ -60,6 +60,13 @@ async function jobsOf(graph: string, source: Source): Promise<Row[]> {
 function byUrgency(left: Row, right: Row): number {
   const running = Number(right.state === 'running') - Number(left.state === 'running');
   return running || (epochOf(right.started) || 0) - (epochOf(left.started) || 0);
+}
+
+/** An import may assert another author for each of its commits. */
+function author({ user, users }: Row): string {
+  return Array.isArray(users) && users.length > 1
+    ? countOf(users.length, 'user')
+    : text(user ?? users);
 }
 
 function details(job: Row): string {

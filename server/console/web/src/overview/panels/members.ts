@@ -32,9 +32,14 @@ export const members: Panel = {
   },
 };
 
-function singleServer(source: Source): Promise<Row[]> {
-  return source.ask(`SHOW SERVERS YIELD address, version
-    RETURN 'This server' AS id, true AS isUp, 'single server' AS role, address AS bolt, version`);
+async function singleServer(source: Source): Promise<Row[]> {
+  const servers = await source.ask('SHOW SERVERS YIELD address AS bolt, version');
+  return servers.map((server) => ({
+    ...server,
+    id: location.host,
+    isUp: true,
+    role: 'single server',
+  }));
 }
 
 function stateOf(member: Row): string {
