@@ -140,6 +140,7 @@ test('completion keeps out of the way', () => {
     'MATCH (n {name:‸})',
     'RETURN 1 AS to‸',
     'RETURN n‸',
+    'RETURN n.name‸',
     'RETURN [1..‸',
     'CALL {‸',
     'MATCH (de) RETURN de‸',

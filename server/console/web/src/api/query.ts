@@ -140,10 +140,12 @@ async function* events(request: QueryRequest): AsyncGenerator<StreamEvent> {
   }
 }
 
+/** The error for an answer that did not end. A write is committed before its rows are sent. */
 function brokenOff({ signal, readOnly }: QueryRequest): ApiError {
-  const lost = 'The connection to the server was lost before the result was complete.';
-  const doubt = 'If the statement writes, look for its changes before you run it again.';
-  return interruption(signal, readOnly ? lost : `${lost} ${doubt}`);
+  const lost = 'The connection to the server was lost before the query had ended.';
+  const error = interruption(signal, lost);
+  if (!readOnly) error.message += ' If it writes, look for its changes before you run it again.';
+  return error;
 }
 
 function requestBody(request: QueryRequest): object {

@@ -43,10 +43,19 @@ const languageData = EditorState.languageData.of(() => [
  * violates the CSP. The editor therefore makes such a change itself.
  */
 const typingOverSelection = EditorView.domEventHandlers({
-  beforeinput({ inputType, data, cancelable }, view) {
+  beforeinput(event, view) {
+    const { inputType, data, cancelable } = event;
+    if (inputType !== 'insertText' || !data || !cancelable) return false;
+    const [target] = event.getTargetRanges();
+    // The editor learns of a new selection by an event that can come after this one.
+    if (view.state.selection.main.empty && target && !target.collapsed) {
+      const anchor = view.posAtDOM(target.startContainer, target.startOffset);
+      const head = view.posAtDOM(target.endContainer, target.endOffset);
+      view.dispatch({ selection: { anchor, head } });
+    }
     const { state } = view;
     const { from, to } = state.selection.main;
-    if (inputType !== 'insertText' || !data || !cancelable || from === to) return false;
+    if (from === to) return false;
     const insert = (): Transaction =>
       state.update(state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true });
     const handlers = state.facet(EditorView.inputHandler);

@@ -30,6 +30,19 @@ const TYPED_MIN = 2;
 export function suggest(
   text: string,
   cursor: number,
+  vocabulary: Vocabulary,
+  isExplicit: boolean,
+): Suggestions {
+  const found = candidates(text, cursor, vocabulary, isExplicit);
+  // After a name that is complete, Enter must start a new line and not accept the same name.
+  const written = text.slice(found.from, found.to);
+  const isComplete = found.options.some((option) => option.text === written);
+  return isComplete && !isExplicit ? { ...found, options: [] } : found;
+}
+
+function candidates(
+  text: string,
+  cursor: number,
   { schema, parameters }: Vocabulary,
   isExplicit: boolean,
 ): Suggestions {
@@ -83,8 +96,8 @@ export function suggest(
 
   // After AS and before a label stands a new name, for which there is nothing to offer.
   const isNewName = before.at(-1)?.text.toUpperCase() === 'AS' || text[to] === ':';
-  const isComplete = variables.includes(typed) || KEYWORDS.has(typed.toUpperCase());
-  if (!isExplicit && (typed.length < TYPED_MIN || isNewName || isComplete)) return among([]);
+  const isKeyword = KEYWORDS.has(typed.toUpperCase());
+  if (!isExplicit && (typed.length < TYPED_MIN || isNewName || isKeyword)) return among([]);
   const phrases = PHRASES.map((label) => ({ label, text: label, detail: 'keyword' }));
   const general = [...named(variables, 'variable'), ...phrases, ...functions];
   return { from, to, options: general.filter((option) => startsWith(option.label, typed)) };

@@ -1,7 +1,6 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import {
-  formatMap,
   formatValue,
   type GraphNode,
   type GraphRelationship,
@@ -17,15 +16,15 @@ export type SelectElement = (element: GraphNode | GraphRelationship) => void;
 const CHARACTERS_SHOWN = 300;
 
 export function Cell({ value, onSelect }: { value: Value; onSelect?: SelectElement }): JSX.Element {
+  // A value can be very long, and the table is rendered again at each key that the user types.
+  const text = useMemo(
+    () => formatValue(isElement(value) ? { kind: 'map', entries: value.properties } : value),
+    [value],
+  );
   if (value === null) return <span class="cell-absent">null</span>;
   if (value === '') return <span class="cell-absent">empty string</span>;
-  if (!isTagged(value) || (value.kind !== 'node' && value.kind !== 'relationship')) {
-    return (
-      <LongText
-        text={formatValue(value)}
-        isCode={typeof value === 'object' && !('text' in value)}
-      />
-    );
+  if (!isElement(value)) {
+    return <LongText text={text} isCode={typeof value === 'object' && !('text' in value)} />;
   }
   const chip = (
     <>
@@ -49,9 +48,13 @@ export function Cell({ value, onSelect }: { value: Value; onSelect?: SelectEleme
       ) : (
         <span class={`cell-chip cell-${value.kind}`}>{chip}</span>
       )}
-      {value.properties.size > 0 && <LongText text={formatMap(value.properties)} isCode />}
+      {value.properties.size > 0 && <LongText text={text} isCode />}
     </>
   );
+}
+
+function isElement(value: Value): value is GraphNode | GraphRelationship {
+  return isTagged(value) && (value.kind === 'node' || value.kind === 'relationship');
 }
 
 function LongText({ text, isCode }: { text: string; isCode: boolean }): JSX.Element {
