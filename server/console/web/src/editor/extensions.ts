@@ -43,16 +43,10 @@ const languageData = EditorState.languageData.of(() => [
  * violates the CSP. The editor therefore makes such a change itself.
  */
 const typingOverSelection = EditorView.domEventHandlers({
-  beforeinput(event, view) {
-    const { inputType, data, cancelable } = event;
+  beforeinput({ inputType, data, cancelable }, view) {
     if (inputType !== 'insertText' || !data || !cancelable) return false;
-    const [target] = event.getTargetRanges();
-    // The editor learns of a new selection by an event that can come after this one.
-    if (view.state.selection.main.empty && target && !target.collapsed) {
-      const anchor = view.posAtDOM(target.startContainer, target.startOffset);
-      const head = view.posAtDOM(target.endContainer, target.endOffset);
-      view.dispatch({ selection: { anchor, head } });
-    }
+    // The editor learns of a new selection by this event, which the browser may not have sent yet.
+    document.dispatchEvent(new Event('selectionchange'));
     const { state } = view;
     const { from, to } = state.selection.main;
     if (from === to) return false;
