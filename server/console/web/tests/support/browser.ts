@@ -132,8 +132,14 @@ export async function tabTo(target: Locator): Promise<void> {
 /** Fails if axe finds a serious or critical problem in what the page shows now. */
 export async function assertAccessible(page: Page): Promise<void> {
   // A colour in the middle of a transition has another contrast than the one that stays.
-  await page.waitForFunction(`document.getAnimations().every((animation) =>
-    animation.playState !== 'running' || animation.effect.getTiming().iterations === Infinity)`);
+  await page.waitForFunction(() =>
+    document
+      .getAnimations()
+      .every(
+        ({ playState, effect }) =>
+          playState !== 'running' || effect?.getTiming().iterations === Infinity,
+      ),
+  );
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
   const { violations } = await page.evaluate<axe.AxeResults>(
     'axe.run({ resultTypes: ["violations"] })',
