@@ -1,7 +1,7 @@
 // Hostile text, large results, statements that write, valid time, and logins that end.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertAccessible, logIn, startHarness } from './support/harness';
+import { assertAccessible, logIn, runProgram, startHarness } from './support/harness';
 import { Explorer, eventually, idsOverBolt, link } from './walk/explorer';
 
 const { server, open } = await startHarness({ demo: 'none' });
@@ -151,6 +151,21 @@ test('a graph with valid time has a second slider, and sources are followed thro
   await page.getByRole('combobox', { name: 'Current graph' }).selectOption('plain');
   await page.getByText('1 commit', { exact: true }).waitFor();
   assert.equal(await slider.count(), 0);
+});
+
+test('a diagram of the schema is not taken for the stored elements with the same ids', async (t) => {
+  const path = link('plain', { query: 'CALL db.schema.visualization()' });
+  const explorer = new Explorer(await open(t, { as: admin, path }));
+  await explorer.list.getByRole('option').click();
+  await explorer.tab('Changes').click();
+  await explorer.page.getByText('No commit in this period').waitFor();
+});
+
+test('the address that the command prints logs in without a password', async (t) => {
+  const printed = await runProgram('console', 'plain', '--data', server.data, '--no-browser');
+  const explorer = new Explorer(await open(t, { path: /http:\S+/.exec(printed)?.[0] }));
+  await explorer.page.getByRole('banner').getByText('admin').waitFor();
+  assert.equal(explorer.addressed('code'), null);
 });
 
 test('a user who may not read the past is told so, and can still expand', async (t) => {

@@ -174,6 +174,7 @@ test('the walk can be taken with the keyboard alone', async (t) => {
     async () => (await explorer.slider.getAttribute('aria-valuetext'))?.slice(0, 18),
     '13 Jan 2026, 15:00',
   );
+  await explorer.commits.filter({ hasText: 'correction' }).waitFor({ state: 'detached' });
   await assertAccessible(page);
 });
 

@@ -4,7 +4,7 @@ import { loadSchema } from '../api/schema';
 import { QueryEditor } from '../editor/QueryEditor';
 import { useAppearance } from '../graph/appearance';
 import type { Layout } from '../graph/layout';
-import type { GraphElement } from '../graph/scene';
+import { type GraphElement, isElementId } from '../graph/scene';
 import { StartView } from '../start/StartView';
 import { Timeline, type Times } from '../time/Timeline';
 import { LoadError } from '../ui/LoadError';
@@ -164,7 +164,7 @@ export function Explore({
         revision={answer}
         times={times}
         selection={
-          selectedId === undefined
+          selectedId === undefined || !isElementId(selectedId)
             ? undefined
             : { id: selectedId, caption: element ? appearance.captionOf(element) : selectedId }
         }

@@ -107,7 +107,10 @@ export function Results({ view: loaded, isBusy, controls }: ResultsProps): JSX.E
           </>
         )}
         {view && tab === 'table' && (
-          <ResultTable result={view.result} onSelectElement={({ id }) => controls.select(id)} />
+          <ResultTable
+            result={view.result}
+            onSelectElement={view.answer.isDiagram ? undefined : ({ id }) => controls.select(id)}
+          />
         )}
         {view && tab === 'plan' && <PlanView result={view.result} />}
       </TabPanel>

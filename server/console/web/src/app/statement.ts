@@ -51,3 +51,11 @@ export function timeClauseOf(statement: string): TimeClause {
     hasValidTime: /\bVALID_TIME\b/.test(keywords),
   };
 }
+
+/** Whether a statement draws the schema. The elements of such a diagram reuse the ids of stored ones. */
+export function drawsSchema(statement: string): boolean {
+  const code = wordsOf(statement).flatMap(({ kind, text }) => (kind === 'string' ? [] : text));
+  return /CALL(DB\.SCHEMA\.VISUALIZATION|APOC\.META\.(SUB)?GRAPH)/.test(
+    code.join('').replaceAll('`', ''),
+  );
+}

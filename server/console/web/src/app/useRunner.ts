@@ -4,7 +4,7 @@ import { type ApiError, type QueryResult, runQuery, toApiError } from '../api/qu
 import { parseParameters } from '../editor/parameters';
 import { type Moment, toOptionalIso } from '../time/instant';
 import type { Question } from './address';
-import { isPlainQuery, type TimeClause, timeClauseOf } from './statement';
+import { drawsSchema, isPlainQuery, type TimeClause, timeClauseOf } from './statement';
 
 export interface Answer {
   question: Question;
@@ -14,6 +14,7 @@ export interface Answer {
   hasWritten: boolean;
   /** Whether the statement is run again when the moment changes. */
   isRepeatable: boolean;
+  isDiagram: boolean;
 }
 
 export interface Runner {
@@ -64,6 +65,7 @@ async function answer(
     timeClause: hasWritten ? timeClauseOf('') : timeClause,
     hasWritten,
     isRepeatable: !hasWritten && isPlainQuery(statement),
+    isDiagram: drawsSchema(statement),
   };
 }
 

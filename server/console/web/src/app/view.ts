@@ -2,7 +2,14 @@
 import { type QueryResult, runQuery } from '../api/query';
 import { buildFrame } from '../graph/frame';
 import { Reader } from '../graph/reader';
-import { elementsIn, type Frame, type Scene, type Step, sceneOf } from '../graph/scene';
+import {
+  asDiagramElement,
+  elementsIn,
+  type Frame,
+  type Scene,
+  type Step,
+  sceneOf,
+} from '../graph/scene';
 import { type Moment, toOptionalIso } from '../time/instant';
 import type { Times } from '../time/Timeline';
 import { type Answer, applicable } from './useRunner';
@@ -82,6 +89,10 @@ export class ViewLoader {
     }
     const result = snapshot.result ?? answer.result;
     const returned = elementsIn(result.rows);
+    if (answer.isDiagram) {
+      const diagram = [...returned.values()].map(asDiagramElement);
+      return { result, reader, frame: await buildFrame(diagram, steps, reader, signal) };
+    }
     // The elements of a statement that is not run again are looked up, to show them as they were at the moment.
     const isCurrent = snapshot.result !== undefined && !answer.hasWritten;
     const elements = isCurrent

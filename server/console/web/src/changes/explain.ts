@@ -1,7 +1,7 @@
 // Reads `graph.explainChange` into commits and chains of sources.
 import { records, runQuery } from '../api/query';
 import { formatValue, isTagged, type Value } from '../api/values';
-import type { GraphElement, Mark } from '../graph/scene';
+import { type GraphElement, isElementId, type Mark } from '../graph/scene';
 import { type Instant, instantOf, toOptionalIso } from '../time/instant';
 
 export interface State {
@@ -44,10 +44,6 @@ const COLUMNS =
   'hop, id, version, time, actor, actorName, onBehalfOf, source, activity, purpose, job, change, before, after';
 const MARKS: Record<string, Mark> = { created: 'added', deleted: 'removed' };
 
-export function isElementId(text: string | undefined): boolean {
-  return /^[nr]:\d+$/.test(text ?? '');
-}
-
 export async function explain(
   { graph, ids, from, to }: Subject,
   limit: number,
@@ -61,7 +57,11 @@ export async function explain(
   const rows = await ask(
     `CALL graph.explainChange($ids, $from, $to, 0) YIELD ${COLUMNS}
      RETURN ${COLUMNS} ORDER BY version DESC, id LIMIT ${limit + 1}`,
-    { ids, from: toOptionalIso(from) ?? null, to: toOptionalIso(to) ?? null },
+    {
+      ids: ids.filter(isElementId),
+      from: toOptionalIso(from) ?? null,
+      to: toOptionalIso(to) ?? null,
+    },
   );
   const changes = rows.slice(0, limit).map(toChange);
 

@@ -35,6 +35,18 @@ export interface Scene extends Frame {
 
 export const EXPANSION_SIZE = 25;
 
+/** Whether a text is the id of an element that the graph can hold. */
+export function isElementId(text: string | undefined): boolean {
+  return /^[nr]:\d+$/.test(text ?? '');
+}
+
+/** An element of a diagram of the schema, with ids that cannot be taken for those of stored elements. */
+export function asDiagramElement(element: GraphElement): GraphElement {
+  const id = `schema-${element.id}`;
+  if (element.kind === 'node') return { ...element, id };
+  return { ...element, id, start: `schema-${element.start}`, end: `schema-${element.end}` };
+}
+
 /** The nodes and relationships in values, at any depth, in the order of their first appearance. */
 export function elementsIn(
   values: Value[],

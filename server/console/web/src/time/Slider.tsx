@@ -133,8 +133,9 @@ export function Slider({
       ))}
       {hovered !== undefined && (
         <div class="slider-hint" style={{ '--position': percent(hovered) }} aria-hidden="true">
-          <strong>{formatInstant(hovered)}</strong> after{' '}
-          {countOf(histogram.counts[histogram.edges.indexOf(hovered) - 1] ?? 0, noun)} in this step
+          <strong>{formatInstant(hovered)}</strong> ·{' '}
+          {countOf(histogram.counts[histogram.edges.indexOf(hovered) - 1] ?? 0, noun)} since the
+          stop before
         </div>
       )}
     </div>

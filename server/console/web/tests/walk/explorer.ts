@@ -76,7 +76,8 @@ export class Explorer {
   }
 
   async run(statement: string): Promise<void> {
-    await this.editor.fill(statement);
+    await this.editor.press('Control+a');
+    await this.page.keyboard.insertText(statement);
     await this.button('Run').click();
   }
 
