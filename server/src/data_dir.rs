@@ -2,9 +2,10 @@
 
 use std::ffi::OsStr;
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use retrograph_lock::FileLock;
 use retrograph_raft::GroupId;
 
 use crate::group_location;
@@ -159,7 +160,7 @@ pub(crate) struct DataDir {
     path: PathBuf,
     /// What is opened in its place if it can only be read.
     shadow: Option<Shadow>,
-    _lock: Option<File>,
+    _lock: Option<FileLock>,
 }
 
 impl DataDir {
@@ -386,32 +387,32 @@ pub(crate) fn private() -> DirBuilder {
     builder
 }
 
-fn lock(path: &Path) -> Result<File, DataDirError> {
+fn lock(path: &Path) -> Result<FileLock, DataDirError> {
     let lock_path = path.join(LOCK_FILE);
-    let mut file = OpenOptions::new()
+    let file = OpenOptions::new()
         .read(true)
         .write(true)
         .create(true)
         .truncate(false)
         .open(&lock_path)
         .map_err(|source| DataDirError::io("open", &lock_path, source))?;
-    match file.try_lock() {
-        Ok(()) => {}
+    let lock = match FileLock::exclusive(file) {
+        Ok(lock) => lock,
         Err(TryLockError::WouldBlock) => {
-            let mut owner = String::new();
             // Only for the message.
-            let _ = file.read_to_string(&mut owner);
+            let owner = fs::read_to_string(&lock_path).unwrap_or_default();
             return Err(in_use(path, &owner));
         }
         Err(TryLockError::Error(source)) => {
             return Err(DataDirError::io("lock", &lock_path, source));
         }
-    }
+    };
+    let mut file = lock.file();
     let written = file
         .set_len(0)
         .and_then(|()| writeln!(file, "{}", std::process::id()));
     written.map_err(|source| DataDirError::io("write", &lock_path, source))?;
-    Ok(file)
+    Ok(lock)
 }
 
 /// Writes a file anew: after a crash it is there as a whole, or as it was before.

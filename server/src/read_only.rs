@@ -4,8 +4,9 @@
 //! temporary files: the sorted files, which hold nearly all and never change, are links in it, the few others
 //! copies. It is removed when the database is closed.
 
+use retrograph_lock::FileLock;
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -28,16 +29,15 @@ pub(crate) struct Owner(pub(crate) String);
 
 /// Keeps those out who would write a data directory while it is read. `None` if it has no lock file, or one that
 /// cannot be read: then nobody else can be kept out.
-pub(crate) fn lock_to_read(path: &Path) -> io::Result<Result<Option<File>, Owner>> {
-    let Ok(mut file) = File::open(path) else {
+pub(crate) fn lock_to_read(path: &Path) -> io::Result<Result<Option<FileLock>, Owner>> {
+    let Ok(file) = File::open(path) else {
         return Ok(Ok(None));
     };
-    match file.try_lock_shared() {
-        Ok(()) => Ok(Ok(Some(file))),
+    match FileLock::shared(file) {
+        Ok(lock) => Ok(Ok(Some(lock))),
         Err(TryLockError::WouldBlock) => {
-            let mut owner = String::new();
             // Only for the message.
-            let _ = file.read_to_string(&mut owner);
+            let owner = fs::read_to_string(path).unwrap_or_default();
             Ok(Err(Owner(owner.trim().to_owned())))
         }
         // Not every read-only volume knows locks.

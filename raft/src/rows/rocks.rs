@@ -20,6 +20,8 @@ use rocksdb::{
 use super::journal::{self, Journal};
 use super::steps::{self, Key, Step};
 use super::{Rows, WriteError};
+use retrograph_lock::FileLock;
+
 use crate::error::LogError;
 use crate::pending::{Log, Request};
 use crate::record::{self, OWN_ROWS, Row};
@@ -50,7 +52,7 @@ pub(crate) struct RocksRows {
     /// The rows that only the journal has. Entries among them are the last of their logs.
     journaled: Mutex<BTreeMap<Key, Vec<u8>>>,
     /// Keeps others out while the files are checked, which RocksDB's own lock does not cover.
-    _lock: File,
+    _lock: FileLock,
 }
 
 #[derive(Default)]
@@ -374,7 +376,7 @@ impl Rows for RocksRows {
 }
 
 /// Makes the directory, if it has to be made, and takes it for this store alone.
-fn lock(directory: &Path) -> Result<File, LogError> {
+fn lock(directory: &Path) -> Result<FileLock, LogError> {
     let path = directory.join(LOCK);
     let failed = |source: io::Error| LogError::Check {
         path: path.clone(),
@@ -387,8 +389,8 @@ fn lock(directory: &Path) -> Result<File, LogError> {
         .write(true)
         .open(&path);
     let file = file.map_err(failed)?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
+    match FileLock::exclusive(file) {
+        Ok(lock) => Ok(lock),
         Err(TryLockError::WouldBlock) => Err(LogError::InUse {
             path: directory.to_owned(),
         }),

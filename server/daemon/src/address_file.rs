@@ -8,6 +8,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 
+use retrograph_lock::FileLock;
+
 const ADDRESS_FILE: &str = "server.address";
 const LOCK_FILE: &str = "LOCK";
 
@@ -35,7 +37,7 @@ pub fn find(data: &Path) -> Option<String> {
     let is_locked = || {
         let lock = File::open(&lock).ok()?;
         Some(matches!(
-            lock.try_lock_shared(),
+            FileLock::shared(lock),
             Err(TryLockError::WouldBlock)
         ))
     };

@@ -3,11 +3,12 @@
 //! A file is named after its log, by the SHA-256 of the origin, and holds the head with the log's
 //! signatures and the witness's: what monitors may fetch is what the witness itself starts from.
 
-use std::fs::{self, File, OpenOptions, TryLockError};
+use std::fs::{self, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use retrograph_keys::durable;
+use retrograph_lock::FileLock;
 use sha2::{Digest, Sha256};
 
 use crate::head::{HeadError, SignedHead};
@@ -16,7 +17,7 @@ use crate::head::{HeadError, SignedHead};
 #[derive(Debug)]
 pub(crate) struct LatestHeads {
     folder: PathBuf,
-    _lock: File,
+    _lock: FileLock,
 }
 
 /// The file name of a log, which is also its name in paths.
@@ -37,8 +38,8 @@ impl LatestHeads {
             .truncate(false)
             .open(folder.join("LOCK"))
             .map_err(failed("lock"))?;
-        match lock.try_lock() {
-            Ok(()) => Ok(LatestHeads {
+        match FileLock::exclusive(lock) {
+            Ok(lock) => Ok(LatestHeads {
                 folder: folder.to_owned(),
                 _lock: lock,
             }),

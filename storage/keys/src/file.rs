@@ -1,13 +1,15 @@
 //! Keys in a file.
 
 use std::fmt;
-use std::fs::{File, OpenOptions, TryLockError};
+use std::fs::{OpenOptions, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use parking_lot::{Mutex, RwLock};
 use zeroize::Zeroizing;
+
+use retrograph_lock::FileLock;
 
 use crate::durable::private;
 use crate::name::KeyName;
@@ -30,7 +32,7 @@ pub struct FileKeys {
     /// Held while keys change, so that those who sign never wait for the disk.
     changing: Mutex<()>,
     keys: RwLock<Vec<Arc<HeldKey>>>,
-    _lock: File,
+    _lock: FileLock,
 }
 
 struct HeldKey {
@@ -283,7 +285,7 @@ fn signed(note: &SignedNote, signing: &SigningKey, key: &VerifierKey) -> NoteSig
 }
 
 /// Keeps other processes from the file while the result lives.
-fn lock(path: &Path) -> Result<File, KeyError> {
+fn lock(path: &Path) -> Result<FileLock, KeyError> {
     let mut lock = path.as_os_str().to_owned();
     lock.push(".lock");
     let lock = PathBuf::from(lock);
@@ -295,8 +297,8 @@ fn lock(path: &Path) -> Result<File, KeyError> {
         source,
     };
     let file = private(&mut options).open(&lock).map_err(failed)?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
+    match FileLock::exclusive(file) {
+        Ok(lock) => Ok(lock),
         Err(TryLockError::WouldBlock) => Err(KeyError::InUse {
             path: path.to_owned(),
         }),

@@ -12,6 +12,7 @@ use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use retrograph_lock::FileLock;
 use retrograph_server::Assembly;
 
 use super::RestoredGraph;
@@ -194,7 +195,7 @@ impl<'a> Workshop<'a> {
     }
 }
 
-fn lock(folder: &Path) -> Result<File> {
+fn lock(folder: &Path) -> Result<FileLock> {
     let mut builder = DirBuilder::new();
     #[cfg(unix)]
     std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
@@ -204,8 +205,8 @@ fn lock(folder: &Path) -> Result<File> {
         .map_err(BackupError::file("create", folder))?;
     let file =
         File::create(folder.join("LOCK")).map_err(BackupError::file("write into", folder))?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
+    match FileLock::exclusive(file) {
+        Ok(lock) => Ok(lock),
         Err(TryLockError::WouldBlock) => Err(BackupError::Occupied {
             path: folder.to_owned(),
             why: "is in use by another restore",
