@@ -8,8 +8,6 @@ pub use retrograph_errors::chain;
 use retrograph_graph::GraphError;
 use retrograph_server::{DataDirError, DatabaseError};
 
-use crate::moment::format_instant;
-
 /// A kind of failure, as the exit code tells it. Wrong usage (2) of the command line is reported by
 /// its parser.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,7 +89,7 @@ impl Failure {
             QueryError::Runtime(error) => {
                 Self::new(format!("{} ({})", error.message, error.detail))
             }
-            QueryError::Graph(error) => Self::new(explain_graph_error(error)),
+            QueryError::Graph(error) => Self::new(chain(error)),
             QueryError::Commit(error) => Self::new(chain(error)),
             QueryError::AfterCommits { error, count } => {
                 let failure = Self::query(error, text, name);
@@ -179,29 +177,12 @@ impl From<DaemonError> for Failure {
 
 impl From<GraphError> for Failure {
     fn from(error: GraphError) -> Self {
-        Self::new(explain_graph_error(&error))
+        Self::new(chain(&error))
     }
 }
 
 impl From<std::io::Error> for Failure {
     fn from(error: std::io::Error) -> Self {
         Self::new(format!("cannot write the output: {error}"))
-    }
-}
-
-/// Errors about instants, with the instants as people write them.
-fn explain_graph_error(error: &GraphError) -> String {
-    match error {
-        GraphError::FutureInstant { time, closed } => format!(
-            "{} lies in the future: the latest readable moment is {}",
-            format_instant(*time),
-            format_instant(*closed)
-        ),
-        GraphError::BeforeGraph { time, oldest } => format!(
-            "{} lies before the graph existed: the oldest readable moment is {}",
-            format_instant(*time),
-            format_instant(*oldest)
-        ),
-        error => chain(error),
     }
 }

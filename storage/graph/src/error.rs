@@ -32,7 +32,7 @@ pub enum GraphError {
         horizon: Version,
     },
     /// The instant is later than the time up to which history is final.
-    #[error("instant {time} lies in the future: closed up to {closed}")]
+    #[error("{} lies in the future: the latest readable moment is {}", time.datetime(), closed.datetime())]
     FutureInstant {
         /// The instant asked for, in microseconds since 1970.
         time: SystemTime,
@@ -40,7 +40,7 @@ pub enum GraphError {
         closed: SystemTime,
     },
     /// The instant lies before anything was recorded.
-    #[error("instant {time} lies before the graph existed: the oldest readable moment is {oldest}")]
+    #[error("{} lies before the graph existed: the oldest readable moment is {}", time.datetime(), oldest.datetime())]
     BeforeGraph {
         /// The instant asked for, in microseconds since 1970.
         time: SystemTime,
@@ -49,7 +49,7 @@ pub enum GraphError {
     },
     /// The log cannot keep that history is final up to the instant, so it is not answered.
     #[error(
-        "instant {time} cannot be answered for good, because the log cannot be written: {reason}"
+        "{} cannot be answered for good, because the log cannot be written: {reason}", time.datetime()
     )]
     NotClosed {
         /// The instant asked for, in microseconds since 1970.

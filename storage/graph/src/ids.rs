@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::value::temporal::{DateTime, Zone};
+
 macro_rules! identifier {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {
         $(#[$doc])*
@@ -49,6 +51,15 @@ identifier!(
     /// System time: microseconds since the Unix epoch, strictly increasing in log order.
     SystemTime(i64)
 );
+
+impl SystemTime {
+    /// The instant in UTC, as people read it.
+    #[must_use]
+    pub fn datetime(self) -> DateTime {
+        let nanosecond = self.0.rem_euclid(1_000_000) as u32 * 1_000;
+        DateTime::from_instant(self.0.div_euclid(1_000_000), nanosecond, &Zone::UTC)
+    }
+}
 
 impl Version {
     /// The greatest version that a key can hold (48 bits); as an end it means "still in force".
