@@ -190,6 +190,12 @@ impl Database {
         }
     }
 
+    /// Whether there is a data directory at a path.
+    #[must_use]
+    pub fn exists(path: &Path) -> bool {
+        DataDir::exists(path)
+    }
+
     /// Opens a data directory without changing a byte of it. Several processes may do so at once. That of a stopped member is
     /// read with its whole log, whose last entries the other members may not have.
     ///

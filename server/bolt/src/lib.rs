@@ -38,7 +38,7 @@ pub mod value;
 pub mod version;
 
 pub use connection::{Connection, Settings};
-pub use failure::Failure;
+pub use failure::{Failure, Position};
 pub use limits::Limits;
 pub use machine::{Action, Outcome, State};
 pub use message::metadata::Metadata;

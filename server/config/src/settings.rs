@@ -216,16 +216,27 @@ settings! {
         format: LogFormat = "text";
     }
 
-    /// Health for probes, metrics for scrapers. In plain text and without logins, as neither has a user: on
-    /// addresses that only they can reach.
+    /// Health for probes and metrics for scrapers, which are served in plain text and without logins. Optionally
+    /// also the console and the Query API, which have the same logins and TLS as Bolt.
     ["http"] http: Http {
-        /// Where /health/live, /health/ready, /build and the ledgers are told. Not set: nowhere.
+        /// Where /health/live, /health/ready, /build and the ledgers are served. Not set: nowhere, or
+        /// 127.0.0.1:7474 with http.console.
         listen: Option<SocketAddr>;
         /// Where /metrics is told; may be the same address. Not set: nowhere.
         metrics: Option<SocketAddr>;
         /// How long a client may take over the head of a request, to come with the next one, and to read
         /// something of an answer.
         client_time: Duration = "10s", from "100ms" to "1h";
+        /// Serve the console and the HTTP Query API at http.listen.
+        console: bool = "false";
+        /// A transaction of the Query API is rolled back after this long without a request.
+        transaction_idle: Duration = "60s", from "100ms" to "24h";
+        /// How many transactions of the Query API may be open. One user may have half of them.
+        transactions_max: usize = "250", from "1" to "100000";
+        /// A session of the console ends after this long without a request.
+        session_idle: Duration = "1h", from "1s" to "720h";
+        /// A session of the console ends this long after its login.
+        session_lifetime: Duration = "12h", from "1s" to "720h";
     }
 
     /// Traces of single requests, sent to an OpenTelemetry collector by OTLP over gRPC. Never values of

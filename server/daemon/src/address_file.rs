@@ -1,7 +1,7 @@
 //! How commands find the server that has their data directory open.
 //!
 //! One process at a time has a data directory. A server leaves in it a file with its process id and where it listens
-//! for commands on this machine; it counts as long as that process holds the lock of the directory.
+//! for commands on this machine, and another with the address of its console. Each counts as long as that process holds the lock of the directory.
 
 use std::fs::{File, TryLockError};
 use std::io;
@@ -11,26 +11,54 @@ use std::path::Path;
 use retrograph_lock::FileLock;
 
 const ADDRESS_FILE: &str = "server.address";
+const CONSOLE_FILE: &str = "console.address";
 const LOCK_FILE: &str = "LOCK";
 
 /// Says where this process serves a data directory.
 pub(crate) fn leave(data: &Path, address: SocketAddr) -> io::Result<()> {
-    let new = data.join(format!("{ADDRESS_FILE}.new"));
-    let text = format!("{} http://{address}\n", std::process::id());
-    std::fs::write(&new, text)?;
-    std::fs::rename(new, data.join(ADDRESS_FILE))
+    write(data, ADDRESS_FILE, &format!("http://{address}"))
+}
+
+/// Says where this process serves the console, if it does.
+pub(crate) fn leave_console(data: &Path, url: Option<&str>) -> io::Result<()> {
+    match url {
+        Some(url) => write(data, CONSOLE_FILE, url),
+        None => {
+            // A killed server may have left the file, and had the same process id.
+            let _ = std::fs::remove_file(data.join(CONSOLE_FILE));
+            Ok(())
+        }
+    }
+}
+
+fn write(data: &Path, name: &str, url: &str) -> io::Result<()> {
+    let new = data.join(format!("{name}.new"));
+    std::fs::write(&new, format!("{} {url}\n", std::process::id()))?;
+    std::fs::rename(new, data.join(name))
 }
 
 /// Says it no more.
 pub(crate) fn withdraw(data: &Path) {
     // What is left counts no longer than the lock.
-    let _ = std::fs::remove_file(data.join(ADDRESS_FILE));
+    for name in [ADDRESS_FILE, CONSOLE_FILE] {
+        let _ = std::fs::remove_file(data.join(name));
+    }
 }
 
 /// Where the server listens that has a data directory open, if one has.
 #[must_use]
 pub fn find(data: &Path) -> Option<String> {
-    let text = std::fs::read_to_string(data.join(ADDRESS_FILE)).ok()?;
+    read(data, ADDRESS_FILE)
+}
+
+/// Where that server serves the console, if it does.
+#[must_use]
+pub fn find_console(data: &Path) -> Option<String> {
+    read(data, CONSOLE_FILE)
+}
+
+fn read(data: &Path, name: &str) -> Option<String> {
+    let text = std::fs::read_to_string(data.join(name)).ok()?;
     let (process, endpoint) = text.trim().split_once(' ')?;
     let lock = data.join(LOCK_FILE);
     let owner = std::fs::read_to_string(&lock).ok()?;

@@ -11,7 +11,7 @@ use retrograph_server::Database;
 
 use crate::DaemonError;
 use crate::database::{disabled_rules, import_folder};
-use crate::options::{client_certificates, tls_files};
+use crate::options::{client_certificates, http_options, tls_files};
 
 /// What is wrong with the files, directories and addresses that settings name. Those that a `running` server
 /// holds are not tried.
@@ -110,18 +110,23 @@ fn protection(settings: &Settings) -> Protection {
 fn clients(settings: &Settings) -> impl Iterator<Item = (&'static str, SocketAddr)> {
     let bolt = ("bolt.listen", settings.bolt.listen);
     let grpc = settings.grpc.listen.map(|address| ("grpc.listen", address));
-    std::iter::once(bolt).chain(grpc)
+    let console = http_options(&settings.http)
+        .listen
+        .filter(|_| settings.http.console);
+    let console = console.map(|address| ("http.listen", address));
+    std::iter::once(bolt).chain(grpc).chain(console)
 }
 
 /// All addresses that are listened on, each once.
 fn addresses(settings: &Settings) -> impl Iterator<Item = (&'static str, SocketAddr)> {
-    let http = settings.http.listen;
+    let http = http_options(&settings.http).listen;
     let metrics = settings
         .http
         .metrics
         .filter(|address| Some(*address) != http);
+    let probes = http.filter(|_| !settings.http.console);
     clients(settings)
-        .chain(http.map(|address| ("http.listen", address)))
+        .chain(probes.map(|address| ("http.listen", address)))
         .chain(metrics.map(|address| ("http.metrics", address)))
 }
 

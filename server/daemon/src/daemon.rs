@@ -1,6 +1,6 @@
 //! A server: the data directory, open to clients until it is stopped.
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,6 +34,7 @@ pub struct OpenedDaemon {
 /// A server that listens. It answers clients once it [runs](Self::run).
 pub struct Daemon {
     server: Server,
+    console_url: Option<String>,
     recorder: Recorder,
     backups: ServerBackups,
     database: Arc<Database>,
@@ -159,8 +160,15 @@ impl OpenedDaemon {
         {
             warn!(%error, "commands on this machine do not find the server by its data directory");
         }
+        let console_url = server
+            .console_address()
+            .map(|address| url_of(address, is_plain));
+        if let Err(error) = address_file::leave_console(database.path(), console_url.as_deref()) {
+            warn!(%error, "`retrograph console` does not find the server by its data directory");
+        }
         Ok(Daemon {
             server,
+            console_url,
             recorder,
             backups,
             database,
@@ -182,6 +190,12 @@ impl Daemon {
     #[must_use]
     pub const fn server(&self) -> &Server {
         &self.server
+    }
+
+    /// The address of the console for a browser on this machine, without a path.
+    #[must_use]
+    pub fn console_url(&self) -> Option<&str> {
+        self.console_url.as_deref()
     }
 
     /// The database. The data directory stays locked for as long as a clone of it lives.
@@ -209,6 +223,7 @@ impl Daemon {
             backups,
             database,
             member,
+            ..
         } = self;
         info!(
             version = env!("CARGO_PKG_VERSION"),
@@ -278,6 +293,17 @@ impl Drop for RunningDaemon {
         if let Err(error) = self.end() {
             warn!(%error, "the server has not stopped in good order");
         }
+    }
+}
+
+/// The URL by which this machine reaches an HTTP listener.
+fn url_of(address: SocketAddr, is_plain: bool) -> String {
+    let scheme = if is_plain { "http" } else { "https" };
+    // A certificate names localhost more often than its address.
+    let is_localhost = !is_plain && address.ip() == Ipv4Addr::LOCALHOST;
+    match is_localhost || address.ip().is_unspecified() {
+        true => format!("{scheme}://localhost:{}", address.port()),
+        false => format!("{scheme}://{address}"),
     }
 }
 

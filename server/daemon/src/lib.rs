@@ -30,4 +30,5 @@ pub use backups::backup_options;
 pub use daemon::{Daemon, OpenedDaemon, RunningDaemon};
 pub use database::{actor, limit_queries, read_csv_from, read_passphrase};
 pub use error::DaemonError;
+pub use options::CONSOLE_ADDRESS;
 pub use session::{Session, SessionError};

@@ -1,6 +1,6 @@
 //! Turns settings into the options of the database and of the listeners.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use retrograph_bolt::limits::{Limits, MessageLimits};
 use retrograph_config::{Bytes, CertificateName, Presence, Settings};
@@ -33,11 +33,7 @@ pub(crate) fn options(settings: &Settings, access: Access) -> Options {
     Options {
         bolt: Some(bolt_options(settings)),
         grpc: grpc_options(settings),
-        http: http::Options {
-            listen: settings.http.listen,
-            metrics: settings.http.metrics,
-            client_time: settings.http.client_time,
-        },
+        http: http_options(&settings.http),
         default_graph: settings.general.default_graph.clone(),
         tls: tls_files(settings),
         client_certificates: client_certificates(settings),
@@ -47,6 +43,25 @@ pub(crate) fn options(settings: &Settings, access: Access) -> Options {
         turns: turns(&settings.admission),
         traces: trace_options(&settings.traces),
         ..Options::new(access)
+    }
+}
+
+/// Where the console is served unless `http.listen` is set. The port is that of Neo4j.
+pub const CONSOLE_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 7474);
+
+pub(crate) fn http_options(settings: &retrograph_config::settings::Http) -> http::Options {
+    http::Options {
+        listen: settings
+            .listen
+            .or(settings.console.then_some(CONSOLE_ADDRESS)),
+        metrics: settings.metrics,
+        client_time: settings.client_time,
+        console: settings.console.then_some(http::ConsoleOptions {
+            transaction_idle: settings.transaction_idle,
+            transactions_max: settings.transactions_max,
+            session_idle: settings.session_idle,
+            session_lifetime: settings.session_lifetime,
+        }),
     }
 }
 

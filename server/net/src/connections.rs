@@ -78,8 +78,13 @@ impl Connections {
         drop(place);
         let refused = self.refused.fetch_add(1, Ordering::Relaxed) + 1;
         self.tell(refused);
-        let place = entered(Some(Refusal { max: self.max }));
+        let place = entered(Some(self.refusal()));
         (self.refusing.fetch_add(1, Ordering::AcqRel) < REFUSALS_MAX).then_some(place)
+    }
+
+    /// What a connection is told for which there is no place.
+    pub(crate) const fn refusal(&self) -> Refusal {
+        Refusal { max: self.max }
     }
 
     /// How many are open, and how many there may be.

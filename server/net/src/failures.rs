@@ -1,7 +1,7 @@
 //! Errors of the engine and the database as clients are told of them: a code of the table of `retrograph-errors`, and
 //! words that show where in its text a query is wrong.
 
-use retrograph_bolt::Failure;
+use retrograph_bolt::{Failure, Position};
 use retrograph_cypher::Detail;
 use retrograph_cypher::{Concealed, Diagnostic};
 use retrograph_engine::{QueryError, error_codes};
@@ -24,45 +24,29 @@ impl<'t> From<&'t str> for Source<'t> {
     }
 }
 
-/// A piece of a text.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
-    /// The line, counted from 1.
-    pub line: usize,
-    /// The column in characters, counted from 1.
-    pub column: usize,
-    /// The characters before it.
-    pub offset: usize,
-    /// The characters in it.
-    pub length: usize,
+/// The position of a mistake, and the number of bytes before it.
+fn locate(diagnostic: &Diagnostic, source: Source<'_>) -> (Position, usize) {
+    let text = source.text;
+    let at = |at: u32| text.floor_char_boundary((at as usize).saturating_sub(source.shift));
+    let characters = |piece: &str| u32::try_from(piece.chars().count()).unwrap_or(u32::MAX);
+    let span = diagnostic.primary.span;
+    let (start, end) = (at(span.start), at(span.end));
+    let before = &text[..start];
+    let line_start = before.rfind('\n').map_or(0, |at| at + 1);
+    let position = Position {
+        line: u32::try_from(before.split('\n').count()).unwrap_or(u32::MAX),
+        column: characters(&before[line_start..]).saturating_add(1),
+        offset: characters(before),
+        length: text.get(start..end).map_or(0, characters),
+    };
+    (position, start)
 }
 
-impl Place {
-    /// The place of a mistake, and the bytes of the text before it.
-    fn of(diagnostic: &Diagnostic, source: Source<'_>) -> (Self, usize) {
-        let text = source.text;
-        let at = |at: u32| text.floor_char_boundary((at as usize).saturating_sub(source.shift));
-        let span = diagnostic.primary.span;
-        let (start, end) = (at(span.start), at(span.end));
-        let before = &text[..start];
-        let line_start = before.rfind('\n').map_or(0, |at| at + 1);
-        let place = Self {
-            line: before.matches('\n').count() + 1,
-            column: before[line_start..].chars().count() + 1,
-            offset: before.chars().count(),
-            length: text
-                .get(start..end)
-                .map_or(0, |piece| piece.chars().count()),
-        };
-        (place, start)
-    }
-}
-
-/// Where in its text a query is wrong, if it is its text that is.
-pub fn place_of(error: &QueryError, source: Source<'_>) -> Option<Place> {
+/// Where the text of a query is wrong, if the mistake is in its text.
+fn position_of(error: &QueryError, source: Source<'_>) -> Option<Position> {
     match error {
-        QueryError::Compile(diagnostic) => Some(Place::of(diagnostic, source).0),
-        QueryError::AfterCommits { error, .. } => place_of(error, source),
+        QueryError::Compile(diagnostic) => Some(locate(diagnostic, source).0),
+        QueryError::AfterCommits { error, .. } => position_of(error, source),
         _ => None,
     }
 }
@@ -89,7 +73,11 @@ pub fn of_query<'t>(error: &QueryError, source: impl Into<Source<'t>>) -> Failur
         }
         other => chain(other),
     };
-    Failure::new(error.code(), message)
+    Failure {
+        code: error.code(),
+        message,
+        position: position_of(error, source),
+    }
 }
 
 /// A database that cannot be used.
@@ -124,7 +112,7 @@ pub fn problem_of(diagnostic: &Diagnostic) -> String {
 
 /// A mistake in the text, with its place the way users of drivers know it.
 fn in_text(diagnostic: &Diagnostic, source: Source<'_>) -> String {
-    let (place, start) = Place::of(diagnostic, source);
+    let (place, start) = locate(diagnostic, source);
     // The line is shown without passwords, and the mark where its place then is.
     let concealed = Concealed::of(source.text);
     let shown = concealed.text();
@@ -175,17 +163,17 @@ mod tests {
             );
             QueryError::from(error)
         };
-        let expected = Some(Place {
+        let expected = Some(Position {
             line: 1,
             column: 11,
             offset: 10,
             length: 7,
         });
-        assert_eq!(place_of(&error(text), text.into()), expected);
+        assert_eq!(position_of(&error(text), text.into()), expected);
         // What the server puts before a text is nothing to its author.
         let source = Source { text, shift: 8 };
         let explained = error(&format!("EXPLAIN {text}"));
-        assert_eq!(place_of(&explained, source), expected);
+        assert_eq!(position_of(&explained, source), expected);
         let told = of_query(&explained, source).message;
         assert!(told.contains("(line 1, column 11 (offset: 10))"), "{told}");
     }

@@ -11,7 +11,7 @@ use retrograph_engine::Authorizer;
 use retrograph_errors::ErrorCode;
 use retrograph_heads::Response;
 
-use crate::grpc::caller::{authorization, credentials};
+use crate::authorization::{authorization, credentials};
 use crate::identity::{Access, Identity};
 use crate::server::Shared;
 

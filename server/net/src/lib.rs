@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   listener ── accept, TLS ──▶ socket ──▶ bolt: a task for each connection  ─┐
+//!   listener ── accept, TLS ──▶ socket ──▶ http: a bolt task for each query   ─┤
 //!   listener ── accept, TLS ──▶ socket ──▶ grpc: a task for each call         ─┴─▶ workers ──▶ engine
 //! ```
 //!
@@ -11,6 +12,7 @@
 //! protocol adds is in its folder. A server that is a member of a cluster has a [`Cluster`] too.
 
 mod admission;
+mod authorization;
 pub mod bolt;
 mod bookmark;
 pub mod client_certificate;

@@ -48,6 +48,9 @@ const RECORD_PERIOD: Duration = Duration::from_secs(5);
 /// How long to wait when no connection can be accepted, as when there are too many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
+/// The first byte of a TLS connection. No HTTP method begins with it.
+const TLS_HANDSHAKE: u8 = 0x16;
+
 /// How a server serves, whatever the protocol.
 #[derive(Clone, Debug)]
 pub struct Options {
@@ -146,6 +149,9 @@ pub enum ListenError {
     /// There is no address to listen on.
     #[error("there is nothing to listen on: no protocol has an address")]
     Nowhere,
+    /// The Query API is served at the HTTP address, and translated to Bolt.
+    #[error("the console and the Query API need an HTTP address and a Bolt address")]
+    ConsoleWithoutAddress,
     /// The address can be reached from elsewhere.
     #[error(
         "{0} can be reached from other machines, and nobody would be asked who they are: listen on a \
@@ -223,6 +229,8 @@ struct Encryption {
     certificate: Arc<Certificate>,
     /// How long a client may take over it.
     time: Duration,
+    /// Whether a client that begins in plain text is served too, as probes of the HTTP port are.
+    is_optional: bool,
 }
 
 /// A server that listens.
@@ -262,7 +270,13 @@ impl Server {
         if addresses.iter().all(Option::is_none) {
             return Err(ListenError::Nowhere);
         }
-        for address in addresses.into_iter().flatten() {
+        if options.http.console.is_some()
+            && (options.bolt.is_none() || options.http.listen.is_none())
+        {
+            return Err(ListenError::ConsoleWithoutAddress);
+        }
+        let console = options.http.console.and(options.http.listen);
+        for address in addresses.into_iter().chain([console]).flatten() {
             options.protection().check(address)?;
         }
         if options.client_certificates.is_some() && options.tls.is_none() {
@@ -298,6 +312,7 @@ impl Server {
                     acceptor: certificate.acceptor(protocols)?,
                     certificate: Arc::clone(certificate),
                     time,
+                    is_optional: false,
                 }),
             };
             Ok(Listener {
@@ -344,14 +359,30 @@ impl Server {
         };
         let mut http = Vec::new();
         for (address, topics) in options.http.listeners() {
-            // In plain text, whoever asks: see the module.
-            let listener = listen_plainly(address)?;
+            let client_time = options.http.client_time;
+            let console = options
+                .http
+                .console
+                .filter(|_| topics.health)
+                .zip(bolt.as_ref());
+            let mut listener = match console {
+                None => listen_plainly(address)?,
+                Some(_) => listen(address, &[b"http/1.1"], client_time)?,
+            };
+            if let Some(encryption) = &mut listener.encryption {
+                encryption.is_optional = true;
+            }
+            let api = console.map(|(console, (_, bolt))| {
+                let (bolt, connections) = (Arc::clone(bolt), Arc::clone(&connections));
+                let (port, requires_tls) = (listener.address.port(), certificate.is_some());
+                http::Api::new(bolt, connections, console, client_time, port, requires_tls)
+            });
             let (workers, connections) = (Arc::clone(&shared.workers), Arc::clone(&connections));
             let open = move || Open {
                 connections: connections.count(),
                 workers: workers.count(),
             };
-            let service = http::Service::new(Arc::clone(&shared), options.http, topics, open);
+            let service = http::Service::new(Arc::clone(&shared), options.http, topics, api, open);
             http.push((listener, Arc::new(service)));
         }
         let is_spoken = |grpc: &grpc::Options| grpc.listen.or(grpc.local).is_some();
@@ -394,6 +425,13 @@ impl Server {
         listeners.map(|(listener, _)| listener.address).collect()
     }
 
+    /// Where it serves the Query API and the console, if it does.
+    #[must_use]
+    pub fn console_address(&self) -> Option<SocketAddr> {
+        let found = self.http.iter().find(|(_, service)| service.has_api());
+        found.map(|(listener, _)| listener.address)
+    }
+
     /// Where it listens for gRPC, if it does.
     #[must_use]
     pub fn grpc_address(&self) -> Option<SocketAddr> {
@@ -428,7 +466,10 @@ impl Server {
         } = self;
         let stopped = || stop.subscribe();
         let told = grpc.as_ref().map(|(_, service)| Arc::clone(service));
-        let probes = Connections::new(http::CONNECTIONS_MAX);
+        // Connections that use the API are limited by `connections` too, so some always remain for probes.
+        let has_api = http.iter().any(|(_, service)| service.has_api());
+        let of_api = if has_api { connections.count().1 } else { 0 };
+        let probes = Connections::new(http::CONNECTIONS_MAX.saturating_add(of_api));
         for (listener, service) in http {
             let (probes, stopped, stopping) = (Arc::clone(&probes), stopped(), stopped());
             runtime.spawn(async move {
@@ -553,8 +594,18 @@ async fn encrypt(socket: TcpStream, encryption: Option<Encryption>) -> Option<So
     // Answers are short and waited for.
     let _ = socket.set_nodelay(true);
     keep_alive(&socket);
+    let mut first = [TLS_HANDSHAKE];
+    if let Some(encryption) = encryption
+        .as_ref()
+        .filter(|encryption| encryption.is_optional)
+    {
+        timeout(encryption.time, socket.peek(&mut first))
+            .await
+            .ok()?
+            .ok()?;
+    }
     let socket = Tcp::new(socket);
-    let Some(encryption) = encryption else {
+    let Some(encryption) = encryption.filter(|_| first == [TLS_HANDSHAKE]) else {
         return Some(Socket::Plain(socket));
     };
     let agreed = timeout(encryption.time, encryption.acceptor.accept(socket)).await;

@@ -18,7 +18,7 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use crate::fixture::{Client, Fixture, open, options};
 
 /// A new certificate of `localhost` with its key, in the files; returns it.
-fn certify(files: &TlsFiles) -> CertificateDer<'static> {
+pub fn certify(files: &TlsFiles) -> CertificateDer<'static> {
     let CertifiedKey { cert, signing_key } =
         generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     std::fs::write(&files.certificate, cert.pem()).unwrap();
@@ -26,7 +26,7 @@ fn certify(files: &TlsFiles) -> CertificateDer<'static> {
     cert.der().clone()
 }
 
-fn files(folder: &Path) -> TlsFiles {
+pub fn files(folder: &Path) -> TlsFiles {
     TlsFiles {
         certificate: folder.join("server.pem"),
         key: folder.join("server.key"),
@@ -36,6 +36,13 @@ fn files(folder: &Path) -> TlsFiles {
 /// A client that trusts one certificate; what goes wrong while they agree.
 fn connect(
     fixture: &Fixture,
+    trusted: &CertificateDer<'static>,
+) -> std::io::Result<StreamOwned<ClientConnection, TcpStream>> {
+    connect_to(fixture.address, trusted)
+}
+
+pub fn connect_to(
+    address: SocketAddr,
     trusted: &CertificateDer<'static>,
 ) -> std::io::Result<StreamOwned<ClientConnection, TcpStream>> {
     let mut roots = RootCertStore::empty();
@@ -48,7 +55,7 @@ fn connect(
         .with_no_client_auth();
     let name = ServerName::try_from("localhost").unwrap();
     let connection = ClientConnection::new(Arc::new(config), name).unwrap();
-    let socket = TcpStream::connect(fixture.address).unwrap();
+    let socket = TcpStream::connect(address).unwrap();
     socket
         .set_read_timeout(Some(Duration::from_secs(60)))
         .unwrap();

@@ -61,4 +61,7 @@ fn tell_addresses(daemon: &Daemon, settings: &Settings) {
     for address in server.http_addresses() {
         terminal::remark(&format!("listening on http://{address}"));
     }
+    if let Some(url) = daemon.console_url() {
+        terminal::remark(&format!("the console is at {url}/console/"));
+    }
 }

@@ -25,6 +25,7 @@ use retrograph_graph::value::Value;
 use retrograph_policy::PolicyError;
 use retrograph_server::StoredPolicy;
 use retrograph_server::{Database, DatabaseError};
+use sha2::{Digest, Sha256};
 
 pub use keys::ApiKeyInfo;
 pub(crate) use privileges::{Privileges, command};
@@ -331,6 +332,19 @@ impl Directory {
         let snapshot = self.snapshot()?;
         let user = snapshot.users.get(name).filter(|user| !user.is_suspended);
         Ok(user.map(|user| snapshot.principal(user, None)))
+    }
+
+    /// A value that changes whenever the password of a user is set, and reveals nothing about the password.
+    ///
+    /// # Errors
+    /// If the system graph cannot be read.
+    pub fn password_stamp(&self, name: &str) -> Result<Option<[u8; 32]>> {
+        let snapshot = self.snapshot()?;
+        let hash = snapshot
+            .users
+            .get(name)
+            .and_then(|user| user.password.as_deref());
+        Ok(hash.map(|hash| Sha256::digest(hash).into()))
     }
 
     /// Records failed logins for auditors.

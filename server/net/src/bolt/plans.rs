@@ -70,6 +70,9 @@ pub fn of(summary: &Summary) -> Option<(&'static str, Map)> {
         _ => Map::new(),
     };
     arguments.insert("string-representation".to_owned(), text.into());
+    if is_profiled {
+        arguments.insert("Rows".to_owned(), Value::Int(summary.rows.cast_signed()));
+    }
     let rules = summary.rules.iter().map(|rule| rule.name().into());
     arguments.insert("rules".to_owned(), Value::List(rules.collect()));
     root.insert("args".to_owned(), arguments.into());

@@ -371,14 +371,5 @@ fn lost(received: Received) -> Lost {
         let message = format!("it answers with {received:?}");
         return Lost::Gone(ClientError::Protocol(message));
     };
-    let text = |key: &str| match failure.get(key) {
-        Some(Value::String(text)) => Some(text.as_str()),
-        _ => None,
-    };
-    let code = text("neo4j_code").or_else(|| text("code"));
-    let code = code.and_then(|code| ErrorCode::of_neo4j(code, text("gql_status")));
-    Lost::Failed(Failure::new(
-        code.unwrap_or(ErrorCode::Internal),
-        text("message").unwrap_or_default(),
-    ))
+    Lost::Failed(Failure::of_map(&failure))
 }

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use retrograph_bolt::Limits;
+use retrograph_bolt::limits::{Limits, MessageLimits};
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::functions::procedures::components;
 use retrograph_members::MemberStream;
+use tokio::io::DuplexStream;
 use tokio::sync::watch;
 
 use super::relay::Introduction;
@@ -22,7 +23,7 @@ use crate::server::Shared;
 use crate::socket::Socket;
 
 /// The version of Neo4j whose clients find here what they look for.
-const COMPATIBLE_VERSION: &str = "5.26.0";
+pub(crate) const COMPATIBLE_VERSION: &str = "5.26.0";
 
 /// The own version.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -97,9 +98,19 @@ impl Options {
     }
 }
 
+/// A client of another protocol.
+pub(crate) struct Translated {
+    /// The name of its connection.
+    pub(crate) connection: String,
+    pub(crate) peer: SocketAddr,
+    pub(crate) identity: Identity,
+    /// Where its requests are counted.
+    pub(crate) counters: Arc<Counters>,
+}
+
 /// What all Bolt connections share.
 pub(crate) struct Service {
-    pub(super) shared: Arc<Shared>,
+    pub(crate) shared: Arc<Shared>,
     pub(super) options: Options,
     pub(super) address: SocketAddr,
     pub(super) counters: Arc<Counters>,
@@ -111,7 +122,7 @@ impl Service {
     /// Speaks Bolt on connections that were made to an address.
     pub(crate) fn new(shared: Arc<Shared>, options: Options, address: SocketAddr) -> Self {
         Self {
-            counters: Counters::new(&shared.metrics.requests),
+            counters: Counters::new(&shared.metrics.requests, "bolt"),
             shared,
             options,
             address,
@@ -154,8 +165,33 @@ impl Service {
         let identity = identity.map_err(|failure| failure.message)?;
         let addresses = [self.address, self.address];
         let session = Session::new(self, introduction.connection, addresses, None, None);
-        session.introduced(identity).serve(stream, stop).await;
+        session.relayed(identity).serve(stream, stop).await;
         Ok(())
+    }
+
+    /// Serves a client that has logged in by another protocol, which is translated to Bolt in this process.
+    pub(crate) fn serve_translated(
+        self: Arc<Self>,
+        client: Translated,
+        stream: DuplexStream,
+        stop: watch::Receiver<bool>,
+    ) -> impl Future<Output = ()> {
+        let addresses = [self.address, client.peer];
+        let session = Session::new(self, client.connection, addresses, None, None);
+        session
+            .translated(client.identity, client.counters)
+            .serve(stream, stop)
+    }
+
+    /// The limits on a message after the login.
+    pub(crate) const fn message_limits(&self) -> MessageLimits {
+        self.options.limits.authenticated
+    }
+
+    /// Where a driver that reaches this server under a host name finds Bolt.
+    pub(crate) fn address_at(&self, host: &str) -> String {
+        let advertised = self.options.advertised.clone();
+        advertised.unwrap_or_else(|| format!("{host}:{}", self.address.port()))
     }
 
     /// Serves a connection until it is over, or only tells it why it is not served.

@@ -25,7 +25,7 @@ use tracing::{debug, info, warn};
 
 use super::opened::{Opened, PATIENCE};
 use super::service::Service;
-use super::worker::{Ahead, Client, Command, Reply, Worker};
+use super::worker::{Ahead, Client, Command, Counters, Reply, Worker};
 use crate::client_certificate::Certified;
 use crate::connections::Refusal;
 use crate::failures;
@@ -79,8 +79,11 @@ pub struct Session {
     peer: SocketAddr,
     /// Whom its certificate is of, if it has shown one.
     certified: Option<Certified>,
-    /// Whom another member has recognised already, which sent the client.
+    /// Who has logged in already, at another member or by another protocol.
     introduced: Option<Identity>,
+    /// Whether another member sent the client.
+    is_relayed: bool,
+    counters: Arc<Counters>,
     /// Whom it acts for, once that is known.
     identity: Option<Identity>,
     /// Finds out whom it acts for.
@@ -152,6 +155,7 @@ impl Session {
             limits: service.options.limits,
         });
         Self {
+            counters: Arc::clone(&service.counters),
             service,
             task: SharedTask::new(),
             connection,
@@ -160,6 +164,7 @@ impl Session {
             peer,
             certified,
             introduced: None,
+            is_relayed: false,
             identity: None,
             login: None,
             login_began: Instant::now(),
@@ -177,9 +182,19 @@ impl Session {
     }
 
     /// The connection of a client that another member has recognised.
-    pub fn introduced(self, client: Identity) -> Self {
+    pub fn relayed(self, client: Identity) -> Self {
         Self {
             introduced: Some(client),
+            is_relayed: true,
+            ..self
+        }
+    }
+
+    /// The connection of a client that has logged in by another protocol.
+    pub fn translated(self, client: Identity, counters: Arc<Counters>) -> Self {
+        Self {
+            introduced: Some(client),
+            counters,
             ..self
         }
     }
@@ -570,7 +585,7 @@ impl Session {
             metrics.failed_logins.fetch_add(1, Ordering::Relaxed);
             warn!(connection = &*self.name, peer = %self.peer, "a login failed");
         }
-        let login = &self.service.counters.login;
+        let login = &self.counters.login;
         login.count(self.login_began.elapsed(), end);
     }
 
@@ -609,7 +624,7 @@ impl Session {
         let hello = self.connection.hello().cloned().unwrap_or_default();
         let client = Client {
             caller: Caller {
-                protocol: "bolt",
+                protocol: self.counters.protocol,
                 connection: Arc::clone(&self.name),
                 peer: self.peer.to_string().into(),
                 identity,
@@ -618,7 +633,7 @@ impl Session {
             version,
             dialect,
             notifications: hello.notifications,
-            is_relayed: self.introduced.is_some(),
+            is_relayed: self.is_relayed,
             advertised: self.service.options.advertised.clone(),
             found: self.found(),
             kept_bytes_max: self.service.options.kept_bytes_max,
@@ -628,7 +643,7 @@ impl Session {
         let worker = Worker::new(
             Arc::clone(&self.service.shared),
             client,
-            Arc::clone(&self.service.counters),
+            Arc::clone(&self.counters),
             Arc::clone(&self.task),
             commands,
             reply_sender,

@@ -69,6 +69,11 @@ pub fn of(
         };
         metadata.add("consistency").string(consistency);
     }
+    if let Some(instant) = summary.valid_at {
+        metadata
+            .add("valid_at")
+            .string(&instant.datetime().to_string());
+    }
     if summary.counters.contains_updates() {
         stats(summary, metadata.add("stats"));
     } else if subject == Subject::Administration && !is_explained(summary) {

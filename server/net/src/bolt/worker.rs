@@ -214,6 +214,8 @@ impl Outbox {
 
 /// What is counted of the requests of drivers.
 pub struct Counters {
+    /// The protocol that the clients speak to the server.
+    pub protocol: &'static str,
     run: Arc<Requests>,
     pull: Arc<Requests>,
     begin: Arc<Requests>,
@@ -226,10 +228,11 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// Those of a server.
-    pub fn new(register: &Register) -> Arc<Self> {
-        let requests = |name| register.requests("bolt", name);
+    /// Those of the clients that speak a protocol.
+    pub fn new(register: &Register, protocol: &'static str) -> Arc<Self> {
+        let requests = |name| register.requests(protocol, name);
         Arc::new(Self {
+            protocol,
             run: requests("run"),
             pull: requests("pull"),
             begin: requests("begin"),

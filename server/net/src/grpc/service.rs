@@ -40,12 +40,13 @@ use tonic_health::server::{HealthReporter, HealthService};
 use tracing::info;
 
 use super::api::Api;
-use super::caller::{Recognised, Session, authorization, credentials, hash};
+use super::caller::Session;
 use super::methods::Methods;
 use super::opaque::Opaque;
 use super::relay::{self, Introduction, Passed, Relay};
 use super::telemetry::Observed;
 use super::{limits, status};
+use crate::authorization::{Logins, authorization};
 use crate::client_certificate::Certified;
 use crate::connections::Refusal;
 use crate::identity::Identity;
@@ -119,11 +120,8 @@ struct Connection {
     service: Arc<Service>,
     name: Arc<str>,
     peer: SocketAddr,
-    /// Whom its certificate is of, if it has shown one.
-    certified: Option<Certified>,
     targets: Arc<Mutex<Targets>>,
-    /// Whom it has recognised. Held while somebody is looked up, so that one is not looked up twice.
-    recognised: tokio::sync::Mutex<Recognised>,
+    logins: Logins,
     /// Whether a call was let in.
     is_used: AtomicBool,
     /// Why none is.
@@ -239,10 +237,9 @@ impl Service {
         Arc::new(Connection {
             name: format!("grpc-{number}").into(),
             targets: Arc::new(Mutex::new(Targets::new(Arc::clone(&self.shared)))),
+            logins: Logins::new(Arc::clone(&self.shared), peer.ip(), certified),
             service: self,
             peer,
-            certified,
-            recognised: tokio::sync::Mutex::default(),
             is_used: AtomicBool::new(is_of_member),
             refusal,
             is_of_member,
@@ -426,7 +423,7 @@ impl Connection {
             protocol: "grpc",
             connection: Arc::clone(&self.name),
             peer: self.peer.to_string().into(),
-            identity: self.identity(shown).await?,
+            identity: self.logins.identify(shown).await.map_err(refused)?,
             user_agent: user_agent.unwrap_or("grpc").into(),
         })
     }
@@ -445,34 +442,5 @@ impl Connection {
             identity: identity.map_err(|failure| status::of(&failure))?,
             user_agent: introduction.user_agent.into(),
         })
-    }
-
-    async fn identity(&self, shown: Option<&str>) -> Result<Identity, Status> {
-        let hash = hash(shown);
-        let mut recognised = self.recognised.lock().await;
-        if let Some(identity) = recognised.find(&hash) {
-            return Ok(identity);
-        }
-        let (shown, shared) = (shown.map(str::to_owned), Arc::clone(&self.service.shared));
-        let (address, certified) = (self.peer.ip(), self.certified.clone());
-        // A password takes its time on purpose.
-        let found = tokio::task::spawn_blocking(move || {
-            let shown = || match (shown, certified) {
-                (None, Some(certified)) => Ok(certified.credentials()),
-                (shown, _) => credentials(shown.as_deref()),
-            };
-            Identity::of(&shared.access, shown, address)
-        });
-        match found.await {
-            Ok(Ok(identity)) => {
-                recognised.remember(hash, identity.clone());
-                Ok(identity)
-            }
-            Ok(Err(failure)) => Err(status::of(&failure)),
-            Err(_) => Err(status::of_call(
-                ErrorCode::Internal,
-                "the thread that looked up the user has failed",
-            )),
-        }
     }
 }

@@ -29,7 +29,11 @@ pub fn of(failure: &Failure) -> Status {
 /// The status of a query that failed.
 pub fn of_query<'t>(error: &QueryError, source: impl Into<Source<'t>>) -> Status {
     let source = source.into();
-    let Failure { code, message } = failures::of_query(error, source);
+    let Failure {
+        code,
+        message,
+        position,
+    } = failures::of_query(error, source);
     let committed = error.transactions_committed();
     // What has committed a part cannot be run again as a whole.
     let is_retryable = code.is_transient() && committed.unwrap_or_default() == 0;
@@ -41,7 +45,7 @@ pub fn of_query<'t>(error: &QueryError, source: impl Into<Source<'t>>) -> Status
     if let QueryError::Compile(diagnostic) = error {
         tell("problem", failures::problem_of(diagnostic));
     }
-    if let Some(place) = failures::place_of(error, source) {
+    if let Some(place) = position {
         tell("line", place.line.to_string());
         tell("column", place.column.to_string());
         tell("offset", place.offset.to_string());
