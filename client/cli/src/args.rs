@@ -1,6 +1,7 @@
 //! The command line: subcommands, options and their help.
 
 mod backup;
+mod console;
 mod import;
 mod job;
 mod key;
@@ -10,6 +11,7 @@ mod receipt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+pub use self::console::ConsoleArguments;
 pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
@@ -175,7 +177,9 @@ pub enum Command {
         #[command(subcommand)]
         action: ConfigAction,
     },
-    /// Serve graphs to drivers over Bolt and gRPC
+    /// Open the console in a browser, to see a graph and its history
+    Console(ConsoleArguments),
+    /// Serve graphs over Bolt, gRPC and HTTP
     #[command(visible_alias = "start")]
     Serve(ServeArguments),
 }

@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     (
         "Everyday commands",
         &[
-            "demo", "query", "shell", "serve", "import", "export", "graph", "info",
+            "demo", "console", "query", "shell", "serve", "import", "export", "graph", "info",
         ],
     ),
     ("History", &["log", "diff", "blame", "undo", "retention"]),

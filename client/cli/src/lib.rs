@@ -97,6 +97,7 @@ pub fn run() -> ExitCode {
         }
         Command::User { action } => commands::user::run(&data, &action),
         Command::Config { action } => commands::config::run(data_flag.as_deref(), &action),
+        Command::Console(arguments) => commands::console::run(data_flag.as_deref(), &arguments),
         Command::Serve(arguments) => commands::serve::run(data_flag.as_deref(), &arguments),
     };
     match result {

@@ -10,6 +10,7 @@ mod bounds;
 mod cluster;
 mod cluster_script;
 mod config;
+mod console;
 mod demo;
 mod deploy;
 mod directory;

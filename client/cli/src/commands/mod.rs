@@ -4,6 +4,7 @@ pub mod audit;
 pub mod backup;
 pub mod cluster;
 pub mod config;
+pub mod console;
 pub mod disclose;
 pub mod export;
 pub mod graph;

@@ -167,7 +167,9 @@ pub fn take(database: Arc<Database>, data: &Path, loaded: &Loaded) -> Result<(),
              Try:   retrograph shell --data {data}\n\
              \x20      retrograph query harbor --data {data} --as-of 2026-01-10 \
              'MATCH (p:Person) RETURN count(p)'\n\
-             \x20      retrograph info harbor --data {data}\n"
+             \x20      retrograph info harbor --data {data}\n\n\
+             Next, see the graph and move through time in your browser:\n\n\
+             \x20      retrograph console harbor --data {data}\n"
         )
         .as_bytes(),
     )

@@ -52,7 +52,7 @@ impl Place {
                 endpoint,
                 data,
                 credential: arguments.credential.clone(),
-                ca: file(&arguments.ca, CA_VARIABLE),
+                ca: authorities(&arguments.ca),
                 certificate: file(&arguments.client_certificate, CERTIFICATE_VARIABLE),
                 key: file(&arguments.client_key, CERTIFICATE_KEY_VARIABLE),
                 is_plaintext_allowed: arguments.allow_plaintext,
@@ -148,43 +148,59 @@ impl Server {
     }
 
     fn log_in(&self, builder: ClientBuilder) -> Result<ClientBuilder, Failure> {
-        if let Some(path) = &self.credential {
-            let text = std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
-            return match text.trim_end().split_once(':') {
-                Some((user, password)) => Ok(builder.user(user, password)),
-                None if !text.trim().is_empty() => Ok(builder.api_key(text.trim())),
-                None => Err(Failure::of(
-                    Kind::Data,
-                    format!("{} holds no credentials", path.display()),
-                )),
-            };
-        }
-        let variable = |name| std::env::var(name).ok().filter(|text| !text.is_empty());
-        if let Some(key) = variable(KEY_VARIABLE) {
-            return Ok(builder.api_key(key));
-        }
-        match (variable(USER_VARIABLE), variable(PASSWORD_VARIABLE)) {
-            (Some(user), Some(password)) => return Ok(builder.user(user, password)),
-            (Some(_), None) => {
-                return Err(Failure::of(
-                    Kind::Data,
-                    format!("{USER_VARIABLE} is set, {PASSWORD_VARIABLE} is not"),
-                ));
-            }
-            (None, _) => {}
-        }
         // The password of this machine's administrator is nothing for another machine, nor for somebody who has a
         // certificate of their own.
-        if !builder.is_local() || self.certificate.is_some() {
-            return Ok(builder);
-        }
-        let credential =
-            read_credential(&self.data).map_err(|error| Failure::of(Kind::Data, chain(&error)))?;
-        Ok(match credential {
+        let is_own = builder.is_local() && self.certificate.is_none();
+        let data = is_own.then_some(self.data.as_path());
+        Ok(match credentials(self.credential.as_deref(), data)? {
             Some(Credentials::Basic { user, secret }) => builder.user(user, secret.expose()),
+            Some(Credentials::Bearer(key)) => builder.api_key(key.expose()),
             _ => builder,
         })
     }
+}
+
+/// The credentials in a file, or else in the environment, or else those of a data directory's administrator.
+pub fn credentials(
+    file: Option<&Path>,
+    data: Option<&Path>,
+) -> Result<Option<Credentials>, Failure> {
+    let basic = |user: &str, password: &str| Credentials::Basic {
+        user: user.to_owned(),
+        secret: password.into(),
+    };
+    if let Some(path) = file {
+        let text = std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
+        let text = text.trim_start_matches('\u{feff}');
+        return match text.trim_end().split_once(':') {
+            Some((user, password)) => Ok(Some(basic(user, password))),
+            None if !text.trim().is_empty() => Ok(Some(Credentials::Bearer(text.trim().into()))),
+            None => Err(Failure::of(
+                Kind::Data,
+                format!("{} holds no credentials", path.display()),
+            )),
+        };
+    }
+    let variable = |name| std::env::var(name).ok().filter(|text| !text.is_empty());
+    if let Some(key) = variable(KEY_VARIABLE) {
+        return Ok(Some(Credentials::Bearer(key.into())));
+    }
+    match (variable(USER_VARIABLE), variable(PASSWORD_VARIABLE), data) {
+        (Some(user), Some(password), _) => Ok(Some(basic(&user, &password))),
+        (Some(_), None, _) => Err(Failure::of(
+            Kind::Data,
+            format!("{USER_VARIABLE} is set, {PASSWORD_VARIABLE} is not"),
+        )),
+        (None, _, None) => Ok(None),
+        (None, _, Some(data)) => {
+            read_credential(data).map_err(|error| Failure::of(Kind::Data, chain(&error)))
+        }
+    }
+}
+
+/// The file of the authorities to trust: the one on the command line, or else the one in the environment.
+pub fn authorities(argument: &Option<PathBuf>) -> Option<PathBuf> {
+    file(argument, CA_VARIABLE)
 }
 
 /// A file that is named on the command line, or else by a variable of the environment.

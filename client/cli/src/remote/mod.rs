@@ -1,7 +1,7 @@
 //! A conversation with one graph at a time of a server: the same as with a data directory, over the network.
 
 mod failures;
-mod login;
+pub mod login;
 mod port;
 mod values;
 
