@@ -27,9 +27,9 @@ override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
 export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster tiles receipts manifests docs docs-commands
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests docs docs-commands
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow drivers-others differential leaks simulate jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j differential leaks simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -138,6 +138,19 @@ drivers-others: test-programs #> Run the other drivers and tools of examples/ ag
 	scripts/test_drivers.sh $(TARGET)/debug/retrograph python_tools javascript go java rust
 	scripts/test_drivers_cluster.sh $(TARGET)/debug/retrograph javascript go java rust
 
+.PHONY: console console-tests query-api query-api-neo4j
+console: #> Build the console's files in server/console/dist, which the program embeds (takes Node.js)
+	scripts/console.sh build
+
+console-tests: test-programs #> Walk through the console with Playwright and Chromium
+	scripts/test_console.sh $(TARGET)/debug/retrograph
+
+query-api: test-programs #> Run a third-party client of the HTTP Query API against a server
+	scripts/test_query_api.sh $(TARGET)/debug/retrograph
+
+query-api-neo4j: test-programs #> Compare the responses of the HTTP Query API with those of a real Neo4j
+	scripts/python.sh --or-skip query-api-neo4j scripts/query_api/compare.py $(TARGET)/debug/retrograph
+
 .PHONY: tiles receipts
 tiles: test-programs #> Read a published ledger with tools of others
 	scripts/python.sh --or-skip tiles scripts/test_tiles.py --program $(TARGET)/debug/examples/publish_log
@@ -218,10 +231,11 @@ bench-programs: setup
 peers: bench-programs ## Compare with other databases (WITH=present, past, snb, …; WITH=list names them all)
 	@scripts/peers.sh $(WITH) $(PROGRAMS)/retrograph $(TARGET)/peers
 
-lint: setup ## Formatting, clippy with warnings denied, and the Python of scripts and examples
+lint: setup ## Formatting, clippy with warnings denied, the Python of scripts and examples, and the console
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	scripts/lint_python.sh
+	scripts/console.sh lint
 
 fmt: ## Format the code
 	$(CARGO) fmt --all
