@@ -85,18 +85,13 @@ test('only queries with reading procedures run without being asked for', () => {
 
 test('the time clause of a statement is found', () => {
   const valid = "FOR VALID_TIME AS OF date('2024-01-01')";
-  const cases: [string, boolean, boolean][] = [
-    ['', false, false],
-    ['as of $match', true, false],
-    ['FOR SYSTEM_TIME ALL', true, false],
-    [valid, false, true],
-    [`${valid} AS OF VERSION 2`, true, true],
-  ];
-  for (const [text, hasSystemTime, hasValidTime] of cases) {
-    assert.deepEqual(timeClauseOf(`EXPLAIN ${text} MATCH (n) RETURN n AS of`), {
-      text,
-      hasSystemTime,
-      hasValidTime,
-    });
+  for (const text of [
+    '',
+    'as of $match',
+    'FOR SYSTEM_TIME ALL',
+    valid,
+    `${valid} AS OF VERSION 2`,
+  ]) {
+    assert.equal(timeClauseOf(`EXPLAIN ${text} MATCH (n) RETURN n AS of`), text);
   }
 });

@@ -307,7 +307,7 @@ test('nodes are selected, pinned, found, hidden and styled, and the picture is s
 test('a query with its own time clause is expanded at that time, on a narrow screen too', async (t) => {
   const path = link('harbor', { query: `${TENTH} ${ACCOUNT}`, at: '2025-11-01' });
   const explorer = new Explorer(await open(t, { as: server.admin, path, viewport: NARROW }));
-  await explorer.page.getByText('This query sets its own recorded time.').waitFor();
+  await explorer.page.getByText('This query sets its own time.').waitFor();
   await explorer.button('Show the list of elements').click();
   await explorer.node('A-1195').dblclick();
   const bakery = await idsOverBolt(

@@ -122,17 +122,8 @@ export function Results({ view: loaded, isBusy, controls }: ResultsProps): JSX.E
 /** Says so if the result does not simply follow the sliders. */
 function TimeNotice({ view: { answer, times } }: { view: View }): JSX.Element | null {
   const { timeClause, isRepeatable, moment } = answer;
-  if (timeClause.text) {
-    const axes = [
-      timeClause.hasSystemTime && 'recorded',
-      timeClause.hasValidTime && 'valid',
-    ].filter(Boolean);
-    return (
-      <Notice>
-        This query sets its own {axes.join(' and ')} time. Remove its time clause to use the slider
-        instead.
-      </Notice>
-    );
+  if (timeClause) {
+    return <Notice>This query sets its own time. Remove its time clause to use the slider.</Notice>;
   }
   if (
     isRepeatable ||

@@ -1,13 +1,6 @@
 // What the text of a statement says about running it again at another moment.
 import { codeTokens, planKeyword, type Token } from '../api/cypher';
 
-export interface TimeClause {
-  /** Empty if the statement has no time clause. */
-  text: string;
-  hasSystemTime: boolean;
-  hasValidTime: boolean;
-}
-
 const CLAUSE_START =
   /^(MATCH|OPTIONAL|CALL|UNWIND|WITH|RETURN|USE|LET|CREATE|MERGE|FOREACH|LOAD|SHOW)$/;
 const READING_PROCEDURE =
@@ -37,19 +30,14 @@ export function isPlainQuery(statement: string): boolean {
   });
 }
 
-/** The `AS OF`, `FOR SYSTEM_TIME` and `FOR VALID_TIME` clauses with which a statement begins. */
-export function timeClauseOf(statement: string): TimeClause {
+/** The `AS OF`, `FOR SYSTEM_TIME` and `FOR VALID_TIME` clauses with which a statement begins, or ''. */
+export function timeClauseOf(statement: string): string {
   const words = wordsOf(statement);
   const end = words.findIndex(
     ({ text }, at) => CLAUSE_START.test(text) && !/^[$.]$/.test(words[at - 1]?.text ?? ''),
   );
   const clause = /^(AS|FOR)$/.test(words[0]?.text ?? '') && end > 0 ? words.slice(0, end) : [];
-  const keywords = clause.flatMap(({ kind, text }) => (kind === 'word' ? text : [])).join(' ');
-  return {
-    text: statement.slice(clause[0]?.from ?? 0, clause.at(-1)?.to ?? 0),
-    hasSystemTime: /\bSYSTEM_TIME\b|(?<!VALID_TIME )\bAS OF\b/.test(keywords),
-    hasValidTime: /\bVALID_TIME\b/.test(keywords),
-  };
+  return statement.slice(clause[0]?.from ?? 0, clause.at(-1)?.to ?? 0);
 }
 
 /** Whether a statement draws the schema. The elements of such a diagram reuse the ids of stored ones. */

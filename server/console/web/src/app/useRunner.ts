@@ -4,13 +4,14 @@ import { type ApiError, type QueryResult, runQuery, toApiError } from '../api/qu
 import { parseParameters } from '../editor/parameters';
 import { type Moment, toOptionalIso } from '../time/instant';
 import type { Question } from './address';
-import { drawsSchema, isPlainQuery, type TimeClause, timeClauseOf } from './statement';
+import { drawsSchema, isPlainQuery, timeClauseOf } from './statement';
 
 export interface Answer {
   question: Question;
   result: QueryResult;
   moment: Moment;
-  timeClause: TimeClause;
+  /** A time clause in the statement replaces both times of the request, so the sliders do not apply. */
+  timeClause: string;
   hasWritten: boolean;
   /** Whether the statement is run again when the moment changes. */
   isRepeatable: boolean;
@@ -28,14 +29,6 @@ export interface Runner {
 
 const ROWS_MAX = 10_000;
 
-/** The times of the sliders, without those that the statement sets itself. */
-export function applicable({ at, validAt }: Moment, clause: TimeClause): Moment {
-  return {
-    at: clause.hasSystemTime ? undefined : at,
-    validAt: clause.hasValidTime ? undefined : validAt,
-  };
-}
-
 async function answer(
   graph: string,
   question: Question,
@@ -45,7 +38,7 @@ async function answer(
 ): Promise<Answer> {
   const { statement } = question;
   const timeClause = timeClauseOf(statement);
-  const moment = applicable(wanted, timeClause);
+  const moment: Moment = timeClause ? {} : wanted;
   const result = await runQuery({
     graph,
     statement,
@@ -62,7 +55,7 @@ async function answer(
     question,
     result,
     moment,
-    timeClause: hasWritten ? timeClauseOf('') : timeClause,
+    timeClause: hasWritten ? '' : timeClause,
     hasWritten,
     isRepeatable: !hasWritten && isPlainQuery(statement),
     isDiagram: drawsSchema(statement),

@@ -12,7 +12,7 @@ import {
 } from '../graph/scene';
 import { type Moment, toOptionalIso } from '../time/instant';
 import type { Times } from '../time/Timeline';
-import { type Answer, applicable } from './useRunner';
+import type { Answer } from './useRunner';
 
 /** What the tabs and the side panel show. Its parts always belong to the same times. */
 export interface View {
@@ -42,8 +42,7 @@ export class ViewLoader {
 
   async load(wanted: Times, steps: Step[], signal: AbortSignal): Promise<View> {
     const { answer } = this;
-    const moment = applicable(wanted, answer.timeClause);
-    const from = answer.timeClause.hasSystemTime ? undefined : wanted.from;
+    const { from, ...moment }: Times = answer.timeClause ? {} : wanted;
     const earlier = from === undefined ? undefined : { ...moment, at: from };
     const keys = [moment, earlier ?? moment].map(keyOf);
     this.snapshots = new Map([...this.snapshots].filter(([key]) => keys.includes(key)));
@@ -63,7 +62,7 @@ export class ViewLoader {
 
   private snapshotAt(moment: Moment): Snapshot {
     const { graph, parameters } = this.answer.result.request;
-    const timeClause = this.answer.timeClause.text;
+    const { timeClause } = this.answer;
     const snapshot = this.snapshots.get(keyOf(moment)) ?? {
       reader: new Reader({ graph, parameters, timeClause, ...metadataOf(moment) }),
     };
