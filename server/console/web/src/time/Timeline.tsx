@@ -36,8 +36,9 @@ export function Timeline(props: TimelineProps): JSX.Element {
   const loaded = useLoad(
     useCallback((signal: AbortSignal) => loadHistory(graph, signal), [graph, revision]),
   );
-  const history = loaded.value;
   const isForbidden = loaded.error?.code.endsWith('.Forbidden');
+  // The slider stays if the server is lost while it is refreshed.
+  const history = isForbidden ? undefined : loaded.lastValue;
   const isPresent = Object.values(times).every((time) => time === undefined);
   return (
     <section class="timeline card" aria-label="Time">
@@ -89,7 +90,7 @@ function RecordedTimeline(props: TimelineProps & { history: History }): JSX.Elem
       [graph, history, span],
     ),
   );
-  const histogram = bars.value;
+  const histogram = bars.lastValue;
   const marks = useLoad(
     useCallback(
       async (signal: AbortSignal) =>
@@ -193,7 +194,7 @@ function RecordedTimeline(props: TimelineProps & { history: History }): JSX.Elem
           )}
         </div>
         <p class="timeline-message truncate" role="status">
-          {message || marks.error?.message}
+          {message || (bars.error ?? marks.error)?.message}
         </p>
         <p class="timeline-key muted">
           {selection && (

@@ -1,4 +1,4 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type ApiError, toApiError } from '../api/errors';
 
 export type Loader<T> = (signal: AbortSignal) => Promise<T>;
@@ -6,6 +6,8 @@ export type Loader<T> = (signal: AbortSignal) => Promise<T>;
 export interface Loaded<T> {
   /** While a load is under way, this is still the value of the load before it. */
   value: T | undefined;
+  /** The value of the last load that succeeded, even if a later one has failed. */
+  lastValue: T | undefined;
   error: ApiError | undefined;
   isLoading: boolean;
   retry: () => void;
@@ -22,6 +24,8 @@ interface Outcome<T> {
 export function useLoad<T>(load: Loader<T>): Loaded<T> {
   const [outcome, setOutcome] = useState<Outcome<T>>();
   const [attempt, setAttempt] = useState(0);
+  const lastValue = useRef<T | undefined>(undefined);
+  if (outcome && !outcome.error) lastValue.current = outcome.value;
 
   useLayoutEffect(() => {
     const controller = new AbortController();
@@ -38,6 +42,7 @@ export function useLoad<T>(load: Loader<T>): Loaded<T> {
   const isLoading = outcome?.load !== load || outcome.attempt !== attempt;
   return {
     value: outcome?.value,
+    lastValue: lastValue.current,
     error: isLoading ? undefined : outcome?.error,
     isLoading,
     retry: () => setAttempt(attempt + 1),
