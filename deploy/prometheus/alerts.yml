@@ -108,3 +108,8 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "More than one login a second fails on {{ $labels.instance }}"
+      - alert: RetrographPrivacyBudget
+        expr: increase(retrograph_privacy_budget_alerts_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "A privacy budget has reached {{ $labels.level }} % on {{ $labels.instance }}"
