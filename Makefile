@@ -27,7 +27,7 @@ override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
 export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests docs docs-commands
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy docs docs-commands
 # These are the parts of `make test-long`.
 LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j differential leaks simulate jepsen-long loom deny anchor
 
@@ -162,6 +162,11 @@ receipts: test-programs #> Have tools of others check receipts
 .PHONY: manifests
 manifests: test-programs #> Have tools of others read what jobs say of themselves
 	REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh --or-skip manifests scripts/lineage/check.py \
+		$(TARGET)/debug/retrograph
+
+.PHONY: privacy
+privacy: test-programs #> Compare the noise of private queries with SciPy, and their composition with dp-accounting
+	REQUIREMENTS=scripts/privacy/requirements.txt scripts/python.sh --or-skip privacy scripts/privacy/check.py \
 		$(TARGET)/debug/retrograph
 
 .PHONY: docs docs-commands
