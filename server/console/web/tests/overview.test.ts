@@ -26,7 +26,7 @@ const panel = (page: Page, name: string): Locator =>
   page.getByRole('region', { name, exact: true });
 
 async function loaded(page: Page): Promise<void> {
-  await page.locator('.overview-panel[aria-busy="false"]').nth(4).waitFor();
+  await page.locator('.overview-panel[aria-busy="false"]').nth(6).waitFor();
   assert.deepEqual(await page.locator('.overview [role="alert"]').allTextContents(), []);
 }
 
@@ -178,13 +178,15 @@ test('a cluster shows its members and leaders, and each panel reports a lost ser
 
   await member.kill();
   await page.getByRole('button', { name: 'Refresh' }).click();
-  await page.locator('.overview').getByText('The server cannot be reached.').nth(4).waitFor();
+  await page.locator('.overview').getByText('The server cannot be reached.').nth(6).waitFor();
 });
 
-test('a server without logins says that it has no policies', async (t) => {
+test('a server without logins says that it has no policies, budgets or approvals', async (t) => {
   const openServer = await TestServer.start({ logins: false });
   t.after(() => openServer.close());
   const page = await open(t, { server: openServer, path });
   await loaded(page);
   await panel(page, 'Policies').getByText('only on a server whose users log in').waitFor();
+  await panel(page, 'Privacy budgets').getByText('There is no privacy budget').waitFor();
+  await panel(page, 'Approvals').getByText('There is no request').waitFor();
 });

@@ -68,16 +68,26 @@ export function mayHoldSecret(text: string): boolean {
   return administersUser.test(code) || signs.some((sign) => sign.test(text));
 }
 
-/** The word EXPLAIN or PROFILE, which stands first or follows `CYPHER [version] [option=value …]`. */
+/** The tokens that follow `CYPHER [version] [option=value …]`, or all if they do not begin so. */
+function afterOptions(tokens: Token[]): Token[] {
+  if (tokens[0]?.text.toUpperCase() !== 'CYPHER') return tokens;
+  let at = tokens[1]?.kind === 'number' ? 2 : 1;
+  while (tokens[at + 1]?.text === '=') at += 3;
+  return tokens.slice(at);
+}
+
+/** The word EXPLAIN or PROFILE, which stands first or follows the options. */
 export function planKeyword(statement: string): Token | undefined {
-  const tokens = codeTokens(statement);
-  let at = 0;
-  if (tokens[0]?.text.toUpperCase() === 'CYPHER') {
-    at = tokens[1]?.kind === 'number' ? 2 : 1;
-    while (tokens[at + 1]?.text === '=') at += 3;
-  }
-  const token = tokens[at];
+  const [token] = afterOptions(codeTokens(statement));
   return token && /^(EXPLAIN|PROFILE)$/i.test(token.text) ? token : undefined;
+}
+
+/** Whether a statement is a private query that is run, and so may spend privacy budget. */
+export function runsPrivately(statement: string): boolean {
+  const keyword = planKeyword(statement);
+  if (keyword?.text.toUpperCase() === 'EXPLAIN') return false;
+  const [first] = afterOptions(codeTokens(statement.slice(keyword?.to ?? 0)));
+  return first?.text.toUpperCase() === 'PRIVATE';
 }
 
 /** The statement in a form that is planned but not run, and by how much its positions have moved. */

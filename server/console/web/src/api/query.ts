@@ -154,6 +154,7 @@ function requestBody(request: QueryRequest): object {
   if (asOf !== undefined) metadata.set('as_of', typeof asOf === 'number' ? BigInt(asOf) : asOf);
   if (validAt !== undefined) metadata.set('valid_at', validAt);
   if (request.receipt) metadata.set('receipt', true);
+  if (!request.readOnly) metadata.set('source', 'console');
   return {
     statement: request.statement,
     parameters: encodeEntries(Object.entries(request.parameters ?? {})),

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { runsPrivately } from '../api/cypher';
 import { loadSchema } from '../api/schema';
 import { QueryEditor } from '../editor/QueryEditor';
 import { useAppearance } from '../graph/appearance';
@@ -147,7 +148,11 @@ export function Explore({
         </div>
         {runner.isWithheld && (
           <Notice kind="warning" title="The statement in this link was not run.">
-            It may change something. Read it, and run it yourself if you trust it.
+            It may{' '}
+            {runsPrivately(initial.question.statement)
+              ? 'spend privacy budget'
+              : 'change something'}
+            . Read it, and run it yourself if you trust it.
           </Notice>
         )}
       </section>

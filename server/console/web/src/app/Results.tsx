@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
+import { runsPrivately } from '../api/cypher';
 import type { SceneControls } from '../graph/controls';
 import type { Drawing } from '../graph/drawing';
 import { GraphView } from '../graph/GraphView';
@@ -130,6 +131,13 @@ function TimeNotice({ view: { answer, times } }: { view: View }): JSX.Element | 
     (times.at === moment.at && times.validAt === moment.validAt && times.from === undefined)
   )
     return null;
+  if (runsPrivately(answer.question.statement)) {
+    return (
+      <Notice>
+        A private query spends budget, so it is not run again. The table keeps its result.
+      </Notice>
+    );
+  }
   return (
     <Notice>
       This statement may change something, so it is not run again. The table keeps its result, and

@@ -17,7 +17,8 @@ function wordsOf(statement: string): Token[] {
 /**
  * Whether the console may run a statement that the user has not just asked for. Such runs are in read
  * mode, in which the server refuses writes. Read mode still allows backups, receipts and other
- * records, so commands and all but the known reading procedures are excluded here.
+ * records, and lets a private query spend budget. So commands, private queries and all but the known
+ * reading procedures are excluded here.
  */
 export function isPlainQuery(statement: string): boolean {
   const words = wordsOf(statement).map(({ text }) => text);

@@ -1,5 +1,6 @@
 // The runs that the user asks for. Only these can write, and only the user cancels them.
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { runsPrivately } from '../api/cypher';
 import { type ApiError, type QueryResult, runQuery, toApiError } from '../api/query';
 import { parseParameters } from '../editor/parameters';
 import { type Moment, toOptionalIso } from '../time/instant';
@@ -47,6 +48,8 @@ async function answer(
     validAt: toOptionalIso(moment.validAt),
     rowsMax: ROWS_MAX,
     readOnly,
+    // A second run for the receipt could spend budget again.
+    receipt: runsPrivately(statement),
     signal,
   });
   // Only a read is ever cut off before its summary.

@@ -11,7 +11,8 @@ export const PHRASES = list(`
   CREATE CONSTRAINT, DROP INDEX, DROP CONSTRAINT, IF EXISTS, IF NOT EXISTS, REQUIRE, UNIQUE,
   SHOW INDEXES, SHOW CONSTRAINTS, SHOW DATABASES, SHOW FUNCTIONS, SHOW PROCEDURES, SHOW RECEIPTS,
   SHOW POLICIES, SHOW PRIVILEGES, SHOW ROLES, SHOW SERVERS, SHOW SETTINGS, SHOW TRANSACTIONS,
-  SHOW USERS, SHOW CURRENT USER, TERMINATE TRANSACTIONS, GRANT, DENY, REVOKE
+  SHOW USERS, SHOW CURRENT USER, TERMINATE TRANSACTIONS, GRANT, DENY, REVOKE, PRIVATE EPSILON,
+  PRIVATE K, DELTA, RELEASE, SHOW BUDGETS
 `);
 
 /** No word is reserved. These are coloured as keywords wherever they stand, as far as they can be. */
@@ -28,7 +29,8 @@ export const KEYWORDS = new Set([
 /** Keywords that are also common names of variables. They are coloured only in capitals. */
 export const COMMON_NAMES = new Set(
   list(
-    'change, count, database, end, from, graph, index, next, paths, role, rows, to, user, version',
+    `change, count, database, delta, end, epsilon, from, graph, index, k, next, paths, release, role,
+    rows, to, user, version`,
   ),
 );
 

@@ -4,6 +4,7 @@ import type { ComponentChildren } from 'preact';
 import { quoteString } from '../api/cypher';
 import { ApiError, records, runQuery } from '../api/query';
 import { listGraphs } from '../api/schema';
+import { currentSession } from '../api/session';
 import type { Value } from '../api/values';
 import { countOf } from '../ui/format';
 import type { IconName } from '../ui/Icon';
@@ -74,6 +75,11 @@ export class Source {
       if (isForbidden(error)) return [];
       throw error;
     }
+  }
+
+  /** Asks what every user may ask on `system`. A server without logins has no answer, and gives no rows. */
+  async askIfLoggedIn(statement: string): Promise<Row[]> {
+    return (await currentSession())?.loginRequired === false ? [] : this.ask(statement, 'system');
   }
 
   /** Some procedures exist only in a cluster, or only on a server with logins. */

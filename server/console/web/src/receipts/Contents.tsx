@@ -2,8 +2,9 @@ import type { ComponentChildren, JSX } from 'preact';
 import { saveFile } from '../results/download';
 import { Button } from '../ui/Button';
 import { formatCount } from '../ui/format';
-import type { Opening } from './check/opening';
+import { type Opening, splitParameters } from './check/opening';
 import type { Statement } from './check/receipt';
+import { spendFacts } from './spend';
 import type { Evidence } from './verify';
 import './Contents.css';
 
@@ -17,6 +18,7 @@ interface ContentsProps {
 
 /** What a receipt states, and its files. */
 export function Contents({ evidence, statement, opening }: ContentsProps): JSX.Element {
+  const { given, spend } = opening ? splitParameters(opening) : {};
   const facts: [string, ComponentChildren][] = [
     ['Id', <code key="id">{statement.id}</code>],
     ['Answered', formatMicroseconds(statement.answeredAt)],
@@ -27,7 +29,8 @@ export function Contents({ evidence, statement, opening }: ContentsProps): JSX.E
     ['Purpose', opening?.purpose],
     ['Rows', opening && formatCount(opening.rowCount)],
     ['Complete', !statement.isComplete && 'No, the query ended early'],
-    ['Parameters', opening && [...opening.parameters.keys()].join(', ')],
+    ['Parameters', given && [...given.keys()].join(', ')],
+    ...(spend ? spendFacts(spend) : []),
     ['Policies', statement.policyEpoch > 0n && 'They applied, and may have hidden data'],
     ['Repeatable', REPEATS[statement.repeats]],
   ];

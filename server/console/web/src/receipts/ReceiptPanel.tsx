@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { runsPrivately } from '../api/cypher';
 import type { QueryResult } from '../api/query';
 import { Button } from '../ui/Button';
 import { Notice } from '../ui/Notice';
@@ -75,6 +76,7 @@ export function ReceiptPanel({ graph, result }: ReceiptPanelProps): JSX.Element 
             graph={graph}
             id={statement.id}
             opening={evidence.opening}
+            isPrivate={runsPrivately(report?.opening?.text ?? '')}
           />
           <Contents evidence={evidence} statement={statement} opening={report?.opening} />
         </>

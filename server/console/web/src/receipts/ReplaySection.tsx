@@ -35,7 +35,12 @@ const VERDICTS: Record<
   pruned: { kind: 'warning', title: 'The version is no longer kept' },
 };
 
-export function ReplaySection(request: Omit<ReplayRequest, 'isAgainstToday'>): JSX.Element {
+interface ReplaySectionProps extends Omit<ReplayRequest, 'isAgainstToday'> {
+  /** The replay of a private query gives its stored answer, which says nothing about today. */
+  isPrivate: boolean;
+}
+
+export function ReplaySection({ isPrivate, ...request }: ReplaySectionProps): JSX.Element {
   const [outcome, setOutcome] = useState<Replay>();
   const task = useTask();
   const section = useRef<HTMLElement>(null);
@@ -59,9 +64,11 @@ export function ReplaySection(request: Omit<ReplayRequest, 'isAgainstToday'>): J
         <Button isSmall icon="refresh" onClick={() => start(false)}>
           Replay
         </Button>
-        <Button isSmall icon="compare" onClick={() => start(true)}>
-          Compare with today
-        </Button>
+        {!isPrivate && (
+          <Button isSmall icon="compare" onClick={() => start(true)}>
+            Compare with today
+          </Button>
+        )}
         {task.isRunning && <Spinner label="Replaying" />}
       </div>
       {task.error && <Notice kind="error">{task.error}</Notice>}

@@ -1,7 +1,13 @@
-// Gets a receipt for a result that is already on screen, by running its query again.
+// Gets a receipt for a result that is already on screen, by running its query again if it came without one.
 
 import { codeTokens } from '../api/cypher';
-import { ApiError, type QueryRequest, type QueryResult, runQuery } from '../api/query';
+import {
+  ApiError,
+  type QueryRequest,
+  type QueryResult,
+  runQuery,
+  type Summary,
+} from '../api/query';
 import { fromBase64 } from '../api/typed';
 import { countOf } from '../ui/format';
 import type { Evidence } from './verify';
@@ -13,7 +19,8 @@ const ACTING_PROCEDURES = /\bCALL (backup \. create|graph \. (verify|recordStep)
 export function obstacle({ request, summary, isTruncated, rows }: QueryResult): string | undefined {
   if (summary?.queryPlan) return 'EXPLAIN does not run the query, so there is no result to sign.';
   const code = codeTokens(request.statement).map((token) => token.text.replaceAll('`', ''));
-  if ((summary && summary.queryType !== 'r') || ACTING_PROCEDURES.test(code.join(' '))) {
+  const isActing = (summary && summary.queryType !== 'r') || ACTING_PROCEDURES.test(code.join(' '));
+  if (isActing && !request.receipt) {
     return 'A receipt needs a second run, and the console never repeats a statement that writes or administers.';
   }
   if (isTruncated) {
@@ -23,6 +30,17 @@ export function obstacle({ request, summary, isTruncated, rows }: QueryResult): 
 }
 
 export async function requestReceipt(shown: QueryResult, signal: AbortSignal): Promise<Evidence> {
+  const summary = shown.request.receipt ? shown.summary : await runAgain(shown, signal);
+  if (!summary?.receipt || !summary.opening)
+    throw new Error('The server answered without a receipt.');
+  return {
+    receipt: fromBase64(summary.receipt),
+    opening: fromBase64(summary.opening),
+    requestedFor: shown,
+  };
+}
+
+async function runAgain(shown: QueryResult, signal: AbortSignal): Promise<Summary | undefined> {
   // The rows on screen are checked against the receipt, so those of the second run are not kept.
   const request: QueryRequest = {
     ...shown.request,
@@ -39,14 +57,7 @@ export async function requestReceipt(shown: QueryResult, signal: AbortSignal): P
     request.asOf !== undefined || (await latestVersion(request.graph, signal)) === version;
   let { summary } = isCurrent ? await runQuery(request) : { summary: undefined };
   if (!summary || summary.version !== version) ({ summary } = await runAt(request, version));
-
-  if (!summary?.receipt || !summary.opening)
-    throw new Error('The server answered without a receipt.');
-  return {
-    receipt: fromBase64(summary.receipt),
-    opening: fromBase64(summary.opening),
-    requestedFor: shown,
-  };
+  return summary;
 }
 
 async function latestVersion(graph: string, signal: AbortSignal): Promise<number | undefined> {

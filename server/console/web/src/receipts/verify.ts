@@ -5,7 +5,7 @@ import { countOf, formatCount } from '../ui/format';
 import { areEqual } from './check/bytes';
 import { encodeCbor, Refusal } from './check/cbor';
 import type { PublicKey } from './check/keys';
-import { checkOpening, type Opening } from './check/opening';
+import { checkOpening, type Opening, splitParameters } from './check/opening';
 import {
   checkInclusion,
   checkIssuer,
@@ -139,7 +139,7 @@ function checkQuery(
     kind: 'map',
     entries: new Map(Object.entries(request.parameters ?? {})),
   });
-  if (!areEqual(encodeCbor(parameters), encodeCbor(opening.parameters))) {
+  if (!areEqual(encodeCbor(parameters), encodeCbor(splitParameters(opening).given))) {
     throw new Refusal('The receipt is for other parameters.');
   }
   if (Number(statement.version) !== summary?.version) {

@@ -1,9 +1,13 @@
 import type { ComponentChildren, JSX } from 'preact';
+import { useCallback } from 'preact/hooks';
+import { quoteString } from '../api/cypher';
+import { runQuery } from '../api/query';
 import type { Schema } from '../api/schema';
 import { countOf } from '../ui/format';
 import { Icon } from '../ui/Icon';
 import { Notice } from '../ui/Notice';
 import { Spinner } from '../ui/Spinner';
+import { useLoad } from '../ui/useLoad';
 import { NameList } from './NameList';
 import { nodesWith, relationshipsOf, valuesOf } from './questions';
 import { useQuestions } from './useQuestions';
@@ -49,13 +53,7 @@ function Contents({ graph, schema, onAsk }: PartProps): JSX.Element {
       </Heading>
     );
   }
-  if (refusal !== undefined) {
-    return (
-      <Notice kind="warning" title={`The schema of ${graph} cannot be shown`}>
-        {refusal}
-      </Notice>
-    );
-  }
+  if (refusal !== undefined) return <Unreadable graph={graph} refusal={refusal} />;
   if (nodeCount === 0) {
     return (
       <Heading title="There is nothing to see yet">
@@ -92,6 +90,32 @@ function Contents({ graph, schema, onAsk }: PartProps): JSX.Element {
         onChoose={(key) => onAsk(valuesOf(key))}
       />
     </>
+  );
+}
+
+/** A user who may not read a graph may still have the right to private queries on it. */
+function Unreadable({ graph, refusal }: { graph: string; refusal: string }): JSX.Element | null {
+  const statement = `CALL privacy.releases(${quoteString(graph)})`;
+  const releases = useLoad(
+    useCallback(
+      (signal: AbortSignal) => runQuery({ graph, statement, readOnly: true, signal }),
+      [graph, statement],
+    ),
+  );
+  if (releases.isLoading) return null;
+  if (releases.error) {
+    return (
+      <Notice kind="warning" title={`The schema of ${graph} cannot be shown`}>
+        {refusal}
+      </Notice>
+    );
+  }
+  return (
+    <Heading title={`You may run private queries on ${graph}`}>
+      Begin a query with <code>PRIVATE EPSILON 0.1</code> to get counts, sums and averages with
+      noise. Each new query spends privacy budget, which the overview shows. To see what you can
+      ask, run <code>{statement}</code>.
+    </Heading>
   );
 }
 

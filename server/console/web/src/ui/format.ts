@@ -6,3 +6,8 @@ export function formatCount(count: number | bigint): string {
 export function countOf(count: number | bigint, noun: string): string {
   return `${formatCount(count)} ${noun}${Number(count) === 1 ? '' : 's'}`;
 }
+
+/** A privacy loss, such as `ε = 0.5, δ = 1e-9`. A δ of zero is left out. */
+export function formatLoss(epsilon: number, delta: number): string {
+  return `ε = ${epsilon}${delta > 0 ? `, δ = ${delta.toExponential()}` : ''}`;
+}

@@ -2,6 +2,7 @@
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
+import { runsPrivately } from '../../api/cypher';
 import { areEqual } from './bytes';
 import { encodeCbor, Item, Refusal } from './cbor';
 import { leafHash } from './merkle';
@@ -30,6 +31,19 @@ const FIELD_NAMES: [PrivateField, string][] = [
   ['pins', 'inputs for a replay'],
   ['purpose', 'purpose'],
 ];
+
+/** The parameter in which the server states what a private query has spent. */
+const SPEND = 'retrograph.privacy';
+
+/** Separates the parameters that the user gave from the spend that the server adds to a private query. */
+export function splitParameters({ text, parameters }: Opening): {
+  given: Map<unknown, unknown>;
+  spend?: Map<unknown, unknown>;
+} {
+  const spend = parameters.get(SPEND);
+  if (!(spend instanceof Map && runsPrivately(text))) return { given: parameters };
+  return { given: new Map([...parameters].filter(([name]) => name !== SPEND)), spend };
+}
 
 /** The commitment to the bytes that have the SHA-256 `hash`, with the salt that follows from `saltMessage`. */
 export function commitment(
