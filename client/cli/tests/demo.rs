@@ -34,7 +34,7 @@ fn the_tour_answers_its_questions_and_the_data_stays() {
     let early = retrograph
         .run(&["query", "harbor", accounts, "--as-of", "2019-01-01"])
         .failure(1);
-    assert!(early.contains("2025-10-12 08:14:03Z"), "{early}");
+    assert!(early.contains("2025-10-12T08:14:03Z"), "{early}");
 
     // A second tour uses the data that is there, whatever was added to it.
     retrograph
