@@ -31,7 +31,7 @@ mod suggest;
 pub use conceal::Concealed;
 pub use diagnostic::{Detail, Diagnostic, ErrorKind, Label, Phase, Position, Report, Severity};
 pub use lexer::split_statements;
-pub use parser::{HEIGHT_MAX, NESTING_MAX, parse};
+pub use parser::{HEIGHT_MAX, NESTING_MAX, is_private, parse};
 pub use redact::redact;
 pub use span::Span;
 pub use suggest::closest;

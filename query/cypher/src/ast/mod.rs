@@ -18,6 +18,7 @@ mod expression;
 mod pattern;
 mod policy;
 mod prefix;
+mod private;
 mod schema;
 mod types;
 
@@ -30,6 +31,7 @@ pub use expression::*;
 pub use pattern::*;
 pub use policy::*;
 pub use prefix::*;
+pub use private::*;
 pub use schema::*;
 pub use types::*;
 
@@ -98,6 +100,8 @@ pub struct Statement {
     pub graph: Option<Box<GraphReference>>,
     /// `UNDER POLICY …` before a query.
     pub policy: Option<Box<PolicyClause>>,
+    /// `PRIVATE …` before a query.
+    pub private: Option<Box<PrivateClause>>,
     /// What to do.
     pub body: StatementBody,
     /// The whole text without surrounding blanks.

@@ -282,6 +282,8 @@ pub enum ShowSubject {
     Receipts,
     /// `POLICIES`.
     Policies,
+    /// `BUDGETS`.
+    Budgets,
     /// `CURRENT USER`.
     CurrentUser,
     /// `USERS`.

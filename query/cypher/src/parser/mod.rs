@@ -27,6 +27,7 @@ mod path;
 mod pattern;
 mod policy;
 mod prefix;
+mod private;
 mod privilege;
 mod replay;
 mod schema;
@@ -36,6 +37,8 @@ mod statement;
 mod types;
 
 pub(crate) use expression::precedence;
+
+pub use private::is_private;
 
 use std::collections::BTreeSet;
 

@@ -12,7 +12,7 @@ use crate::keyword::Keyword;
 use crate::lexer::TokenKind;
 
 /// What may follow SHOW, for suggestions.
-const SUBJECTS: [&str; 20] = [
+const SUBJECTS: [&str; 21] = [
     "INDEXES",
     "CONSTRAINTS",
     "FUNCTIONS",
@@ -24,6 +24,7 @@ const SUBJECTS: [&str; 20] = [
     "SETTINGS",
     "RECEIPTS",
     "POLICIES",
+    "BUDGETS",
     "CURRENT USER",
     "USERS",
     "ROLES",
@@ -137,6 +138,9 @@ impl Parser<'_> {
         }
         if self.eat_any(&["POLICIES", "POLICY"]) {
             return Ok(ShowSubject::Policies);
+        }
+        if self.eat_any(&["BUDGETS", "BUDGET"]) {
+            return Ok(ShowSubject::Budgets);
         }
         if self.eat_any(&["SERVERS", "SERVER"]) {
             return Ok(ShowSubject::Servers);

@@ -15,6 +15,7 @@ impl Parser<'_> {
     pub(super) fn statement(&mut self) -> Result<Statement> {
         let start = self.span();
         let (mode, options) = self.prefixes()?;
+        let private = self.private_clause()?;
         let policy = self.policy_clause()?;
         let first = self.position;
         let mut graph = self.graph_reference()?;
@@ -54,6 +55,7 @@ impl Parser<'_> {
                 options,
                 graph,
                 policy,
+                private,
                 body,
                 span,
             }),

@@ -18,10 +18,10 @@ mod schema;
 use std::fmt::{self, Display, Formatter, Write};
 
 use crate::ast::{
-    Clause, Expression, Identifier, LabelName, MergeEvent, OnError, PathPattern, ProcedureCall,
-    Projection, ProjectionItem, Query, RemoveItemKind, SetItem, SetItemKind, SingleQuery, SortItem,
-    Statement, StatementBody, StatementMode, SubqueryCall, SubqueryScope, SystemTime, TimeClause,
-    TypeName, ValidTime, Yield, YieldItem, YieldItems,
+    Clause, Expression, Identifier, LabelName, MergeEvent, OnError, PathPattern, PrivateClause,
+    ProcedureCall, Projection, ProjectionItem, Protection, Query, RemoveItemKind, SetItem,
+    SetItemKind, SingleQuery, SortItem, Statement, StatementBody, StatementMode, SubqueryCall,
+    SubqueryScope, SystemTime, TimeClause, TypeName, ValidTime, Yield, YieldItem, YieldItems,
 };
 use crate::parser::precedence;
 use name::{Key, Name, Qualified};
@@ -34,6 +34,9 @@ impl Display for Statement {
             None => {}
         }
         prefix::options(f, &self.options)?;
+        if let Some(clause) = &self.private {
+            private_clause(f, clause)?;
+        }
         if let Some(clause) = &self.policy {
             policy::clause(f, clause)?;
         }
@@ -46,6 +49,18 @@ impl Display for Statement {
             }
         }
     }
+}
+
+fn private_clause(f: &mut Formatter<'_>, clause: &PrivateClause) -> fmt::Result {
+    match &clause.protection {
+        Protection::Noise { epsilon, delta } => {
+            write!(f, "PRIVATE EPSILON {epsilon}")?;
+            optional(f, " DELTA ", delta.as_ref())?;
+        }
+        Protection::Threshold(k) => write!(f, "PRIVATE K {k}")?,
+    }
+    optional(f, " RELEASE ", clause.release.as_ref())?;
+    f.write_str(" ")
 }
 
 impl Display for Query {

@@ -180,6 +180,7 @@ fn subject(f: &mut Formatter<'_>, subject: &ShowSubject) -> fmt::Result {
         ShowSubject::Settings => f.write_str("SHOW SETTINGS"),
         ShowSubject::Receipts => f.write_str("SHOW RECEIPTS"),
         ShowSubject::Policies => f.write_str("SHOW POLICIES"),
+        ShowSubject::Budgets => f.write_str("SHOW BUDGETS"),
         ShowSubject::CurrentUser => f.write_str("SHOW CURRENT USER"),
         ShowSubject::Users => f.write_str("SHOW USERS"),
         ShowSubject::Roles {

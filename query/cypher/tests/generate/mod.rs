@@ -155,6 +155,7 @@ impl<'b> Generator<'b> {
         };
         let is_query = matches!(body, StatementBody::Query(_));
         Statement {
+            private: None,
             mode,
             options: match self.below(4) {
                 3 => vec![QueryOption {
