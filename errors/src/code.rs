@@ -197,6 +197,9 @@ errors! {
     /// The user may not do that.
     Forbidden = "FORBIDDEN", ClientError.Security.Forbidden, ACCESS, PermissionDenied, Never,
         "Ask an administrator for a role that grants it.";
+    /// A private query costs more than a privacy budget has left, or the budget is missing, cooling or frozen.
+    PrivacyBudgetExceeded = "PRIVACY_BUDGET_EXCEEDED", ClientError.Security.PrivacyBudgetExceeded, ACCESS, FailedPrecondition, Never,
+        "Ask with a smaller epsilon, wait for the renewal, or appeal as the message says.";
 
     /// There is no such graph, or the client named none of several.
     GraphNotFound = "GRAPH_NOT_FOUND", ClientError.Database.DatabaseNotFound, REFERENCE, NotFound, Never,

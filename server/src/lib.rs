@@ -56,7 +56,8 @@ pub use health::Trouble;
 pub use receipts::{
     Difference, JobKind, JobState, JobStep, Receipt, ReceiptError, ReceiptPolicy, Recorder, Replay,
     ReplayError, Scope, Verdict, Wanted, check_openings, is_time_observed, is_uncommitted,
-    ledger_name, policies_in_force, recorded_signing_keys, write_output,
+    ledger_name, policies_in_force, read_parameters, recorded_signing_keys, spend_of, write_output,
+    write_parameters,
 };
 pub use registry::policies::{StoredPolicy, StoredPrivilege};
 pub use registry::{GraphInfo, RegistryError};

@@ -36,6 +36,7 @@ pub use base::host_info::{
 pub use base::needs::{Effect, Needs, Right};
 pub use base::output::{Collected, Control, Output, RowSink, Views};
 pub use base::planner_statistics::{Alternative, Answers};
+pub use base::private::{PRIVATE_QUERY, Spend, SpendSlot};
 pub use base::restriction::{PastPolicy, Restriction, ViewRequest};
 pub use base::schema_items::schema_statements;
 pub use base::summary::{Consistency, Counters, Notification, StepProfile, Summary, TrialsProfile};

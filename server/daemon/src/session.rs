@@ -43,6 +43,8 @@ pub struct Session {
     pub parameters: Parameters,
     /// How long a statement may run.
     pub timeout: Option<Duration>,
+    /// Why statements are run, as receipts and commits record it.
+    pub purpose: Option<Arc<str>>,
     /// Whether answers get receipts.
     pub wanted: Wanted,
     database: Arc<Database>,
@@ -61,6 +63,7 @@ impl Session {
         Self {
             parameters: Parameters::new(),
             timeout: None,
+            purpose: None,
             wanted: Wanted::Nothing,
             database,
             actor,
@@ -210,6 +213,7 @@ impl Session {
             cancel,
             commit: CommitInfo {
                 actor: Arc::clone(&self.actor),
+                purpose: self.purpose.clone(),
                 ..CommitInfo::default()
             },
             origin: Origin {

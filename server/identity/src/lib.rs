@@ -43,22 +43,22 @@ pub use authenticator::{Authenticator, Credentials, LoginError};
 pub use author::Author;
 pub use authorizer::{Context, Decision, Resource, decide};
 pub use directory::{
-    ApiKeyInfo, Directory, DirectoryError, Existing, RoleGrant, STALE_USERS, TenantInfo,
-    UserChanges, UserInfo,
+    ApiKeyInfo, Directory, DirectoryError, Existing, Record, Records, RoleGrant, STALE_USERS,
+    TenantInfo, UserChanges, UserInfo,
 };
 pub use first_start::{
     CREDENTIAL_FILE, FirstStartError, ensure_admin, leave_credential, new_password, read_credential,
 };
 pub use password::PasswordError;
 pub use principal::{Principal, Proof};
-pub use procedures::{CHANGE_PASSWORD, procedures};
+pub use procedures::{Arguments, CHANGE_PASSWORD, Call, Entry, Rows, procedures};
 pub use recovery::{Reset, reset_password};
 pub use role::{Action, Actions, EVERY_GRAPH, Grant, ROLES};
 pub use secret::Secret;
 pub use token::{
     Algorithm, IssuerError, IssuerSettings, KeySource, TokenError, read_issuers, web_agent,
 };
-pub use user_authorizer::UserAuthorizer;
+pub use user_authorizer::{PrivateView, UserAuthorizer};
 
 /// The tenant of users and graphs that name none.
 pub const DEFAULT_TENANT: &str = "main";

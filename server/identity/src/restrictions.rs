@@ -32,6 +32,8 @@ pub(crate) struct Asking<'a> {
     pub principal: &'a Principal,
     pub group: u64,
     pub purpose: Option<&'a Arc<str>>,
+    /// The action whose grant lets the user read the whole graph: `read`, or `private` within a private query.
+    pub reading: Action,
     pub time: SystemTime,
 }
 
@@ -42,6 +44,7 @@ struct Key {
     user: Arc<str>,
     claims: Option<Arc<str>>,
     purpose: Option<Arc<str>>,
+    reading: Action,
 }
 
 /// The decisions that were made from one snapshot.
@@ -94,6 +97,15 @@ impl Decided {
     /// Whether any policy concerns the user.
     pub(crate) fn is_concerned(&self) -> bool {
         !self.layer.policies.is_empty()
+    }
+
+    /// The names of the policies that concern the user.
+    pub(crate) fn policy_names(&self) -> Vec<Arc<str>> {
+        self.layer
+            .policies
+            .iter()
+            .map(|cited| Arc::clone(&cited.name))
+            .collect()
     }
 
     /// Whether the user may read, or write, some element.
@@ -160,6 +172,7 @@ impl Directory {
             user: Arc::clone(&asking.principal.id),
             claims: claims(asking.principal).cloned(),
             purpose: asking.purpose.cloned(),
+            reading: asking.reading,
         };
         let holds = |known: &&Arc<Decided>| {
             let request = &known.layer.request;
@@ -305,7 +318,7 @@ impl Directory {
             tenant: principal.tenant.to_string(),
             roles: roles.iter().map(ToString::to_string).collect(),
             attributes: Default::default(),
-            reading: standing(Action::Read),
+            reading: standing(asking.reading),
             writing: standing(Action::Write),
             time: asking.time,
             purpose: asking.purpose.map(ToString::to_string),

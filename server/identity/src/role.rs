@@ -18,17 +18,20 @@ pub enum Action {
     Admin,
     /// Read who tried to log in and who changed users, roles and keys.
     Audit,
+    /// Run private queries, which reveal only protected aggregates.
+    Private,
 }
 
 impl Action {
     /// All there are.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Read,
         Self::ReadPast,
         Self::Write,
         Self::Schema,
         Self::Admin,
         Self::Audit,
+        Self::Private,
     ];
 
     /// Its name in grants.
@@ -41,6 +44,7 @@ impl Action {
             Self::Schema => "schema",
             Self::Admin => "admin",
             Self::Audit => "audit",
+            Self::Private => "private",
         }
     }
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use retrograph_cypher::ast::{SchemaCommand, StatementBody};
 use retrograph_engine::plan::Access as Touches;
 use retrograph_engine::{
-    Authorizer, Refusal, RequiredPrivileges, Restriction, Rights, Shape, ViewRequest,
+    Authorizer, PRIVATE_QUERY, Refusal, RequiredPrivileges, Restriction, Rights, Shape, ViewRequest,
 };
 use retrograph_graph::clock::{Clock, MachineClock};
 
@@ -47,6 +47,15 @@ pub struct UserAuthorizer {
     has_relied_on_permit: AtomicBool,
 }
 
+/// The data that the private queries of a user may aggregate.
+#[derive(Clone, Debug, Default)]
+pub struct PrivateView {
+    /// What policies leave of the graph.
+    pub restriction: Restriction,
+    /// The names of those policies.
+    pub policies: Vec<Arc<str>>,
+}
+
 impl std::fmt::Debug for UserAuthorizer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("UserAuthorizer")
@@ -84,6 +93,84 @@ impl UserAuthorizer {
     fn on(&self, graph: &str) -> Self {
         Self::new(&self.principal, &self.directory, graph.into())
             .for_statements(None, self.purpose.clone())
+    }
+
+    /// The user as they are now.
+    ///
+    /// # Errors
+    /// The user is gone, has to change their password, or their credentials have ended.
+    pub fn principal(&self) -> Result<Principal, Refusal> {
+        match self.decide(&[Action::Read])? {
+            Decision::Allow | Decision::Deny { .. } => self.refreshed(&Context {
+                now: MachineClock.now(),
+            }),
+            refusal => refusal.into_result().map(|()| self.principal.clone()),
+        }
+    }
+
+    /// The names of the user's roles.
+    ///
+    /// # Errors
+    /// The system graph cannot be read.
+    pub fn roles(&self) -> Result<Vec<Arc<str>>, Refusal> {
+        if let Proof::Token {
+            roles: Some(roles), ..
+        } = &self.principal.proof
+        {
+            return Ok(roles.to_vec());
+        }
+        let snapshot = self.directory.snapshot().map_err(undecided)?;
+        let user = snapshot
+            .users
+            .get(&self.principal.name)
+            .filter(|user| user.id == self.principal.id);
+        Ok(user.map(|user| user.roles.clone()).unwrap_or_default())
+    }
+
+    /// The name of the graph that it decides about.
+    #[must_use]
+    pub fn graph(&self) -> &str {
+        &self.graph
+    }
+
+    /// What a private query may aggregate: what the user could read if the action `private` were `read`.
+    ///
+    /// # Errors
+    /// The user lacks that action, or it cannot be decided.
+    pub fn private_view(&self, group: u64) -> Result<PrivateView, Refusal> {
+        self.require(&[Action::Private])?;
+        let snapshot = self.directory.snapshot().map_err(undecided)?;
+        if snapshot.name_of(group).is_none() || self.group.is_some_and(|own| own != group) {
+            return Err(Refusal::Undecided(format!(
+                "graph `{}` is not there any more",
+                self.graph
+            )));
+        }
+        if !snapshot.has_policies(group) {
+            return Ok(PrivateView::default());
+        }
+        let asking = Asking {
+            reading: Action::Private,
+            ..self.asking(
+                group,
+                &Context {
+                    now: MachineClock.now(),
+                },
+            )
+        };
+        let decided = self.directory.decided(&snapshot, &asking)?;
+        Ok(match decided.is_concerned() {
+            true => PrivateView {
+                restriction: decided.restriction(false),
+                policies: decided.policy_names(),
+            },
+            false => PrivateView::default(),
+        })
+    }
+
+    fn has_private(&self) -> bool {
+        self.decide(&[Action::Private])
+            .is_ok_and(|decision| decision.is_allowed())
     }
 
     /// The user with the roles of now.
@@ -155,6 +242,7 @@ impl UserAuthorizer {
             principal: &self.principal,
             group,
             purpose: self.purpose.as_ref(),
+            reading: Action::Read,
             time: context.now,
         }
     }
@@ -179,6 +267,11 @@ impl UserAuthorizer {
         }
     }
 
+    /// Whether a user who may not read the graph can run statements on it that need only a login.
+    fn takes_logins(&self) -> bool {
+        &*self.graph == SYSTEM || self.has_private()
+    }
+
     fn decide_text(&self, text: &str) -> Result<(), Refusal> {
         let decision = self.decide(&[Action::Read])?;
         let shape = match &decision {
@@ -194,9 +287,10 @@ impl UserAuthorizer {
                 Ok(())
             }
             // What it calls or lists is decided on when it is known.
-            (Decision::Deny { .. }, Shape::Call(_)) if &*self.graph == SYSTEM => Ok(()),
-            (Decision::Deny { .. }, Shape::Other) if &*self.graph == SYSTEM && is_show(text) => {
-                Ok(())
+            (Decision::Deny { .. }, Shape::Call(_)) if self.takes_logins() => Ok(()),
+            (Decision::Deny { .. }, Shape::Other) if self.takes_logins() && is_show(text) => Ok(()),
+            (Decision::Deny { .. }, Shape::Private) => {
+                self.decide(&[Action::Private])?.into_result()
             }
             (Decision::Deny { .. }, Shape::Schema) => self.decide(&[Action::Schema])?.into_result(),
             _ => decision.into_result(),
@@ -204,6 +298,10 @@ impl UserAuthorizer {
     }
 
     fn decide_plan(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
+        // The engine allows this call only as a private statement was rewritten to it, which reads nothing else.
+        if required.only_call == Some(PRIVATE_QUERY) && required.access == Touches::Read {
+            return self.decide(&[Action::Private])?.into_result();
+        }
         let mut actions = match required.access {
             Touches::Read => vec![Action::Read],
             // What is written may hold what was read.
@@ -221,10 +319,13 @@ impl UserAuthorizer {
         let is_plain = actions == [Action::Read];
         let changes_password =
             required.needs_only_login && required.only_call == Some(CHANGE_PASSWORD);
-        let is_for_everybody = required.needs_only_login && &*self.graph == SYSTEM;
         match decision {
             Decision::MustChangePassword if is_plain && changes_password => Ok(()),
-            Decision::Deny { .. } if is_plain && is_for_everybody => Ok(()),
+            Decision::Deny { .. }
+                if is_plain && required.needs_only_login && self.takes_logins() =>
+            {
+                Ok(())
+            }
             decision => decision.into_result(),
         }
     }

@@ -6,7 +6,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use retrograph_budgets::Budgets;
 use retrograph_identity::DirectoryError;
+use retrograph_privacy::{BasicComposition, PrivateRewriter};
 use retrograph_server::Database;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
@@ -334,7 +336,7 @@ impl Server {
             database,
             access: options.access,
             workers: Workers::new(options.workers_max),
-            metrics: Metrics::new(),
+            metrics: Metrics::new(Budgets::new(BasicComposition)),
             turns: AdmissionController::new(&options.turns),
             traces,
             cluster: options.cluster,
@@ -345,6 +347,16 @@ impl Server {
         }
         for procedure in shared.cluster.iter().flat_map(members::procedures) {
             shared.database.engine().register_procedure(procedure);
+        }
+        if let Access::Users(authenticator) = &shared.access {
+            let engine = shared.database.engine();
+            for entry in retrograph_approvals::entries()
+                .into_iter()
+                .chain(shared.metrics.budgets.entries())
+            {
+                engine.register_procedure(entry.procedure(authenticator));
+            }
+            engine.register_rewriter(Arc::new(PrivateRewriter));
         }
         let bolt = match options.bolt {
             None => None,

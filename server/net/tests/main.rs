@@ -15,6 +15,7 @@ mod grpc;
 mod http;
 mod log;
 mod policies;
+mod privacy;
 mod query_api;
 mod rights;
 mod secrets;

@@ -13,7 +13,8 @@ const PASSWORD: &str = "correct horse";
 /// is either declared as a change or added here.
 #[rustfmt::skip]
 const READING: &[&str] = &[
-    "apiKey.list", "audit.changes", "audit.failedLogins", "backup.create", "backup.jobs", "graph.receiptKeys",
+    "apiKey.list", "approval.list", "flag.history", "flag.list", "privacy.budgets", "privacy.query", "privacy.releases",
+    "audit.changes", "audit.failedLogins", "backup.create", "backup.jobs", "graph.receiptKeys",
     "graph.changes", "graph.commitReceipt", "graph.commits",
     "graph.committed", "graph.compare", "graph.diff", "graph.explainChange", "graph.history", "graph.jobs", "graph.manifest",
     "graph.proveProperty", "graph.proveRow", "graph.receipt", "graph.receiptKey", "graph.receiptKeyNotes", "graph.receiptPolicies",

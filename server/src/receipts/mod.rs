@@ -25,6 +25,7 @@ mod releases;
 mod replay;
 mod rows;
 mod signing;
+mod spend;
 mod values;
 
 use std::sync::Arc;
@@ -35,7 +36,7 @@ use retrograph_engine::plan::corrected::SEMANTICS;
 use retrograph_engine::{Authorizer, ViewRequest};
 use retrograph_engine::{
     Engine, OpenTransaction, Parameters, QueryError, Repeats, RowSink, RunOptions, RuntimeError,
-    RuntimeKind, Summary,
+    RuntimeKind, SpendSlot, Summary,
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::clock::{Clock, MachineClock};
@@ -67,7 +68,8 @@ pub use policy::ReceiptPolicy;
 pub(crate) use procedures::register;
 pub use records::Recorder;
 pub use replay::{Difference, Replay, ReplayError, Verdict};
-pub use values::write as write_output;
+pub use spend::spend_of;
+pub use values::{read_parameters, write as write_output, write_parameters};
 
 /// Within how many seconds a promise is to be kept: enough for another leader to be elected.
 const PROMISED_SECONDS: i64 = 10;
@@ -272,7 +274,9 @@ impl Database {
         let is_drawn = stating.is_some_and(|stating| {
             stating.users.contains(&commit.actor) || rand::random::<f64>() < policy.share
         });
-        if !wants_receipt && !is_drawn {
+        // Private queries always have receipts, from which an auditor rebuilds the spending.
+        let slot = retrograph_cypher::is_private(text).then(SpendSlot::default);
+        if !wants_receipt && !is_drawn && slot.is_none() {
             let summary = scope.run(&self.engine, text, parameters, options, sink)?;
             return Ok((summary, None));
         }
@@ -283,16 +287,22 @@ impl Database {
                 return Err(ReceiptError::Locked(reason).of_query(None));
             }
         }
+        spend::check(parameters)?;
+        if slot.is_some() {
+            spend::check_size(text, parameters, commit.purpose.as_deref())?;
+        }
         let now = options.now.unwrap_or_else(|| MachineClock.now());
         let options = RunOptions {
             now: Some(now),
+            spend: slot.clone(),
             ..options.clone()
         };
         let (secret, horizon, none) = (Secret(rand::random()), graph.horizon(), Parameters::new());
+        let spent = || slot.as_ref().and_then(|slot| slot.get());
         let asked = |parameters| Asked {
             graph: Arc::clone(graph),
             text: text.to_owned(),
-            parameters: values::write_parameters(parameters),
+            parameters: spend::parameters_with(parameters, spent()),
             principal: Arc::clone(&commit.actor),
             purpose: commit.purpose.clone(),
             secret: secret.clone(),
@@ -300,6 +310,7 @@ impl Database {
         let mut rows = HashedRows::new(sink, &secret);
         let ran = scope.run(&self.engine, text, parameters, &options, &mut rows);
         let seen = rows.end();
+        let is_required = policy.is_required || spent().is_some();
         let summary = match ran {
             Ok(summary) => summary,
             Err(error) => {
@@ -310,7 +321,8 @@ impl Database {
                     Scope::Alone(_) => graph.latest(),
                     Scope::Within(transaction) => transaction.view(),
                 };
-                let Some(version) = seen.view.or_else(|| has_read.then(latest)) else {
+                let version = spent().map(|spend| spend.version).or(seen.view);
+                let Some(version) = version.or_else(|| has_read.then(latest)) else {
                     return Err(error);
                 };
                 let is_secret = Concealed::of(text).is_secret();
@@ -326,7 +338,7 @@ impl Database {
                     order: seen.order,
                     is_complete: false,
                 };
-                if policy.is_required && has_read {
+                if is_required && has_read {
                     self.state(answered).map_err(|error| error.of_query(None))?;
                 } else {
                     // The failure is what the caller is told.
@@ -334,6 +346,10 @@ impl Database {
                 }
                 return Err(error);
             }
+        };
+        let summary = Summary {
+            version: spent().map(|spend| spend.version).or(summary.version),
+            ..summary
         };
         let has_written = summary.counters.contains_updates();
         let version = match scope {
@@ -396,10 +412,23 @@ impl Database {
             order: seen.order,
             is_complete: seen.is_complete,
         };
+        let answered = match spent() {
+            None => answered,
+            // The answer is about the release, and a replay compares it with the stored one.
+            Some(spend) => Answered {
+                version: spend.version,
+                time: None,
+                valid_at: None,
+                policy_epoch: spend.policy_epoch,
+                plan: Plan::Deterministic,
+                pins: None,
+                ..answered
+            },
+        };
         let stated = match wanted {
             Wanted::Receipt => self.issue(answered).map(Some),
-            Wanted::Promise => self.promise(answered, policy.is_required).map(Some),
-            Wanted::Nothing if policy.is_required => self.state(answered).map(|_| None),
+            Wanted::Promise => self.promise(answered, is_required).map(Some),
+            Wanted::Nothing if is_required => self.state(answered).map(|_| None),
             Wanted::Nothing => self.keep(answered).map(|_| None),
         };
         let committed = matches!(scope, Scope::Alone(_) if has_written).then_some(version);

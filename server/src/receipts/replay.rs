@@ -173,6 +173,12 @@ impl Database {
             Err(ReplayError::Once) => return Ok(not_replayable),
             asking => asking?,
         };
+        if against.is_some() && asking.options.spend.is_some() {
+            let message = "the answer of a private query cannot be compared with another version; run the query on a later release";
+            return Err(
+                QueryError::from(retrograph_engine::RuntimeError::argument(message)).into(),
+            );
+        }
         let again = asking.fitting(
             |options| asking.answer(options, against.is_some()),
             |again| again.root,
@@ -323,6 +329,7 @@ impl<'a> Asking<'a> {
                 ..Origin::default()
             },
             is_anew: true,
+            spend: super::spend::replaying(statement, opening),
             drops_failing_rows: true,
             is_read_only: true,
             cancel: replayer.ending.cancel.clone(),

@@ -123,8 +123,9 @@ fn write_plain(value: &Value, out: &mut Writer) {
     }
 }
 
-/// The parameters of a query as an opening has them.
-pub(super) fn write_parameters(parameters: &Parameters) -> Vec<u8> {
+/// Encodes named values as an opening has the parameters of a query.
+#[must_use]
+pub fn write_parameters(parameters: &Parameters) -> Vec<u8> {
     let mut out = Writer::new();
     out.begin_map();
     for (name, value) in parameters {
@@ -135,7 +136,8 @@ pub(super) fn write_parameters(parameters: &Parameters) -> Vec<u8> {
 }
 
 /// Reads what [`write_parameters`] wrote; `None` if it is something else.
-pub(super) fn read_parameters(bytes: &[u8]) -> Option<Parameters> {
+#[must_use]
+pub fn read_parameters(bytes: &[u8]) -> Option<Parameters> {
     let item: Item = coset::cbor::from_reader(bytes).ok()?;
     let entries = item.into_map().ok()?;
     let entries = entries

@@ -5,6 +5,7 @@
 //! what the plan does and not on what the text looks like, before anything of it runs.
 
 use crate::base::restriction::{Restriction, ViewRequest};
+use std::any::Any;
 use std::fmt::Debug;
 
 use retrograph_cypher::ast::{
@@ -50,6 +51,8 @@ pub enum Shape {
     Schema,
     /// It calls the procedure of this name with constants and parameters, and does nothing else.
     Call(String),
+    /// It begins with `PRIVATE`.
+    Private,
     /// It cannot be read, so that it tells what is wrong before the graph is looked at.
     Unreadable,
     /// Anything else.
@@ -64,6 +67,7 @@ impl Shape {
             return Self::Unreadable;
         };
         match &statement.body {
+            _ if statement.private.is_some() => Self::Private,
             StatementBody::Schema(SchemaCommand::Show(_)) => Self::Other,
             StatementBody::Schema(_) => Self::Schema,
             // Their arguments are given, but for lists of them.
@@ -129,7 +133,7 @@ pub struct Rights {
 }
 
 /// Decides for one caller on one graph.
-pub trait Authorizer: Debug + Send + Sync {
+pub trait Authorizer: Any + Debug + Send + Sync {
     /// Whether a text may be compiled: errors in it are told with names that the graph has.
     ///
     /// # Errors

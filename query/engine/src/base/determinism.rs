@@ -4,6 +4,8 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use retrograph_graph::ids::Version;
 
+use super::private::SpendSlot;
+
 /// What a run was told beside its state, its parameters and the time of the statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Circumstances {
@@ -32,19 +34,34 @@ pub enum Source {
 
 /// The sources that a run has drawn on, on any of its threads.
 #[derive(Debug, Default)]
-pub struct Drawn(AtomicU8);
+pub struct Drawn {
+    sources: AtomicU8,
+    spend: Option<SpendSlot>,
+}
 
 impl Drawn {
+    /// For a run that may draw on a privacy budget, if it has a slot for the record.
+    pub(crate) fn new(spend: Option<SpendSlot>) -> Self {
+        let sources = AtomicU8::new(0);
+        Self { sources, spend }
+    }
+
+    /// Where the run records what it spends of a privacy budget. Without a slot it must spend nothing.
+    #[must_use]
+    pub const fn spend(&self) -> Option<&SpendSlot> {
+        self.spend.as_ref()
+    }
+
     pub(crate) fn note(&self, source: Source) {
         if !self.has(source) {
-            self.0.fetch_or(source as u8, Ordering::Relaxed);
+            self.sources.fetch_or(source as u8, Ordering::Relaxed);
         }
     }
 
     /// Whether it has drawn on a source.
     #[must_use]
     pub fn has(&self, source: Source) -> bool {
-        self.0.load(Ordering::Relaxed) & source as u8 != 0
+        self.sources.load(Ordering::Relaxed) & source as u8 != 0
     }
 
     /// Whether it has read the time of the statement or of the transaction.
@@ -56,7 +73,10 @@ impl Drawn {
 
 impl Clone for Drawn {
     fn clone(&self) -> Self {
-        Self(AtomicU8::new(self.0.load(Ordering::Relaxed)))
+        Self {
+            sources: AtomicU8::new(self.sources.load(Ordering::Relaxed)),
+            spend: self.spend.clone(),
+        }
     }
 }
 

@@ -14,6 +14,7 @@ pub mod host_info;
 pub mod needs;
 pub mod output;
 pub mod planner_statistics;
+pub(crate) mod private;
 pub(crate) mod restriction;
 pub(crate) mod schema_items;
 pub mod summary;

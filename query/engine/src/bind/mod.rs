@@ -166,6 +166,7 @@ fn compile_in(
         StatementBody::Schema(command) => binder.schema_command(command)?,
         StatementBody::Administration(statement) => binder.administration(statement)?,
     };
+    crate::base::private::check(statement, &binder.called, binder.given.is_some())?;
     let policy = statement.policy.as_deref();
     let policy = policy
         .map(|clause| binder.policy_clause(clause, access))

@@ -436,7 +436,7 @@ impl Engine {
             }),
             clause_us: OnceLock::new(),
             restriction: Mutex::default(),
-            drawn: Drawn::default(),
+            drawn: Drawn::new(options.spend.clone()),
             is_anew: options.is_anew,
         };
         told(graph, run.alone(graph, now, sink))
@@ -570,7 +570,7 @@ impl Engine {
             },
             clause_us: OnceLock::new(),
             restriction: Mutex::default(),
-            drawn: Drawn::default(),
+            drawn: Drawn::new(options.spend.clone()),
             is_anew: options.is_anew,
         };
         told(graph, run.within(transaction, graph, now, sink))

@@ -17,6 +17,7 @@ use crate::base::authorizer::Authorizer;
 use crate::base::error::QueryError;
 use crate::base::host_info::Origin;
 use crate::base::planner_statistics::Answers;
+use crate::base::private::SpendSlot;
 use crate::base::summary::Consistency;
 
 /// The parameters of a query by name, without the dollar sign.
@@ -128,6 +129,8 @@ pub struct RunOptions {
     pub listeners: Listeners,
     /// Notes when the statement did what; nothing is noted if absent.
     pub trace: Option<Arc<Trace>>,
+    /// Where a private query records its spend; such a query is refused if absent.
+    pub spend: Option<SpendSlot>,
 }
 
 impl RunOptions {

@@ -7,6 +7,7 @@
 mod keys;
 mod policies;
 mod privileges;
+mod records;
 mod roles;
 mod tenants;
 mod users;
@@ -29,6 +30,7 @@ use sha2::{Digest, Sha256};
 
 pub use keys::ApiKeyInfo;
 pub(crate) use privileges::{Privileges, command};
+pub use records::{Record, Records};
 pub use roles::RoleGrant;
 pub use tenants::TenantInfo;
 pub use users::{UserChanges, UserInfo};
@@ -37,7 +39,8 @@ use crate::failures::FailedLogins;
 use crate::restrictions::Compiled;
 use crate::snapshot::{self, Malformed, Snapshot, User};
 use crate::{
-    Action, Author, Context, EVERY_GRAPH, PasswordError, Principal, Proof, Resource, decide,
+    Action, Actions, Author, Context, EVERY_GRAPH, PasswordError, Principal, Proof, Resource,
+    decide,
 };
 
 /// The graph that holds it all.
@@ -345,6 +348,14 @@ impl Directory {
             .get(name)
             .and_then(|user| user.password.as_deref());
         Ok(hash.map(|hash| Sha256::digest(hash).into()))
+    }
+
+    /// Keeps releases from opening the database that could not read a grant of these actions.
+    fn require_format_of(&self, actions: Actions) -> Result<()> {
+        match actions.contains(Action::Private) {
+            true => Ok(self.database.require_policy_format()?),
+            false => Ok(()),
+        }
     }
 
     /// Records failed logins for auditors.

@@ -236,6 +236,14 @@ impl Directory {
         self.change_grants(actor, &[role], &[&*grant.graph], |_| grant.actions)
     }
 
+    /// Whether there is a role of a name, built in or not.
+    ///
+    /// # Errors
+    /// If the system graph cannot be read.
+    pub fn has_role(&self, name: &str) -> Result<bool> {
+        Ok(self.snapshot()?.has_role(name))
+    }
+
     /// Changes what roles allow on graphs, all or none of it: `changed` says what from now on, given what was
     /// allowed so far. The graphs need not be there yet.
     ///
@@ -266,6 +274,7 @@ impl Directory {
                     graph: graph.as_str().into(),
                     actions: changed(before),
                 };
+                self.require_format_of(grant.actions)?;
                 let allowed: Vec<&str> = grant.actions.iter().map(Action::name).collect();
                 activities.push(match allowed.is_empty() {
                     true => format!("let role `{role}` do nothing on graph `{graph}`"),

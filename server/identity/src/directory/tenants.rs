@@ -251,6 +251,7 @@ impl Directory {
         let snapshot = self.snapshot()?;
         known_tenant(&snapshot, tenant)?;
         known_graph(&snapshot, &grant.graph)?;
+        self.require_format_of(grant.actions)?;
         let actions: Vec<&str> = grant.actions.iter().map(Action::name).collect();
         let activity = format!(
             "let tenant `{tenant}` do on graph `{}`: {}",

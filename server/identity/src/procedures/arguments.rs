@@ -15,18 +15,30 @@ const MICROSECONDS_A_DAY: i64 = 86_400_000_000;
 const AUDITED: i64 = 1_000;
 
 /// The values that a procedure is called with.
-pub(super) struct Arguments<'a> {
+pub struct Arguments<'a> {
     pub(super) name: &'static str,
     pub(super) values: &'a [Value],
 }
 
 impl Arguments<'_> {
-    fn wrong(&self, place: usize, wanted: &str) -> QueryError {
+    /// An argument as it is; null if it is left out.
+    #[must_use]
+    pub fn value(&self, place: usize) -> &Value {
+        self.values.get(place).unwrap_or(&Value::Null)
+    }
+
+    /// The error for an argument that is not what is wanted.
+    #[must_use]
+    pub fn wrong(&self, place: usize, wanted: &str) -> QueryError {
         let message = format!("`{}`: argument {} is to be {wanted}", self.name, place + 1);
         RuntimeError::argument(message).into()
     }
 
-    pub(super) fn optional_text(&self, place: usize) -> Result<Option<String>, QueryError> {
+    /// A string, unless it is null or left out.
+    ///
+    /// # Errors
+    /// The argument has another type.
+    pub fn optional_text(&self, place: usize) -> Result<Option<String>, QueryError> {
         match self.values.get(place) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.to_string())),
@@ -34,7 +46,11 @@ impl Arguments<'_> {
         }
     }
 
-    pub(super) fn text(&self, place: usize) -> Result<String, QueryError> {
+    /// A string.
+    ///
+    /// # Errors
+    /// The argument has another type.
+    pub fn text(&self, place: usize) -> Result<String, QueryError> {
         self.optional_text(place)?
             .ok_or_else(|| self.wrong(place, "a string"))
     }
@@ -62,7 +78,11 @@ impl Arguments<'_> {
             .ok_or_else(|| self.wrong(place, "a string or a list of strings"))
     }
 
-    pub(super) fn optional_flag(&self, place: usize) -> Result<Option<bool>, QueryError> {
+    /// A boolean, unless it is null or left out.
+    ///
+    /// # Errors
+    /// The argument has another type.
+    pub fn optional_flag(&self, place: usize) -> Result<Option<bool>, QueryError> {
         match self.values.get(place) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::Bool(flag)) => Ok(Some(*flag)),
@@ -74,7 +94,11 @@ impl Arguments<'_> {
         Ok(self.optional_flag(place)?.unwrap_or(unless_given))
     }
 
-    pub(super) fn map(&self, place: usize) -> Result<&Map, QueryError> {
+    /// A map.
+    ///
+    /// # Errors
+    /// The argument has another type.
+    pub fn map(&self, place: usize) -> Result<&Map, QueryError> {
         match self.values.get(place) {
             Some(Value::Map(map)) => Ok(map),
             _ => Err(self.wrong(place, "a map")),
@@ -101,7 +125,7 @@ impl Arguments<'_> {
     }
 
     pub(super) fn actions(&self, place: usize) -> Result<Actions, QueryError> {
-        let wanted = "a list of actions: read, read-past, write, schema, admin, audit";
+        let wanted = "a list of actions: read, read-past, write, schema, admin, audit, private";
         let Some(Value::List(items)) = self.values.get(place) else {
             return Err(self.wrong(place, wanted));
         };
@@ -133,7 +157,10 @@ impl Arguments<'_> {
     }
 
     /// So many days from now.
-    pub(super) fn days(&self, place: usize) -> Result<Option<SystemTime>, QueryError> {
+    ///
+    /// # Errors
+    /// The argument is not a positive integer.
+    pub fn days(&self, place: usize) -> Result<Option<SystemTime>, QueryError> {
         match self.values.get(place) {
             None | Some(Value::Null) => Ok(None),
             Some(Value::Int(days)) if *days > 0 => {

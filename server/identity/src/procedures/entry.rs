@@ -1,5 +1,6 @@
 //! One procedure: whom it is for, what it takes, yields and does.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure};
@@ -8,30 +9,50 @@ use retrograph_engine::{Needs, QueryError, Refusal};
 use retrograph_graph::value::Value;
 
 use super::arguments::Arguments;
-use crate::{Authenticator, Author, Directory};
+use crate::{Authenticator, Author, Directory, UserAuthorizer};
 
 /// Rows of results.
-pub(super) type Rows = Vec<Vec<Value>>;
+pub type Rows = Vec<Vec<Value>>;
 
 type Body = dyn Fn(&Call<'_, '_>) -> Result<Rows, QueryError> + Send + Sync;
 
 /// A call that is allowed.
-pub(super) struct Call<'a, 'c> {
-    pub(super) authenticator: &'a Authenticator,
-    pub(super) directory: &'a Directory,
-    pub(super) context: &'a CallContext<'c>,
-    pub(super) arguments: Arguments<'a>,
+pub struct Call<'a, 'c> {
+    /// Recognises users.
+    pub authenticator: &'a Authenticator,
+    /// The users and their rights.
+    pub directory: &'a Directory,
+    /// What the engine tells of the statement.
+    pub context: &'a CallContext<'c>,
+    /// The arguments of the call.
+    pub arguments: Arguments<'a>,
 }
 
 impl Call<'_, '_> {
     /// Who is recorded with what is changed.
-    pub(super) fn actor(&self) -> Author {
+    pub fn actor(&self) -> Author {
         self.context.caller.into()
+    }
+
+    /// The user who calls, and the graph of the statement.
+    ///
+    /// # Errors
+    /// The statement is run by the owner of the process and not by a user.
+    pub fn user(&self) -> Result<&UserAuthorizer, Refusal> {
+        let authorizer = self.context.caller.authorizer.as_deref();
+        let user = authorizer.and_then(|authorizer| (authorizer as &dyn Any).downcast_ref());
+        user.ok_or_else(|| {
+            Refusal::Forbidden(format!(
+                "`{}` is for users who have logged in",
+                self.arguments.name
+            ))
+        })
     }
 }
 
-/// See the module.
-pub(super) struct Entry {
+/// The declaration of a procedure that works on the users of a server.
+#[must_use]
+pub struct Entry {
     name: &'static str,
     description: &'static str,
     needs: Needs,
@@ -42,7 +63,8 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    pub(super) fn new(needs: Needs, name: &'static str, description: &'static str) -> Self {
+    /// A procedure without parameters and results.
+    pub fn new(needs: Needs, name: &'static str, description: &'static str) -> Self {
         Self {
             name,
             description,
@@ -55,26 +77,26 @@ impl Entry {
     }
 
     /// With one more parameter.
-    pub(super) fn takes(mut self, name: &str, ty: Type) -> Self {
+    pub fn takes(mut self, name: &str, ty: Type) -> Self {
         self = self.may_take(name, ty);
         self.required = self.parameters.len();
         self
     }
 
     /// With one more parameter that may be left out.
-    pub(super) fn may_take(mut self, name: &str, ty: Type) -> Self {
+    pub fn may_take(mut self, name: &str, ty: Type) -> Self {
         self.parameters.push((name.to_owned(), ty));
         self
     }
 
     /// With one more result column.
-    pub(super) fn gives(mut self, name: &str, ty: Type) -> Self {
+    pub fn gives(mut self, name: &str, ty: Type) -> Self {
         self.results.push((name.to_owned(), ty));
         self
     }
 
     /// Finds the rows.
-    pub(super) fn rows(
+    pub fn rows(
         mut self,
         body: impl Fn(&Call<'_, '_>) -> Result<Rows, QueryError> + Send + Sync + 'static,
     ) -> Self {
@@ -83,7 +105,7 @@ impl Entry {
     }
 
     /// Does something and yields nothing.
-    pub(super) fn does(
+    pub fn does(
         self,
         body: impl Fn(&Call<'_, '_>) -> Result<(), QueryError> + Send + Sync + 'static,
     ) -> Self {
@@ -92,7 +114,7 @@ impl Entry {
 
     /// The procedure for the engine. The authenticator holds the database and so the engine, which must not hold it in
     /// turn: the data directory would never be closed.
-    pub(super) fn procedure(self, authenticator: &Arc<Authenticator>) -> Procedure {
+    pub fn procedure(self, authenticator: &Arc<Authenticator>) -> Procedure {
         let authenticator = Arc::downgrade(authenticator);
         let Self {
             name, needs, body, ..

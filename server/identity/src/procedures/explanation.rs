@@ -72,6 +72,7 @@ fn rows(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             SystemTime((call.context.now_us)()),
         );
         let asking = Asking {
+            reading: crate::Action::Read,
             principal,
             group,
             purpose: purpose.as_ref(),

@@ -47,7 +47,7 @@ pub(super) fn entries() -> Vec<Entry> {
         Entry::new(Needs::ADMINISTER,
             "role.grant",
             "Says what a role allows on a graph (`*`: every graph of the tenant), in place of what it allowed \
-             there: read, read-past, write, schema, admin, audit.",
+             there: read, read-past, write, schema, admin, audit, private.",
         )
         .takes("role", Type::String)
         .takes("graph", Type::String)

@@ -433,7 +433,9 @@ impl Worker {
         let names_state = keys.iter().any(|key| extra.metadata.contains_key(*key));
         let is_reading = extra.mode == Mode::Read || names_state;
         // Only who leads the graph can put a statement into its ledger at once.
-        let wants_receipt = extra::wanted(extra) == Wanted::Receipt;
+        // A private query is charged and stated there, too.
+        let is_private = matches!(command, Command::Run { run, .. } if retrograph_cypher::is_private(&run.query));
+        let wants_receipt = is_private || extra::wanted(extra) == Wanted::Receipt;
         let database = &self.shared.database;
         let is_stated = wants_receipt || database.requires_receipts(None);
         if is_reading && !is_stated && !database.has_moved_graphs() {

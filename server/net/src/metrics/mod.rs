@@ -10,12 +10,14 @@ mod members;
 mod requests;
 mod tenants;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
 pub use exposition::CONTENT_TYPE;
 use exposition::{Exposition, Kind};
 pub use requests::{End, Register, Requests};
+use retrograph_budgets::Budgets;
 use retrograph_server::{Database, GraphStatistics};
 pub use tenants::Tenants;
 
@@ -29,6 +31,8 @@ pub struct Metrics {
     pub requests: Register,
     /// Logins that failed.
     pub failed_logins: AtomicU64,
+    /// The privacy budgets, which count their alerts.
+    pub budgets: Arc<Budgets>,
     started: SystemTime,
 }
 
@@ -43,8 +47,9 @@ pub struct Open {
 
 impl Metrics {
     /// Nothing counted yet.
-    pub fn new() -> Self {
+    pub fn new(budgets: Arc<Budgets>) -> Self {
         Self {
+            budgets,
             requests: Register::default(),
             failed_logins: AtomicU64::new(0),
             started: SystemTime::now(),
@@ -63,6 +68,15 @@ impl Metrics {
         let mut out = Exposition::default();
         self.write_process(&mut out);
         self.requests.write(&mut out);
+        let help = "How often a privacy budget has reached this share, in per cent.";
+        let mut alerts = out.family(
+            "retrograph_privacy_budget_alerts_total",
+            Kind::Counter,
+            help,
+        );
+        for (level, count) in self.budgets.alerts() {
+            alerts.sample("", &[("level", &level.to_string())], count as f64);
+        }
         out.single(
             "retrograph_failed_logins_total",
             Kind::Counter,

@@ -127,6 +127,15 @@ pub(super) fn policies(procedures: &Procedures) -> Option<Listing> {
     })
 }
 
+/// `SHOW BUDGETS`, where there are users.
+pub(super) fn budgets(procedures: &Procedures) -> Option<Listing> {
+    Some(Listing {
+        procedure: Arc::clone(procedures.get("privacy.budgets")?),
+        shown: usize::MAX,
+        hidden: &[],
+    })
+}
+
 /// `SHOW [POPULATED] ROLES [WITH USERS]`.
 pub(super) fn roles(
     procedures: &Procedures,
@@ -341,6 +350,7 @@ fn statement(privilege: Privilege, graph: &str, role: &str, shown_as: Privileges
         options: Vec::new(),
         graph: None,
         policy: None,
+        private: None,
         body: StatementBody::Administration(Administration {
             command,
             span: Span::default(),

@@ -1,0 +1,50 @@
+//! Approvals by a second person, and flags of tenants. Both are records in the graph `system`:
+//!
+//! ```text
+//! (:Approval {id, kind, subject, details, tenant, role, reason, requester, requesterName, requested, expires,
+//!             state, approver, approverName, comment, decided, used})
+//! (:Flag {tenant, name, enabled, reason, until, userName, time})
+//! ```
+//!
+//! A feature that needs a second person [files](Request::file) a request of its own kind, and later [takes](take) the
+//! approval in the transaction that acts on it. Each step is a commit, so it has a commit receipt.
+
+mod approval;
+mod flags;
+mod procedures;
+
+use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_identity::{Arguments, Entry};
+
+pub use approval::{Request, take};
+
+/// The longest reason, in bytes.
+const REASON_BYTES_MAX: usize = 2_000;
+
+/// The procedures `approval.*` and `flag.*`.
+#[must_use]
+pub fn entries() -> Vec<Entry> {
+    procedures::entries()
+        .into_iter()
+        .chain(flags::entries())
+        .collect()
+}
+
+/// An argument that explains something to people.
+///
+/// # Errors
+/// It is no string, is blank, or is too long.
+pub fn reason(arguments: &Arguments<'_>, place: usize) -> Result<String, QueryError> {
+    let text = arguments.text(place)?;
+    match !text.trim().is_empty() && text.len() <= REASON_BYTES_MAX {
+        true => Ok(text),
+        false => Err(arguments.wrong(
+            place,
+            &format!("a text that is not blank, of at most {REASON_BYTES_MAX} bytes"),
+        )),
+    }
+}
+
+fn refused(message: impl Into<String>) -> QueryError {
+    RuntimeError::argument(message).into()
+}

@@ -1,0 +1,208 @@
+//! The limits that the owner of a graph sets for a tenant or an analyst.
+
+use std::sync::Arc;
+
+use retrograph_engine::types::Type;
+use retrograph_engine::{Needs, QueryError};
+use retrograph_graph::value::{Map, Value};
+use retrograph_identity::{Call, Entry, Record, Records};
+use retrograph_privacy::Cost;
+
+use crate::dataset::Dataset;
+use crate::period::PERIODS;
+use crate::{cost_of, refused, stored};
+
+/// The holder of the budget that each analyst has who has none of their own.
+pub(crate) const EVERY_ANALYST: &str = "*";
+
+const SETTINGS: [&str; 6] = ["epsilon", "delta", "k", "period", "coolingDays", "approver"];
+
+/// Whose spending a budget limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    Tenant,
+    Analyst,
+}
+
+impl Scope {
+    /// Its name, which is also the property of a spend that holds the holder.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Tenant => "tenant",
+            Self::Analyst => "analyst",
+        }
+    }
+}
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub(crate) struct Budget {
+    pub(crate) scope: Scope,
+    /// The name of the tenant, the id of the analyst, or [`EVERY_ANALYST`].
+    pub(crate) holder: Arc<str>,
+    /// The holder's name for people.
+    pub(crate) name: Arc<str>,
+    /// What may be spent in a period.
+    pub(crate) limit: Cost,
+    /// The least `K` of k-anonymous queries; none are allowed if absent.
+    pub(crate) k: Option<u64>,
+    pub(crate) period: Arc<str>,
+    /// For how long the account stays closed after it was used up, even if a new period begins.
+    pub(crate) cooling_days: i64,
+    /// The role that decides appeals.
+    pub(crate) approver: Arc<str>,
+}
+
+impl Budget {
+    /// All budgets of a dataset.
+    pub(crate) fn all(records: &Records<'_>, dataset: &Arc<str>) -> Result<Vec<Self>, QueryError> {
+        let text = "MATCH (b:PrivacyBudget {dataset: $dataset}) RETURN properties(b) ORDER BY b.scope DESC, b.name";
+        let budget = |record: Record| Self {
+            scope: if *record.text("scope") == *Scope::Tenant.name() {
+                Scope::Tenant
+            } else {
+                Scope::Analyst
+            },
+            holder: record.text("holder"),
+            name: record.text("name"),
+            limit: cost_of(&record),
+            k: Some(record.count("k")).filter(|k| *k > 0),
+            period: record.text("period"),
+            cooling_days: record.optional_int("coolingDays").unwrap_or(0),
+            approver: record.text("approver"),
+        };
+        Ok(records
+            .run(text, [("dataset", Value::String(Arc::clone(dataset)))])?
+            .into_iter()
+            .map(budget)
+            .collect())
+    }
+
+    pub(crate) fn of_tenant(all: &[Self], tenant: &str) -> Option<Self> {
+        all.iter()
+            .find(|budget| budget.scope == Scope::Tenant && *budget.holder == *tenant)
+            .cloned()
+    }
+
+    /// An analyst's own budget, or else their copy of the one for every analyst.
+    pub(crate) fn of_analyst(all: &[Self], id: &Arc<str>, name: &Arc<str>) -> Option<Self> {
+        let held_by = |holder: &str| {
+            all.iter()
+                .find(|budget| budget.scope == Scope::Analyst && *budget.holder == *holder)
+        };
+        Some(Self {
+            holder: Arc::clone(id),
+            name: Arc::clone(name),
+            ..held_by(id).or_else(|| held_by(EVERY_ANALYST))?.clone()
+        })
+    }
+}
+
+pub(crate) fn entry() -> Entry {
+    Entry::new(
+        Needs::ADMINISTER,
+        "privacy.setBudget",
+        "Sets the budget of a 'tenant' or an 'analyst' ('*' for each one) on a graph: epsilon, delta, k, period, coolingDays \
+         and approver. Null removes the budget. What was spent stays spent.",
+    )
+    .takes("graph", Type::String)
+    .takes("scope", Type::String)
+    .takes("name", Type::String)
+    .takes("settings", Type::Map)
+    .does(set)
+}
+
+fn set(call: &Call<'_, '_>) -> Result<(), QueryError> {
+    let dataset = Dataset::of(call.directory.database(), &call.arguments.text(0)?)?;
+    let (scope, name) = (call.arguments.text(1)?, call.arguments.text(2)?);
+    let holder = match scope.as_str() {
+        "tenant" => call
+            .directory
+            .tenants()?
+            .into_iter()
+            .map(|tenant| tenant.name)
+            .find(|known| **known == name),
+        "analyst" if name == EVERY_ANALYST => Some(EVERY_ANALYST.into()),
+        "analyst" => call
+            .directory
+            .users()?
+            .into_iter()
+            .find(|user| *user.name == name)
+            .map(|user| user.id),
+        _ => return Err(call.arguments.wrong(1, "'tenant' or 'analyst'")),
+    };
+    let holder = holder.ok_or_else(|| refused(format!("there is no {scope} `{name}`")))?;
+    let settings = match call.arguments.value(3) {
+        Value::Null => Value::Null,
+        _ => settings(call, &name, call.arguments.map(3)?)?,
+    };
+    let text = match settings.is_null() {
+        true => {
+            "MATCH (b:PrivacyBudget {dataset: $dataset, scope: $scope, holder: $holder}) DELETE b"
+        }
+        false => {
+            "MERGE (b:PrivacyBudget {dataset: $dataset, scope: $scope, holder: $holder}) SET b += $settings"
+        }
+    };
+    let activity = format!(
+        "set the privacy budget of {scope} `{name}` on graph `{}`",
+        dataset.name
+    );
+    let changed = call
+        .directory
+        .change_records(&call.actor(), &activity, |records| {
+            dataset.record(records)?;
+            let holder = ("holder", Value::String(Arc::clone(&holder)));
+            records.run(
+                text,
+                [
+                    dataset.parameter(),
+                    ("scope", scope.as_str().into()),
+                    holder,
+                    ("settings", settings.clone()),
+                ],
+            )
+        });
+    changed.map(drop)
+}
+
+/// The properties of a budget, with defaults for what is not given.
+fn settings(call: &Call<'_, '_>, name: &str, given: &Map) -> Result<Value, QueryError> {
+    if let Some(unknown) = given.keys().find(|key| !SETTINGS.contains(&&***key)) {
+        return Err(refused(format!(
+            "a budget has no setting `{unknown}`; it has {}",
+            SETTINGS.join(", ")
+        )));
+    }
+    let setting = |key: &str| given.get(key).unwrap_or(&Value::Null);
+    let wrong =
+        |key: &str, wanted: &str| Err(refused(format!("`{key}` of a budget must be {wanted}")));
+    let limit = Cost::of_budget(setting("epsilon"), setting("delta"))?;
+    let k = match setting("k") {
+        k @ (Value::Null | Value::Int(2..)) => k.clone(),
+        _ => return wrong("k", "an integer of at least 2"),
+    };
+    let period = match setting("period") {
+        Value::Null => "month".into(),
+        Value::String(period) if PERIODS.contains(&&**period) => Arc::clone(period),
+        _ => return wrong("period", &format!("one of {}", PERIODS.join(", "))),
+    };
+    let cooling = match setting("coolingDays") {
+        days @ (Value::Null | Value::Int(0..=36_500)) => days.clone(),
+        _ => return wrong("coolingDays", "an integer from 0 to 36500"),
+    };
+    let approver = match setting("approver") {
+        Value::Null => "admin".into(),
+        Value::String(role) if call.directory.has_role(role)? => Arc::clone(role),
+        _ => return wrong("approver", "the name of a role"),
+    };
+    Ok(Value::map([
+        ("name", name.into()),
+        ("epsilon", stored(limit.epsilon)),
+        ("delta", stored(limit.delta)),
+        ("k", k),
+        ("period", Value::String(period)),
+        ("coolingDays", cooling),
+        ("approver", Value::String(approver)),
+    ]))
+}

@@ -1,0 +1,270 @@
+//! Datasets and their releases.
+
+use std::sync::Arc;
+
+use retrograph_engine::types::Type;
+use retrograph_engine::{AsOf, Collected, Needs, Output, Parameters, QueryError, RunOptions};
+use retrograph_errors::chain;
+use retrograph_graph::Graph;
+use retrograph_graph::ids::Version;
+use retrograph_graph::value::Value;
+use retrograph_identity::{Call, Entry, Record, Records};
+use retrograph_privacy::Model;
+use retrograph_server::{Database, read_parameters, write_parameters};
+
+use crate::{refused, stored};
+
+/// A graph, as a member of its dataset.
+pub(crate) struct Dataset {
+    /// The id of the graph from which all forks and restored copies descend.
+    pub(crate) id: Arc<str>,
+    pub(crate) name: String,
+    pub(crate) graph: Arc<Graph>,
+}
+
+/// The incarnation of `system`. It changes when `system` is restored or recovered, which may lose spends.
+pub(crate) fn incarnation(database: &Database) -> u64 {
+    database
+        .system_graph()
+        .identity()
+        .map_or(1, |identity| identity.incarnation)
+}
+
+pub(crate) fn is_frozen(dataset: &Record, database: &Database) -> bool {
+    dataset.count("incarnation") != incarnation(database)
+}
+
+impl Dataset {
+    pub(crate) fn of(database: &Database, name: &str) -> Result<Self, QueryError> {
+        let graph = database
+            .graph(name)
+            .map_err(|error| refused(chain(&error)))?;
+        let origin = graph.turns().first().map(|turn| turn.parent.0);
+        let id = origin
+            .or_else(|| Some(graph.identity()?.graph))
+            .filter(|_| !Arc::ptr_eq(&graph, database.system_graph()));
+        let id =
+            id.ok_or_else(|| refused(format!("graph `{name}` cannot have a privacy model")))?;
+        Ok(Self {
+            id: hex::encode(id).into(),
+            name: name.to_owned(),
+            graph,
+        })
+    }
+
+    pub(crate) fn parameter(&self) -> (&'static str, Value) {
+        ("dataset", Value::String(Arc::clone(&self.id)))
+    }
+
+    /// Its record, which exists once a model was declared.
+    pub(crate) fn record(&self, records: &Records<'_>) -> Result<Record, QueryError> {
+        let found = records.run(
+            "MATCH (d:PrivacyDataset {id: $dataset}) RETURN properties(d)",
+            [self.parameter()],
+        )?;
+        let missing = || {
+            refused(format!(
+                "graph `{}` has no privacy model; its owner declares one with `privacy.declare`",
+                self.name
+            ))
+        };
+        found.into_iter().next().ok_or_else(missing)
+    }
+
+    /// The releases that this graph can read, the latest first. A fork has those from before it was made, and its own.
+    pub(crate) fn releases(&self, records: &Records<'_>) -> Result<Vec<Release>, QueryError> {
+        let text = "MATCH (r:PrivacyRelease {dataset: $dataset}) RETURN properties(r) ORDER BY r.number DESC";
+        let releases = records
+            .run(text, [self.parameter()])?
+            .into_iter()
+            .map(Release);
+        let is_here = |release: &Release| {
+            let version = release.version();
+            self.graph.read_at(version).is_ok()
+                && self.graph.version_time(version).ok() == release.0.time("versionTime")
+        };
+        Ok(releases.filter(is_here).collect())
+    }
+}
+
+/// A version that private queries may read, with the model that it was checked against.
+#[derive(Clone)]
+pub(crate) struct Release(pub(crate) Record);
+
+impl Release {
+    pub(crate) fn name(&self) -> Arc<str> {
+        self.0.text("name")
+    }
+
+    pub(crate) fn version(&self) -> Version {
+        Version(self.0.count("version"))
+    }
+
+    pub(crate) fn model(&self) -> Result<Model, QueryError> {
+        Ok(Model::new(&declaration(&self.0))?)
+    }
+}
+
+/// The model of a dataset or a release, as it was declared.
+pub(crate) fn declaration(record: &Record) -> Parameters {
+    record
+        .bytes("model")
+        .and_then(|bytes| read_parameters(&bytes))
+        .unwrap_or_default()
+}
+
+pub(crate) fn entries() -> Vec<Entry> {
+    let declare = Entry::new(
+        Needs::ADMINISTER,
+        "privacy.declare",
+        "Declares the privacy model of a graph for its future releases: unit, owns, public, rowsPerUnit, groupsPerUnit, bounds and keys.",
+    );
+    let release = Entry::new(
+        Needs::ADMINISTER,
+        "privacy.release",
+        "Opens a version of a graph, by default the latest, to private queries, after checking it against the model.",
+    );
+    let release = release
+        .takes("graph", Type::String)
+        .takes("name", Type::String)
+        .may_take("version", Type::Integer);
+    vec![
+        declare
+            .takes("graph", Type::String)
+            .takes("model", Type::Map)
+            .does(self::declare),
+        release
+            .gives("version", Type::Integer)
+            .rows(|call| Ok(vec![vec![stored(self::release(call)?.0)]])),
+    ]
+}
+
+fn declare(call: &Call<'_, '_>) -> Result<(), QueryError> {
+    let database = call.directory.database();
+    let dataset = Dataset::of(database, &call.arguments.text(0)?)?;
+    let fields = call
+        .arguments
+        .map(1)?
+        .iter()
+        .map(|(name, value)| (name.to_string(), value.clone()));
+    let fields = Parameters::from_iter(fields);
+    Model::new(&fields)?;
+    // With an earlier format, a restored `system` could not be told from the original.
+    database
+        .require_policy_format()
+        .map_err(|error| refused(chain(&error)))?;
+    let text = "MERGE (d:PrivacyDataset {id: $dataset}) ON CREATE SET d.incarnation = $incarnation, d.spends = 0 \
+                SET d.graph = $graph, d.model = $model";
+    let activity = format!("declare the privacy model of graph `{}`", dataset.name);
+    let declared = call
+        .directory
+        .change_records(&call.actor(), &activity, |records| {
+            let model = ("model", Value::Bytes(write_parameters(&fields).into()));
+            let incarnation = ("incarnation", stored(incarnation(database)));
+            records.run(
+                text,
+                [
+                    dataset.parameter(),
+                    ("graph", dataset.name.as_str().into()),
+                    model,
+                    incarnation,
+                ],
+            )
+        });
+    declared.map(drop)
+}
+
+fn release(call: &Call<'_, '_>) -> Result<Version, QueryError> {
+    let dataset = Dataset::of(call.directory.database(), &call.arguments.text(0)?)?;
+    let name = call.arguments.text(1)?;
+    if !(1..=63).contains(&name.len()) {
+        return Err(call.arguments.wrong(1, "a name of 1 to 63 bytes"));
+    }
+    let version = match *call.arguments.value(2) {
+        Value::Null => dataset.graph.latest(),
+        Value::Int(version @ 0..) => Version(version.cast_unsigned()),
+        _ => return Err(call.arguments.wrong(2, "the number of a version")),
+    };
+    let declared = dataset.record(&call.directory.records()?)?;
+    check(
+        call,
+        &dataset,
+        version,
+        &Model::new(&declaration(&declared))?,
+    )?;
+    let release = Value::map([
+        dataset.parameter(),
+        ("name", name.as_str().into()),
+        ("version", stored(version.0)),
+        (
+            "versionTime",
+            Value::Int(dataset.graph.version_time(version)?.0),
+        ),
+        ("model", declared.value("model")),
+    ]);
+    let activity = format!(
+        "release version {version} of graph `{}` as `{name}`",
+        dataset.name
+    );
+    call.directory
+        .change_records(&call.actor(), &activity, |records| {
+            let others = records.run(
+                "MATCH (r:PrivacyRelease {dataset: $dataset}) RETURN {name: r.name}",
+                [dataset.parameter()],
+            )?;
+            if others.iter().any(|other| *other.text("name") == name) {
+                return Err(refused(format!(
+                    "this graph, a fork of it or its source has a release `{name}` already"
+                )));
+            }
+            let parameters = [
+                ("release", release.clone()),
+                ("number", stored(others.len() as u64)),
+            ];
+            records.run(
+                "CREATE (r:PrivacyRelease) SET r = $release, r.number = $number",
+                parameters,
+            )
+        })?;
+    Ok(version)
+}
+
+/// Refuses a version that contradicts the model. The caller is an administrator, so the message may name a node.
+fn check(
+    call: &Call<'_, '_>,
+    dataset: &Dataset,
+    version: Version,
+    model: &Model,
+) -> Result<(), QueryError> {
+    let ending = (call.context.ending)();
+    let options = RunOptions {
+        as_of: Some(AsOf::Version(version)),
+        cancel: ending.cancel,
+        timeout: ending.timeout,
+        ..RunOptions::default()
+    };
+    dataset.graph.read_at(version)?;
+    for check in model.checks() {
+        let (engine, mut found) = (call.directory.database().engine(), Collected::default());
+        engine.run(
+            &dataset.graph,
+            &check.query,
+            &Parameters::new(),
+            &options,
+            &mut found,
+        )?;
+        if let Some(
+            [
+                Output::Value(Value::Int(count @ 1..)),
+                Output::Value(Value::String(example)),
+            ],
+        ) = found.rows.first().map(Vec::as_slice)
+        {
+            let problem = &check.problem;
+            return Err(refused(format!(
+                "version {version} does not fit the privacy model: {count} nodes {problem}, such as {example}"
+            )));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,173 @@
+//! Access to the graph `system` for features that keep their own records there.
+
+use std::sync::Arc;
+
+use retrograph_engine::{
+    Control, OpenTransaction, Parameters, QueryError, RowSink, RunOptions, RuntimeError, Views,
+};
+use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::value::{Map, Value};
+
+use super::Directory;
+use crate::Author;
+
+/// How often a transaction is tried that conflicts with the changes of graphs and members.
+const ATTEMPTS_MAX: usize = 10;
+
+/// A map that a statement has returned as its only column. A missing field reads as empty or zero.
+#[derive(Clone, Debug)]
+pub struct Record(Arc<Map>);
+
+impl Record {
+    /// A field, or null.
+    #[must_use]
+    pub fn value(&self, key: &str) -> Value {
+        self.0.get(key).cloned().unwrap_or_default()
+    }
+
+    /// A string.
+    #[must_use]
+    pub fn text(&self, key: &str) -> Arc<str> {
+        match self.value(key) {
+            Value::String(text) => text,
+            _ => "".into(),
+        }
+    }
+
+    /// An integer, if there is one.
+    #[must_use]
+    pub fn optional_int(&self, key: &str) -> Option<i64> {
+        match self.value(key) {
+            Value::Int(int) => Some(int),
+            _ => None,
+        }
+    }
+
+    /// An integer that is not negative.
+    #[must_use]
+    pub fn count(&self, key: &str) -> u64 {
+        self.optional_int(key).unwrap_or(0).max(0).cast_unsigned()
+    }
+
+    /// An instant that is stored as microseconds since 1970.
+    #[must_use]
+    pub fn time(&self, key: &str) -> Option<SystemTime> {
+        self.optional_int(key).map(SystemTime)
+    }
+
+    /// The same as a datetime, or null.
+    #[must_use]
+    pub fn datetime(&self, key: &str) -> Value {
+        self.time(key)
+            .map_or(Value::Null, |time| Value::DateTime(time.datetime().into()))
+    }
+
+    /// A byte string, if there is one.
+    #[must_use]
+    pub fn bytes(&self, key: &str) -> Option<Arc<[u8]>> {
+        match self.value(key) {
+            Value::Bytes(bytes) => Some(bytes),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Default)]
+struct Collected(Vec<Record>);
+
+impl RowSink for Collected {
+    fn columns(&mut self, _: &[Arc<str>]) -> Result<(), QueryError> {
+        Ok(())
+    }
+
+    fn row(&mut self, row: &[Value], _: &Views) -> Result<Control, QueryError> {
+        if let [Value::Map(map)] = row {
+            self.0.push(Record(Arc::clone(map)));
+        }
+        Ok(Control::Continue)
+    }
+}
+
+/// A transaction on `system`.
+pub struct Records<'d> {
+    directory: &'d Directory,
+    transaction: OpenTransaction,
+}
+
+impl Records<'_> {
+    /// Runs a statement.
+    ///
+    /// # Errors
+    /// The statement fails.
+    pub fn run<const N: usize>(
+        &self,
+        text: &str,
+        parameters: [(&str, Value); N],
+    ) -> Result<Vec<Record>, QueryError> {
+        let parameters = Parameters::from(parameters.map(|(name, value)| (name.to_owned(), value)));
+        let (engine, mut found) = (self.directory.database.engine(), Collected::default());
+        engine.run_in(
+            &self.transaction,
+            text,
+            &parameters,
+            &RunOptions::default(),
+            &mut found,
+        )?;
+        Ok(found.0)
+    }
+}
+
+impl Directory {
+    fn begin(&self, options: RunOptions) -> Result<Records<'_>, QueryError> {
+        Ok(Records {
+            directory: self,
+            transaction: self.database.engine().begin(&self.system, options)?,
+        })
+    }
+
+    /// A read-only transaction that sees all that was acknowledged, as far as a majority can be reached.
+    ///
+    /// # Errors
+    /// The system graph cannot be read.
+    pub fn records(&self) -> Result<Records<'_>, QueryError> {
+        self.has_news()?;
+        self.begin(RunOptions {
+            is_read_only: true,
+            ..RunOptions::default()
+        })
+    }
+
+    /// Runs `work` in a serializable transaction, and commits it durably unless `work` fails. Returns the version, too.
+    ///
+    /// # Errors
+    /// This member does not lead `system`, `work` fails, or the commit does.
+    pub fn change_records<T>(
+        &self,
+        author: &Author,
+        activity: &str,
+        work: impl Fn(&Records<'_>) -> Result<T, QueryError>,
+    ) -> Result<(T, Version), QueryError> {
+        if !self.database.leads() {
+            let message = "this statement has to run on the member that leads the cluster: send it in write mode, \
+                on a graph that this leader holds";
+            return Err(RuntimeError::argument(message).into());
+        }
+        let _changing = self.changing.lock();
+        let mut attempts = 1;
+        loop {
+            let records = self.begin(RunOptions {
+                commit: author.clone().commit(activity),
+                ..RunOptions::default()
+            })?;
+            let result = work(&records)?;
+            match records.transaction.commit() {
+                Err(QueryError::Commit(error))
+                    if error.is_write_conflict() && attempts < ATTEMPTS_MAX =>
+                {
+                    attempts += 1
+                }
+                committed => return Ok((result, committed?.version)),
+            }
+        }
+    }
+}
