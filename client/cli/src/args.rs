@@ -1,5 +1,6 @@
 //! The command line: subcommands, options and their help.
 
+mod approval;
 mod backup;
 mod console;
 mod import;
@@ -12,6 +13,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub use self::console::ConsoleArguments;
+pub use approval::{ApprovalAction, DecisionArguments, FlagAction, ListingArguments, Switch};
 pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
@@ -166,6 +168,16 @@ pub enum Command {
     Cluster {
         #[command(subcommand)]
         action: ClusterAction,
+    },
+    /// List, approve and refuse requests that need a second person
+    Approval {
+        #[command(subcommand)]
+        action: ApprovalAction,
+    },
+    /// Switch the flags of tenants on and off, and list them
+    Flag {
+        #[command(subcommand)]
+        action: FlagAction,
     },
     /// Let users in again who have lost their password
     User {
@@ -487,6 +499,9 @@ pub struct QueryArguments {
     /// Print CSV with an apostrophe before texts that a spreadsheet would take for formulas, such as =1+1
     #[arg(long)]
     pub spreadsheet: bool,
+    /// Why the query is run, such as a case number; receipts record it, and policies can read it
+    #[arg(long, value_name = "TEXT")]
+    pub purpose: Option<String>,
     /// Give up after a time such as 500ms, 10s or 2m
     #[arg(long, value_name = "TIME", value_parser = retrograph_config::parse_duration)]
     pub timeout: Option<Duration>,

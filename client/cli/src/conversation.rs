@@ -42,6 +42,9 @@ pub trait Conversation {
     /// How long a query may run.
     fn set_timeout(&mut self, timeout: Option<Duration>);
 
+    /// Why the queries are run, for receipts and policies.
+    fn set_purpose(&mut self, purpose: Option<&str>);
+
     /// Has the answers of queries stated in the ledger, or no more.
     fn ask_for(&mut self, wanted: Wanted);
 

@@ -21,7 +21,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
             "verify", "replay", "receipts", "audit", "disclose", "manifest", "key", "witness",
         ],
     ),
-    ("Access", &["policy"]),
+    ("Access", &["policy", "approval", "flag"]),
     ("Backups", &["backup", "restore"]),
     ("Operating a server", &["config", "cluster", "job", "user"]),
 ];

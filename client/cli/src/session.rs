@@ -176,6 +176,10 @@ impl Conversation for Session {
         self.0.timeout = timeout;
     }
 
+    fn set_purpose(&mut self, purpose: Option<&str>) {
+        self.0.purpose = purpose.map(Into::into);
+    }
+
     fn ask_for(&mut self, wanted: Wanted) {
         self.0.wanted = wanted;
     }

@@ -322,7 +322,14 @@ pub struct PeriodArguments {
 )]
 pub struct AuditArguments {
     /// The graph
-    pub graph: String,
+    #[arg(required_unless_present = "pack")]
+    pub graph: Option<String>,
+    /// Rebuild the spending of privacy budgets from a folder that --export has written, without a server
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["graph", "from", "to", "month", "user", "tenant", "purpose", "export"])]
+    pub pack: Option<PathBuf>,
+    /// The public key that the receipts of the pack must be signed with [default: signing.pub of the pack]
+    #[arg(long, value_name = "FILE", requires = "pack")]
+    pub log_key: Option<PathBuf>,
     #[command(flatten)]
     pub period: PeriodArguments,
     /// Answers given in a month, such as 2026-01, by UTC

@@ -134,6 +134,8 @@ fn fetch(session: &mut dyn Conversation, id: Value) -> Result<Option<Proof>, Fai
 pub fn audit(place: &Place, arguments: AuditArguments) -> Result<(), Failure> {
     let AuditArguments {
         graph,
+        pack,
+        log_key,
         period,
         month,
         user,
@@ -143,6 +145,10 @@ pub fn audit(place: &Place, arguments: AuditArguments) -> Result<(), Failure> {
         output,
         server: _,
     } = arguments;
+    if let Some(pack) = pack {
+        return super::spending::report(&pack, log_key.as_deref(), output);
+    }
+    let graph = graph.unwrap_or_default();
     let bounds = match &month {
         Some([from, to]) => format!("{}, {}", from.text(), to.text()),
         None => bounds([&period.from, &period.to]),

@@ -91,6 +91,7 @@ fn prepare(session: &mut dyn Conversation, arguments: &QueryArguments) -> Result
     }
     session.travel(arguments.moment.moment())?;
     session.set_timeout(arguments.timeout);
+    session.set_purpose(arguments.purpose.as_deref());
     if let Some(path) = &arguments.params {
         *session.parameters_mut() = crate::parameters::read_file(path)?;
     }

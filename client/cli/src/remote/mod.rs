@@ -142,6 +142,7 @@ pub struct Remote {
     moment: Moment,
     parameters: Parameters,
     timeout: Option<Duration>,
+    purpose: String,
     wanted: Wanted,
 }
 
@@ -155,6 +156,7 @@ impl Remote {
             moment: Moment::Now,
             parameters: Parameters::new(),
             timeout: None,
+            purpose: String::new(),
             wanted: Wanted::Nothing,
         })
     }
@@ -191,7 +193,9 @@ impl Remote {
                 let query = self.graph()?.query(text).params(parameters);
                 let query = query.at(instant(self.moment));
                 let query = query.receipt(self.wanted == Wanted::Receipt);
-                let query = query.promise(self.wanted == Wanted::Promise);
+                let query = query
+                    .promise(self.wanted == Wanted::Promise)
+                    .purpose(&self.purpose);
                 Asked::Query(Box::new(match self.timeout {
                     Some(timeout) => query.timeout(timeout),
                     None => query,
@@ -224,6 +228,24 @@ impl Remote {
             ran.time = started.elapsed();
             ran
         }))
+    }
+
+    /// The first row of a statement, or nothing. Errors call the statement by `name`.
+    pub fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure> {
+        let mut first = Vec::new();
+        let row = |row: Vec<retrograph_client::Value>| {
+            first = row;
+            Ok(false)
+        };
+        self.run_to(text, |_| {}, row)?
+            .map_err(|stopped| match stopped {
+                Stopped::Failed(error) => {
+                    failures::in_place(&error, text, Origin { script: text, name })
+                }
+                Stopped::Interrupted => stopped.into(),
+            })?;
+        let values: Result<_, _> = first.into_iter().map(values::received).collect();
+        values.map_err(|error| failure(&error))
     }
 }
 
@@ -263,8 +285,11 @@ impl Conversation for Remote {
     fn use_graph(&mut self, name: &str) -> Result<(), Failure> {
         self.refuse_in_transaction("change the graph")?;
         let graph = self.connection.client().graph(name);
-        // This fails if the graph is not there. An explained query reads nothing, so it leaves no receipt.
-        let probe = graph.query("EXPLAIN RETURN 1").read_only().fetch_all();
+        // This fails if the graph is not there. It needs no right to read, and an explained query leaves no receipt.
+        let probe = graph
+            .query("EXPLAIN CALL db.ping()")
+            .read_only()
+            .fetch_all();
         // `system` is always there, and some of its statements are for users who may not read it.
         let found = (name != "system").then(|| self.connection.wait(probe));
         match found.transpose() {
@@ -302,6 +327,10 @@ impl Conversation for Remote {
         self.timeout = timeout;
     }
 
+    fn set_purpose(&mut self, purpose: Option<&str>) {
+        purpose.unwrap_or_default().clone_into(&mut self.purpose);
+    }
+
     fn ask_for(&mut self, wanted: Wanted) {
         self.wanted = wanted;
     }
@@ -331,23 +360,10 @@ impl Conversation for Remote {
     }
 
     fn evaluate(&self, expression: &str) -> Result<Value, Failure> {
-        let mut value = None;
-        let text = format!("RETURN {expression} AS value");
-        let origin = Origin {
-            script: &text,
-            name: "parameter",
-        };
-        let row = |row: Vec<retrograph_client::Value>| {
-            value = row.into_iter().next();
-            Ok(false)
-        };
-        let result = self.run_to(&text, |_| {}, row)?;
-        result.map_err(|stopped| match stopped {
-            Stopped::Failed(error) => failures::in_place(&error, &text, origin),
-            Stopped::Interrupted => stopped.into(),
-        })?;
-        let value = value.map(values::received).transpose();
-        parameter(value.map_err(|error| failure(&error))?)
+        // `RETURN` alone needs the right to read, which a user of private queries lacks.
+        let statement = format!("CALL db.ping() YIELD success RETURN {expression} AS value");
+        let row = self.first_row(&statement, "parameter")?;
+        parameter(row.into_iter().next())
     }
 
     fn is_in_transaction(&self) -> bool {

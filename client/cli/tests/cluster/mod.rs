@@ -6,6 +6,7 @@ mod history;
 mod imports;
 mod outcomes;
 mod policies;
+mod privacy;
 mod query_api;
 mod reads;
 mod receipts;
