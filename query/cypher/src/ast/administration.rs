@@ -213,11 +213,13 @@ pub enum Privilege {
     Admin,
     /// `AUDIT`: who tried to log in, and who changed users and roles.
     Audit,
+    /// `PRIVATE`: private queries.
+    Private,
 }
 
 impl Privilege {
     /// Every privilege.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Read,
         Self::ReadPast,
         Self::Write,
@@ -225,6 +227,7 @@ impl Privilege {
         Self::Schema,
         Self::Admin,
         Self::Audit,
+        Self::Private,
     ];
 
     /// The same as a privilege on elements, if it is about them.
@@ -234,7 +237,7 @@ impl Privilege {
             Self::Read => Some(ElementAction::Match),
             Self::Write => Some(ElementAction::Write),
             Self::ReadAndWrite => Some(ElementAction::All),
-            Self::ReadPast | Self::Schema | Self::Admin | Self::Audit => None,
+            Self::ReadPast | Self::Schema | Self::Admin | Self::Audit | Self::Private => None,
         }
     }
 
@@ -249,6 +252,7 @@ impl Privilege {
             Self::Schema => "SCHEMA",
             Self::Admin => "ADMIN",
             Self::Audit => "AUDIT",
+            Self::Private => "PRIVATE",
         }
     }
 }

@@ -82,7 +82,7 @@ const REFUSED: [(&[&str], &str); 11] = [
 ];
 
 /// What may be granted, for suggestions.
-const PRIVILEGES: [&str; 12] = [
+const PRIVILEGES: [&str; 13] = [
     "TRAVERSE",
     "CREATE",
     "DELETE",
@@ -95,6 +95,7 @@ const PRIVILEGES: [&str; 12] = [
     "SCHEMA",
     "ADMIN",
     "AUDIT",
+    "PRIVATE",
 ];
 
 /// A privilege as read, before it is known on what.
@@ -259,6 +260,7 @@ impl Parser<'_> {
             "SCHEMA" | "ALL DATABASE PRIVILEGES" => Privilege::Schema,
             "ADMIN" => Privilege::Admin,
             "AUDIT" => Privilege::Audit,
+            "PRIVATE" => Privilege::Private,
             "ALL DBMS PRIVILEGES" => return Err(for_administrators(span)),
             "" => return Err(self.unexpected("a privilege such as `MATCH {*}` or `WRITE`")),
             _ => {
@@ -280,7 +282,7 @@ impl Parser<'_> {
                 return Err(match known {
                     Some((_, instead)) => error.help(*instead),
                     None => error
-                        .help("there are `TRAVERSE`, `READ {…}`, `MATCH {…}`, `CREATE`, `DELETE`, `SET PROPERTY {…}`, `RECLASSIFY`, `WRITE`, `ALL GRAPH PRIVILEGES`, `READ PAST`, `SCHEMA`, `ADMIN` and `AUDIT`")
+                        .help("there are `TRAVERSE`, `READ {…}`, `MATCH {…}`, `CREATE`, `DELETE`, `SET PROPERTY {…}`, `RECLASSIFY`, `WRITE`, `ALL GRAPH PRIVILEGES`, `READ PAST`, `SCHEMA`, `ADMIN`, `AUDIT` and `PRIVATE`")
                         .suggest(&said, PRIVILEGES),
                 });
             }

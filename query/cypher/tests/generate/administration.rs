@@ -142,7 +142,7 @@ fn assignment(g: &mut Generator<'_>) -> RoleAssignment {
 }
 
 fn grant(g: &mut Generator<'_>) -> PrivilegeGrant {
-    let privilege = Privilege::ALL[g.below(7)];
+    let privilege = Privilege::ALL[g.below(8)];
     PrivilegeGrant {
         privilege,
         graphs: match privilege {

@@ -59,6 +59,7 @@ pub(crate) const fn actions(privilege: Privilege) -> &'static [&'static str] {
         Privilege::Schema => &["schema"],
         Privilege::Admin => &["admin"],
         Privilege::Audit => &["audit"],
+        Privilege::Private => &["private"],
     }
 }
 

@@ -327,6 +327,7 @@ const fn described(privilege: Privilege) -> (&'static str, &'static str, &'stati
         Privilege::Schema => ("schema", "database", "database"),
         Privilege::Admin => ("admin", "database", "database"),
         Privilege::Audit => ("audit", "database", "database"),
+        Privilege::Private => ("private", "graph", "ELEMENT(*)"),
     }
 }
 
