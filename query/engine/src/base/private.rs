@@ -10,8 +10,6 @@ use retrograph_cypher::{Detail, Diagnostic};
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 
-use crate::functions::Procedure;
-
 /// The procedure that answers private queries.
 pub const PRIVATE_QUERY: &str = "privacy.query";
 
@@ -29,16 +27,13 @@ pub struct Spend {
 /// Where a private query records its spend. A replay fills it beforehand, and gets the stored answer.
 pub type SpendSlot = Arc<OnceLock<Spend>>;
 
-/// Refuses a private statement that was not rewritten, and any other that calls the procedure. `is_nested` is true for
+/// Refuses a private statement that was not rewritten, and any other in which the procedure `is_called`. `is_nested` is true for
 /// a query that another one runs, which no rewriter has seen.
 pub(crate) fn check(
     statement: &Statement,
-    called: &[Arc<Procedure>],
+    is_called: bool,
     is_nested: bool,
 ) -> Result<(), Diagnostic> {
-    let is_called = called
-        .iter()
-        .any(|procedure| procedure.name == PRIVATE_QUERY);
     let message = match (&statement.private, is_called) {
         (None, false) => return Ok(()),
         (None, true) => {

@@ -166,7 +166,9 @@ fn compile_in(
         StatementBody::Schema(command) => binder.schema_command(command)?,
         StatementBody::Administration(statement) => binder.administration(statement)?,
     };
-    crate::base::private::check(statement, &binder.called, binder.given.is_some())?;
+    let mut called = binder.called.iter();
+    let is_private = called.any(|procedure| procedure.name == crate::base::private::PRIVATE_QUERY);
+    crate::base::private::check(statement, is_private, binder.given.is_some())?;
     let policy = statement.policy.as_deref();
     let policy = policy
         .map(|clause| binder.policy_clause(clause, access))
