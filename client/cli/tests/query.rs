@@ -135,7 +135,7 @@ fn the_past_stays_readable() {
     );
     let past = read(&["--as-of", "1999-01-01"]).failure(1);
     assert!(
-        past.contains("1999-01-01 00:00:00Z") && past.contains("oldest"),
+        past.contains("1999-01-01T00:00Z") && past.contains("oldest"),
         "{past}"
     );
     let both = read(&["--as-of", "1999-01-01", "--as-of-version", "1"]).failure(2);

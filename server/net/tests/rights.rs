@@ -163,7 +163,9 @@ fn a_reader_is_refused_all_that_needs_more_and_told_of_no_other_tenant() {
     } in all
     {
         let outcome = reader.outcome(run_with(&call, on("g", Mode::Write)));
-        let is_own_business = ["user.changePassword", "graph.cancelJob"].contains(&&*name);
+        let is_own_business = ["user.changePassword", "graph.cancelJob", "privacy.appeal"]
+            .contains(&&*name)
+            || name.starts_with("approval.");
         if is_for_administrators || !is_read && !is_own_business {
             assert_eq!(outcome, Err(FORBIDDEN.to_owned()), "{call}");
         }

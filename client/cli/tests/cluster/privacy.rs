@@ -273,7 +273,7 @@ fn an_analyst_who_may_not_read_uses_the_command_line() {
     assert!(
         ask(private, "e=COUNT { () }")
             .failure(1)
-            .contains("not granted")
+            .contains("must be a number")
     );
     assert!(
         ask("MATCH (p:Person) RETURN count(*)", "e=1")

@@ -25,10 +25,13 @@ fn every_private_query_has_a_receipt_that_states_its_spend_and_replays() {
          CALL graph.replay(id) YIELD verdict \
          RETURN version, s.epsilon, s.repeat, s.analyst, s.tenant, s.release, size(s.policies), verdict ORDER BY answeredAt",
     );
-    root.is_refused(
+    let compared = root.text(
         "CALL graph.receipts() YIELD id, parameters WHERE parameters['retrograph.privacy'] IS NOT NULL \
-         CALL graph.replay(id, {against: 'now'}) YIELD verdict RETURN verdict",
-        "cannot be compared",
+         CALL graph.replay(id, {against: 'now'}) YIELD verdict, reason RETURN verdict + ': ' + reason",
+    );
+    assert!(
+        compared.starts_with("failed") && compared.contains("cannot be compared"),
+        "{compared}"
     );
     let expected = |epsilon: f64, is_repeat: bool| {
         vec![

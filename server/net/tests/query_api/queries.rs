@@ -68,10 +68,10 @@ fn the_past_valid_time_and_receipts_are_asked_for_in_metadata() {
         400,
         "2000-01-01",
     );
-    let earlier = count(QUERY, json!({"valid_at": "2019-01-01T00:00:00Z"}));
+    let earlier = count(QUERY, json!({"valid_at": "2021-01-01T00:00:00Z"}));
     assert_eq!(
         (rows(&earlier), &earlier.json()["validAt"]),
-        (json!([[1]]), &json!("2019-01-01T00:00Z"))
+        (json!([[1]]), &json!("2021-01-01T00:00Z"))
     );
     assert_eq!(rows(&count(QUERY, json!({}))), json!([[2]]));
 }
