@@ -108,6 +108,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "More than one login a second fails on {{ $labels.instance }}"
+      - alert: RetrographUnfairService
+        expr: avg_over_time(retrograph_fairness_gini[10m]) > 0.18
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Some tenants get less than their fair share of {{ $labels.instance }}"
       - alert: RetrographPrivacyBudget
         expr: increase(retrograph_privacy_budget_alerts_total[1h]) > 0
         labels: {severity: ticket}

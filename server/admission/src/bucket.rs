@@ -8,9 +8,6 @@ use std::time::Duration;
 use crate::moment::Moment;
 use crate::{Limits, Units};
 
-/// Seconds whose credits are saved if no burst is set.
-const BURST_SECONDS: u64 = 10;
-
 /// See the module. Balances are in thousandths of a unit.
 #[derive(Clone, Debug)]
 pub struct Bucket {
@@ -35,9 +32,7 @@ impl Bucket {
 
     fn terms(limits: &Limits) -> Option<(u64, i64)> {
         let per_second = limits.units_per_second?.max(1);
-        let burst = limits.units_burst;
-        let burst = burst.unwrap_or_else(|| per_second.saturating_mul(BURST_SECONDS));
-        Some((per_second, Units::whole(burst.max(1)).signed()))
+        Some((per_second, Units::whole(limits.burst()?.max(1)).signed()))
     }
 
     /// Takes over limits that may have changed; what was used stays used.
@@ -87,6 +82,11 @@ impl Bucket {
     /// Whether something might have started when it was last looked at.
     pub const fn had_credit(&self) -> bool {
         self.balance > 0
+    }
+
+    /// Whether less than a tenth of the burst was left. At its limit, a balance swings around zero.
+    pub const fn was_drained(&self) -> bool {
+        self.balance < self.burst / 10
     }
 
     /// Whether nothing is missing.

@@ -15,7 +15,7 @@ use crate::cancel::CancelToken;
 use crate::machine::machine_bytes;
 use crate::memory::Pool;
 use crate::scheduler::{Length, Rejected, Requester, Scheduler, Terms, TicketId};
-use crate::{Moment, Units, Usage};
+use crate::{Fairness, Load, Moment, Units, Usage};
 
 /// How a server admits queries.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -151,14 +151,16 @@ impl Admission {
         self.inside.lock().scheduler.load_of(tenant)
     }
 
-    /// How many queries run and wait, by tenant.
+    /// The load of each tenant.
     #[must_use]
-    pub fn loads(&self) -> Vec<(Arc<str>, u32, u32)> {
-        let inside = self.inside.lock();
-        let loads = inside.scheduler.loads();
-        loads
-            .map(|(name, running, waiting)| (Arc::clone(name), running, waiting))
-            .collect()
+    pub fn loads(&self) -> Vec<Load> {
+        self.inside.lock().scheduler.loads().collect()
+    }
+
+    /// How fairly the tenants were served lately.
+    #[must_use]
+    pub fn fairness(&self) -> Fairness {
+        self.inside.lock().scheduler.fairness(self.now()).clone()
     }
 
     /// The memory of all queries together.
@@ -319,7 +321,7 @@ impl Permit {
     pub fn resume(&self, wait: &Wait<'_>) -> Result<(), Rejected> {
         let now = self.admission.now();
         let mut inside = self.admission.inside.lock();
-        inside.scheduler.resume(self.id);
+        inside.scheduler.resume(self.id, now);
         if self.admission.hand_out(&mut inside, now).contains(&self.id) {
             return Ok(());
         }

@@ -5,6 +5,9 @@ use std::time::Duration;
 /// The largest share.
 const WEIGHT_MAX: i64 = 1_000;
 
+/// Seconds whose credits are saved if no burst is set.
+const BURST_SECONDS: u64 = 10;
+
 /// What a tenant or a user may take. What is absent is not limited here; both limits of a tenant and of its
 /// user hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,6 +83,13 @@ impl Limits {
         "unitsPerSecond",
         "unitsBurst",
     ];
+
+    /// How many request units may be saved up, if their rate is limited.
+    #[must_use]
+    pub fn burst(&self) -> Option<u64> {
+        let default = self.units_per_second?.saturating_mul(BURST_SECONDS);
+        Some(self.units_burst.unwrap_or(default))
+    }
 
     /// The limits as numbers, in the order of [`Self::NAMES`].
     #[must_use]

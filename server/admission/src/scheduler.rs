@@ -17,6 +17,7 @@ use foldhash::HashMap;
 
 use crate::bucket::Bucket;
 use crate::fair::Ring;
+use crate::fairness::{Fairness, Meter};
 use crate::{Limits, Moment, Units};
 
 /// The least and the most time after which it is said that trying again makes sense.
@@ -176,6 +177,21 @@ impl Rejected {
     }
 }
 
+/// What a tenant has asked of the scheduler.
+#[derive(Clone, Debug, Default)]
+pub struct Load {
+    /// The tenant whose quota was used.
+    pub tenant: Arc<str>,
+    /// How many of its queries run.
+    pub running: u32,
+    /// How many of its queries wait.
+    pub waiting: u32,
+    /// The cost of all its queries so far. One that never ran counts with the tenant's usual cost.
+    pub demand: Units,
+    /// How long its queries have waited so far.
+    pub waited: Duration,
+}
+
 /// The number of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct TicketId(u64);
@@ -195,7 +211,7 @@ struct Ticket {
     stage: Stage,
     /// What tenant and user were charged when it started; nothing before.
     charged: Option<(i64, i64)>,
-    /// When it began to run, at first or again.
+    /// When it last began to run or to wait.
     since: Moment,
     ran: Duration,
 }
@@ -218,6 +234,8 @@ struct Tenant {
     side: Side,
     users: HashMap<Arc<str>, User>,
     ring: Ring<Arc<str>>,
+    demand: Units,
+    waited: Duration,
 }
 
 #[derive(Clone, Debug)]
@@ -286,6 +304,7 @@ pub struct Scheduler {
     next: u64,
     /// How long a query runs, by the latest ones.
     typical: Duration,
+    meter: Meter,
 }
 
 impl Scheduler {
@@ -303,6 +322,7 @@ impl Scheduler {
             waiting: 0,
             next: 0,
             typical: Duration::from_millis(1),
+            meter: Meter::default(),
         }
     }
 
@@ -319,10 +339,20 @@ impl Scheduler {
         side.map_or((0, 0), |side| (side.running, side.waiting))
     }
 
-    /// How many queries run and wait, by tenant.
-    pub fn loads(&self) -> impl Iterator<Item = (&Arc<str>, u32, u32)> {
-        let tenants = self.tenants.iter();
-        tenants.map(|(name, tenant)| (name, tenant.side.running, tenant.side.waiting))
+    /// The load of each tenant.
+    pub fn loads(&self) -> impl Iterator<Item = Load> {
+        self.tenants.iter().map(|(name, tenant)| Load {
+            tenant: Arc::clone(name),
+            running: tenant.side.running,
+            waiting: tenant.side.waiting,
+            demand: tenant.demand,
+            waited: tenant.waited,
+        })
+    }
+
+    /// How fairly the tenants were served in the last complete window.
+    pub fn fairness(&mut self, now: Moment) -> &Fairness {
+        self.meter.last(now)
     }
 
     /// A query is there. It may run once [`Self::dispatch`] names it.
@@ -335,6 +365,36 @@ impl Scheduler {
         length: Length,
         now: Moment,
     ) -> Result<TicketId, Rejected> {
+        self.admit(of, length, now)
+            .inspect_err(|_| self.count_demand(&of.quota, &of.user, None, now))
+    }
+
+    /// Counts a query that was served with so many units, or that never ran.
+    fn count_demand(&mut self, name: &Arc<str>, user: &str, served: Option<Units>, now: Moment) {
+        let Some(tenant) = self.tenants.get_mut(name) else {
+            return;
+        };
+        let demand = served.unwrap_or(Units(tenant.side.estimate.unsigned_abs()));
+        tenant.demand = tenant.demand + demand;
+        // What a tenant's or user's own limits turn away was not lost to another tenant.
+        let is_limited = |side: &Side| {
+            !side.may_run_one_more() || side.bucket.as_ref().is_some_and(Bucket::was_drained)
+        };
+        let is_own_doing = || {
+            is_limited(&tenant.side)
+                || tenant
+                    .users
+                    .get(user)
+                    .is_some_and(|user| is_limited(&user.side))
+        };
+        if served.is_some() || !is_own_doing() {
+            let weight = tenant.side.limits.weight;
+            self.meter
+                .record(name, weight, demand, served.unwrap_or_default(), now);
+        }
+    }
+
+    fn admit(&mut self, of: &Requester, length: Length, now: Moment) -> Result<TicketId, Rejected> {
         self.forget_idle(now);
         let tenant = self
             .tenants
@@ -343,6 +403,8 @@ impl Scheduler {
                 side: Side::new(&of.tenant_limits, now),
                 users: HashMap::default(),
                 ring: Ring::default(),
+                demand: Units::default(),
+                waited: Duration::ZERO,
             });
         tenant.side.follow(&of.tenant_limits, now);
         let user = tenant
@@ -425,18 +487,18 @@ impl Scheduler {
             },
         );
         if !starts {
-            self.queue(id);
+            self.queue(id, now);
         }
         Ok(id)
     }
 
     /// A query that paused wants to go on. It waits as a new one, but before those of its user, and is
     /// not rejected: it has begun.
-    pub fn resume(&mut self, id: TicketId) {
-        self.queue(id);
+    pub fn resume(&mut self, id: TicketId, now: Moment) {
+        self.queue(id, now);
     }
 
-    fn queue(&mut self, id: TicketId) {
+    fn queue(&mut self, id: TicketId, now: Moment) {
         let Some(ticket) = self
             .tickets
             .get_mut(&id)
@@ -445,6 +507,7 @@ impl Scheduler {
             return;
         };
         ticket.stage = Stage::Waiting;
+        ticket.since = now;
         let Some(tenant) = self.tenants.get_mut(&ticket.tenant) else {
             return;
         };
@@ -520,6 +583,7 @@ impl Scheduler {
         self.long += u32::from(length == Length::Long);
         let ticket = self.tickets.get_mut(&id)?;
         ticket.stage = Stage::Running;
+        tenant.waited += now.since(ticket.since);
         ticket.since = now;
         let (tenant_before, user_before) = ticket.charged.unwrap_or_default();
         ticket.charged = Some((
@@ -567,6 +631,7 @@ impl Scheduler {
             true => cost(ticket.ran),
             false => Units::default(),
         };
+        self.count_demand(&ticket.tenant, &ticket.user, has_run.then_some(units), now);
         let Some(tenant) = self.tenants.get_mut(&ticket.tenant) else {
             return units;
         };
@@ -575,6 +640,7 @@ impl Scheduler {
         if let Some(user) = tenant.users.get_mut(&ticket.user) {
             user.side.tickets -= 1;
             if is_waiting {
+                tenant.waited += now.since(ticket.since);
                 user.queue.retain(|(other, _)| *other != id);
                 user.side.waiting -= 1;
                 tenant.side.waiting -= 1;

@@ -278,7 +278,7 @@ fn a_pause_gives_the_slot_away_and_comes_back_before_those_who_have_not_begun() 
     assert_eq!(scheduler.dispatch(Moment(0)), [ids[0]]);
     scheduler.pause(ids[0], Moment(5));
     assert_eq!(scheduler.dispatch(Moment(5)), [ids[1]]);
-    scheduler.resume(ids[0]);
+    scheduler.resume(ids[0], Moment(6));
     assert!(scheduler.dispatch(Moment(6)).is_empty());
     scheduler.finish(ids[1], |_| Units::whole(1), Moment(7));
     assert_eq!(scheduler.dispatch(Moment(7)), [ids[0]]);
@@ -331,7 +331,7 @@ proptest! {
                 }
                 3 if !paused.is_empty() => {
                     let id = paused.remove(pick % paused.len());
-                    scheduler.resume(id);
+                    scheduler.resume(id, now);
                     waiting.push(id);
                 }
                 3 if !waiting.is_empty() => {

@@ -208,7 +208,9 @@ fn write_queries(out: &mut Exposition, turns: &AdmissionController) {
         "Queries that failed as there was no memory left for them.",
         turns.starved.load(Ordering::Relaxed) as f64,
     );
-    turns.tenants.write(out, &admission.loads());
+    turns
+        .tenants
+        .write(out, &admission.loads(), &admission.fairness());
 }
 
 fn write_traces(out: &mut Exposition, traces: &Traces) {

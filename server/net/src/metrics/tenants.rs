@@ -1,4 +1,4 @@
-//! Queries by tenant: how many, how they ended, what they cost, how many run and wait.
+//! Queries by tenant: how many, how they ended, what they cost, how many run and wait, and how fairly they are served.
 //!
 //! Whoever makes tenants must not be able to make metrics without end: the first so many that run something
 //! are told by name, those after them all together, without a name.
@@ -8,15 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::RwLock;
-use retrograph_admission::Units;
+use retrograph_admission::{Fairness, Load, Units};
 
 use super::exposition::{Exposition, Kind};
 
 /// How many tenants are told by name.
 const NAMED_MAX: usize = 200;
-
-/// A tenant, and how many of its queries run and wait.
-type Load = (Arc<str>, u32, u32);
 
 /// What the queries of a tenant came to, since the server started.
 #[derive(Debug, Default)]
@@ -60,8 +57,8 @@ impl Tenants {
         }
     }
 
-    /// Writes what was counted; with it how many queries of each tenant run and wait.
-    pub fn write(&self, out: &mut Exposition, loads: &[Load]) {
+    /// Writes what was counted, and what the scheduler knows of each tenant.
+    pub fn write(&self, out: &mut Exposition, loads: &[Load], fairness: &Fairness) {
         let named = self.named.read();
         let mut all: Vec<(&str, &Tenant)> = named
             .iter()
@@ -96,29 +93,63 @@ impl Tenants {
             let units = Units(tenant.milliunits.load(Ordering::Relaxed));
             family.sample("", &[("tenant", name)], units.as_f64());
         }
-        let load_of = |name: &str, which: fn(&Load) -> u32| -> u64 {
-            let is_meant = |load: &&Load| match name {
-                "" => !named.contains_key(&load.0),
-                name => *load.0 == *name,
-            };
-            let loads = loads.iter().filter(is_meant);
-            loads.map(|load| u64::from(which(load))).sum()
-        };
-        let mut gauges = |metric, help, which| {
-            let mut family = out.family(metric, Kind::Gauge, help);
+        let mut of_loads = |metric, kind, help, which: fn(&Load) -> f64| {
+            let mut family = out.family(metric, kind, help);
             for (name, _) in &all {
-                family.sample("", &[("tenant", name)], load_of(name, which) as f64);
+                let is_meant = |load: &&Load| match *name {
+                    "" => !named.contains_key(&load.tenant),
+                    name => *load.tenant == *name,
+                };
+                let values = loads.iter().filter(is_meant).map(which);
+                family.sample(
+                    "",
+                    &[("tenant", name)],
+                    values.fold(0.0, |sum, value| sum + value),
+                );
             }
         };
-        gauges(
+        of_loads(
             "retrograph_tenant_running",
+            Kind::Gauge,
             "Queries of a tenant that run.",
-            |load| load.1,
+            |load| load.running.into(),
         );
-        gauges(
+        of_loads(
             "retrograph_tenant_waiting",
+            Kind::Gauge,
             "Queries of a tenant that wait for their turn.",
-            |load| load.2,
+            |load| load.waiting.into(),
+        );
+        of_loads(
+            "retrograph_tenant_demand_units_total",
+            Kind::Counter,
+            "Request units that a tenant has asked for, with an estimate for queries that never ran.",
+            |load| load.demand.as_f64(),
+        );
+        of_loads(
+            "retrograph_tenant_wait_seconds_total",
+            Kind::Counter,
+            "Time that the queries of a tenant have waited for their turn.",
+            |load| load.waited.as_secs_f64(),
+        );
+        let mut family = out.family(
+            "retrograph_tenant_service_ratio",
+            Kind::Gauge,
+            "Request units that a tenant got in the last ten seconds, divided by its fair share.",
+        );
+        for (name, _) in &all {
+            // A tenant without demand has lacked nothing.
+            family.sample(
+                "",
+                &[("tenant", name)],
+                fairness.ratio_of(name).unwrap_or(1.0),
+            );
+        }
+        out.single(
+            "retrograph_fairness_gini",
+            Kind::Gauge,
+            "The Gini coefficient of the service ratios of the tenants that had demand.",
+            fairness.gini(),
         );
     }
 }
@@ -127,9 +158,18 @@ impl Tenants {
 mod tests {
     use super::*;
 
-    fn told(tenants: &Tenants, loads: &[Load]) -> String {
+    fn told(tenants: &Tenants, loads: &[(Arc<str>, u32, u32)]) -> String {
         let mut out = Exposition::default();
-        tenants.write(&mut out, loads);
+        let loads = loads
+            .iter()
+            .cloned()
+            .map(|(tenant, running, waiting)| Load {
+                tenant,
+                running,
+                waiting,
+                ..Load::default()
+            });
+        tenants.write(&mut out, &Vec::from_iter(loads), &Fairness::default());
         out.finish()
     }
 
@@ -188,7 +228,9 @@ mod tests {
                 "retrograph_tenant_waiting{tenant=\"\"} 3",
             ],
         );
-        let lines = text.lines().filter(|line| line.contains("_units_total{"));
+        let lines = text
+            .lines()
+            .filter(|line| line.contains("_tenant_units_total{"));
         assert_eq!(lines.count(), NAMED_MAX + 1);
     }
 }
