@@ -8,6 +8,7 @@ mod job;
 mod key;
 mod policy;
 mod receipt;
+mod tenant;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -27,6 +28,7 @@ pub use receipt::{
     AuditArguments, DiscloseArguments, ManifestArguments, ManifestForm, ReceiptsAction,
     ReplayArguments, VerifyArguments, WitnessArguments,
 };
+pub use tenant::TenantAction;
 
 use crate::demo::Size;
 use crate::moment::Moment;
@@ -178,6 +180,11 @@ pub enum Command {
     Flag {
         #[command(subcommand)]
         action: FlagAction,
+    },
+    /// List tenants, and cap one in an emergency
+    Tenant {
+        #[command(subcommand)]
+        action: TenantAction,
     },
     /// Let users in again who have lost their password
     User {

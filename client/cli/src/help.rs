@@ -23,7 +23,10 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ),
     ("Access", &["policy", "approval", "flag"]),
     ("Backups", &["backup", "restore"]),
-    ("Operating a server", &["config", "cluster", "job", "user"]),
+    (
+        "Operating a server",
+        &["config", "cluster", "job", "tenant", "user"],
+    ),
 ];
 
 /// Reads the arguments of the process. If they are wrong or ask for help, it prints that and ends the process.
@@ -87,7 +90,7 @@ mod tests {
             .take_while(|line| *line != "Options:")
             .filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
         let mut listed: Vec<&str> = listed.collect();
-        assert_eq!(listed[..2], ["demo", "query"]);
+        assert_eq!(listed[..2], ["demo", "console"]);
         all.sort();
         listed.sort_unstable();
         assert_eq!(listed, all);

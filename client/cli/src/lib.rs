@@ -77,8 +77,9 @@ pub fn run() -> ExitCode {
         }
         Command::Key { action } => commands::key::run(&reachable, action),
         Command::Policy { action } => commands::policy::run(&reachable, action),
-        Command::Approval { action } => commands::approval::approval(&reachable, &action),
-        Command::Flag { action } => commands::approval::flag(&reachable, &action),
+        Command::Approval { action } => commands::system::approval::approval(&reachable, &action),
+        Command::Flag { action } => commands::system::approval::flag(&reachable, &action),
+        Command::Tenant { action } => commands::system::tenant::run(&reachable, &action),
         Command::Job { action } => commands::job::run(&reachable(action.server()), &action),
         Command::Witness(arguments) => commands::witness::witness(&arguments),
         Command::Import { source } => commands::import::run(&reachable(source.server()), source),

@@ -43,7 +43,7 @@ pub use authenticator::{Authenticator, Credentials, LoginError};
 pub use author::Author;
 pub use authorizer::{Context, Decision, Resource, decide};
 pub use directory::{
-    ApiKeyInfo, Directory, DirectoryError, Existing, Record, Records, RoleGrant, STALE_USERS,
+    ApiKeyInfo, Cap, Directory, DirectoryError, Existing, Record, Records, RoleGrant, STALE_USERS,
     TenantInfo, UserChanges, UserInfo,
 };
 pub use first_start::{

@@ -7,13 +7,14 @@ use std::sync::Arc;
 use parking_lot::RwLock;
 use retrograph_admission::Limits;
 use retrograph_engine::Output;
+use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_server::StoredPolicy;
 
 use crate::restrictions::Decisions;
 use crate::role::built_in;
-use crate::{Action, Actions, DEFAULT_TENANT, EVERY_GRAPH, Grant, Principal, Proof};
+use crate::{Action, Actions, Cap, DEFAULT_TENANT, EVERY_GRAPH, Grant, Principal, Proof};
 
 /// For so many sets of roles it is kept what they allow; for further ones it is found each time.
 const ROLE_SETS_MAX: usize = 1_024;
@@ -52,6 +53,8 @@ struct Tenant {
     grants: Arc<[Grant]>,
     /// The tenant whose quota it shares, in place of its own limits.
     quota_of: Option<Arc<str>>,
+    /// Its latest cap, which may have ended.
+    cap: Option<Cap>,
 }
 
 /// See the module.
@@ -102,6 +105,10 @@ pub(crate) const ATTRIBUTES: &str = "MATCH (u:User) UNWIND keys(u) AS key WITH u
 /// What is read of shared quotas, one row for each tenant that uses another's.
 pub(crate) const QUOTAS: &str =
     "MATCH (t:Tenant) WHERE t.quotaOf IS NOT NULL RETURN t.name, t.quotaOf";
+
+/// What is read of caps, one row for each.
+pub(crate) const CAPS: &str =
+    "MATCH (t:Tenant) WHERE t.capUntil IS NOT NULL RETURN t.name, t.capUnits, t.capUntil";
 
 /// What is read of the grants of tenants, one row for each.
 pub(crate) const TENANT_GRANTS: &str =
@@ -183,7 +190,7 @@ impl Snapshot {
             let tenant = Tenant {
                 limits: Arc::new(limits),
                 grants: grants.into(),
-                quota_of: None,
+                ..Tenant::default()
             };
             self.tenants.insert(name, tenant);
         }
@@ -220,6 +227,23 @@ impl Snapshot {
             self.tenants.entry(name).or_default().quota_of = Some(owner);
         }
         Ok(())
+    }
+
+    /// Takes over the caps of tenants.
+    pub(crate) fn read_caps(&mut self, caps: &[Vec<Output>]) -> Result<(), Malformed> {
+        for row in caps {
+            let (name, cap) = cap(row).ok_or(Malformed("the cap of a tenant"))?;
+            self.tenants.entry(name).or_default().cap = Some(cap);
+        }
+        Ok(())
+    }
+
+    /// The cap of a tenant, unless it has ended.
+    pub(crate) fn cap_of(&self, tenant: &str) -> Option<Cap> {
+        self.tenants
+            .get(tenant)?
+            .cap
+            .filter(|cap| MachineClock.now() < cap.until)
     }
 
     /// Whether the graph of a group has a policy or a privilege on elements.
@@ -506,6 +530,20 @@ fn attribute(row: &[Output]) -> Option<(Arc<str>, String, Value)> {
         text(key)?.strip_prefix(ATTRIBUTE)?.to_owned(),
         stored,
     ))
+}
+
+fn cap(row: &[Output]) -> Option<(Arc<str>, Cap)> {
+    let [name, units, until] = row else {
+        return None;
+    };
+    let (&Value::Int(units), &Value::Int(until)) = (value(units)?, value(until)?) else {
+        return None;
+    };
+    let cap = Cap {
+        units_per_second: units.try_into().ok()?,
+        until: SystemTime(until),
+    };
+    Some((text(name)?, cap))
 }
 
 fn limits(row: &[Output]) -> Option<(Arc<str>, Limits)> {

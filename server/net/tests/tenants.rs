@@ -335,6 +335,50 @@ fn limits_hold_for_tenants_and_users_from_the_next_statement_on() {
 }
 
 #[test]
+fn a_cap_holds_one_tenant_back_until_it_ends_or_is_lifted() {
+    let fixture = server(|options| options.turns.admission.wait_max = Duration::ZERO);
+    let [mut root, mut ana, mut gus] = ["root", "ana", "gus"].map(|user| logged_in(&fixture, user));
+    // It costs thousands of units, which the cap would take an hour to repay.
+    let costly = "UNWIND range(1, 1000000) AS x RETURN count(x)";
+    let caps = |root: &mut Client| {
+        let listed = "CALL tenant.list() YIELD name, cap WHERE cap.until > datetime() RETURN name";
+        names(&outcome(root, listed, on("system")).unwrap())
+    };
+    for ending in ["CALL tenant.uncap('acme')", "CALL tenant.cap('acme', 1, 1)"] {
+        administer(&mut root, "CALL tenant.cap('acme', 1, 3600)");
+        assert_eq!(caps(&mut root), ["acme"]);
+        outcome(&mut ana, costly, on("a")).unwrap();
+        assert!(
+            outcome(&mut ana, "RETURN 1", on("a"))
+                .unwrap_err()
+                .contains(BUSY)
+        );
+        outcome(&mut gus, "RETURN 1", on("b")).unwrap();
+        administer(&mut root, ending);
+        while !caps(&mut root).is_empty() {
+            std::thread::sleep(Duration::from_millis(50));
+        }
+        outcome(&mut ana, "RETURN 1", on("a")).unwrap();
+    }
+    administer(&mut root, "CALL tenant.shareQuota('acme', 'globex')");
+    for (arguments, reason) in [
+        ("'acme', 1, 60", "cap `globex`"),
+        ("'nobody', 1, 60", "nobody"),
+        ("'globex', 0, 60", "from 1 to"),
+        ("'globex', 1, -1", "a week"),
+        ("'globex', 1, 9223372036854775807", "a week"),
+    ] {
+        let refused = outcome(
+            &mut root,
+            &format!("CALL tenant.cap({arguments})"),
+            on("system"),
+        )
+        .unwrap_err();
+        assert!(refused.contains(reason), "{refused}");
+    }
+}
+
+#[test]
 fn heavy_queries_of_one_tenant_leave_memory_and_turns_for_light_ones_of_another() {
     let fixture = server(|options| {
         options.turns.admission.memory_bytes_max = 8 << 20;
@@ -444,10 +488,13 @@ fn metrics_tell_what_the_queries_of_each_tenant_come_to() {
     ] {
         assert_tells(&told, line);
     }
-    let name = "retrograph_tenant_units_total{tenant=\"acme\"} ";
-    let units = told.lines().find_map(|line| line.strip_prefix(name));
-    // One for each, and what they did.
-    assert!(units.unwrap().parse::<f64>().unwrap() >= 3.0, "{told}");
+    let [units, demand] = ["units", "demand_units"].map(|metric| {
+        let name = format!("retrograph_tenant_{metric}_total{{tenant=\"acme\"}} ");
+        let value = told.lines().find_map(|line| line.strip_prefix(&name));
+        value.unwrap().parse::<f64>().unwrap()
+    });
+    // One for each, and what they did. The rejected query counts as demand only.
+    assert!(units >= 3.0 && demand > units, "{told}");
     ana.reset_running();
     let mut all: Vec<&str> = told
         .lines()

@@ -1,5 +1,7 @@
 //! `retrograph receipts` and `retrograph audit`: which answers have receipts, and what they tell.
 
+mod spending;
+
 use std::fs;
 use std::path::Path;
 
@@ -146,7 +148,7 @@ pub fn audit(place: &Place, arguments: AuditArguments) -> Result<(), Failure> {
         server: _,
     } = arguments;
     if let Some(pack) = pack {
-        return super::spending::report(&pack, log_key.as_deref(), output);
+        return spending::report(&pack, log_key.as_deref(), output);
     }
     let graph = graph.unwrap_or_default();
     let bounds = match &month {

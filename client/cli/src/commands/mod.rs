@@ -1,6 +1,5 @@
 //! The subcommands, one module each.
 
-pub mod approval;
 pub mod audit;
 pub mod backup;
 pub mod cluster;
@@ -21,7 +20,7 @@ pub mod query;
 mod query_job;
 pub mod receipt;
 pub mod serve;
-pub mod spending;
+pub mod system;
 pub mod user;
 pub mod verify;
 mod verify_store;

@@ -132,3 +132,24 @@ fn a_removed_member_serves_nobody() {
             .contains("removed")
     );
 }
+
+#[test]
+fn the_command_line_caps_a_tenant_and_lifts_the_cap() {
+    let mut server = super::Member::new();
+    server.start();
+    let tenant = |arguments: &[&str]| server.retrograph.run(&[&["tenant"], arguments].concat());
+    let is_capped = || {
+        tenant(&["list", "--output", "csv"])
+            .success()
+            .contains("4321")
+    };
+    tenant(&["cap", "main", "--units", "4321", "--for", "30m"]).success();
+    assert!(is_capped());
+    assert!(
+        tenant(&["cap", "it's", "--units", "1", "--for", "1s"])
+            .failure(1)
+            .contains("it's")
+    );
+    tenant(&["uncap", "main"]).success();
+    assert!(!is_capped());
+}

@@ -4,6 +4,7 @@
 //! versions, and a change counts from the next request on, for those who are logged in as well. Changes are
 //! transactions on the system graph, made one after the other, and name who made them.
 
+mod caps;
 mod keys;
 mod policies;
 mod privileges;
@@ -28,6 +29,7 @@ use retrograph_server::StoredPolicy;
 use retrograph_server::{Database, DatabaseError};
 use sha2::{Digest, Sha256};
 
+pub use caps::Cap;
 pub use keys::ApiKeyInfo;
 pub(crate) use privileges::{Privileges, command};
 pub use records::{Record, Records};
@@ -143,6 +145,16 @@ pub enum DirectoryError {
         /// The tenant that uses the quota.
         tenant: Arc<str>,
         /// Whose it is.
+        owner: Arc<str>,
+    },
+    /// A cap would have no effect, because the tenant's own limits do not count.
+    #[error(
+        "the tenant `{tenant}` uses the quota of `{owner}`; cap `{owner}`, or limit single users with `user.setLimits`"
+    )]
+    CapWithoutQuota {
+        /// The tenant that was to be capped.
+        tenant: Arc<str>,
+        /// Whose quota it uses.
         owner: Arc<str>,
     },
     /// The new password is the old one.
@@ -285,6 +297,7 @@ impl Directory {
             &rows(snapshot::ATTRIBUTES)?,
             &rows(snapshot::QUOTAS)?,
         )?;
+        snapshot.read_caps(&rows(snapshot::CAPS)?)?;
         Ok(Arc::new(snapshot))
     }
 

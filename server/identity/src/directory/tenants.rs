@@ -6,7 +6,7 @@ use retrograph_admission::Limits;
 use retrograph_admission::Requester;
 use retrograph_graph::value::Value;
 
-use super::{Directory, DirectoryError, Result, check_name, known_user};
+use super::{Cap, Directory, DirectoryError, Result, check_name, known_user};
 use crate::snapshot::Snapshot;
 use crate::{Action, Author, DEFAULT_TENANT, EVERY_GRAPH, Grant, Principal};
 
@@ -19,6 +19,8 @@ pub struct TenantInfo {
     pub limits: Arc<Limits>,
     /// The tenant whose limits count instead, and are shared with it.
     pub quota_of: Option<Arc<str>>,
+    /// Its emergency limit, while that holds.
+    pub cap: Option<Cap>,
     /// The names of its users, sorted.
     pub users: Vec<Arc<str>>,
     /// The names of the graphs that it owns, sorted.
@@ -41,6 +43,7 @@ impl Directory {
                 name: Arc::clone(name),
                 limits: snapshot.limits_of_tenant(name),
                 quota_of: snapshot.quota_of(name).cloned(),
+                cap: snapshot.cap_of(name),
                 users: users.map(|user| Arc::clone(&user.name)).collect(),
                 graphs: snapshot.graphs_of(name),
                 grants: snapshot.grants_of_tenant(name),
@@ -58,11 +61,13 @@ impl Directory {
         let user = snapshot.users.get(&principal.name);
         let tenant = user.map_or(&principal.tenant, |user| &user.tenant);
         let quota = snapshot.quota_of(tenant).unwrap_or(tenant);
+        let limits = snapshot.limits_of_tenant(quota);
+        let capped = snapshot.cap_of(quota).map(|cap| cap.apply(&limits));
         Ok(Requester {
             tenant: Arc::clone(tenant),
             quota: Arc::clone(quota),
             user: Arc::clone(&principal.id),
-            tenant_limits: snapshot.limits_of_tenant(quota),
+            tenant_limits: capped.map_or(limits, Arc::new),
             user_limits: snapshot.limits_of_user(&principal.name),
         })
     }

@@ -3,12 +3,17 @@
 use std::sync::Arc;
 
 use retrograph_admission::Limits;
-use retrograph_engine::Needs;
 use retrograph_engine::types::Type;
+use retrograph_engine::{Needs, QueryError};
+use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 
 use super::entry::{Entry, texts};
-use crate::{Grant, TenantInfo};
+use crate::{Call, Cap, Grant, TenantInfo};
+
+const CAP_UNITS_MAX: i64 = 1_000_000_000;
+const CAP_SECONDS_MAX: i64 = 7 * 24 * 3_600;
 
 /// The procedures over tenants, and over what they and their users may take.
 pub(super) fn entries() -> Vec<Entry> {
@@ -38,6 +43,7 @@ pub(super) fn entries() -> Vec<Entry> {
         .gives("graphs", texts())
         .gives("grants", Type::List(Box::new(Type::Map)))
         .gives("quotaOf", Type::String)
+        .gives("cap", Type::Map)
         .rows(|call| {
             let tenants = call.directory.tenants()?;
             Ok(tenants.into_iter().map(row).collect())
@@ -67,7 +73,18 @@ pub(super) fn entries() -> Vec<Entry> {
             let limits = call.arguments.limits(1, limits)?;
             Ok(call.directory.limit_user(call.actor(), &name, &limits)?)
         }),
-                Entry::new(Needs::ADMINISTER,
+        Entry::new(Needs::ADMINISTER,
+            "tenant.cap",
+            "Limits the request units of a tenant for so many seconds, in place of an earlier cap. Its other limits stay.",
+        )
+        .takes("name", Type::String)
+        .takes("unitsPerSecond", Type::Integer)
+        .takes("seconds", Type::Integer)
+        .does(cap),
+        Entry::new(Needs::ADMINISTER, "tenant.uncap", "Ends the cap of a tenant early.")
+            .takes("name", Type::String)
+            .does(|call| Ok(call.directory.cap_tenant(call.actor(), &call.arguments.text(0)?, None)?)),
+        Entry::new(Needs::ADMINISTER,
             "tenant.shareQuota",
             "Has the users of a tenant count against the limits of the tenant `owner`, together with its users. With null, the \
              tenant's own limits count again.",
@@ -78,7 +95,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let (name, owner) = (call.arguments.text(0)?, call.arguments.optional_text(1)?);
             Ok(call.directory.share_quota(call.actor(), &name, owner.as_deref())?)
         }),
-Entry::new(Needs::ADMINISTER, "tenant.assignUser", "Moves a user to a tenant.")
+        Entry::new(Needs::ADMINISTER, "tenant.assignUser", "Moves a user to a tenant.")
             .takes("tenant", Type::String)
             .takes("user", Type::String)
             .does(|call| {
@@ -111,6 +128,26 @@ Entry::new(Needs::ADMINISTER, "tenant.assignUser", "Moves a user to a tenant.")
     ]
 }
 
+fn cap(call: &Call<'_, '_>) -> Result<(), QueryError> {
+    let arguments = &call.arguments;
+    let Value::Int(units @ 1..=CAP_UNITS_MAX) = *arguments.value(1) else {
+        return Err(arguments.wrong(1, &format!("from 1 to {CAP_UNITS_MAX}")));
+    };
+    let Value::Int(seconds @ 1..=CAP_SECONDS_MAX) = *arguments.value(2) else {
+        let wanted = format!(
+            "from 1 to {CAP_SECONDS_MAX}, which is a week; `tenant.setLimits` sets a lasting limit"
+        );
+        return Err(arguments.wrong(2, &wanted));
+    };
+    let cap = Cap {
+        units_per_second: units.cast_unsigned(),
+        until: SystemTime(MachineClock.now().0 + seconds * 1_000_000),
+    };
+    Ok(call
+        .directory
+        .cap_tenant(call.actor(), &arguments.text(0)?, Some(cap))?)
+}
+
 fn row(tenant: TenantInfo) -> Vec<Value> {
     let names = |names: Vec<Arc<str>>| Value::List(names.into_iter().map(Value::String).collect());
     let grants = tenant.grants.iter().map(|grant| {
@@ -127,6 +164,15 @@ fn row(tenant: TenantInfo) -> Vec<Value> {
         names(tenant.graphs),
         Value::List(grants.collect()),
         tenant.quota_of.map_or(Value::Null, Value::String),
+        tenant.cap.map_or(Value::Null, |cap| {
+            map([
+                (
+                    "unitsPerSecond",
+                    Value::Int(cap.units_per_second.cast_signed()),
+                ),
+                ("until", Value::DateTime(cap.until.datetime().into())),
+            ])
+        }),
     ]
 }
 

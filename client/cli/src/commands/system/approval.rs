@@ -2,23 +2,14 @@
 
 use retrograph_graph::value::Value;
 
-use super::query;
-use crate::args::{
-    ApprovalAction, DecisionArguments, FlagAction, ListingArguments, QueryArguments,
-    ServerArguments, Switch,
-};
+use super::{Locate, SYSTEM, change, list, served};
+use crate::args::{ApprovalAction, DecisionArguments, FlagAction, Switch};
 use crate::conversation::Conversation as _;
 use crate::evidence::write_file;
-use crate::failure::{Failure, Kind};
+use crate::failure::Failure;
 use crate::past::{Point, literal};
-use crate::remote::login::Server;
-use crate::remote::{Place, Remote};
+use crate::remote::Remote;
 use crate::terminal;
-
-const SYSTEM: &str = "system";
-
-/// Tells where a server is.
-type Locate<'l> = &'l dyn Fn(&ServerArguments) -> Place;
 
 /// `retrograph approval …`
 pub fn approval(locate: Locate<'_>, action: &ApprovalAction) -> Result<(), Failure> {
@@ -47,37 +38,10 @@ pub fn flag(locate: Locate<'_>, action: &FlagAction) -> Result<(), Failure> {
                 *state == Switch::On,
                 until.as_ref().map_or("null", Point::text),
             );
-            let query = QueryArguments {
-                graph: Some(SYSTEM.to_owned()),
-                text: Some(format!(
-                    "CALL flag.set({tenant}, {name}, {is_on}, {reason}, {until})"
-                )),
-                ..QueryArguments::default()
-            };
-            query::run(&Place::There(served(locate, server)?), query)
+            let text = format!("CALL flag.set({tenant}, {name}, {is_on}, {reason}, {until})");
+            change(locate, text, server)
         }
     }
-}
-
-fn served(locate: Locate<'_>, arguments: &ServerArguments) -> Result<Server, Failure> {
-    match locate(arguments) {
-        Place::Here(_) => Err(Failure::of(
-            Kind::Usage,
-            "this command needs a running server whose users log in; start one, or name it with --server",
-        )),
-        Place::There(server) => Ok(server),
-    }
-}
-
-fn list(locate: Locate<'_>, procedure: &str, arguments: &ListingArguments) -> Result<(), Failure> {
-    let query = QueryArguments {
-        graph: Some(SYSTEM.to_owned()),
-        text: Some(format!("CALL {procedure}()")),
-        only_looks: true,
-        output: arguments.output,
-        ..QueryArguments::default()
-    };
-    query::run(&Place::There(served(locate, &arguments.server)?), query)
 }
 
 fn decide(

@@ -1,0 +1,47 @@
+//! The commands that call procedures on the graph `system` of a server, and what they share.
+
+pub mod approval;
+pub mod tenant;
+
+use super::query;
+use crate::args::{ListingArguments, QueryArguments, ServerArguments};
+use crate::failure::{Failure, Kind};
+use crate::remote::Place;
+use crate::remote::login::Server;
+
+const SYSTEM: &str = "system";
+
+/// Tells where a server is.
+type Locate<'l> = &'l dyn Fn(&ServerArguments) -> Place;
+
+fn served(locate: Locate<'_>, arguments: &ServerArguments) -> Result<Server, Failure> {
+    match locate(arguments) {
+        Place::Here(_) => Err(Failure::of(
+            Kind::Usage,
+            "this command needs a running server whose users log in; start one, or name it with --server",
+        )),
+        Place::There(server) => Ok(server),
+    }
+}
+
+/// Prints the rows of a procedure without arguments.
+fn list(locate: Locate<'_>, procedure: &str, arguments: &ListingArguments) -> Result<(), Failure> {
+    let query = QueryArguments {
+        graph: Some(SYSTEM.to_owned()),
+        text: Some(format!("CALL {procedure}()")),
+        only_looks: true,
+        output: arguments.output,
+        ..QueryArguments::default()
+    };
+    query::run(&Place::There(served(locate, &arguments.server)?), query)
+}
+
+/// Runs a statement that changes something.
+fn change(locate: Locate<'_>, text: String, server: &ServerArguments) -> Result<(), Failure> {
+    let query = QueryArguments {
+        graph: Some(SYSTEM.to_owned()),
+        text: Some(text),
+        ..QueryArguments::default()
+    };
+    query::run(&Place::There(served(locate, server)?), query)
+}
