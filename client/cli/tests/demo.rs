@@ -16,6 +16,9 @@ fn the_tour_answers_its_questions_and_the_data_stays() {
         "11 rows)",
         "correction by import-bank, source bank-feed-3",
         "Viktor Marlow",
+        "people_interval",
+        "ε = 0.4",
+        "the action `read`",
         "Try:   retrograph shell",
     ] {
         assert!(tour.contains(line), "{line}: {tour}");

@@ -28,10 +28,10 @@ mod query;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_engine::{Engine, QueryError, RuntimeError};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Entry, Record};
-use retrograph_privacy::{Accountant, Cost};
+use retrograph_identity::{Authenticator, Record};
+use retrograph_privacy::{Accountant, Cost, PrivateRewriter};
 
 /// The shares of a budget, in per cent, at which an alert is raised.
 const ALERT_LEVELS: [u64; 3] = [50, 80, 100];
@@ -52,9 +52,8 @@ impl Budgets {
         })
     }
 
-    /// The procedures `privacy.*`. Private queries also need [`retrograph_privacy::PrivateRewriter`].
-    #[must_use]
-    pub fn entries(self: &Arc<Self>) -> Vec<Entry> {
+    /// Gives an engine private queries and the procedures `privacy.*`.
+    pub fn register(self: &Arc<Self>, engine: &Engine, authenticator: &Arc<Authenticator>) {
         let mut entries = vec![
             budget::entry(),
             query::entry(Arc::clone(self)),
@@ -62,7 +61,10 @@ impl Budgets {
             listing::releases(),
         ];
         entries.extend(dataset::entries().into_iter().chain(appeals::entries()));
-        entries
+        for entry in entries {
+            engine.register_procedure(entry.procedure(authenticator));
+        }
+        engine.register_rewriter(Arc::new(PrivateRewriter));
     }
 
     /// Each alert level in per cent, with how often an account has reached it on this member since its start.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use retrograph_budgets::Budgets;
 use retrograph_identity::DirectoryError;
-use retrograph_privacy::{BasicComposition, PrivateRewriter};
+use retrograph_privacy::BasicComposition;
 use retrograph_server::Database;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
@@ -350,13 +350,10 @@ impl Server {
         }
         if let Access::Users(authenticator) = &shared.access {
             let engine = shared.database.engine();
-            for entry in retrograph_approvals::entries()
-                .into_iter()
-                .chain(shared.metrics.budgets.entries())
-            {
+            for entry in retrograph_approvals::entries() {
                 engine.register_procedure(entry.procedure(authenticator));
             }
-            engine.register_rewriter(Arc::new(PrivateRewriter));
+            shared.metrics.budgets.register(engine, authenticator);
         }
         let bolt = match options.bolt {
             None => None,

@@ -7,6 +7,7 @@ mod dice;
 mod load;
 mod names;
 mod policy;
+mod privacy;
 mod proof;
 mod story;
 mod tour;

@@ -5,9 +5,8 @@ use std::io::Write;
 use retrograph_server::Database;
 
 use super::case::NAME;
-use super::tour::show;
+use super::tour::{show, write_statement, write_table};
 use crate::failure::Failure;
-use crate::output::{Format, Printer};
 use crate::policy::Sandbox;
 
 const POLICY: &str = "GRANT MATCH {*} ON GRAPH harbor TO investigator, analyst;\n\
@@ -29,27 +28,16 @@ pub fn compare(database: &Database, number: usize) -> Result<(), Failure> {
          \x20    A policy hides the holding company from analysts, and with it every path through it. No query\n\
          \x20    gets around that, now or in the past. The tour applies it to a copy of the case.\n"
     )?;
-    for part in [POLICY, QUERY] {
-        part.lines()
-            .try_for_each(|line| writeln!(text, "       {line}"))?;
-        writeln!(text)?;
-    }
+    write_statement(POLICY, &mut text)?;
+    write_statement(QUERY, &mut text)?;
     for role in ["investigator", "analyst"] {
         let user = format!("an_{role}");
         sandbox.add_user(&user, &[role.to_owned()])?;
         let answer = sandbox
             .ask(&user, None, QUERY)?
             .map_err(|error| Failure::query(&error, QUERY, "tour"))?;
-        let mut table = Vec::new();
-        let mut printer = Printer::new(Format::Table, &mut table, None);
-        printer.head(&Vec::from_iter(answer.columns.iter().map(|name| &**name)));
-        answer.rows.iter().for_each(|row| printer.print(row));
-        printer.finish()?;
         writeln!(text, "     An {role} sees:")?;
-        String::from_utf8_lossy(&table)
-            .lines()
-            .try_for_each(|line| writeln!(text, "    {line}"))?;
-        writeln!(text)?;
+        write_table(&answer, &mut text)?;
     }
     show(&text)
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use retrograph_daemon::actor;
+use retrograph_engine::Collected;
 use retrograph_engine::{Control, QueryError, RowSink, Summary, Views};
 use retrograph_graph::Graph;
 use retrograph_graph::ids::SystemTime;
@@ -146,6 +147,27 @@ const QUESTIONS: &[Question] = &[
     },
 ];
 
+/// Writes a statement, indented and followed by an empty line.
+pub fn write_statement(statement: &str, text: &mut Vec<u8>) -> Result<(), Failure> {
+    statement
+        .lines()
+        .try_for_each(|line| writeln!(text, "       {line}"))?;
+    Ok(writeln!(text)?)
+}
+
+/// Writes an answer as a table, indented and followed by an empty line.
+pub fn write_table(answer: &Collected, text: &mut Vec<u8>) -> Result<(), Failure> {
+    let mut table = Vec::new();
+    let mut printer = Printer::new(Format::Table, &mut table, None);
+    printer.head(&Vec::from_iter(answer.columns.iter().map(|name| &**name)));
+    answer.rows.iter().for_each(|row| printer.print(row));
+    printer.finish()?;
+    String::from_utf8_lossy(&table)
+        .lines()
+        .try_for_each(|line| writeln!(text, "    {line}"))?;
+    Ok(writeln!(text)?)
+}
+
 /// Asks the questions and prints the answers.
 pub fn take(database: Arc<Database>, data: &Path, loaded: &Loaded) -> Result<(), Failure> {
     let mut session = Session::new(Arc::clone(&database), actor(None));
@@ -159,7 +181,8 @@ pub fn take(database: Arc<Database>, data: &Path, loaded: &Loaded) -> Result<(),
         show(&text)?;
     }
     super::policy::compare(&database, QUESTIONS.len() + 1)?;
-    proof::prove(&mut session, QUESTIONS.len() + 2, data)?;
+    super::privacy::count(&database, QUESTIONS.len() + 2)?;
+    proof::prove(&mut session, QUESTIONS.len() + 3, data)?;
     let data = data.display();
     show(
         format!(

@@ -3,15 +3,17 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use retrograph_budgets::Budgets;
 use retrograph_cypher::ast::{AdministrationCommand, NameOrParameter, PolicyChange, StatementBody};
 use retrograph_cypher::ast::{ExpressionKind, Literal};
 use retrograph_cypher::split_statements;
-use retrograph_engine::{Collected, Origin, Parameters, QueryError, RunOptions};
+use retrograph_engine::{Collected, Origin, Parameters, QueryError, RunOptions, SpendSlot};
 use retrograph_graph::Graph;
 use retrograph_identity::{
     Authenticator, Directory, DirectoryError, EVERY_GRAPH, Existing, UserAuthorizer, procedures,
 };
 use retrograph_policy::Policy;
+use retrograph_privacy::BasicComposition;
 use retrograph_server::{Database, DatabaseError, OpenOptions};
 use tempfile::TempDir;
 
@@ -68,6 +70,7 @@ impl Sandbox {
         for procedure in procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }
+        Budgets::new(BasicComposition).register(database.engine(), &authenticator);
         Ok(Self {
             graph: database.graph(name)?,
             name: name.into(),
@@ -113,6 +116,7 @@ impl Sandbox {
             authorizer: Some(Arc::new(
                 authorizer.for_statements(None, purpose.map(Arc::from)),
             )),
+            spend: Some(SpendSlot::default()),
             origin: Origin {
                 user: Some(user.into()),
                 database: Some(Arc::clone(&self.name)),
