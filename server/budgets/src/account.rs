@@ -6,10 +6,11 @@ use retrograph_engine::QueryError;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_identity::Records;
+use retrograph_identity::period::{self, DAY};
 use retrograph_privacy::{Accountant, Cost};
 
 use crate::budget::Budget;
-use crate::period::{self, DAY};
+
 use crate::{ALERT_LEVELS, cost_of};
 
 const SPENDS: &str = "MATCH (s:PrivacySpend {dataset: $dataset}) WHERE s[$scope] = $holder \

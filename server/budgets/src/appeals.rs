@@ -12,7 +12,7 @@ use retrograph_privacy::Cost;
 
 use crate::budget::Budget;
 use crate::charge::budgets_of;
-use crate::dataset::{Dataset, incarnation, is_frozen};
+use crate::dataset::{Dataset, is_frozen};
 use crate::{refused, stored};
 
 const APPEAL: &str = "privacy.appeal";
@@ -129,14 +129,14 @@ pub(crate) fn redeem(
 fn reopen(call: &Call<'_, '_>) -> Result<(Arc<str>, bool), QueryError> {
     let (database, requester) = (call.directory.database(), call.user()?.principal()?.id);
     let dataset = Dataset::of(database, &call.arguments.text(0)?)?;
-    let (reason, incarnation) = (reason(&call.arguments, 1)?, incarnation(database));
+    let (reason, incarnation) = (reason(&call.arguments, 1)?, call.directory.incarnation());
     // An approval that was restored with the database must not reopen anything.
     let subject = format!("{}/{incarnation}", dataset.id);
     let activity = format!("reopen the privacy budgets of graph `{}`", dataset.name);
     let (approval, _) = call
         .directory
         .change_records(&call.actor(), &activity, |records| {
-            if !is_frozen(&dataset.record(records)?, database) {
+            if !is_frozen(&dataset.record(records)?, call.directory) {
                 return Err(refused(format!(
                     "the privacy budgets of graph `{}` are not frozen",
                     dataset.name

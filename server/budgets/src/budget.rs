@@ -5,11 +5,12 @@ use std::sync::Arc;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::value::{Map, Value};
+use retrograph_identity::period::PERIODS;
 use retrograph_identity::{Call, Entry, Record, Records};
 use retrograph_privacy::Cost;
 
 use crate::dataset::Dataset;
-use crate::period::PERIODS;
+
 use crate::{cost_of, refused, stored};
 
 /// The holder of the budget that each analyst has who has none of their own.

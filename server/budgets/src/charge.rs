@@ -78,7 +78,7 @@ impl Charge<'_> {
     pub(crate) fn commit(&self, call: &Call<'_, '_>) -> Result<(), QueryError> {
         let activity = format!("spend privacy budget on graph `{}`", self.dataset.name);
         let (alerts, _) = call.directory.change_records(&call.actor(), &activity, |records| {
-            if is_frozen(&self.dataset.record(records)?, call.directory.database()) {
+            if is_frozen(&self.dataset.record(records)?, call.directory) {
                 return Err(denied(format!(
                     "the privacy budgets of graph `{}` are frozen, because the database was restored and spends may be missing; \
                      an administrator and a second person reopen them with `privacy.reopen`",

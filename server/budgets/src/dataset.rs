@@ -8,7 +8,7 @@ use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, Record, Records};
+use retrograph_identity::{Call, Directory, Entry, Record, Records};
 use retrograph_privacy::Model;
 use retrograph_server::{Database, read_parameters, write_parameters};
 
@@ -22,16 +22,9 @@ pub(crate) struct Dataset {
     pub(crate) graph: Arc<Graph>,
 }
 
-/// The incarnation of `system`. It changes when `system` is restored or recovered, which may lose spends.
-pub(crate) fn incarnation(database: &Database) -> u64 {
-    database
-        .system_graph()
-        .identity()
-        .map_or(1, |identity| identity.incarnation)
-}
-
-pub(crate) fn is_frozen(dataset: &Record, database: &Database) -> bool {
-    dataset.count("incarnation") != incarnation(database)
+/// Whether `system` was restored or recovered since the dataset was last opened, which may have lost spends.
+pub(crate) fn is_frozen(dataset: &Record, directory: &Directory) -> bool {
+    dataset.count("incarnation") != directory.incarnation()
 }
 
 impl Dataset {
@@ -160,7 +153,7 @@ fn declare(call: &Call<'_, '_>) -> Result<(), QueryError> {
         .directory
         .change_records(&call.actor(), &activity, |records| {
             let model = ("model", Value::Bytes(write_parameters(&fields).into()));
-            let incarnation = ("incarnation", stored(incarnation(database)));
+            let incarnation = ("incarnation", stored(call.directory.incarnation()));
             records.run(
                 text,
                 [

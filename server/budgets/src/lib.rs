@@ -22,7 +22,6 @@ mod budget;
 mod charge;
 mod dataset;
 mod listing;
-mod period;
 mod query;
 
 use std::sync::Arc;

@@ -53,7 +53,7 @@ pub(crate) fn budgets(budgets: Arc<Budgets>) -> Entry {
             if authorizer.is_some_and(|it| !it.may_see(&dataset.text("graph"))) {
                 continue;
             }
-            let is_frozen = is_frozen(&dataset, call.directory.database());
+            let is_frozen = is_frozen(&dataset, call.directory);
             for budget in visible(call, &records, &dataset.text("id"))? {
                 let account = Account::read(
                     &records,

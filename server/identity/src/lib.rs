@@ -25,6 +25,7 @@ mod directory;
 mod failures;
 mod first_start;
 mod password;
+pub mod period;
 mod permits;
 mod principal;
 mod procedures;

@@ -19,6 +19,22 @@ const ATTEMPTS_MAX: usize = 10;
 pub struct Record(Arc<Map>);
 
 impl Record {
+    /// A record that is not stored yet.
+    pub fn of<'k>(fields: impl IntoIterator<Item = (&'k str, Value)>) -> Self {
+        Self(Arc::new(
+            fields
+                .into_iter()
+                .map(|(key, value)| (key.into(), value))
+                .collect(),
+        ))
+    }
+
+    /// All fields, as a map.
+    #[must_use]
+    pub fn fields(&self) -> Value {
+        Value::Map(Arc::clone(&self.0))
+    }
+
     /// A field, or null.
     #[must_use]
     pub fn value(&self, key: &str) -> Value {
@@ -31,6 +47,19 @@ impl Record {
         match self.value(key) {
             Value::String(text) => text,
             _ => "".into(),
+        }
+    }
+
+    /// The strings of a list.
+    #[must_use]
+    pub fn texts(&self, key: &str) -> Vec<Arc<str>> {
+        let text = |item: &Value| match item {
+            Value::String(text) => Some(Arc::clone(text)),
+            _ => None,
+        };
+        match self.value(key) {
+            Value::List(items) => items.iter().filter_map(text).collect(),
+            _ => Vec::new(),
         }
     }
 
@@ -123,6 +152,14 @@ impl Directory {
             directory: self,
             transaction: self.database.engine().begin(&self.system, options)?,
         })
+    }
+
+    /// The incarnation of `system`. It changes when `system` is restored or recovered, which may lose records.
+    #[must_use]
+    pub fn incarnation(&self) -> u64 {
+        self.system
+            .identity()
+            .map_or(1, |identity| identity.incarnation)
     }
 
     /// A read-only transaction that sees all that was acknowledged, as far as a majority can be reached.

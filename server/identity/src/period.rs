@@ -1,15 +1,17 @@
-//! The calendar periods, in UTC, after which a budget renews.
+//! The calendar periods, in UTC, after which a budget or a quota renews.
 
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::temporal::Date;
 
-pub(crate) const DAY: i64 = 86_400_000_000;
+/// A day in microseconds.
+pub const DAY: i64 = 86_400_000_000;
 
-/// The names of the periods. A budget with the last one never renews.
-pub(crate) const PERIODS: [&str; 5] = ["day", "week", "month", "year", "total"];
+/// The names of the periods. The last one never ends.
+pub const PERIODS: [&str; 5] = ["day", "week", "month", "year", "total"];
 
 /// The start of the period that holds an instant, and the start of the next one if there is one.
-pub(crate) fn around(period: &str, now: SystemTime) -> (SystemTime, Option<SystemTime>) {
+#[must_use]
+pub fn around(period: &str, now: SystemTime) -> (SystemTime, Option<SystemTime>) {
     let today = Date {
         epoch_day: now.0.div_euclid(DAY),
     };
