@@ -200,6 +200,9 @@ errors! {
     /// A private query costs more than a privacy budget has left, or the budget is missing, cooling or frozen.
     PrivacyBudgetExceeded = "PRIVACY_BUDGET_EXCEEDED", ClientError.Security.PrivacyBudgetExceeded, ACCESS, FailedPrecondition, Never,
         "Ask with a smaller epsilon, wait for the renewal, or appeal as the message says.";
+    /// A private set intersection has more elements than the quota of its offer has left.
+    PsiQuotaExceeded = "PSI_QUOTA_EXCEEDED", ClientError.Security.PsiQuotaExceeded, ACCESS, FailedPrecondition, Never,
+        "Ask about fewer elements, wait for the renewal, or ask the partner for a larger quota.";
 
     /// There is no such graph, or the client named none of several.
     GraphNotFound = "GRAPH_NOT_FOUND", ClientError.Database.DatabaseNotFound, REFERENCE, NotFound, Never,

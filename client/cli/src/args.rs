@@ -7,6 +7,7 @@ mod import;
 mod job;
 mod key;
 mod policy;
+mod psi;
 mod receipt;
 mod tenant;
 
@@ -24,6 +25,7 @@ pub use import::{
 pub use job::JobAction;
 pub use key::{KeyAction, TrustedArguments};
 pub use policy::{PolicyAction, WhyArguments};
+pub use psi::{PeerArguments, PsiAction, PsiRunArguments};
 pub use receipt::{
     AuditArguments, DiscloseArguments, ManifestArguments, ManifestForm, ReceiptsAction,
     ReplayArguments, VerifyArguments, WitnessArguments,
@@ -180,6 +182,11 @@ pub enum Command {
     Flag {
         #[command(subcommand)]
         action: FlagAction,
+    },
+    /// Learn whom you and a partner both know, without showing your lists
+    Psi {
+        #[command(subcommand)]
+        action: PsiAction,
     },
     /// List tenants, and cap one in an emergency
     Tenant {

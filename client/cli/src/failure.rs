@@ -120,6 +120,15 @@ impl Failure {
         }
     }
 
+    /// A failure of the same kind with another message.
+    #[must_use]
+    pub fn reworded(&self, message: String) -> Self {
+        match self.kind {
+            Kind::Interrupted => Self::interrupted(message),
+            kind => Self::of(kind, message),
+        }
+    }
+
     /// The exit code.
     pub const fn code(&self) -> u8 {
         self.kind as u8

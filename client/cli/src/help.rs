@@ -21,7 +21,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
             "verify", "replay", "receipts", "audit", "disclose", "manifest", "key", "witness",
         ],
     ),
-    ("Access", &["policy", "approval", "flag"]),
+    ("Access", &["policy", "approval", "flag", "psi"]),
     ("Backups", &["backup", "restore"]),
     (
         "Operating a server",

@@ -25,6 +25,7 @@ mod parameters;
 mod past;
 mod policy;
 mod progress;
+mod psi;
 mod published;
 mod remote;
 mod session;
@@ -79,6 +80,7 @@ pub fn run() -> ExitCode {
         Command::Policy { action } => commands::policy::run(&reachable, action),
         Command::Approval { action } => commands::system::approval::approval(&reachable, &action),
         Command::Flag { action } => commands::system::approval::flag(&reachable, &action),
+        Command::Psi { action } => commands::system::psi::run(&reachable, &action),
         Command::Tenant { action } => commands::system::tenant::run(&reachable, &action),
         Command::Job { action } => commands::job::run(&reachable(action.server()), &action),
         Command::Witness(arguments) => commands::witness::witness(&arguments),

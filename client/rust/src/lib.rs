@@ -83,6 +83,7 @@ mod import;
 mod jobs;
 mod moment;
 mod options;
+pub mod psi;
 mod query;
 mod retry;
 mod row;

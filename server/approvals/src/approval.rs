@@ -267,3 +267,17 @@ pub fn take(
     mark_used(records, &approval.text("id"))?;
     Ok(Some((approval.text("id"), details(&approval))))
 }
+
+/// All requests of a kind and subject, the latest first, for approvals that are kept as evidence and never used. The `state`
+/// of each is as it was recorded, whether or not the request has expired since.
+///
+/// # Errors
+/// The system graph cannot be read.
+pub fn decisions(
+    records: &Records<'_>,
+    kind: &str,
+    subject: &str,
+) -> Result<Vec<Record>, QueryError> {
+    let text = "MATCH (a:Approval {kind: $kind, subject: $subject}) RETURN properties(a) ORDER BY a.requested DESC";
+    records.run(text, [("kind", kind.into()), ("subject", subject.into())])
+}

@@ -8,7 +8,7 @@ use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
-use retrograph_identity::{Call, Entry, Record};
+use retrograph_identity::{Call, Entry, Record, Records};
 
 use crate::{reason, refused};
 
@@ -40,6 +40,30 @@ pub(crate) fn entries() -> Vec<Entry> {
             false,
         ),
     ]
+}
+
+/// The setting by which a flag of a tenant is on now, or `None` if it is off.
+///
+/// # Errors
+/// The system graph cannot be read.
+pub fn flag_in_force(
+    records: &Records<'_>,
+    tenant: &str,
+    name: &str,
+) -> Result<Option<Record>, QueryError> {
+    let text = "MATCH (f:Flag {tenant: $tenant, name: $name}) RETURN properties(f) ORDER BY f.number DESC LIMIT 1";
+    let latest = records
+        .run(text, [("tenant", tenant.into()), ("name", name.into())])?
+        .pop();
+    Ok(
+        latest
+            .filter(|flag| matches!(flag.value("enabled"), Value::Bool(true)) && !has_ended(flag)),
+    )
+}
+
+fn has_ended(flag: &Record) -> bool {
+    flag.time("until")
+        .is_some_and(|until| until <= MachineClock.now())
 }
 
 fn set(call: &Call<'_, '_>) -> Result<(), QueryError> {
@@ -138,14 +162,10 @@ fn listing(name: &'static str, description: &'static str, is_current: bool) -> E
                     && (!call.context.caller.is_confined || flag.text("tenant") == own)
             });
             let row = |flag: &Record| {
-                let has_ended = is_current
-                    && flag
-                        .time("until")
-                        .is_some_and(|until| until <= MachineClock.now());
                 vec![
                     flag.value("tenant"),
                     flag.value("name"),
-                    if has_ended {
+                    if is_current && has_ended(flag) {
                         Value::Bool(false)
                     } else {
                         flag.value("enabled")

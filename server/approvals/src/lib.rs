@@ -16,7 +16,8 @@ mod procedures;
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_identity::{Arguments, Entry};
 
-pub use approval::{Request, take};
+pub use approval::{Request, decisions, take};
+pub use flags::flag_in_force;
 
 /// The longest reason, in bytes.
 const REASON_BYTES_MAX: usize = 2_000;

@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use retrograph_budgets::Budgets;
 use retrograph_identity::DirectoryError;
+use retrograph_partners::Partners;
 use retrograph_privacy::BasicComposition;
+use retrograph_psi::PlannerSettings;
 use retrograph_server::Database;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
@@ -78,6 +80,8 @@ pub struct Options {
     pub workers_max: usize,
     /// When statements run and what they may take.
     pub turns: TurnOptions,
+    /// How the requests of private set intersection are scheduled.
+    pub psi: PlannerSettings,
     /// Whom traces are told; none are kept if absent.
     pub traces: Option<traces::Options>,
     /// The cluster that it is a member of.
@@ -100,6 +104,7 @@ impl Options {
             connections_max: 10_000,
             workers_max: 1_000,
             turns: TurnOptions::default(),
+            psi: PlannerSettings::default(),
             traces: None,
             cluster: None,
         }
@@ -205,6 +210,7 @@ pub(crate) struct Shared {
     pub(crate) workers: Arc<Workers>,
     pub(crate) metrics: Metrics,
     pub(crate) turns: Arc<AdmissionController>,
+    pub(crate) partners: Arc<Partners>,
     pub(crate) traces: Traces,
     pub(crate) cluster: Option<Arc<Cluster>>,
 }
@@ -338,6 +344,7 @@ impl Server {
             workers: Workers::new(options.workers_max),
             metrics: Metrics::new(Budgets::new(BasicComposition)),
             turns: AdmissionController::new(&options.turns),
+            partners: Partners::new(options.psi.clone(), certificate.is_some()),
             traces,
             cluster: options.cluster,
         });
@@ -354,6 +361,7 @@ impl Server {
                 engine.register_procedure(entry.procedure(authenticator));
             }
             shared.metrics.budgets.register(engine, authenticator);
+            shared.partners.register(engine, authenticator);
         }
         let bolt = match options.bolt {
             None => None,

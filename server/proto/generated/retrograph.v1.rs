@@ -7776,3 +7776,434 @@ pub mod imports_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
+/// A message of the asker. It has at most 64 KiB.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct IntersectRequest {
+    /// What it says.
+    #[prost(oneof = "intersect_request::Part", tags = "1, 2, 3")]
+    pub part: ::core::option::Option<intersect_request::Part>,
+}
+/// Nested message and enum types in `IntersectRequest`.
+pub mod intersect_request {
+    /// What it says.
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Part {
+        /// The first message.
+        #[prost(message, tag = "1")]
+        Open(super::PsiOpen),
+        /// Blinded elements.
+        #[prost(message, tag = "2")]
+        Points(super::PsiPoints),
+        /// The last message.
+        #[prost(message, tag = "3")]
+        Close(super::PsiClose),
+    }
+}
+/// Begins or resumes a run.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiOpen {
+    /// The asker's commitment, as a signed note.
+    #[prost(string, tag = "1")]
+    pub commitment: ::prost::alloc::string::String,
+    /// Whether the run may have been opened before. Without this, a known run is refused as a replay.
+    #[prost(bool, tag = "2")]
+    pub resume: bool,
+    /// The chunk with which a resumed lookup continues, counted from 0.
+    #[prost(uint64, tag = "3")]
+    pub first_chunk: u64,
+}
+/// A request to evaluate blinded elements.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiPoints {
+    /// 0 for the first such message of this call, and one more for each that follows, even if it repeats a deferred one.
+    #[prost(uint64, tag = "1")]
+    pub sequence: u64,
+    /// From 1 to 512 elements of ristretto255, of 32 bytes each.
+    #[prost(bytes = "vec", tag = "2")]
+    pub points: ::prost::alloc::vec::Vec<u8>,
+    /// The RFC 9162 proof that the points are the next chunk under the root of the commitment. Empty in the mode `stream`.
+    #[prost(bytes = "vec", repeated, tag = "3")]
+    pub path: ::prost::alloc::vec::Vec<::prost::alloc::vec::Vec<u8>>,
+}
+/// Ends a run once all requests are answered.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiClose {}
+/// A message of the responder.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct IntersectResponse {
+    /// What it says.
+    #[prost(oneof = "intersect_response::Part", tags = "1, 2, 3, 4, 5, 6")]
+    pub part: ::core::option::Option<intersect_response::Part>,
+}
+/// Nested message and enum types in `IntersectResponse`.
+pub mod intersect_response {
+    /// What it says.
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Part {
+        /// The first message.
+        #[prost(message, tag = "1")]
+        Opened(super::PsiOpened),
+        /// A part of the responder's set. All parts follow `opened` directly.
+        #[prost(message, tag = "2")]
+        Entries(super::PsiEntries),
+        /// The answer to one or more requests.
+        #[prost(message, tag = "3")]
+        Evaluated(super::PsiEvaluated),
+        /// Requests that were not evaluated and not charged.
+        #[prost(message, tag = "4")]
+        Deferred(super::PsiDeferred),
+        /// A part of the answer of a count. All parts follow the last `evaluated`.
+        #[prost(message, tag = "5")]
+        Shuffled(super::PsiShuffled),
+        /// The last message.
+        #[prost(message, tag = "6")]
+        Closed(super::PsiClosed),
+    }
+}
+/// The run is open, and its elements are reserved in the quota.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiOpened {
+    /// The responder's commitment, as a signed note.
+    #[prost(string, tag = "1")]
+    pub commitment: ::prost::alloc::string::String,
+}
+/// A part of the evaluated set.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiEntries {
+    /// The next bytes. A part may end within an entry.
+    #[prost(bytes = "vec", tag = "1")]
+    pub entries: ::prost::alloc::vec::Vec<u8>,
+}
+/// The answer to a batch of requests.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiEvaluated {
+    /// The requests, in the order of their points.
+    #[prost(uint64, repeated, tag = "1")]
+    pub sequences: ::prost::alloc::vec::Vec<u64>,
+    /// The evaluated elements of all these requests. Empty in a count.
+    #[prost(bytes = "vec", tag = "2")]
+    pub points: ::prost::alloc::vec::Vec<u8>,
+    /// One RFC 9497 proof for all of them. Empty in a count.
+    #[prost(bytes = "vec", tag = "3")]
+    pub proof: ::prost::alloc::vec::Vec<u8>,
+}
+/// The responder is too busy.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiDeferred {
+    /// The requests. Each may be sent again, with a new sequence number.
+    #[prost(uint64, repeated, tag = "1")]
+    pub sequences: ::prost::alloc::vec::Vec<u64>,
+    /// How long to wait before that.
+    #[prost(uint64, tag = "2")]
+    pub retry_after_ms: u64,
+}
+/// A part of the evaluated elements of a count.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiShuffled {
+    /// The next elements. They are sorted by their bytes, which hides the order of the requests.
+    #[prost(bytes = "vec", tag = "1")]
+    pub points: ::prost::alloc::vec::Vec<u8>,
+}
+/// The run has ended, and unused elements are back in the quota.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PsiClosed {
+    /// The responder's receipt of the run: a commit receipt, which names both commitments.
+    #[prost(bytes = "vec", tag = "1")]
+    pub receipt: ::prost::alloc::vec::Vec<u8>,
+}
+/// Generated client implementations.
+pub mod psi_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Lets a partner learn which of its elements are in a set that this server offers, or how many.
+    #[derive(Debug, Clone)]
+    pub struct PsiClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> PsiClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> PsiClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            PsiClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// One run, or the rest of an interrupted one. The asker sends `open`, then `points` any number of times, then `close`.
+        pub async fn intersect(
+            &mut self,
+            request: impl tonic::IntoStreamingRequest<Message = super::IntersectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::IntersectResponse>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/retrograph.v1.Psi/Intersect",
+            );
+            let mut req = request.into_streaming_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("retrograph.v1.Psi", "Intersect"));
+            self.inner.streaming(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod psi_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with PsiServer.
+    #[async_trait]
+    pub trait Psi: std::marker::Send + std::marker::Sync + 'static {
+        /// Server streaming response type for the Intersect method.
+        type IntersectStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::IntersectResponse, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// One run, or the rest of an interrupted one. The asker sends `open`, then `points` any number of times, then `close`.
+        async fn intersect(
+            self: std::sync::Arc<Self>,
+            request: tonic::Request<tonic::Streaming<super::IntersectRequest>>,
+        ) -> std::result::Result<tonic::Response<Self::IntersectStream>, tonic::Status>;
+    }
+    /// Lets a partner learn which of its elements are in a set that this server offers, or how many.
+    #[derive(Debug)]
+    pub struct PsiServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> PsiServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for PsiServer<T>
+    where
+        T: Psi,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/retrograph.v1.Psi/Intersect" => {
+                    #[allow(non_camel_case_types)]
+                    struct IntersectSvc<T: Psi>(pub Arc<T>);
+                    impl<T: Psi> tonic::server::StreamingService<super::IntersectRequest>
+                    for IntersectSvc<T> {
+                        type Response = super::IntersectResponse;
+                        type ResponseStream = T::IntersectStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<
+                                tonic::Streaming<super::IntersectRequest>,
+                            >,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Psi>::intersect(inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = IntersectSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for PsiServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "retrograph.v1.Psi";
+    impl<T> tonic::server::NamedService for PsiServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}

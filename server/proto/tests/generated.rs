@@ -12,7 +12,7 @@ use std::path::Path;
 use prost::Message as _;
 use tonic_prost_build::Builder;
 
-const FILES: [&str; 9] = [
+const FILES: [&str; 10] = [
     "retrograph/v1/value.proto",
     "retrograph/v1/query.proto",
     "retrograph/v1/transactions.proto",
@@ -22,6 +22,7 @@ const FILES: [&str; 9] = [
     "retrograph/v1/admin.proto",
     "retrograph/v1/imports.proto",
     "retrograph/v1/tenants.proto",
+    "retrograph/v1/psi.proto",
 ];
 
 /// What both packages are made with. Maps keep one order, so that the same answer is the same bytes.

@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use retrograph_graph::commit::CommitHeader;
 use retrograph_graph::ids::Version;
 use retrograph_graph::{Graph, GraphError};
-use retrograph_keys::{KeyStore, Passphrase, StoredKey};
+use retrograph_keys::{KeyStore, Passphrase, SignedNote, StoredKey, VerifierKey};
 use retrograph_receipt::{
     Commit, Inclusion, ReceiptId, SigningKey, Statement, commit_receipt, receipt,
 };
@@ -89,6 +89,15 @@ impl Database {
     /// The files of keys cannot be read or written.
     pub fn signing_key(&self) -> Result<StoredKey, ReceiptError> {
         self.receipts.keys.current(self.path())
+    }
+
+    /// Signs a note with the [signing key](Self::signing_key). Its first line must name a purpose of its own, so that it cannot
+    /// be taken for a tree head or for the statement of a key.
+    ///
+    /// # Errors
+    /// The keys cannot be used, or that key has been exchanged.
+    pub fn sign_note(&self, note: &mut SignedNote, key: &VerifierKey) -> Result<(), ReceiptError> {
+        Ok(note.sign(&*self.receipts.keys.open(self.path())?, key)?)
     }
 
     /// Makes another key in place of the one that signs. The old one vouches for it, unless it is lost; its receipts

@@ -9,6 +9,7 @@ mod names;
 mod policy;
 mod privacy;
 mod proof;
+mod psi;
 mod story;
 mod tour;
 

@@ -57,7 +57,8 @@ pub fn count(database: &Database, number: usize) -> Result<(), Failure> {
     show(&text)
 }
 
-fn copy_of_people(database: &Database) -> Result<Sandbox, Failure> {
+/// A sandbox with the names and cities of the people.
+pub fn copy_of_people(database: &Database) -> Result<Sandbox, Failure> {
     const READ: &str = "MATCH (p:Person) RETURN p.name, p.city";
     const WRITE: &str =
         "UNWIND $people AS person CREATE (:Person {name: person[0], city: person[1]})";

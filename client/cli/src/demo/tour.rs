@@ -182,7 +182,8 @@ pub fn take(database: Arc<Database>, data: &Path, loaded: &Loaded) -> Result<(),
     }
     super::policy::compare(&database, QUESTIONS.len() + 1)?;
     super::privacy::count(&database, QUESTIONS.len() + 2)?;
-    proof::prove(&mut session, QUESTIONS.len() + 3, data)?;
+    super::psi::intersect(&database, QUESTIONS.len() + 3)?;
+    proof::prove(&mut session, QUESTIONS.len() + 4, data)?;
     let data = data.display();
     show(
         format!(

@@ -12,6 +12,7 @@ use retrograph_graph::Graph;
 use retrograph_identity::{
     Authenticator, Directory, DirectoryError, EVERY_GRAPH, Existing, UserAuthorizer, procedures,
 };
+use retrograph_net::Access;
 use retrograph_policy::Policy;
 use retrograph_privacy::BasicComposition;
 use retrograph_server::{Database, DatabaseError, OpenOptions};
@@ -29,7 +30,7 @@ pub struct Sandbox {
     graph: Arc<Graph>,
     name: Arc<str>,
     // It is removed after the database is closed.
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 impl From<DirectoryError> for Failure {
@@ -75,7 +76,7 @@ impl Sandbox {
             graph: database.graph(name)?,
             name: name.into(),
             authenticator,
-            _folder: folder,
+            folder,
         })
     }
 
@@ -84,8 +85,18 @@ impl Sandbox {
     }
 
     /// The database.
-    pub fn database(&self) -> &Database {
+    pub fn database(&self) -> &Arc<Database> {
         self.directory().database()
+    }
+
+    /// Lets its users log in at a server.
+    pub fn access(&self) -> Access {
+        Access::Users(Arc::clone(&self.authenticator))
+    }
+
+    /// Its temporary folder.
+    pub fn folder(&self) -> &Path {
+        self.folder.path()
     }
 
     /// Runs a statement as the owner.

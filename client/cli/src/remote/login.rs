@@ -15,7 +15,7 @@ use retrograph_client::{Client, ClientBuilder};
 use retrograph_daemon::address_file;
 use retrograph_identity::{Credentials, read_credential};
 
-use crate::args::ServerArguments;
+use crate::args::{PeerArguments, ServerArguments};
 use crate::failure::{Failure, Kind, chain};
 use crate::terminal;
 
@@ -50,7 +50,7 @@ impl Place {
         match endpoint {
             Some(endpoint) => Self::There(Server {
                 endpoint,
-                data,
+                data: Some(data),
                 credential: arguments.credential.clone(),
                 ca: authorities(&arguments.ca),
                 certificate: file(&arguments.client_certificate, CERTIFICATE_VARIABLE),
@@ -76,7 +76,7 @@ impl Place {
         }
         Self::There(Server {
             endpoint,
-            data,
+            data: Some(data),
             credential: arguments.credential.clone(),
             // It speaks plain text there.
             ca: None,
@@ -90,7 +90,8 @@ impl Place {
 /// A server, and what to know about it to connect.
 pub struct Server {
     endpoint: String,
-    data: PathBuf,
+    /// The data directory. A partner's server has none, and is sent no credentials but those that are named for it.
+    data: Option<PathBuf>,
     credential: Option<PathBuf>,
     ca: Option<PathBuf>,
     certificate: Option<PathBuf>,
@@ -99,6 +100,19 @@ pub struct Server {
 }
 
 impl Server {
+    /// The server of a partner.
+    pub fn of_peer(arguments: &PeerArguments) -> Self {
+        Self {
+            endpoint: arguments.url.clone(),
+            data: None,
+            credential: arguments.peer_credential.clone(),
+            ca: arguments.peer_ca.clone(),
+            certificate: arguments.peer_client_certificate.clone(),
+            key: arguments.peer_client_key.clone(),
+            is_plaintext_allowed: false,
+        }
+    }
+
     /// Its address.
     pub fn endpoint(&self) -> &str {
         &self.endpoint
@@ -148,10 +162,13 @@ impl Server {
     }
 
     fn log_in(&self, builder: ClientBuilder) -> Result<ClientBuilder, Failure> {
+        if self.data.is_none() && self.credential.is_none() {
+            return Ok(builder);
+        }
         // The password of this machine's administrator is nothing for another machine, nor for somebody who has a
         // certificate of their own.
         let is_own = builder.is_local() && self.certificate.is_none();
-        let data = is_own.then_some(self.data.as_path());
+        let data = self.data.as_deref().filter(|_| is_own);
         Ok(match credentials(self.credential.as_deref(), data)? {
             Some(Credentials::Basic { user, secret }) => builder.user(user, secret.expose()),
             Some(Credentials::Bearer(key)) => builder.api_key(key.expose()),

@@ -5,7 +5,7 @@
 
 use retrograph_engine::{Effect, Needs, Right};
 
-/// For methods whose statements, or whose job or transaction, decide what is needed.
+/// For methods whose statements, or whose job, transaction or offer, decide what is needed.
 const BY_STATEMENT: Needs = Needs::new(Right::Login, Effect::Administration);
 
 /// The declaration of a method such as `Admin/DropGraph`.
@@ -14,6 +14,7 @@ pub fn of(method: &str) -> Option<Needs> {
         ("Query", "Run" | "Cancel")
         | ("Transactions", "Begin" | "Run" | "Commit" | "Rollback")
         | ("Jobs", "CancelJob")
+        | ("Psi", "Intersect")
         | ("Admin", "ChangePassword") => BY_STATEMENT,
         ("Admin", "ListGraphs") | ("Jobs", "ListJobs" | "GetJob" | "FollowJob") => Needs::LOGIN,
         (

@@ -102,7 +102,8 @@ impl Relay {
         let (mut parts, mut body) = request.into_parts();
         let bytes_max = api.options.message_bytes_max.saturating_add(PREFIX_BYTES);
         let message = match method {
-            // What else it sends is without end.
+            // What else they send is without end.
+            Method::Intersect => Bytes::new(),
             Method::Import if !api.shared.database.has_moved_graphs() => Bytes::new(),
             Method::Import => {
                 let (first, rest) = first_message(body, bytes_max).await?;
@@ -270,6 +271,8 @@ enum Method {
     Commit,
     Rollback,
     Import,
+    /// A run of private set intersection, which charges a quota in `system`.
+    Intersect,
     /// What there was, or is, in a graph.
     Time,
     Schema,
@@ -288,6 +291,7 @@ impl Method {
             ("Transactions", "Commit") => Self::Commit,
             ("Transactions", _) => Self::Rollback,
             ("Imports", _) => Self::Import,
+            ("Psi", _) => Self::Intersect,
             ("Time", _) => Self::Time,
             ("Schema", _) => Self::Schema,
             _ => Self::Other,
@@ -435,8 +439,8 @@ impl Method {
                 )
             }
             Self::Other => (None, AtStake::Untagged),
-            // An import that is begun again goes on.
-            Self::Import => (None, AtStake::Repeatable),
+            // An import or a run that is begun again goes on.
+            Self::Import | Self::Intersect => (None, AtStake::Repeatable),
             _ => (None, AtStake::Nothing),
         })
     }

@@ -22,6 +22,7 @@ use retrograph_members::MemberStream;
 use retrograph_proto::v1::admin_server::AdminServer;
 use retrograph_proto::v1::imports_server::ImportsServer;
 use retrograph_proto::v1::jobs_server::JobsServer;
+use retrograph_proto::v1::psi_server::PsiServer;
 use retrograph_proto::v1::query_server::QueryServer;
 use retrograph_proto::v1::schema_server::SchemaServer;
 use retrograph_proto::v1::tenants_server::TenantsServer;
@@ -44,6 +45,7 @@ use super::caller::Session;
 use super::methods::Methods;
 use super::opaque::Opaque;
 use super::relay::{self, Introduction, Passed, Relay};
+use super::services::psi;
 use super::telemetry::Observed;
 use super::{limits, status};
 use crate::authorization::{Logins, authorization};
@@ -158,6 +160,10 @@ impl Service {
             AdminServer,
             ImportsServer,
             TenantsServer
+        );
+        put(
+            &mut handlers,
+            PsiServer::from_arc(Arc::clone(&api)).max_decoding_message_size(psi::REQUEST_BYTES_MAX),
         );
         put(
             &mut handlers,

@@ -19,7 +19,7 @@ use exposition::{Exposition, Kind};
 pub use requests::{End, Register, Requests};
 use retrograph_budgets::Budgets;
 use retrograph_server::{Database, GraphStatistics};
-pub use tenants::Tenants;
+pub use tenants::{Tenant, Tenants};
 
 use crate::admission::AdmissionController;
 use crate::cluster::{Cluster, troubles};

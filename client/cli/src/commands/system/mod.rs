@@ -1,6 +1,7 @@
 //! The commands that call procedures on the graph `system` of a server, and what they share.
 
 pub mod approval;
+pub mod psi;
 pub mod tenant;
 
 use super::query;
@@ -26,9 +27,18 @@ fn served(locate: Locate<'_>, arguments: &ServerArguments) -> Result<Server, Fai
 
 /// Prints the rows of a procedure without arguments.
 fn list(locate: Locate<'_>, procedure: &str, arguments: &ListingArguments) -> Result<(), Failure> {
+    list_rows(locate, format!("CALL {procedure}()"), arguments)
+}
+
+/// Prints the rows of a statement that changes nothing.
+fn list_rows(
+    locate: Locate<'_>,
+    text: String,
+    arguments: &ListingArguments,
+) -> Result<(), Failure> {
     let query = QueryArguments {
         graph: Some(SYSTEM.to_owned()),
-        text: Some(format!("CALL {procedure}()")),
+        text: Some(text),
         only_looks: true,
         output: arguments.output,
         ..QueryArguments::default()

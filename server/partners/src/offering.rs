@@ -1,0 +1,299 @@
+//! The procedures that make, list and withdraw offers.
+
+use std::sync::Arc;
+
+use retrograph_engine::types::Type;
+use retrograph_engine::{Needs, QueryError};
+use retrograph_errors::chain;
+use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::value::{Map, Value};
+use retrograph_identity::period::PERIODS;
+use retrograph_identity::{Call, Entry, Record};
+use retrograph_keys::VerifierKey;
+use retrograph_psi::{Mode, Rule, is_offer_name};
+
+use crate::access::oversees_offer;
+use crate::offer::Offer;
+use crate::quota::Quota;
+use crate::source::Source;
+use crate::{Partners, refused, stored};
+
+const OPTIONS: [&str; 9] = [
+    "partner",
+    "quota",
+    "period",
+    "normalize",
+    "metadata",
+    "modes",
+    "user",
+    "keyHours",
+    "partnerKeys",
+];
+
+/// The longest lifetime of a key: 31 days.
+const KEY_HOURS_MAX: i64 = 744;
+
+/// The most items in the list of an option.
+const ITEMS_MAX: usize = 64;
+
+pub(crate) fn entries(partners: &Arc<Partners>) -> Vec<Entry> {
+    let offer = Entry::new(
+        Needs::ADMINISTER,
+        "psi.offer",
+        "Lets a partner tenant intersect its sets with the first column of a query, or replaces such an offer. The `options` are \
+         partner, quota, period, normalize, metadata, modes, user, keyHours and partnerKeys.",
+    );
+    let offer = offer
+        .takes("name", Type::String)
+        .takes("graph", Type::String)
+        .takes("query", Type::String)
+        .takes("options", Type::Map);
+    let withdraw = Entry::new(
+        Needs::ADMINISTER,
+        "psi.withdraw",
+        "Removes an offer, and ends its runs. Their records stay.",
+    );
+    let partners = Arc::clone(partners);
+    let withdraw = withdraw.takes("name", Type::String).does(move |call| {
+        let name = call.arguments.text(0)?;
+        call.directory.change_records(
+            &call.actor(),
+            &format!("withdraw the PSI offer `{name:.63}`"),
+            |records| {
+                let offer = Offer::visible(records, &name, |_| true)?;
+                records.run(
+                    "MATCH (o:PsiOffer {name: $name}) DELETE o",
+                    [offer.parameter()],
+                )
+            },
+        )?;
+        partners.sets.forget(&name);
+        Ok(())
+    });
+    vec![offer.does(make), withdraw, list()]
+}
+
+fn make(call: &Call<'_, '_>) -> Result<(), QueryError> {
+    let (name, graph, options) = (
+        call.arguments.text(0)?,
+        call.arguments.text(1)?,
+        Options::of(call.arguments.map(3)?)?,
+    );
+    if !is_offer_name(&name) {
+        return Err(call
+            .arguments
+            .wrong(0, "a name of up to 63 letters, digits and `.`, `_`, `-`"));
+    }
+    let (directory, database) = (call.authenticator.directory(), call.directory.database());
+    let found = database
+        .graph(&graph)
+        .map_err(|error| refused(chain(&error)))?;
+    let group = database
+        .group_number(&found)
+        .filter(|_| !Arc::ptr_eq(&found, database.system_graph()));
+    let group = group.ok_or_else(|| refused(format!("graph `{graph}` cannot be offered")))?;
+    let tenants = directory.tenants()?;
+    let partner = options.text("partner", None, "the name of a tenant", |name| {
+        tenants.iter().any(|tenant| *tenant.name == *name)
+    })?;
+    let user = options.text(
+        "user",
+        Some(&call.context.caller.user),
+        "the name of a user",
+        |_| true,
+    )?;
+    let user = directory
+        .principal(&user)?
+        .ok_or_else(|| refused(format!("there is no user `{user:.63}` to run the query as")))?;
+    let rules = "'exact', 'text', 'alphanumeric' or 'digits'";
+    let offer = Record::of([
+        ("name", name.as_str().into()),
+        (
+            "revision",
+            hex::encode(rand::random::<[u8; 8]>()).as_str().into(),
+        ),
+        ("secret", Value::Bytes(rand::random::<[u8; 32]>().into())),
+        ("incarnation", stored(directory.incarnation())),
+        ("graph", graph.as_str().into()),
+        ("group", stored(group)),
+        ("query", Value::string(call.arguments.text(2)?)),
+        ("user", Value::String(user.name)),
+        ("userId", Value::String(user.id)),
+        ("partner", Value::String(Arc::clone(&partner))),
+        (
+            "partnerKeys",
+            options.texts(
+                "partnerKeys",
+                &[],
+                "keys, as signing.pub lists them",
+                |key| key.parse::<VerifierKey>().is_ok(),
+            )?,
+        ),
+        (
+            "modes",
+            options.texts(
+                "modes",
+                &["lookup", "count"],
+                "'lookup', 'count' and 'stream'",
+                |mode| Mode::from_name(mode).is_some(),
+            )?,
+        ),
+        (
+            "normalize",
+            Value::String(options.text("normalize", Some("text"), rules, |rule| {
+                Rule::from_name(rule).is_some()
+            })?),
+        ),
+        (
+            "metadata",
+            options.texts("metadata", &[], "names of columns", |column| {
+                column.len() <= 200
+            })?,
+        ),
+        (
+            "keyHours",
+            options.number("keyHours", Some(24), KEY_HOURS_MAX)?,
+        ),
+        ("quota", options.number("quota", None, i64::MAX)?),
+        (
+            "period",
+            Value::String(options.text(
+                "period",
+                Some("day"),
+                "'day', 'week', 'month', 'year' or 'total'",
+                |period| PERIODS.contains(&period),
+            )?),
+        ),
+    ]);
+    // The owner learns now that the query is wrong, and not from the partner.
+    Source::of(directory, Offer(offer.clone()))?.read(
+        directory,
+        None,
+        (call.context.ending)().cancel,
+    )?;
+    let activity = format!("make the PSI offer `{name}` on graph `{graph}` to tenant `{partner}`");
+    let write = "MERGE (o:PsiOffer {name: $name}) ON CREATE SET o.created = $now SET o += $offer";
+    // An offer that is made again keeps what its partner has used.
+    directory.change_records(&call.actor(), &activity, |records| {
+        records.run(
+            write,
+            [
+                ("name", name.as_str().into()),
+                ("offer", offer.fields()),
+                ("now", Value::Int(MachineClock.now().0)),
+            ],
+        )
+    })?;
+    Ok(())
+}
+
+/// The options of an offer.
+struct Options<'m>(&'m Map);
+
+impl<'m> Options<'m> {
+    fn of(map: &'m Map) -> Result<Self, QueryError> {
+        match map.iter().find(|(name, _)| !OPTIONS.contains(&&***name)) {
+            Some((name, _)) => Err(refused(format!(
+                "an offer has no option `{name:.40}`; it has {}",
+                OPTIONS.join(", ")
+            ))),
+            None => Ok(Self(map)),
+        }
+    }
+
+    fn text(
+        &self,
+        name: &str,
+        default: Option<&str>,
+        wanted: &str,
+        is_valid: impl Fn(&str) -> bool,
+    ) -> Result<Arc<str>, QueryError> {
+        match (self.0.get(name), default) {
+            (None, Some(default)) => Ok(default.into()),
+            (Some(Value::String(text)), _) if is_valid(text) => Ok(Arc::clone(text)),
+            _ => Err(wrong(name, wanted)),
+        }
+    }
+
+    fn texts(
+        &self,
+        name: &str,
+        default: &[&str],
+        wanted: &str,
+        is_valid: impl Fn(&str) -> bool,
+    ) -> Result<Value, QueryError> {
+        let is_valid = |item: &Value| matches!(item, Value::String(text) if is_valid(text));
+        match self.0.get(name) {
+            None => Ok(Value::list(Vec::from_iter(
+                default.iter().copied().map(Value::from),
+            ))),
+            Some(list @ Value::List(items))
+                if items.len() <= ITEMS_MAX && items.iter().all(is_valid) =>
+            {
+                Ok(list.clone())
+            }
+            _ => Err(wrong(
+                name,
+                &format!("a list of at most {ITEMS_MAX} {wanted}"),
+            )),
+        }
+    }
+
+    fn number(&self, name: &str, default: Option<i64>, most: i64) -> Result<Value, QueryError> {
+        match (self.0.get(name), default) {
+            (None, Some(default)) => Ok(Value::Int(default)),
+            (Some(Value::Int(number)), _) if (1..=most).contains(number) => Ok(Value::Int(*number)),
+            _ => Err(wrong(name, &format!("an integer from 1 to {most}"))),
+        }
+    }
+}
+
+fn wrong(name: &str, wanted: &str) -> QueryError {
+    refused(format!("the option `{name}` must be {wanted}"))
+}
+
+fn list() -> Entry {
+    let texts = || Type::List(Box::new(Type::String));
+    let description = "The offers to the caller's tenant, with what is left of their quotas. Auditors also see the offers of their tenant's graphs, \
+                       and administrators all; `graph` is null for others.";
+    Entry::new(Needs::LOGIN, "psi.offers", description)
+        .gives("name", Type::String)
+        .gives("partner", Type::String)
+        .gives("normalize", Type::String)
+        .gives("modes", texts())
+        .gives("metadata", texts())
+        .gives("quota", Type::Integer)
+        .gives("remaining", Type::Integer)
+        .gives("renews", Type::DateTime)
+        .gives("graph", Type::String)
+        .rows(|call| {
+            let caller = call.user()?.principal()?;
+            let row = |offer: &Offer| {
+                let (is_own, quota) = (
+                    oversees_offer(call, &caller, offer),
+                    Quota::of(offer, MachineClock.now()),
+                );
+                let mut row = Vec::from(
+                    ["name", "partner", "normalize", "modes", "metadata", "quota"]
+                        .map(|key| offer.0.value(key)),
+                );
+                let renews = quota
+                    .renews
+                    .map_or(Value::Null, |time| Value::DateTime(time.datetime().into()));
+                row.extend([
+                    stored(quota.left()),
+                    renews,
+                    if is_own {
+                        offer.0.value("graph")
+                    } else {
+                        Value::Null
+                    },
+                ]);
+                (is_own || offer.partner() == caller.tenant).then_some(row)
+            };
+            Ok(Offer::all(&call.directory.records()?)?
+                .iter()
+                .filter_map(row)
+                .collect())
+        })
+}
