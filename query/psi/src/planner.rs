@@ -27,7 +27,7 @@ const AVERAGED_POINTS: f64 = 16_384.0;
 /// How a planner works.
 #[derive(Clone, Debug)]
 pub struct PlannerSettings {
-    /// How many batches are evaluated at the same time.
+    /// For how many cores it plans.
     pub threads: u32,
     /// A request is deferred if it is expected to wait longer.
     pub wait_max: Duration,
@@ -112,7 +112,8 @@ impl Planner {
         let threads = settings.threads.max(1);
         Arc::new(Self {
             admission: Admission::new(&Settings {
-                slots: threads,
+                // The scheduler keeps the last slot for tenants that run nothing, and one tenant may use all threads.
+                slots: threads.saturating_add(1),
                 ..Settings::default()
             }),
             backlog: Mutex::new(Backlog {

@@ -108,6 +108,13 @@ impl Decided {
             .collect()
     }
 
+    /// The policies and the facts about the user that decided, without the time and the member's region.
+    pub(crate) fn standing_grounds(&self) -> Result<Vec<u8>, Refusal> {
+        let mut own = self.layer.clone();
+        (own.request.time, own.request.region) = (SystemTime::default(), None);
+        Grounds { own, past: None }.encode().map_err(refused)
+    }
+
     /// Whether the user may read, or write, some element.
     pub(crate) fn permits(&self, action: Action) -> bool {
         let of = &*self.visibility;

@@ -168,6 +168,25 @@ impl UserAuthorizer {
         })
     }
 
+    /// Bytes that change with the policies that concern the user on the graph of a group, and with the roles and attributes
+    /// that these read. They are the same on every member and at every time, and empty if no policy concerns the user.
+    ///
+    /// # Errors
+    /// It cannot be decided.
+    pub fn policy_fingerprint(&self, group: u64) -> Result<Vec<u8>, Refusal> {
+        let (snapshot, now) = (
+            self.directory.snapshot().map_err(undecided)?,
+            MachineClock.now(),
+        );
+        let decided = self
+            .directory
+            .decided(&snapshot, &self.asking(group, &Context { now }))?;
+        match decided.is_concerned() {
+            true => decided.standing_grounds(),
+            false => Ok(Vec::new()),
+        }
+    }
+
     fn has_private(&self) -> bool {
         self.decide(&[Action::Private])
             .is_ok_and(|decision| decision.is_allowed())

@@ -226,7 +226,7 @@ fn runs(records: &Records<'_>, offer: &Offer) -> Result<Check, QueryError> {
     let [runs, open, charged] = ["runs", "open", "charged"]
         .map(|key| totals.as_ref().map_or(0, |totals| totals.count(key)));
     let evidence = format!(
-        "{runs} runs were charged {charged} elements; {open} of them have not ended, and have no receipt yet"
+        "runs: {runs}; elements charged: {charged}; open runs, which have no receipt yet: {open}"
     );
     Ok(("runs", if open == 0 { OK } else { REVIEW }, evidence))
 }

@@ -165,6 +165,9 @@ fn make(call: &Call<'_, '_>) -> Result<(), QueryError> {
             )?),
         ),
     ]);
+    if offer.texts("modes").is_empty() {
+        return Err(wrong("modes", "a list that is not empty"));
+    }
     // The owner learns now that the query is wrong, and not from the partner.
     Source::of(directory, Offer(offer.clone()))?.read(
         directory,

@@ -136,7 +136,8 @@ impl Partners {
             .as_ref()
             .is_some_and(|run| *run.text("reply") != *reply.digest)
         {
-            return Err(refused(
+            return Err(failure(
+                ErrorCode::JobRefused,
                 "the set of the offer is no longer the one that this run began with; start a new run",
             ));
         }
@@ -219,7 +220,8 @@ impl Partners {
     ) -> Result<(Arc<EvaluatedSet>, Version), QueryError> {
         let warm = self.sets.of(source.offer.name());
         let mut warm = warm.lock();
-        let (elements, version) = source.read(directory, pinned, Some(pace.cancel.clone()))?;
+        let (elements, version) =
+            pace.in_turn(|| source.read(directory, pinned, Some(pace.cancel.clone())))?;
         let set = match key {
             Key::Lookup(key) => warm.lookup_set(key, elements, pace)?,
             Key::Count(key) => Arc::new(pace.count_set(key, &elements)?),
@@ -288,11 +290,7 @@ fn derive_key(source: &Source, asked: &Question, started: SystemTime) -> Result<
     let key = match asked.mode {
         Mode::Count => count::Key::derive(&secret, asked.run.as_bytes()).map(Key::Count),
         Mode::Lookup | Mode::Stream => {
-            let info = format!(
-                "{} {}",
-                source.offer.epoch(started),
-                retrograph_ledger::sha256(source.rights.as_bytes())
-            );
+            let info = format!("{} {}", source.offer.epoch(started), source.rights);
             lookup::Key::derive(&secret, info.as_bytes()).map(Key::Lookup)
         }
     };

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use retrograph_admission::Requester;
 use retrograph_engine::{CancelToken, QueryError};
+use retrograph_errors::ErrorCode;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
@@ -21,7 +22,7 @@ use crate::offer::Offer;
 use crate::opening::Place;
 use crate::quota::Quota;
 use crate::source::Source;
-use crate::{invalid, refused, stored};
+use crate::{failure, invalid, refused, stored};
 
 /// How often the right to ask is checked while `system` does not change, for flags and logins that expire.
 const CHECK_PERIOD: Duration = Duration::from_secs(1);
@@ -41,13 +42,17 @@ pub(crate) struct Terms {
 impl Terms {
     pub(crate) fn check(&self, source: &Source) -> Result<(), QueryError> {
         if source.offer.revision() != self.revision || *source.rights != *self.rights {
-            return Err(refused(
+            return Err(failure(
+                ErrorCode::JobRefused,
                 "the offer or its policy has changed since this run began; start a new run",
             ));
         }
         match MachineClock.now() < source.offer.deadline(self.started) {
             true => Ok(()),
-            false => Err(refused("the key of this run has expired; start a new run")),
+            false => Err(failure(
+                ErrorCode::JobRefused,
+                "the key of this run has expired; start a new run",
+            )),
         }
     }
 }

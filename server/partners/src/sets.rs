@@ -46,6 +46,23 @@ pub(crate) struct Pace<'p> {
 
 impl Pace<'_> {
     /// A set is needed as a whole, so a tenant that is over its limits waits for each turn.
+    pub(crate) fn in_turn<T>(
+        &self,
+        mut work: impl FnMut() -> Result<T, QueryError>,
+    ) -> Result<T, QueryError> {
+        loop {
+            match self.planner.in_turn(self.requester, self.cancel, &mut work) {
+                Ok(done) => return done,
+                Err(rejected) => thread::sleep(
+                    rejected
+                        .retry_after()
+                        .ok_or(QueryError::Cancelled)?
+                        .min(PAUSE_MAX),
+                ),
+            }
+        }
+    }
+
     fn map<T>(
         &self,
         selectors: &[&Selector],
@@ -53,22 +70,12 @@ impl Pace<'_> {
     ) -> Result<Vec<T>, QueryError> {
         let mut all = Vec::with_capacity(selectors.len());
         for slice in selectors.chunks(CHUNK_POINTS) {
-            let mut work = || {
+            self.in_turn(|| {
                 slice
                     .iter()
                     .try_for_each(|selector| evaluate(selector).map(|value| all.push(value)))
-            };
-            loop {
-                match self.planner.in_turn(self.requester, self.cancel, &mut work) {
-                    Ok(done) => break done.map_err(invalid)?,
-                    Err(rejected) => thread::sleep(
-                        rejected
-                            .retry_after()
-                            .ok_or(QueryError::Cancelled)?
-                            .min(PAUSE_MAX),
-                    ),
-                }
-            }
+                    .map_err(invalid)
+            })?;
         }
         Ok(all)
     }

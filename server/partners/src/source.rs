@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use retrograph_engine::{
-    AsOf, Authorizer as _, CancelToken, Control, Origin, Parameters, QueryError, RowSink,
+    AsOf, Authorizer as _, CancelToken, Control, Origin, Parameters, QueryError, Refusal, RowSink,
     RunOptions, ViewRequest, Views,
 };
 use retrograph_errors::ErrorCode;
@@ -13,6 +13,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::value::text::to_text;
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_identity::{Action, Directory, Principal, UserAuthorizer};
+use retrograph_ledger::sha256;
 use retrograph_psi::{
     METADATA_BYTES_MAX, PsiError, Rule, SET_BYTES_MAX, SET_ELEMENTS_MAX, Selector,
 };
@@ -30,7 +31,7 @@ pub(crate) struct Source {
     pub(crate) reader: Principal,
     /// Whether a policy hides anything from the reader.
     pub(crate) is_restricted: bool,
-    /// It changes with the reader's roles and with the policies that concern the reader. Keys depend on it, so that a set
+    /// A digest of the policies that concern the reader, and of the reader's attributes. Keys depend on it, so that a set
     /// which a partner has downloaded is useless once a policy may hide some of its elements.
     pub(crate) rights: String,
     graph: Arc<Graph>,
@@ -64,13 +65,19 @@ impl Source {
             reader.ok_or_else(|| refused(format!("the user `{user}` was dropped or suspended")))?;
         let authorizer = UserAuthorizer::new(&reader, directory, name)
             .for_statements(group, Some(PURPOSE.into()));
-        authorizer.require(&[Action::Read])?;
-        let (view, mut roles) = (authorizer.view(&ViewRequest::READING)?, authorizer.roles()?);
-        roles.sort();
+        authorizer
+            .require(&[Action::Read])
+            .map_err(|refusal| match refusal {
+                Refusal::Undecided(_) => refusal.into(),
+                _ => refused(format!(
+                    "the query cannot run as the user `{user}`, who is told: {refusal}"
+                )),
+            })?;
+        let view = authorizer.view(&ViewRequest::READING)?;
         Ok(Self {
-            offer,
             is_restricted: view.visibility.is_some(),
-            rights: format!("{} {} {}", view.epoch, reader.tenant, roles.join(",")),
+            rights: sha256(&authorizer.policy_fingerprint(offer.0.count("group"))?).to_string(),
+            offer,
             reader,
             graph,
             authorizer: Arc::new(authorizer),
@@ -139,6 +146,9 @@ fn conceal(error: QueryError) -> QueryError {
             refused(format!("the query of the offer is wrong: {diagnostic}"))
         }
         QueryError::Refused(_) | QueryError::Cancelled => error,
+        _ if error.code() == ErrorCode::ReadOnly => {
+            refused("the query of an offer must not change anything")
+        }
         _ => {
             let code = Some(error.code()).filter(|code| code.is_transient());
             let message = format!(
