@@ -45,6 +45,9 @@ pub trait Conversation {
     /// Why the queries are run, for receipts and policies.
     fn set_purpose(&mut self, purpose: Option<&str>);
 
+    /// Has every statement refused that would change something.
+    fn forbid_changes(&mut self);
+
     /// Has the answers of queries stated in the ledger, or no more.
     fn ask_for(&mut self, wanted: Wanted);
 

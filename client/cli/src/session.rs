@@ -180,6 +180,10 @@ impl Conversation for Session {
         self.0.purpose = purpose.map(Into::into);
     }
 
+    fn forbid_changes(&mut self) {
+        self.0.is_read_only = true;
+    }
+
     fn ask_for(&mut self, wanted: Wanted) {
         self.0.wanted = wanted;
     }

@@ -47,6 +47,8 @@ pub struct Session {
     pub purpose: Option<Arc<str>>,
     /// Whether answers get receipts.
     pub wanted: Wanted,
+    /// Whether statements that would change something are refused.
+    pub is_read_only: bool,
     database: Arc<Database>,
     actor: Arc<str>,
     chosen: Option<(Arc<str>, Arc<Graph>)>,
@@ -65,6 +67,7 @@ impl Session {
             timeout: None,
             purpose: None,
             wanted: Wanted::Nothing,
+            is_read_only: false,
             database,
             actor,
             chosen: None,
@@ -209,6 +212,7 @@ impl Session {
     fn options(&self, cancel: Option<CancelToken>) -> RunOptions {
         RunOptions {
             as_of: self.as_of,
+            is_read_only: self.is_read_only,
             timeout: self.timeout,
             cancel,
             commit: CommitInfo {

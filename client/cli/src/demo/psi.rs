@@ -29,7 +29,7 @@ const LIST: [&str; 3] = ["VIKTOR  MARLOW", "A stranger", "Another stranger"];
 /// The options of each run, with its introduction.
 const RUNS: [(&str, bool); 3] = [
     (
-        "Customs learns the match and the one column that the offer allows. The harbor learns nothing about the list:",
+        "Customs learns the match and the one column that the offer allows. The harbor learns only the size of the list:",
         false,
     ),
     ("A count gives only the size of the overlap:", true),

@@ -6,6 +6,7 @@ use retrograph_client::psi::{
     PsiClose, PsiOpen, PsiPoints, Request, Requests, Response, Responses,
 };
 use retrograph_client::{Error, Retry};
+use retrograph_errors::ErrorCode;
 use retrograph_keys::VerifierKey;
 use retrograph_psi::lookup::Evaluation;
 use retrograph_psi::{
@@ -125,6 +126,10 @@ impl Exchange<'_> {
                     Err(Stop::Here(failure)) => return Err(failure),
                     Err(Stop::Peer(error)) => error,
                 };
+                if error.code() == Some(ErrorCode::JobRefused.reason()) {
+                    // The run can never go on.
+                    journal.set_known(false);
+                }
                 let since = stalled
                     .filter(|_| journal.chunks() == before && was_known)
                     .unwrap_or_else(Instant::now);

@@ -40,7 +40,7 @@ pub struct Journal {
     begun: Option<Begun>,
     chunks: u64,
     matches: Vec<Match>,
-    /// Whether the responder may have charged the run. If not, the file is of no use.
+    /// Whether the responder may have a run that can be resumed. If not, the file is of no use.
     is_known: bool,
 }
 
@@ -146,7 +146,7 @@ impl Journal {
         self.is_known
     }
 
-    /// Notes whether the responder may have charged the run.
+    /// Notes whether the responder may have a run that can be resumed.
     pub const fn set_known(&mut self, is_known: bool) {
         self.is_known = is_known;
     }

@@ -178,7 +178,10 @@ fn choose_offer(peer: &Connection, name: Option<&str>) -> Result<(String, Rule),
         )),
         _ => Err(Failure::of(
             Kind::Usage,
-            format!("choose one of the partner's offers with --offer: {names}"),
+            match name {
+                Some(name) => format!("the partner has no offer `{name}` for you; it has {names}"),
+                None => format!("choose one of the partner's offers with --offer: {names}"),
+            },
         )),
     }
 }

@@ -43,6 +43,7 @@ impl OwnGraph {
         }
         session.travel(arguments.moment.moment())?;
         session.set_purpose(Some(PURPOSE));
+        session.forbid_changes();
         let mut system = match &place {
             Place::Here(_) => None,
             Place::There(server) => Some(Remote::open(server)?),
@@ -103,7 +104,7 @@ impl OwnGraph {
             .map_err(|error| Failure::new(format!("--set: {error}")))?;
         ran.map(|ran| ran.version).map_err(|failure| match failure.code() == Kind::Interrupted as u8 {
             true => failure,
-            false => Failure::new("the query of --set has failed; its message could quote a selector, so run it with `retrograph query` to see why"),
+            false => Failure::new("the query of --set has failed, or would change something; its message is withheld, because it could quote a selector"),
         })
     }
 

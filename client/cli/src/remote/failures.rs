@@ -10,7 +10,9 @@ use crate::failure::{Failure, Kind, chain};
 /// A failed request.
 pub fn failure(error: &Error) -> Failure {
     let kind = match error {
-        Error::Unreachable { .. } | Error::Untrusted { .. } | Error::Setup(_) => Kind::Data,
+        // Its message has the reason, and its source only repeats that in the terms of a library.
+        Error::Untrusted { .. } => return Failure::of(Kind::Data, error.to_string()),
+        Error::Unreachable { .. } | Error::Setup(_) => Kind::Data,
         Error::Server(error) if error.code == ErrorCode::Unauthenticated.reason() => {
             return Failure::of(
                 Kind::Data,

@@ -144,6 +144,7 @@ pub struct Remote {
     timeout: Option<Duration>,
     purpose: String,
     wanted: Wanted,
+    is_read_only: bool,
 }
 
 impl Remote {
@@ -158,6 +159,7 @@ impl Remote {
             timeout: None,
             purpose: String::new(),
             wanted: Wanted::Nothing,
+            is_read_only: false,
         })
     }
 
@@ -192,6 +194,11 @@ impl Remote {
             None => {
                 let query = self.graph()?.query(text).params(parameters);
                 let query = query.at(instant(self.moment));
+                let query = if self.is_read_only {
+                    query.read_only()
+                } else {
+                    query
+                };
                 let query = query.receipt(self.wanted == Wanted::Receipt);
                 let query = query
                     .promise(self.wanted == Wanted::Promise)
@@ -329,6 +336,10 @@ impl Conversation for Remote {
 
     fn set_purpose(&mut self, purpose: Option<&str>) {
         purpose.unwrap_or_default().clone_into(&mut self.purpose);
+    }
+
+    fn forbid_changes(&mut self) {
+        self.is_read_only = true;
     }
 
     fn ask_for(&mut self, wanted: Wanted) {
