@@ -16,6 +16,7 @@ mod http;
 mod log;
 mod policies;
 mod privacy;
+mod psi;
 mod query_api;
 mod rights;
 mod secrets;

@@ -7,6 +7,7 @@ mod imports;
 mod outcomes;
 mod policies;
 mod privacy;
+mod psi;
 mod query_api;
 mod reads;
 mod receipts;
@@ -108,6 +109,9 @@ impl Member {
             }
             if let Some(address) = line.trim().strip_prefix("listening on grpc://") {
                 break format!("http://{address}");
+            }
+            if let Some(address) = line.trim().strip_prefix("listening on grpc+s://") {
+                break format!("https://{address}");
             }
         };
         // It is shown if the test fails.
