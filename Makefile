@@ -211,6 +211,10 @@ soak: setup #> Clients against a server that is killed and started again, for MI
 	$(CARGO) build --release -p retrograph-cli -p retrograph-jepsen
 	$(TARGET)/release/retrograph-jepsen soak --minutes $(MINUTES)
 
+.PHONY: soak-psi
+soak-psi: bench-programs #> Private lookups of ten tenants for MINUTES, then overload with fair scheduling and without
+	$(PROGRAMS)/retrograph-bench psi --demand "$(DATA_DIR)/tenant-demand/demand.csv" --seconds $$((60 * $(MINUTES)))
+
 siege: setup #> Bad clients against a server, a hundred times as long as in the tests (SIEGE changes that)
 	SIEGE=$${SIEGE:-100} $(CARGO) test --release -p retrograph-cli --test cli bounds:: -- --nocapture
 

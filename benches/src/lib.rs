@@ -35,6 +35,7 @@ pub mod measure;
 pub mod mode;
 pub mod pairs;
 pub mod peers;
+pub mod psi;
 pub mod report;
 pub mod resources;
 pub mod run;

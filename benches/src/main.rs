@@ -5,7 +5,7 @@ use std::io::{self, BufWriter, Write as _};
 
 use anyhow::{Context as _, ensure};
 use clap::{Parser, Subcommand};
-use retrograph_bench::{Settings, bolt, cluster, peers, scale, shapes, store, suites};
+use retrograph_bench::{Settings, bolt, cluster, peers, psi, scale, shapes, store, suites};
 
 /// Runs the macro benchmark on a generated social graph, or the benchmark that a subcommand names.
 #[derive(Parser)]
@@ -26,6 +26,7 @@ enum Benchmark {
     Ask(peers::Settings),
     Bolt(bolt::Settings),
     Cluster(cluster::Settings),
+    Psi(psi::Settings),
     Scale(scale::Settings),
     Shapes(shapes::Settings),
     Store(store::Settings),
@@ -52,6 +53,7 @@ fn main() -> anyhow::Result<()> {
         Benchmark::Ask(settings) => Ok(serde_json::to_writer(out, &peers::run(&settings)?)?),
         Benchmark::Bolt(settings) => Ok(write!(out, "{}", bolt::run(&settings)?)?),
         Benchmark::Cluster(settings) => run_cluster(&settings),
+        Benchmark::Psi(settings) => psi::run(&settings, &mut out),
         Benchmark::Scale(settings) => {
             scale::run(&settings, &mut |line| Ok(writeln!(out, "{line}")?))
         }

@@ -2,7 +2,7 @@
 
 use retrograph_bench::family::Family;
 use retrograph_bench::spelling::QUESTIONS;
-use retrograph_bench::{Settings, run, scale};
+use retrograph_bench::{Settings, psi, run, scale};
 
 #[test]
 fn a_quick_run_answers_every_question_right() {
@@ -54,4 +54,23 @@ fn reads_are_measured_at_each_size_with_less_memory_and_beside_writes() {
     if cfg!(target_os = "linux") && has_two_cores {
         assert_eq!(beside("apart"), beside("shared"));
     }
+}
+
+#[test]
+fn a_short_soak_of_private_lookups_answers_rightly() {
+    use clap::Parser as _;
+    let demand = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&demand, "time,A,B\n1,9,1\n2,0,0\n3,0,4\n").expect("written");
+    let flags =
+        "psi --seconds 1 --rate 50 --overload-seconds 1 --overload-rate 100 --people 1024 --demand";
+    let settings = psi::Settings::parse_from(flags.split(' ').chain(demand.path().to_str()));
+    let mut table = Vec::new();
+    psi::run(&settings, &mut table).expect("the sampled proofs and matches are right");
+    let table = String::from_utf8(table).expect("text");
+    let verified = |row: &str| row.split('|').nth(10)?.trim().parse::<u32>().ok();
+    assert_eq!(
+        table.lines().filter(|row| verified(row) > Some(0)).count(),
+        3,
+        "{table}"
+    );
 }
