@@ -1,4 +1,5 @@
-//! The layout of the repository: folders stay small, and no test file is left out of its crate's test program.
+//! The layout of the repository: folders stay small, no test file is left out of its crate's test program, and the
+//! history rows have one interface.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -78,5 +79,25 @@ fn every_test_file_is_part_of_a_test_program() {
     assert!(
         undeclared.is_empty(),
         "declare these modules in tests/main.rs: {undeclared:#?}"
+    );
+}
+
+#[test]
+fn history_rows_are_reached_through_one_module() {
+    let is_checked = |folder: &PathBuf| {
+        let is_within = |part: &str| folder.ancestors().any(|above| above.ends_with(part));
+        is_within("storage/graph/src") && !is_within("store/kv")
+    };
+    let folders = source_folders().into_iter().filter(is_checked);
+    let mut users: Vec<_> = folders.flat_map(|folder| entries(&folder)).collect();
+    users.retain(|path| {
+        is_rust(path)
+            && fs::read_to_string(path)
+                .expect("the file can be read")
+                .contains("Family::Closed")
+    });
+    assert!(
+        matches!(&users[..], [only] if only.ends_with("store/history.rs")),
+        "use `store::history` in these files: {users:#?}"
     );
 }

@@ -33,6 +33,7 @@ use crate::schema::index::Target;
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::record::RecordRef;
+use crate::store::history::{Cursor, History};
 use crate::store::kv::{Family, OrderedStore, RowCursor};
 use crate::store::rows::closed::{
     SetRange, closed_adjacency_prefix, closed_element_key, trailing_version,
@@ -131,12 +132,18 @@ impl Scanner<'_> {
         {
             return Ok(true);
         }
-        let lower = closed_element_key(first, Version(0));
-        let upper = closed_element_key(last, Version(0));
-        Ok(self
-            .store
-            .scan(Family::Closed, &lower, &upper, false)?
-            .valid())
+        Ok(self.ended_versions(space, block)?.valid())
+    }
+
+    pub(super) fn history(&self) -> History<'_> {
+        History::of(self.store)
+    }
+
+    /// The versions of the elements of a block that have ended.
+    fn ended_versions(&self, space: Space, block: u64) -> Result<Cursor<'_>> {
+        let [first, end] = bounds(block);
+        self.history()
+            .versions_within(space, first..end, Version(0))
     }
 
     /// The pages of some directions, from one pass.
@@ -191,7 +198,7 @@ impl Scanner<'_> {
             closed_adjacency_prefix(&lower),
             closed_adjacency_prefix(&upper),
         );
-        let closed = self.store.scan(Family::Closed, &first, &end, false)?;
+        let closed = self.history().sets_between(&first, &end)?;
         // 1 ‖ node, direction, type (13) ‖ segment (6) ‖ neighbour, relationship (16) ‖ to (6)
         self.each(closed, |key, value| {
             let Some(to) = ended(key, 42)? else {
@@ -277,9 +284,7 @@ impl Scanner<'_> {
         self.current(Family::Element, &lower, &upper, |key, value, _| {
             take(gathering, key, value, FOREVER).map(|_| ())
         })?;
-        let lower = closed_element_key(first, Version(0));
-        let upper = closed_element_key(last, Version(0));
-        let mut cursor = self.store.scan(Family::Closed, &lower, &upper, false)?;
+        let mut cursor = self.ended_versions(space, block)?;
         let mut useless = 0;
         while cursor.valid() {
             self.check_stop()?;

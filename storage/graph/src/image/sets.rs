@@ -9,10 +9,9 @@ use super::gather::Gathering;
 use super::scan::{FOREVER, Scanner, too_short};
 use crate::error::GraphError;
 use crate::ids::Version;
-use crate::store::kv::{Family, RowCursor};
+use crate::store::history::{Cursor, segment_at};
 use crate::store::rows::closed::{SetRange, trailing_version};
 use crate::store::rows::{VERSION_BYTES, prefix_end, read_from};
-use crate::store::versioned_read::segment_at;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -57,7 +56,7 @@ impl Scanner<'_> {
         let current = self
             .store
             .scan(set.family, &set.prefix, &prefix_end(&set.prefix), false)?;
-        let (first, end) = set.closed_bounds();
+        let first = set.closed_prefix();
         let mut earliest = self.segment_before(set, gathering.version().next())?;
         let mut taker = Taker {
             gathering,
@@ -65,9 +64,7 @@ impl Scanner<'_> {
             marker: first.len() + VERSION_BYTES,
         };
         let mut latest = earliest;
-        let mut closed =
-            self.store
-                .scan(Family::Closed, &set.segment_prefix(earliest), &end, false)?;
+        let mut closed = self.history().segments_from(set, earliest)?;
         while let Some(segment) = segment_at(closed.as_ref(), first.len())?
             && (segment == latest || segment.0 < taker.gathering.stretch().end)
         {
@@ -96,15 +93,13 @@ impl Scanner<'_> {
 
     /// The start of the last segment that begins before a version; the first one begins with the graph.
     fn segment_before(&self, set: &SetRange, version: Version) -> Result<Version> {
-        let (first, end) = (set.closed_prefix(), set.segment_prefix(version));
-        let last = self.store.scan(Family::Closed, &first, &end, true)?;
-        Ok(segment_at(last.as_ref(), first.len())?.unwrap_or_default())
+        Ok(self
+            .history()
+            .segment_before(set, version)?
+            .unwrap_or_default())
     }
 
-    fn segment(&self, set: &SetRange, start: Version) -> Result<Box<dyn RowCursor + '_>> {
-        let first = set.segment_prefix(start);
-        Ok(self
-            .store
-            .scan(Family::Closed, &first, &prefix_end(&first), false)?)
+    fn segment(&self, set: &SetRange, start: Version) -> Result<Cursor<'_>> {
+        self.history().segment(set, start, &[], None)
     }
 }

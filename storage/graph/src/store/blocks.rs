@@ -11,15 +11,15 @@ use std::ops::Range;
 use smallvec::SmallVec;
 
 use super::encoding::varint::Reader;
+use super::history::History;
 use super::kv::{Family, OrderedStore, WriteBatch};
-use super::rows::closed::closed_element_key;
 use super::rows::meta::{
     BLOCKS_GIVEN_KEY, block_prefix, integer_value, read_block_key, read_blocks_given, read_integer,
     read_owner, removed_key,
 };
 use super::rows::{element_key, prefix_end, read_element_key};
 use crate::error::GraphError;
-use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
+use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::log::entry::Grant;
 use crate::read::id_of;
 
@@ -371,17 +371,8 @@ fn first_unused(
         unused = unused.max(id_of(read_element_key(current.key())?) + 1);
     }
     current.status()?;
-    let closed = store.scan(
-        Family::Closed,
-        &closed_element_key(first, Version(0)),
-        &closed_element_key(last, Version(0)),
-        true,
-    )?;
-    if closed.valid() {
-        unused = unused.max(id_of(read_element_key(&closed.key()[1..])?) + 1);
-    }
-    closed.status()?;
-    Ok(unused)
+    let ended = History::of(store).last_element_within(space, start..end)?;
+    Ok(ended.map_or(unused, |element| unused.max(id_of(element) + 1)))
 }
 
 #[cfg(test)]
@@ -389,7 +380,10 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+    use crate::ids::Version;
+    use crate::store::history;
     use crate::store::kv::MemoryStore;
+    use crate::store::rows::closed::closed_element_key;
     use crate::store::rows::meta::blocks_given_value;
 
     #[test]
@@ -478,8 +472,8 @@ mod tests {
         }
         let mut batch = WriteBatch::new();
         batch.put(Family::Element, &element_key(NodeId(5).into()), &[]);
-        batch.put(
-            Family::Closed,
+        history::put(
+            &mut batch,
             &closed_element_key(NodeId(9).into(), Version(3)),
             &[],
         );

@@ -2,6 +2,7 @@
 
 pub(crate) mod blocks;
 pub mod encoding;
+pub(crate) mod history;
 pub(crate) mod key_list;
 pub mod kv;
 pub(crate) mod migration;

@@ -8,6 +8,7 @@
 use std::sync::atomic::Ordering;
 
 use super::blocks::Removed;
+use super::history::{self, History};
 use super::kv::{Family, OrderedStore, RowCursor, WriteBatch};
 use super::rows::closed::{segment_offset, trailing_version, version_in};
 use super::rows::entry::deletions_prefix;
@@ -131,8 +132,8 @@ impl Piece {
         horizon: Version,
         next: &mut Key,
     ) -> Result<bool, GraphError> {
-        let mut cursor = store.scan_once(Family::Closed, next, &[0xff])?;
-        let mut ahead = store.scan_once(Family::Closed, next, &[0xff])?;
+        let mut cursor = History::of(store).once_from(next)?;
+        let mut ahead = History::of(store).once_from(next)?;
         // The segment under the cursor, and whether later versions read another one.
         let mut segment: Option<(Key, bool)> = None;
         let mut looked_at = 0;
@@ -147,7 +148,7 @@ impl Piece {
                 // An element as it was.
                 if trailing_version(key).is_some_and(|to| to <= horizon) {
                     self.elements.add(read_element_key(&key[1..])?);
-                    self.batch.delete(Family::Closed, key);
+                    history::remove(&mut self.batch, key);
                     self.rows += 1;
                 }
                 cursor.next();
@@ -161,15 +162,14 @@ impl Piece {
                 segment = Some((Key::from_slice(prefix), is_past));
             }
             if let Some((prefix, true)) = &segment {
-                let end = prefix_end(prefix);
-                self.batch.delete_range(Family::Closed, prefix, &end);
+                history::remove_under(&mut self.batch, prefix);
                 self.rows += 1;
-                cursor.seek(&end);
+                cursor.seek(&prefix_end(prefix));
                 continue;
             }
             let is_row = key.len() > prefix.len();
             if is_row && trailing_version(key).is_some_and(|to| to <= horizon) {
-                self.batch.delete(Family::Closed, key);
+                history::remove(&mut self.batch, key);
                 self.rows += 1;
             }
             cursor.next();

@@ -18,6 +18,7 @@ use crate::store::blocks::Space;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::record::RecordRef;
 use crate::store::encoding::varint::Reader;
+use crate::store::history;
 use crate::store::key_list::KeyList;
 use crate::store::kv::{Family, WriteBatch};
 use crate::store::rows::closed::closed_element_key;
@@ -375,7 +376,7 @@ impl Application<'_> {
         let (old, new) = (change.before.as_ref(), change.after.as_ref());
         if let Some(old) = old {
             let key = closed_element_key(element, self.version);
-            self.batch.put(Family::Closed, &key, old.bytes());
+            history::put(&mut self.batch, &key, old.bytes());
         }
         let key = element_key(element);
         match new {

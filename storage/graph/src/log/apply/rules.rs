@@ -12,6 +12,7 @@ use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::schema::catalog::Catalog;
 use crate::schema::index::{RuleDefinition, Target};
 use crate::store::encoding::record::RecordRef;
+use crate::store::history;
 use crate::store::kv::{Family, OrderedStore};
 use crate::store::rows::meta::{Statistic, rule_row_key};
 use crate::store::rows::{
@@ -162,8 +163,7 @@ impl Application<'_> {
         let set = rule.set();
         self.batch
             .delete_range(Family::Index, &set.prefix, &prefix_end(&set.prefix));
-        let (first, end) = set.closed_bounds();
-        self.batch.delete_range(Family::Closed, &first, &end);
+        history::remove_under(&mut self.batch, &set.closed_prefix());
         self.machine.segments.forget(&set);
         for statistic in rule.statistics() {
             let count = self.replica.count_now(statistic) as i64;

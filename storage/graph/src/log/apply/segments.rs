@@ -22,11 +22,11 @@ use foldhash::fast::RandomState;
 
 use crate::error::GraphError;
 use crate::ids::Version;
+use crate::store::history::{self, Cursor, History, segment_at};
 use crate::store::key_list::KeyList;
-use crate::store::kv::{Family, OrderedStore, RowCursor, WriteBatch};
+use crate::store::kv::{Family, OrderedStore, WriteBatch};
 use crate::store::rows::closed::SetRange;
 use crate::store::rows::{Key, VERSION_BYTES, prefix_end};
-use crate::store::versioned_read::segment_at;
 
 /// A segment with more rows is not sealed.
 const SEALED_ROWS_MAX: u64 = 1 << 21;
@@ -105,7 +105,7 @@ impl Segments {
             for row in ending {
                 let closed = set.closed_key(open.start, &row.key[row.prefix_bytes..], version);
                 batch.delete(family, row.key);
-                batch.put(Family::Closed, &closed, row.from);
+                history::put(batch, &closed, row.from);
             }
             let before = doublings(open.rows, rows_min);
             open.rows += ending.len() as u64;
@@ -147,9 +147,9 @@ impl Open {
         }
         for at in 0..rests.len() {
             let key = set.closed_key(self.start, rests.get(at), Version::MAX);
-            batch.put(Family::Closed, &key, values.get(at));
+            history::put(batch, &key, values.get(at));
         }
-        batch.put(Family::Closed, &set.segment_prefix(version), &[]);
+        history::put(batch, &set.segment_prefix(version), &[]);
         (self.start, self.rows) = (version, 0);
         Ok(())
     }
@@ -190,20 +190,13 @@ const fn doublings(rows: u64, rows_min: u32) -> u32 {
 /// A set with at most this many closed rows is counted from its beginning, in one walk.
 const WALKED_MAX: u64 = 256;
 
-type Cursor<'s> = Box<dyn RowCursor + 's>;
-
 /// The closed rows of the sets from one to another.
 fn closed_rows<'s>(
     store: &'s dyn OrderedStore,
     first: &SetRange,
     last: &SetRange,
 ) -> Result<Cursor<'s>, GraphError> {
-    Ok(store.scan(
-        Family::Closed,
-        &first.closed_prefix(),
-        &last.closed_bounds().1,
-        false,
-    )?)
+    History::of(store).sets_between(&first.closed_prefix(), &last.closed_bounds().1)
 }
 
 /// Finds the open segment of a set and counts its rows, with a cursor that has passed none of them.
@@ -236,12 +229,12 @@ fn count(
 /// Does what [`count`] does by going to the last segment first. Beyond `most` rows it stops: all larger
 /// segments are treated alike.
 fn count_last(store: &dyn OrderedStore, set: &SetRange, most: u64) -> Result<Open, GraphError> {
-    let (first, end) = set.closed_bounds();
-    let last = store.scan(Family::Closed, &first, &end, true)?;
-    let start = segment_at(last.as_ref(), first.len())?.unwrap_or_default();
-    drop(last);
+    let history = History::of(store);
+    let start = history
+        .segment_before(set, Version::MAX)?
+        .unwrap_or_default();
     let prefix = set.segment_prefix(start);
-    let mut cursor = store.scan(Family::Closed, &prefix, &end, false)?;
+    let mut cursor = history.segment(set, start, &[], None)?;
     let mut rows = 0;
     while cursor.valid() && rows <= most {
         rows += u64::from(cursor.key().len() > prefix.len());
@@ -265,14 +258,14 @@ mod tests {
         let store = MemoryStore::new();
         let set = SetRange::new(Family::Index, Key::from_slice(&[2, 0, 0, 0, 7]));
         let mut batch = WriteBatch::default();
-        batch.put(Family::Closed, &set.segment_prefix(Version(4)), &[]);
+        history::put(&mut batch, &set.segment_prefix(Version(4)), &[]);
         for row in 0..300_u64 {
             let (start, rest) = match row < 100 {
                 true => (Version(0), row),
                 false => (Version(4), row),
             };
             let key = set.closed_key(start, &rest.to_be_bytes(), Version(9));
-            batch.put(Family::Closed, &key, &[1]);
+            history::put(&mut batch, &key, &[1]);
         }
         store.write(batch).unwrap();
         let counted = |most| {
@@ -321,10 +314,7 @@ mod tests {
                 store.write(batch).unwrap();
                 segments.open.retain(|_, _| remembers);
             }
-            let (mut rows, mut keys) = (
-                store.scan(Family::Closed, &[], &[0xff], false).unwrap(),
-                Vec::new(),
-            );
+            let (mut rows, mut keys) = (History::of(&store).all().unwrap(), Vec::new());
             while rows.valid() {
                 keys.push(rows.key().to_vec());
                 rows.next();

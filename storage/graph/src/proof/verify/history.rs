@@ -19,6 +19,7 @@ use crate::schema::catalog::Catalog;
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::{BLOCK_IDS, Blocks};
 use crate::store::encoding::record::RecordRef;
+use crate::store::history;
 use crate::store::kv::{Family, RowCursor};
 use crate::store::rows::closed::{
     CLOSED_ELEMENT_KEY_BYTES, segment_offset, trailing_version, version_in,
@@ -81,11 +82,9 @@ impl Replica {
         let between_entries = self.machine.lock();
         let all = |family| self.store.scan(family, &[], &prefix_end(&[]), false);
         let (mut entries, mut meta) = (all(Family::Entry)?, all(Family::Meta)?);
-        let (mut elements, mut closed) = (all(Family::Element)?, all(Family::Closed)?);
-        let (mut ahead, current) = (
-            all(Family::Closed)?,
-            [all(Family::Adjacency)?, all(Family::Index)?],
-        );
+        let ended = || history::History::of(&*self.store).all();
+        let (mut elements, mut closed) = (all(Family::Element)?, ended()?);
+        let (mut ahead, current) = (ended()?, [all(Family::Adjacency)?, all(Family::Index)?]);
         let catalog = self.catalog.load_full();
         let rules = || {
             catalog

@@ -12,8 +12,9 @@ use crate::ids::{ElementId, IndexId, Version};
 use crate::read::{RawRead, id_of};
 use crate::schema::index::{RuleDefinition, Target};
 use crate::store::encoding::record::RecordRef;
-use crate::store::kv::{Family, RowCursor};
-use crate::store::rows::closed::{closed_element_key, closed_kind_prefix};
+use crate::store::history::{ALL_IDS, History};
+use crate::store::kv::RowCursor;
+use crate::store::rows::closed::closed_element_key;
 use crate::store::rows::{VERSION_BYTES, prefix_end, read_element_key};
 use crate::value::Value;
 use crate::value::key::key_of;
@@ -79,15 +80,9 @@ impl RawRead {
         if let Some(known) = self.replica.unindexed.lock().get(&rule.id) {
             return Ok(Arc::clone(known));
         }
-        let (first, mut found) = (
-            closed_kind_prefix(rule.space().element(0)),
-            RoaringTreemap::new(),
-        );
-        let mut closed = self
-            .replica
-            .store
-            .scan(Family::Closed, &first, &prefix_end(&first), false)
-            .map_err(GraphError::from)?;
+        let mut found = RoaringTreemap::new();
+        let mut closed =
+            History::of(&*self.replica.store).versions_within(rule.space(), ALL_IDS, Version(0))?;
         // A label may have few of the nodes that ever changed.
         let mut of_label = match rule.targets[..] {
             [Target::Label(label)] => Some(self.nodes_since(Version(0), Some(label))?.into_iter()),

@@ -3,8 +3,9 @@
 use crate::ids::{LabelId, NodeId, Version};
 use crate::read::{RawRead, Result, ScanCursor};
 use crate::store::blocks::BLOCK_IDS;
+use crate::store::history::History;
 use crate::store::kv::Family;
-use crate::store::rows::closed::{SetRange, closed_element_key, trailing_version};
+use crate::store::rows::closed::{SetRange, trailing_version};
 use crate::store::rows::{VERSION_BYTES, label_prefix, read_trailing_node};
 
 /// How many closed rows of a label are counted; beyond them, the ids that it was granted tell.
@@ -49,11 +50,8 @@ impl RawRead {
 
     /// How often a node has lost a label, up to [`ENDED_MAX`]. Fills up a sample with such nodes.
     fn ended(&self, label: LabelId, sampled: &mut Vec<NodeId>) -> Result<u64> {
-        let (first, end) = SetRange::new(Family::Index, label_prefix(label)).closed_bounds();
-        let mut rows = self
-            .replica
-            .store
-            .scan(Family::Closed, &first, &end, false)?;
+        let first = SetRange::new(Family::Index, label_prefix(label)).closed_prefix();
+        let mut rows = History::of(&*self.replica.store).sets_under(&first)?;
         let mut ended = 0;
         while rows.valid() && ended < ENDED_MAX {
             let key = rows.key();
@@ -74,25 +72,20 @@ impl RawRead {
 
     /// About how many versions of a node have ended.
     fn closed_versions(&self, node: NodeId) -> Result<u64> {
-        let [lower, upper] =
-            [Version(0), Version::MAX].map(|to| closed_element_key(node.into(), to));
-        let scan = |is_reverse| {
-            self.replica
-                .store
-                .scan(Family::Closed, &lower, &upper, is_reverse)
-        };
-        let end_of = |key: &[u8]| trailing_version(key).unwrap_or_default().0;
-        let mut rows = scan(false)?;
+        let history = History::of(&*self.replica.store);
+        let mut rows = history.versions_after(node.into(), Version(0))?;
         let mut ends = Vec::new();
         while rows.valid() && (ends.len() as u64) < VERSIONS_MAX {
-            ends.push(end_of(rows.key()));
+            ends.push(trailing_version(rows.key()).unwrap_or_default().0);
             rows.next();
         }
         rows.status()?;
-        let last = rows.valid().then(|| scan(true)).transpose()?;
-        Ok(match (&ends[..], last.filter(|last| last.valid())) {
+        let last = rows
+            .valid()
+            .then(|| history.last_end_before(node.into(), Version::MAX));
+        Ok(match (&ends[..], last.transpose()?.flatten()) {
             ([first, .., counted], Some(last)) => {
-                VERSIONS_MAX * end_of(last.key()).saturating_sub(*first) / (counted - first)
+                VERSIONS_MAX * last.0.saturating_sub(*first) / (counted - first)
             }
             _ => ends.len() as u64,
         })

@@ -18,9 +18,9 @@ use crate::ids::{Direction, IndexId, NodeId};
 use crate::read::{RawRead, Result};
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::Space;
-use crate::store::kv::Family;
+use crate::store::history::History;
 use crate::store::rows::closed::{closed_adjacency_prefix, segment_offset, trailing_version};
-use crate::store::rows::{VERSION_BYTES, adjacency_prefix, prefix_end};
+use crate::store::rows::{VERSION_BYTES, adjacency_prefix};
 
 /// So many closed rows are passed in the time of one look.
 const ROWS_PER_LOOK: usize = 16;
@@ -126,8 +126,7 @@ impl Late {
         rows_max: usize,
         hash_of: impl Fn(&[u8], &[u8]) -> u32,
     ) -> Result<Option<Ended>> {
-        let store = &self.newer.replica.store;
-        let mut rows = store.scan(Family::Closed, prefix, &prefix_end(prefix), false)?;
+        let mut rows = History::of(&*self.newer.replica.store).sets_under(prefix)?;
         let (mut found, mut passed) = (Ended::default(), 0);
         while rows.valid() {
             if passed == rows_max {

@@ -36,12 +36,6 @@ pub fn closed_element_key(element: ElementId, to: Version) -> [u8; CLOSED_ELEMEN
     key
 }
 
-/// The common start of the closed versions of all nodes or of all relationships.
-#[must_use]
-pub fn closed_kind_prefix(like: ElementId) -> [u8; 2] {
-    [ELEMENT, element_key(like)[0]]
-}
-
 /// A set of rows that is split by time when closed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SetRange {

@@ -15,9 +15,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::blocks::BLOCK_IDS;
 use super::encoding::record::RecordRef;
+use super::history::{Cursor, History};
 use super::kv::{Family, OrderedStore, RowCursor};
 use super::rows::closed::{
-    CLOSED_ELEMENT_KEY_BYTES, SetRange, closed_element_key, trailing_version, version_in,
+    CLOSED_ELEMENT_KEY_BYTES, SetRange, closed_element_key, trailing_version,
 };
 use super::rows::{
     ELEMENT_KEY_BYTES, Key, VERSION_BYTES, element_key, label_prefix, prefix_end, read_element_key,
@@ -86,6 +87,22 @@ struct Segment {
 }
 
 impl<'a> Stored<'a> {
+    const fn history(&self) -> History<'a> {
+        History::of(self.store)
+    }
+
+    /// The ended versions of the elements from one to another of the same kind.
+    fn versions_between(
+        &self,
+        first: ElementId,
+        last: ElementId,
+        ended_from: Version,
+    ) -> Result<Cursor<'a>> {
+        let ((space, first), (_, last)) = (place(first), place(last));
+        self.history()
+            .versions_within(space, first..last.saturating_add(1), ended_from)
+    }
+
     /// Whether rows may have changed since the version.
     pub fn is_past(&self) -> bool {
         self.writing.load(Ordering::SeqCst) > self.version.0
@@ -125,9 +142,7 @@ impl<'a> Stored<'a> {
         if !self.is_past() {
             return Ok(None);
         }
-        let lower = closed_element_key(element, self.version.next());
-        let upper = closed_element_key(element, Version::MAX);
-        let cursor = self.store.scan(Family::Closed, &lower, &upper, false)?;
+        let cursor = self.history().versions_after(element, self.version)?;
         self.check_kept()?;
         if cursor.valid() {
             return self.visible(element, cursor.value(), &mut read);
@@ -162,9 +177,7 @@ impl<'a> Stored<'a> {
         {
             return Ok(Some((from, None)));
         }
-        let lower = closed_element_key(element, self.version.next());
-        let upper = closed_element_key(element, Version::MAX);
-        let cursor = self.store.scan(Family::Closed, &lower, &upper, false)?;
+        let cursor = self.history().versions_after(element, self.version)?;
         self.check_kept()?;
         if !cursor.valid() {
             cursor.status()?;
@@ -177,14 +190,7 @@ impl<'a> Stored<'a> {
 
     /// The last version up to this one at which a version of an element ended.
     pub fn last_end(&self, element: ElementId) -> Result<Option<Version>> {
-        let lower = closed_element_key(element, Version(0));
-        let upper = closed_element_key(element, self.version.next());
-        let cursor = self.store.scan(Family::Closed, &lower, &upper, true)?;
-        if cursor.valid() {
-            return Ok(trailing_version(cursor.key()));
-        }
-        cursor.status()?;
-        Ok(None)
+        self.history().last_end_before(element, self.version.next())
     }
 
     /// The first version after this one at which an element was created, changed or deleted.
@@ -195,9 +201,7 @@ impl<'a> Stored<'a> {
             .get_with(Family::Element, &element_key(element), &mut |bytes| {
                 current = Some(parse(element, bytes).map(|record| record.from()));
             })?;
-        let lower = closed_element_key(element, self.version.next());
-        let upper = closed_element_key(element, Version::MAX);
-        let cursor = self.store.scan(Family::Closed, &lower, &upper, false)?;
+        let cursor = self.history().versions_after(element, self.version)?;
         if cursor.valid() {
             let from = parse(element, cursor.value())?.from();
             return Ok(match from > self.version {
@@ -217,8 +221,7 @@ impl<'a> Stored<'a> {
         mut read: impl FnMut(&RecordRef<'_>) -> Result<T>,
     ) -> Result<Option<T>> {
         let mut found = None;
-        let key = closed_element_key(element, to);
-        self.store.get_with(Family::Closed, &key, &mut |bytes| {
+        self.history().version_ended_at(element, to, &mut |bytes| {
             found = Some(parse(element, bytes).and_then(|record| read(&record)));
         })?;
         found.transpose()
@@ -249,11 +252,7 @@ impl<'a> Stored<'a> {
             let (first, last) = (run[0], run[run.len() - 1]);
             let (lower, upper) = (element_key(first), prefix_end(&element_key(last)));
             let mut current = self.store.scan(Family::Element, &lower, &upper, false)?;
-            let (lower, upper) = (
-                closed_element_key(first, self.version),
-                behind_versions_of(last),
-            );
-            let mut closed = self.store.scan(Family::Closed, &lower, &upper, false)?;
+            let mut closed = self.versions_between(first, last, self.version)?;
             for &element in run {
                 let ended = record_under(
                     closed.as_mut(),
@@ -307,10 +306,8 @@ impl<'a> Stored<'a> {
         let lower = element_key(first);
         let upper = prefix_end(&element_key(last));
         let mut current = self.store.scan(Family::Element, &lower, &upper, false)?;
-        let mut closed: Option<Box<dyn RowCursor>> = if self.is_past() {
-            let lower = closed_element_key(first, Version(0));
-            let upper = behind_versions_of(last);
-            Some(self.store.scan(Family::Closed, &lower, &upper, false)?)
+        let mut closed = if self.is_past() {
+            Some(self.versions_between(first, last, self.version.next())?)
         } else {
             None
         };
@@ -411,19 +408,8 @@ impl<'a> Stored<'a> {
             return Ok(current.status()?);
         };
         let prefix = set.segment_prefix(segment.start);
-        let mut first = prefix.clone();
-        first.extend_from_slice(lower);
-        let end = upper.map_or_else(
-            || prefix_end(&prefix),
-            |upper| {
-                let mut end = prefix.clone();
-                end.extend_from_slice(upper);
-                end
-            },
-        );
-        let closed = self.store.scan(Family::Closed, &first, &end, false)?;
         let mut closed = ClosedRows {
-            cursor: closed,
+            cursor: self.history().segment(set, segment.start, lower, upper)?,
             prefix: prefix.len(),
             version: self.version,
         };
@@ -475,14 +461,9 @@ impl<'a> Stored<'a> {
 
     /// The segment of a set that answers the version; `None` if nothing of the set ever ended.
     fn segment(&self, set: &SetRange) -> Result<Option<Segment>> {
-        let (first, end) = set.closed_bounds();
-        let next = set.segment_prefix(self.version.next());
-        let offset = first.len();
-        let before = self.store.scan(Family::Closed, &first, &next, true)?;
-        let start = segment_at(before.as_ref(), offset)?;
-        let after = self.store.scan(Family::Closed, &next, &end, false)?;
-        let is_sealed = after.valid();
-        after.status()?;
+        let (history, next) = (self.history(), self.version.next());
+        let start = history.segment_before(set, next)?;
+        let is_sealed = history.segment_from(set, next)?.is_some();
         Ok(match start {
             Some(start) => Some(Segment { start, is_sealed }),
             None if is_sealed => Some(Segment {
@@ -511,13 +492,14 @@ impl<'a> Stored<'a> {
         let Some(segment) = self.segment(set)? else {
             return Ok(false);
         };
-        let mut first = set.segment_prefix(segment.start);
-        first.extend_from_slice(rest);
+        let mut first = Key::from_slice(rest);
         let mut end = first.clone();
         first.extend_from_slice(&version_bytes(self.version.next()));
         end.extend_from_slice(&[0xff; VERSION_BYTES]);
         end.push(0);
-        let cursor = self.store.scan(Family::Closed, &first, &end, false)?;
+        let cursor = self
+            .history()
+            .segment(set, segment.start, &first, Some(&end))?;
         self.check_kept()?;
         if cursor.valid() {
             return Ok(read_from(cursor.value())? <= self.version);
@@ -527,20 +509,9 @@ impl<'a> Stored<'a> {
     }
 }
 
-/// The start of the segment of the row under a cursor.
-pub(crate) fn segment_at(cursor: &dyn RowCursor, offset: usize) -> Result<Option<Version>> {
-    if !cursor.valid() {
-        cursor.status()?;
-        return Ok(None);
-    }
-    version_in(cursor.key(), offset)
-        .map(Some)
-        .ok_or_else(|| GraphError::corrupt("closed row", "its key is too short"))
-}
-
 /// The rows of a segment that hold at a version.
 struct ClosedRows<'a> {
-    cursor: Box<dyn RowCursor + 'a>,
+    cursor: Cursor<'a>,
     /// The length of what precedes the rest in a key.
     prefix: usize,
     version: Version,
@@ -597,9 +568,8 @@ pub(crate) fn closed_types(
     mut visit: impl FnMut(u32) -> Result<()>,
 ) -> Result<()> {
     let first = super::rows::closed::closed_adjacency_prefix(prefix);
-    let end = prefix_end(&first);
     let at = first.len();
-    let mut cursor = stored.store.scan(Family::Closed, &first, &end, false)?;
+    let mut cursor = stored.history().sets_under(&first)?;
     while cursor.valid() {
         let Some(bytes) = cursor
             .key()

@@ -1,14 +1,14 @@
 //! What the store held at any time from one version to another.
 
-use super::{Result, Stored, behind_versions_of, key_of, parse, segment_at};
+use super::{Result, Stored, behind_versions_of, key_of, parse};
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
+use crate::read::place;
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::RecordRef;
+use crate::store::history::ALL_IDS;
 use crate::store::kv::Family;
-use crate::store::rows::closed::{
-    SetRange, closed_element_key, closed_kind_prefix, trailing_version,
-};
+use crate::store::rows::closed::{SetRange, closed_element_key, trailing_version};
 use crate::store::rows::{Key, VERSION_BYTES, element_key, prefix_end, read_from};
 
 impl Stored<'_> {
@@ -22,9 +22,9 @@ impl Stored<'_> {
     ) -> Result<()> {
         // First, as a commit may end it meanwhile; it is then found among the closed ones, too.
         let current = self.store.get(Family::Element, &element_key(element))?;
-        let lower = closed_element_key(element, self.at_hand(first).next());
-        let upper = closed_element_key(element, Version::MAX);
-        let mut cursor = self.store.scan(Family::Closed, &lower, &upper, false)?;
+        let mut cursor = self
+            .history()
+            .versions_after(element, self.at_hand(first))?;
         let mut last = None;
         while cursor.valid() {
             let record = parse(element, cursor.value())?;
@@ -65,9 +65,9 @@ impl Stored<'_> {
             current.next();
         }
         current.status()?;
-        let lower = closed_kind_prefix(like);
-        let upper = prefix_end(&lower);
-        let mut closed = self.store.scan(Family::Closed, &lower, &upper, false)?;
+        let mut closed = self
+            .history()
+            .versions_within(place(like).0, ALL_IDS, first.next())?;
         while let Some(element) = key_of(closed.as_ref(), 1)? {
             closed.skip_to(&closed_element_key(element, first.next()));
             if key_of(closed.as_ref(), 1)? == Some(element)
@@ -88,8 +88,8 @@ impl Stored<'_> {
         first: Version,
         visit: &mut dyn FnMut(ElementId, &RecordRef<'_>) -> std::result::Result<bool, E>,
     ) -> std::result::Result<(), E> {
-        let [lower, upper] = [block, block + 1].map(|block| space.element(block * BLOCK_IDS));
-        let keys = [lower, upper].map(element_key);
+        let ids = block * BLOCK_IDS..(block + 1) * BLOCK_IDS;
+        let keys = [ids.start, ids.end].map(|id| element_key(space.element(id)));
         let rows = self.store.scan(Family::Element, &keys[0], &keys[1], false);
         let mut current = rows.map_err(GraphError::from)?;
         while let Some(element) = key_of(current.as_ref(), 0)? {
@@ -101,9 +101,7 @@ impl Stored<'_> {
         }
         current.status().map_err(GraphError::from)?;
         let first = self.at_hand(first);
-        let keys = [lower, upper].map(|element| closed_element_key(element, Version(0)));
-        let rows = self.store.scan(Family::Closed, &keys[0], &keys[1], false);
-        let mut closed = rows.map_err(GraphError::from)?;
+        let mut closed = self.history().versions_within(space, ids, first.next())?;
         while let Some(element) = key_of(closed.as_ref(), 1)? {
             if trailing_version(closed.key()) <= Some(first) {
                 closed.skip_to(&closed_element_key(element, first.next()));
@@ -120,10 +118,7 @@ impl Stored<'_> {
 
     /// Whether any row of a set has ended, at whichever version.
     pub fn has_ended_rows(&self, set: &SetRange) -> Result<bool> {
-        let (first, end) = set.closed_bounds();
-        let rows = self.store.scan(Family::Closed, &first, &end, false)?;
-        rows.status()?;
-        Ok(rows.valid())
+        Ok(self.history().segment_from(set, Version(0))?.is_some())
     }
 
     /// Visits the rows of a set that held at some time from `first` to this version, some of them several times;
@@ -171,8 +166,6 @@ impl Stored<'_> {
             current.next();
         }
         current.status()?;
-        let (_, all) = set.closed_bounds();
-        let offset = set.closed_prefix().len();
         let of_first = Self {
             version: first,
             ..*self
@@ -180,15 +173,7 @@ impl Stored<'_> {
         let mut segment = of_first.segment(set)?.map(|segment| segment.start);
         while let Some(start) = segment.filter(|start| *start <= self.version) {
             let prefix = set.segment_prefix(start);
-            let within = |rest: &[u8]| {
-                let mut key = prefix.clone();
-                key.extend_from_slice(rest);
-                key
-            };
-            let end = upper.map_or_else(|| prefix_end(&prefix), within);
-            let mut closed = self
-                .store
-                .scan(Family::Closed, &within(lower), &end, false)?;
+            let mut closed = self.history().segment(set, start, lower, upper)?;
             passed = 0;
             while closed.valid() {
                 let key = closed.key();
@@ -208,9 +193,7 @@ impl Stored<'_> {
                 closed.next();
             }
             closed.status()?;
-            let next = set.segment_prefix(start.next());
-            let next = self.store.scan(Family::Closed, &next, &all, false)?;
-            segment = segment_at(next.as_ref(), offset)?;
+            segment = self.history().segment_from(set, start.next())?;
         }
         Ok(last)
     }
