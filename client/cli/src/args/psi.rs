@@ -13,9 +13,9 @@ const RUNS_DEFAULT: &str = "psi-runs";
 #[derive(Debug, Subcommand)]
 pub enum PsiAction {
     /// Learn which of your elements a partner has too, or how many, without showing them
-    #[command(after_help = "Examples:\n  \
-        retrograph psi run harbor --set 'MATCH (p:Person) RETURN p.passport' --peer https://partner:7688 --peer-credential login\n  \
-        retrograph psi run --file passports.txt --count --peer https://partner:7688 --peer-credential login")]
+    #[command(after_help = "Example: \
+        retrograph psi run harbor --set 'MATCH (p:Person) RETURN p.passport' --peer https://partner:7688 --peer-credential login\n\
+        Example: retrograph psi run --file passports.txt --count --peer https://partner:7688 --peer-credential login")]
     Run(Box<PsiRunArguments>),
     /// List the offers of a server, with what is left of their quotas
     #[command(
