@@ -14,6 +14,7 @@ const PASSWORD: &str = "correct horse";
 #[rustfmt::skip]
 const READING: &[&str] = &[
     "apiKey.list", "approval.list", "flag.history", "flag.list", "privacy.budgets", "privacy.query", "privacy.releases",
+    "psi.checklist", "psi.offers", "psi.receipt", "psi.runs",
     "audit.changes", "audit.failedLogins", "backup.create", "backup.jobs", "graph.receiptKeys",
     "graph.changes", "graph.commitReceipt", "graph.commits",
     "graph.committed", "graph.compare", "graph.diff", "graph.explainChange", "graph.history", "graph.jobs", "graph.manifest",
@@ -163,8 +164,14 @@ fn a_reader_is_refused_all_that_needs_more_and_told_of_no_other_tenant() {
     } in all
     {
         let outcome = reader.outcome(run_with(&call, on("g", Mode::Write)));
-        let is_own_business = ["user.changePassword", "graph.cancelJob", "privacy.appeal"]
-            .contains(&&*name)
+        let is_own_business = [
+            "user.changePassword",
+            "graph.cancelJob",
+            "privacy.appeal",
+            "psi.begin",
+            "psi.finish",
+        ]
+        .contains(&&*name)
             || name.starts_with("approval.");
         if is_for_administrators || !is_read && !is_own_business {
             assert_eq!(outcome, Err(FORBIDDEN.to_owned()), "{call}");

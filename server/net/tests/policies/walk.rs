@@ -277,6 +277,8 @@ async fn request(line: &Line, method: &str, hidden_id: &str) -> Vec<u8> {
         ("Schema", _) | ("Time", "ListVersions" | "Resolve") | ("Jobs", "ListJobs") => {
             v1::ResolveRequest { graph, time: None }.encode_to_vec()
         }
+        // An asker chooses no query. The tests in `psi::access` cover the policies of an offer.
+        ("Psi", "Intersect") => Vec::new(),
         ("Admin" | "Tenants" | "Jobs", _)
         | ("Query", "Cancel")
         | ("Transactions", "Commit" | "Rollback") => Vec::new(),
