@@ -118,6 +118,7 @@ impl NodeData {
 #[derive(Clone, Debug)]
 pub struct RelationshipData {
     pub(crate) source: Source,
+    id: RelationshipId,
     ends: (TypeId, NodeId, NodeId),
 }
 
@@ -125,8 +126,15 @@ impl RelationshipData {
     pub(super) fn of(id: RelationshipId, record: &RecordRef<'_>) -> Result<Self> {
         Ok(Self {
             source: Source::Record(record.to_owned()),
+            id,
             ends: record.ends().ok_or_else(|| not_a_relationship(id))?,
         })
+    }
+
+    /// Its id.
+    #[must_use]
+    pub const fn id(&self) -> RelationshipId {
+        self.id
     }
 
     /// Its type.
@@ -257,7 +265,7 @@ impl RawRead {
             Source::Own(state) => ends_of(state),
         };
         let ends = ends.ok_or_else(|| not_a_relationship(id))?;
-        Ok(Some(RelationshipData { source, ends }))
+        Ok(Some(RelationshipData { source, id, ends }))
     }
 
     /// The keys of the properties of an element, ascending; `None` if it does not exist. No value is decoded.

@@ -7,6 +7,7 @@ use super::door::{GraphRead, History, Keys, VisibleHistory};
 use crate::error::GraphError;
 use crate::ids::{ElementId, IndexId, LabelId, SystemTime, Version};
 use crate::read::{Among, Demand, Holding, Life, place};
+use crate::store::encoding::record::ElementState;
 use crate::valid_time::timeline::{Period, SaidOf};
 use crate::value::Value;
 
@@ -143,6 +144,24 @@ impl GraphRead {
         let mut holdings = self.holdings(element, period)?;
         holdings.retain(|holding| holding.period.meet(&window).is_some());
         Ok(holdings)
+    }
+
+    /// Visits all versions of the elements of the kind of `first` from it on, by id and then by age, in one pass over the store.
+    ///
+    /// These are the versions that were in force at some time from the horizon to the view. An end after the view is not told.
+    /// If an element [has valid times](Self::has_times_since), a version shows only one of its states.
+    ///
+    /// # Errors
+    /// The view is restricted, the store cannot be read, or `visit` fails.
+    pub fn pass_lives<E: From<GraphError>>(
+        &self,
+        first: ElementId,
+        visit: impl FnMut(ElementId, Life<ElementState>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let raw = self
+            .unrestricted()
+            .ok_or(GraphError::Restricted("an export with history"))?;
+        raw.pass_stored_lives(first, visit)
     }
 
     /// What the view's commit says of an element that it touched.

@@ -5,10 +5,11 @@
 use std::ops::ControlFlow;
 
 use crate::error::GraphError;
-use crate::ids::{LabelId, NodeId, RelationshipId};
-use crate::read::{NodeData, RawRead, RelationshipData, id_of};
-use crate::store::encoding::record::RecordRef;
+use crate::ids::{ElementId, LabelId, NodeId, RelationshipId};
+use crate::read::{Life, NodeData, RawRead, RelationshipData, id_of};
+use crate::store::encoding::record::{ElementState, RecordRef};
 use crate::store::versioned_read::VisitElement;
+use crate::valid_time::timeline::shown;
 
 impl RawRead {
     /// Visits the nodes of a label, or all, in the order of their ids. The view has to [show its rows](Self::shows_rows).
@@ -34,6 +35,35 @@ impl RawRead {
         pass_records(scan, |id, record| {
             visit(RelationshipData::of(RelationshipId(id), record)?)
         })
+    }
+
+    /// Visits the stored versions of the elements of the kind of `first` from it on.
+    pub fn pass_stored_lives<E: From<GraphError>>(
+        &self,
+        first: ElementId,
+        mut visit: impl FnMut(ElementId, Life<ElementState>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let mut visited = Ok(());
+        self.replica
+            .stored(self.version)
+            .scan_lives(first, &mut |element, record, to| {
+                let mut state = record.state()?;
+                let named = shown(state.properties()).len();
+                state.properties_mut().truncate(named);
+                visited = visit(
+                    element,
+                    Life {
+                        from: record.from(),
+                        to,
+                        state,
+                    },
+                );
+                Ok(match visited {
+                    Ok(()) => ControlFlow::Continue(()),
+                    Err(_) => ControlFlow::Break(()),
+                })
+            })?;
+        visited
     }
 
     /// Whether the view is of no transaction, and no times were stated.

@@ -1,5 +1,7 @@
 //! What the store held at any time from one version to another.
 
+use std::ops::ControlFlow;
+
 use super::{Result, Stored, behind_versions_of, key_of, parse};
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
@@ -11,7 +13,54 @@ use crate::store::kv::Family;
 use crate::store::rows::closed::{SetRange, closed_element_key, trailing_version};
 use crate::store::rows::{Key, VERSION_BYTES, element_key, prefix_end, read_from};
 
+/// Is given a version of an element and the commit that ended it, and says whether it wants more.
+pub(crate) type VisitLife<'v> =
+    dyn FnMut(ElementId, &RecordRef<'_>, Option<Version>) -> Result<ControlFlow<()>> + 'v;
+
 impl Stored<'_> {
+    /// Visits the versions of the elements of the kind of `first` from it on, by id and then by age: those that were in force
+    /// at some time from the horizon to this version. An end after this version is not told.
+    pub fn scan_lives(&self, first: ElementId, visit: &mut VisitLife<'_>) -> Result<()> {
+        let (oldest, (space, id)) = (self.at_hand(Version(0)), place(first));
+        let lower = element_key(first);
+        let mut current =
+            self.store
+                .scan(Family::Element, &lower, &prefix_end(&lower[..1]), false)?;
+        let mut closed = self
+            .history()
+            .versions_within(space, id..ALL_IDS.end, oldest.next())?;
+        // A version that ended between the opening of the two cursors is under both.
+        let mut last = None;
+        loop {
+            let (element, to, rows) =
+                match (key_of(current.as_ref(), 0)?, key_of(closed.as_ref(), 1)?) {
+                    (now, Some(then)) if now.is_none_or(|now| then <= now) => {
+                        (then, trailing_version(closed.key()), &mut closed)
+                    }
+                    (Some(now), _) => (now, None, &mut current),
+                    (None, _) => break,
+                };
+            let record = parse(element, rows.value())?;
+            let life = Some((element, record.from()));
+            let is_within = record.from() <= self.version && to.is_none_or(|to| to > oldest);
+            if is_within
+                && life != last
+                && visit(element, &record, to.filter(|to| *to <= self.version))?.is_break()
+            {
+                break;
+            }
+            last = life;
+            rows.next();
+        }
+        current.status()?;
+        closed.status()?;
+        Self {
+            version: oldest,
+            ..*self
+        }
+        .check_kept()
+    }
+
     /// Visits the versions of an element that were in force at some time from `first` to this version, in their
     /// order, each with the version in which it ended, if it did.
     pub fn lives(
