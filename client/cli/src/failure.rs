@@ -150,6 +150,8 @@ impl fmt::Display for Failure {
     }
 }
 
+impl std::error::Error for Failure {}
+
 impl From<DataDirError> for Failure {
     fn from(error: DataDirError) -> Self {
         DatabaseError::from(error).into()

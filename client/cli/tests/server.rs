@@ -282,6 +282,18 @@ fn graphs_are_made_listed_described_and_exported() {
         .run(&["export", "g", "--format", "csv", "--to", "x"])
         .failure(1);
     assert!(error.contains("jsonl"), "{error}");
+    let folders = ["there", "here"].map(|name| server.retrograph.directory().join(name));
+    let as_parquet = |at: usize| {
+        [
+            "export",
+            "g",
+            "--format",
+            "parquet",
+            "--to",
+            folders[at].to_str().expect("UTF-8"),
+        ]
+    };
+    server.run(&as_parquet(0)).success();
     let mut server = server;
     server.child.kill().expect("it runs");
     server.child.wait().expect("it ends");
@@ -290,6 +302,11 @@ fn graphs_are_made_listed_described_and_exported() {
         .run(&["export", "g", "--as-of-version", "1"])
         .success();
     assert_eq!(there, here);
+    // The listing has the hashes of the files.
+    server.retrograph.run(&as_parquet(1)).success();
+    let [there, here] = folders
+        .map(|folder| std::fs::read_to_string(folder.join("export.json")).expect("it is there"));
+    assert!(there == here && here.contains("y_float"), "{there}{here}");
 }
 
 #[test]

@@ -198,21 +198,21 @@ pub struct ExportArguments {
     pub graph: String,
     #[command(flatten)]
     pub moment: MomentArguments,
-    /// JSON Lines, or two CSV files with typed headers
+    /// JSON Lines, two CSV files with typed headers, or Parquet files
     #[arg(long, value_enum, default_value_t = ExportFormat::Jsonl)]
     pub format: ExportFormat,
     /// With --format csv: put an apostrophe before texts that a spreadsheet would take for formulas, such as
     /// =1+1; `import csv` takes it off again
     #[arg(long)]
     pub spreadsheet: bool,
-    /// Write every version with its time, and with the periods that it states, for `import jsonl --history`
+    /// Write every version with its time, and with the periods that it states
     #[arg(long)]
     pub history: bool,
     /// Write when in the world each element held, and with which properties (`VALID FROM`), as far as is known
     #[arg(long)]
     pub times: bool,
-    /// The file for JSON Lines [default: standard output], or the directory for CSV
-    #[arg(long, value_name = "PATH", required_if_eq("format", "csv"))]
+    /// The file for JSON Lines [default: standard output], or the directory for CSV or Parquet
+    #[arg(long, value_name = "PATH", required_if_eq_any([("format", "csv"), ("format", "parquet")]))]
     pub to: Option<PathBuf>,
     /// State in the ledger under this name how far the file is written, so that it has a manifest; run again, it goes on
     /// where it was stopped
@@ -229,6 +229,8 @@ pub enum ExportFormat {
     Jsonl,
     /// `nodes.csv` and `relationships.csv`
     Csv,
+    /// `nodes.parquet` and `relationships.parquet`, for DuckDB and Spark
+    Parquet,
 }
 
 /// What stands around fields; nothing if quotes are characters like others.

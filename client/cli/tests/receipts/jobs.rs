@@ -200,3 +200,69 @@ fn verifications_and_indexes_have_manifests_that_outlast_the_history() {
     assert_eq!(all(), before);
     run(&retrograph, "job verify g pruned").success();
 }
+
+#[test]
+fn a_parquet_export_that_is_cut_off_has_no_listing_and_keeps_its_version() {
+    let retrograph = Retrograph::with_graph();
+    retrograph.query(PAGES).success();
+    let read = |name: &str| fs::read(retrograph.directory().join(name)).expect("it is there");
+    let export = "export g --format parquet --history --to";
+    run(&retrograph, &format!("{export} whole")).success();
+    assert!(
+        run(&retrograph, &format!("{export} whole"))
+            .failure(1)
+            .contains("already holds an export")
+    );
+
+    // A directory in place of the second file fails the job after it has begun.
+    let obstacle = retrograph.directory().join("cut/relationships.parquet");
+    fs::create_dir_all(&obstacle).expect("room");
+    let job = format!("{export} cut --job january");
+    assert!(
+        run(&retrograph, &job)
+            .failure(1)
+            .contains("cut/relationships.parquet")
+    );
+    assert!(read("cut/export.json").is_empty());
+    fs::remove_dir(obstacle).expect("it is there");
+    retrograph.query("CREATE (:Page)").success();
+    run(&retrograph, &job).success();
+    for name in [
+        "export.json",
+        "nodes.parquet",
+        "relationships.parquet",
+        "commits.parquet",
+    ] {
+        assert!(
+            read(&format!("cut/{name}")) == read(&format!("whole/{name}")),
+            "{name}"
+        );
+    }
+    retrograph.file(
+        "g.manifest",
+        &run(&retrograph, "manifest g january").success(),
+    );
+    let checked = verify(&retrograph, "--manifest g.manifest --file cut/export.json");
+    assert!(checked.err.contains("is complete"), "{checked:#?}");
+}
+
+#[test]
+fn a_job_exports_what_was_valid_at_its_instant() {
+    let retrograph = Retrograph::with_graph();
+    retrograph
+        .query("CREATE (:Offer) VALID FROM datetime() TO datetime() + duration('PT1S')")
+        .success();
+    std::thread::sleep(std::time::Duration::from_millis(1_100));
+    let now = retrograph
+        .query("RETURN toString(datetime()) AS now")
+        .success();
+    let export = format!(
+        "export g --as-of {} --to g.jsonl --job late",
+        now.lines().last().expect("a row")
+    );
+    run(&retrograph, &export).success();
+    assert_eq!(
+        fs::read_to_string(retrograph.directory().join("g.jsonl")).expect("it is there"),
+        ""
+    );
+}

@@ -1,9 +1,13 @@
-//! `retrograph export`: a graph, now or as it was, in a form that `import` reads.
+//! `retrograph export`: a graph, now or as it was, in a form that `import` reads or as Parquet.
+
+mod parquet;
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
+use std::path::Path;
 use std::sync::Arc;
 
+use retrograph_cold::{Content, LISTING_FILE, ViewSource};
 use retrograph_daemon::actor;
 use retrograph_engine::Output;
 use retrograph_graph::Graph;
@@ -16,6 +20,7 @@ use retrograph_ingest::export::{
 use retrograph_ingest::schema;
 use retrograph_server::JobKind;
 
+use self::parquet::ServerSource;
 use super::job_file::{JobFile, Order};
 use crate::args::{ExportArguments, ExportFormat};
 use crate::conversation::Conversation;
@@ -29,11 +34,14 @@ use crate::terminal;
 /// How many bytes of lines are fetched from a server before they are written.
 const FETCHED_BYTES: usize = 256 << 10;
 
+const NODES_QUERY: &str = "MATCH (n) RETURN n";
+const RELATIONSHIPS_QUERY: &str = "MATCH ()-[r]->() RETURN r";
+
 /// Runs the command.
 pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
     if arguments.job.is_some() && arguments.format == ExportFormat::Csv {
         return Err(Failure::new(
-            "a job writes one file: export JSON Lines (--format jsonl)",
+            "CSV cannot be exported as a job; use --format jsonl or --format parquet",
         ));
     }
     if arguments.spreadsheet && arguments.format != ExportFormat::Csv {
@@ -85,52 +93,92 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
         }
         return Ok(());
     }
-    let export = match arguments {
-        ExportArguments { history: true, .. } => export_history,
-        ExportArguments { times: true, .. } => export_times,
-        _ => export_jsonl,
+    let session = || Ok(Box::new(Session::new(Arc::clone(&database), actor(None))) as _);
+    let mut job = begin(arguments, read.version(), session)?;
+    // A job that is resumed keeps the version with which it began.
+    let read = match &job {
+        Some(job) if job.version() != read.version() => graph.read_at(job.version())?,
+        _ => read,
     };
-    let Some(name) = &arguments.job else {
-        return say(export(&read, &mut *out(arguments)?));
-    };
-    let session = Box::new(Session::new(Arc::clone(&database), actor(None)));
-    let mut job = open_job(session, name, read.version(), arguments)?;
-    say(export(&graph.read_at(job.version())?, &mut job))?;
-    job.finish()
+    if let Some(directory) = parquet_directory(arguments) {
+        let source = ViewSource::new(read, content(arguments));
+        parquet::write(
+            &arguments.graph,
+            &source,
+            directory,
+            job.as_mut().map(|job| job as _),
+        )?;
+    } else {
+        let export = match content(arguments) {
+            Content::History => export_history,
+            Content::Times => export_times,
+            Content::State => export_jsonl,
+        };
+        say(match &mut job {
+            Some(job) => export(&read, job),
+            None => export(&read, &mut *out(arguments)?),
+        })?;
+    }
+    job.map_or(Ok(()), JobFile::finish)
 }
 
-fn open_job(
-    mut session: Box<dyn Conversation>,
-    name: &str,
-    version: Version,
-    arguments: &ExportArguments,
-) -> Result<JobFile, Failure> {
-    let subject = match arguments {
-        ExportArguments { history: true, .. } => "history",
-        ExportArguments { times: true, .. } => "times",
-        _ => "state",
-    };
-    session.use_graph(&arguments.graph)?;
-    let path = arguments
+const fn content(arguments: &ExportArguments) -> Content {
+    match arguments {
+        ExportArguments { history: true, .. } => Content::History,
+        ExportArguments { times: true, .. } => Content::Times,
+        _ => Content::State,
+    }
+}
+
+fn parquet_directory(arguments: &ExportArguments) -> Option<&Path> {
+    arguments
         .to
         .as_deref()
-        .ok_or_else(|| Failure::new("a job needs --to"))?;
+        .filter(|_| arguments.format == ExportFormat::Parquet)
+}
+
+/// Prepares the directory of a Parquet export, and opens the job if one is named. The file of a Parquet job is its listing,
+/// which has the hashes of the other files.
+fn begin(
+    arguments: &ExportArguments,
+    version: Version,
+    session: impl FnOnce() -> Result<Box<dyn Conversation>, Failure>,
+) -> Result<Option<JobFile>, Failure> {
+    let directory = parquet_directory(arguments);
+    directory.map(parquet::prepare).transpose()?;
+    let Some((name, to)) = arguments.job.as_deref().zip(arguments.to.as_deref()) else {
+        return Ok(None);
+    };
+    let content = match content(arguments) {
+        Content::History => "history",
+        Content::Times => "times",
+        Content::State => "state",
+    };
+    let (subject, path) = match directory {
+        Some(directory) => (
+            format!("{content} as parquet"),
+            directory.join(LISTING_FILE),
+        ),
+        None => (content.to_owned(), to.to_owned()),
+    };
+    let mut session = session()?;
+    session.use_graph(&arguments.graph)?;
     let order = Order {
         kind: JobKind::Export,
         name,
-        subject,
+        subject: &subject,
         version,
         is_named: arguments.moment.moment() != Moment::Now,
-        path,
+        path: &path,
     };
-    JobFile::open(session, order)
+    JobFile::open(session, order).map(Some)
 }
 
 /// A graph of a server, read by queries of one version.
 fn from_server(server: &Server, arguments: &ExportArguments) -> Result<(), Failure> {
     if arguments.format == ExportFormat::Csv {
         return Err(Failure::new(
-            "CSV needs the graph twice, so a server is exported to JSON Lines only (--format jsonl)",
+            "CSV is not exported from a server; use --format jsonl or --format parquet",
         ));
     }
     if arguments.history || arguments.times {
@@ -145,21 +193,37 @@ fn from_server(server: &Server, arguments: &ExportArguments) -> Result<(), Failu
         Moment::Now => connection.wait(graph.latest_version())?.version.into(),
         moment => remote::instant(moment),
     };
-    let Some(name) = &arguments.job else {
+    let directory = parquet_directory(arguments);
+    if arguments.job.is_none() && directory.is_none() {
         return fetch(&connection, &graph, moment, &mut *out(arguments)?);
-    };
+    }
     let ran = connection.wait(graph.query("RETURN 1").read_only().at(moment).run())?;
-    let version = ran
-        .version
-        .ok_or_else(|| Failure::new("the server tells no version"))?;
-    let mut job = open_job(
-        Box::new(Remote::open(server)?),
-        name,
-        Version(version),
-        arguments,
-    )?;
-    fetch(&connection, &graph, job.version().0.into(), &mut job)?;
-    job.finish()
+    let version = Version(
+        ran.version
+            .ok_or_else(|| Failure::new("the server tells no version"))?,
+    );
+    let mut job = begin(arguments, version, || Ok(Box::new(Remote::open(server)?)))?;
+    let (moment, version) = match &job {
+        Some(job) if job.version() != version => (job.version().0.into(), job.version()),
+        _ => (moment, version),
+    };
+    if let Some(directory) = directory {
+        let source = ServerSource {
+            connection: &connection,
+            graph: &graph,
+            moment,
+            version,
+        };
+        parquet::write(
+            &arguments.graph,
+            &source,
+            directory,
+            job.as_mut().map(|job| job as _),
+        )?;
+    } else if let Some(job) = &mut job {
+        fetch(&connection, &graph, moment, job)?;
+    }
+    job.map_or(Ok(()), JobFile::finish)
 }
 
 /// Writes the lines of a state of a graph at a server.
@@ -170,7 +234,7 @@ fn fetch(
     out: &mut dyn Write,
 ) -> Result<(), Failure> {
     let mut report = ExportReport::default();
-    let queries = ["MATCH (n) RETURN n", "MATCH ()-[r]->() RETURN r"];
+    let queries = [NODES_QUERY, RELATIONSHIPS_QUERY];
     for text in queries.into_iter().chain(schema::QUERIES) {
         let mut rows = connection.wait(graph.query(text).read_only().at(moment).stream())?;
         loop {
