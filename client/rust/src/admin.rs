@@ -7,8 +7,8 @@ use retrograph_proto::v1::admin_client::AdminClient;
 
 use crate::client::{Client, call, change, pages};
 use crate::error::Error;
-use crate::temporal::Timestamp;
 use crate::tenants::Limits;
+use crate::value::temporal::Timestamp;
 use crate::wire;
 
 /// A user.

@@ -15,7 +15,7 @@ use crate::builder::ClientBuilder;
 use crate::error::{Error, Retry};
 use crate::graph::Graph;
 use crate::retry::{Attempts, RetryPolicy};
-use crate::temporal::Timestamp;
+use crate::value::temporal::Timestamp;
 use crate::wire;
 
 /// A connection to a server, or to several that hold the same graphs. Cheap to clone; share it.

@@ -9,7 +9,7 @@ use retrograph_proto::ERROR_DOMAIN;
 use tonic::{Code, ConnectError, Status};
 use tonic_types::StatusExt;
 
-use crate::convert::ConversionError;
+use crate::value::convert::ConversionError;
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]

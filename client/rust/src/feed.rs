@@ -11,8 +11,8 @@ use tonic::Streaming;
 use crate::client::{Link, Tries, service};
 use crate::error::Error;
 use crate::graph::Graph;
-use crate::temporal::Timestamp;
 use crate::time::{Commit, ElementChange};
+use crate::value::temporal::Timestamp;
 use crate::wire;
 
 /// A change feed to be opened.

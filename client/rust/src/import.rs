@@ -12,8 +12,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use crate::client::{Link, service};
 use crate::error::Error;
 use crate::graph::Graph;
-use crate::temporal::Timestamp;
 use crate::value::Value;
+use crate::value::temporal::Timestamp;
 use crate::wire;
 pub use batch::{ImportBatch, ImportElement, ImportRow};
 

@@ -8,7 +8,7 @@ use tonic::Streaming;
 
 use crate::client::{Client, Link, call, pages};
 use crate::error::Error;
-use crate::temporal::Timestamp;
+use crate::value::temporal::Timestamp;
 use crate::wire;
 
 /// What a job does.

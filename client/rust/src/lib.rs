@@ -75,7 +75,6 @@
 mod admin;
 mod builder;
 mod client;
-mod convert;
 mod error;
 mod feed;
 mod graph;
@@ -91,7 +90,6 @@ mod rows;
 mod schema;
 mod shape;
 mod summary;
-mod temporal;
 mod tenants;
 mod time;
 mod transaction;
@@ -101,7 +99,6 @@ mod wire;
 pub use admin::{Admin, ApiKey, NewApiKey, NewPassword, Role, RoleGrant, User};
 pub use builder::ClientBuilder;
 pub use client::{Client, GraphInfo};
-pub use convert::{ConversionError, FromValue};
 pub use error::{Error, Place, Retry, RowError, ServerError, SetupError};
 pub use feed::{ChangeFeed, Changes, CommitChanges, FeedStream};
 pub use graph::Graph;
@@ -118,12 +115,13 @@ pub use row::{FromRow, Row};
 pub use rows::Rows;
 pub use schema::{Constraint, Index};
 pub use summary::{Consistency, Counters, Receipt, Summary};
-pub use temporal::{
-    Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Timestamp, TimestampError,
-};
 pub use tenants::{Limits, SharedGraph, Tenant, Tenants};
 pub use time::{
     Commit, Differences, Element, ElementChange, ElementState, ResolvedVersion, Versions,
 };
 pub use transaction::{Committed, Transaction, TransactionBuilder};
+pub use value::convert::{ConversionError, FromValue};
+pub use value::temporal::{
+    Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Timestamp, TimestampError,
+};
 pub use value::{Map, Node, Path, Point, Relationship, Step, Value, Vector};

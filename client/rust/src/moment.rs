@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use crate::temporal::{DateTime, Timestamp};
+use crate::value::temporal::{DateTime, Timestamp};
 
 /// A state of a graph: numbers are versions, instants are what had been recorded by then.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

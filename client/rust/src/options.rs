@@ -5,8 +5,8 @@ use std::time::Duration;
 use retrograph_proto::v1;
 
 use crate::moment::Moment;
-use crate::temporal::Timestamp;
 use crate::value::Map;
+use crate::value::temporal::Timestamp;
 use crate::wire;
 
 /// What a transaction is about, and what is recorded of it.

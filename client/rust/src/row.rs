@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::convert::FromValue;
 use crate::error::{Error, RowError};
 use crate::value::Value;
+use crate::value::convert::FromValue;
 
 /// A row of a result: values under the names of the columns.
 #[derive(Clone, Debug, PartialEq)]

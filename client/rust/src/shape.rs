@@ -134,7 +134,7 @@ mod tests {
     use serde::Deserialize;
 
     use super::*;
-    use crate::temporal::Date;
+    use crate::value::temporal::Date;
 
     #[derive(Debug, PartialEq, Deserialize)]
     #[serde(rename_all = "lowercase")]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use retrograph_proto::v1;
 
-use crate::temporal::Timestamp;
+use crate::value::temporal::Timestamp;
 use crate::wire;
 
 /// What a query reports besides its rows.

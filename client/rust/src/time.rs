@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::feed::Changes;
 use crate::graph::Graph;
 use crate::moment::Moment;
-use crate::temporal::Timestamp;
+use crate::value::temporal::Timestamp;
 use crate::value::{Node, Relationship};
 use crate::wire;
 

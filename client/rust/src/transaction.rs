@@ -14,7 +14,7 @@ use crate::graph::Graph;
 use crate::options::{Options, option_methods};
 use crate::query::{Statement, deadline};
 use crate::retry::Attempts;
-use crate::temporal::Timestamp;
+use crate::value::temporal::Timestamp;
 use crate::wire;
 
 /// A transaction to be begun.

@@ -5,7 +5,7 @@ use retrograph_proto::v1::{self, value::Kind};
 
 use crate::error::Error;
 use crate::moment::Moment;
-use crate::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Timestamp};
+use crate::value::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Timestamp};
 use crate::value::{Map, Node, Path, Point, Relationship, Step, Value, Vector};
 
 const MICROS_PER_SECOND: i64 = 1_000_000;

@@ -3,10 +3,13 @@
 //! The types mirror the protocol. An element (a node, a relationship) is a picture: labels, type and
 //! properties as they were at the version that the query read. It stays what it is.
 
+pub(crate) mod convert;
+pub(crate) mod temporal;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time};
+use crate::value::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time};
 
 /// A map, ordered by key.
 pub type Map = BTreeMap<String, Value>;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, Hash};
 use std::time::SystemTime;
 
-use crate::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Timestamp};
+use crate::value::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Timestamp};
 use crate::value::{Map, Node, Path, Point, Relationship, Value, Vector};
 
 /// A value is not of the type that was asked for.
