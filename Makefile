@@ -27,9 +27,9 @@ override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
 export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy psi docs docs-commands
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy psi duckdb docs docs-commands
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j differential leaks simulate jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j spark differential leaks simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -172,6 +172,16 @@ privacy: test-programs #> Compare the noise of private queries with SciPy, and t
 .PHONY: psi
 psi: test-programs #> Run a client of private set intersection that uses another RFC 9497 library against a server
 	scripts/psi/test.sh $(TARGET)/debug/retrograph
+
+.PHONY: duckdb spark
+duckdb: test-programs #> Have DuckDB rebuild past states from a Parquet export, and compare them with AS OF
+	REQUIREMENTS=examples/duckdb/requirements.txt scripts/python.sh --or-skip duckdb scripts/parquet/check_duckdb.py \
+		$(TARGET)/debug/retrograph
+
+spark: test-programs #> Run PageRank and connected components in Spark on a Parquet export (takes Java 17 and Maven)
+	@if ! command -v mvn >/dev/null; then scripts/skips.sh note spark "Maven is missing." "Install Maven and Java 17 or later."; \
+	else REQUIREMENTS=examples/spark/requirements.txt scripts/python.sh --or-skip spark scripts/parquet/check_spark.py \
+		$(TARGET)/debug/retrograph $(TARGET)/spark; fi
 
 .PHONY: docs docs-commands
 docs: ## Check the links of all Markdown files, and build the manual as a site in target/book
