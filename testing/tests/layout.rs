@@ -97,7 +97,7 @@ fn history_rows_are_reached_through_one_module() {
                 .contains("Family::Closed")
     });
     assert!(
-        matches!(&users[..], [only] if only.ends_with("store/history.rs")),
+        matches!(&users[..], [only] if only.ends_with("store/history/mod.rs")),
         "use `store::history` in these files: {users:#?}"
     );
 }

@@ -22,7 +22,7 @@ use crate::clock::{Clock, MachineClock};
 use crate::error::{ApplyError, GraphError};
 use crate::ids::{ElementId, SystemTime, Version};
 use crate::image::{ImageOptions, ImageStatistics};
-use crate::log::apply::{ApplyObserver, Tiles, Verdict};
+use crate::log::apply::{ApplyObserver, Verdict};
 use crate::log::commit::{CommitHeader, JobStep};
 use crate::log::commit_scan::{CommitScan, record_of};
 use crate::log::effect::Effect;
@@ -33,6 +33,7 @@ use crate::log::replicate::Loopback;
 use crate::proof::verify::Verified;
 use crate::read::{GraphRead, RawRead};
 use crate::schema::index_build::BuildWaker;
+use crate::store::cold::{AllTiles, ColdReader};
 use crate::store::kv::{Family, MemoryStore, OrderedStore};
 use crate::store::rows::closed::version_in;
 use crate::store::rows::meta::{Identity, job_step_prefix, read_job_step};
@@ -60,6 +61,11 @@ pub struct GraphOptions {
     pub outcome_patience: Duration,
     /// While this is set, the files of bulk loads are written to the log even if no other member needs them.
     pub is_log_archived: Arc<AtomicBool>,
+    /// Reads the cold files. Without it, whatever needs one of them fails.
+    pub cold: Option<Arc<dyn ColdReader>>,
+    /// Changes of tiers become leaves of the ledger, but move nothing. It is for replaying an archive, whose entries may name
+    /// files that no longer exist.
+    pub ignores_tier_changes: bool,
 }
 
 /// By how much another member's clock may be ahead of this one's, in microseconds.
@@ -110,6 +116,8 @@ impl Default for GraphOptions {
             can_apply: None,
             outcome_patience: Duration::ZERO,
             is_log_archived: Arc::default(),
+            cold: None,
+            ignores_tier_changes: false,
         }
     }
 }
@@ -550,7 +558,13 @@ impl Graph {
             let _no_bulk_batch = replica.ingesting.lock();
             replica.store.checkpoint(directory)?
         };
-        Self::open(copy, GraphOptions::default())
+        Self::open(
+            copy,
+            GraphOptions {
+                cold: self.options.cold.clone(),
+                ..GraphOptions::default()
+            },
+        )
     }
 
     /// A reader of the ledger, for proofs.
@@ -559,7 +573,7 @@ impl Graph {
         &self,
     ) -> TreeReader<impl retrograph_ledger::TileStore<Error = crate::store::kv::StoreError> + use<>>
     {
-        TreeReader::new(Tiles(Arc::clone(&self.replica.load().store)))
+        TreeReader::new(AllTiles(self.replica.load_full()))
     }
 
     /// Builds the read images of everything that have not been built or have changed, as far as their memory

@@ -68,7 +68,7 @@ pub use schema::{catalog, index as rule, index_build as build, vector};
 pub use store::blocks::BLOCK_IDS;
 pub use store::encoding::record::{ElementState, set_property};
 pub use store::statistics::{Estimates, IndexEstimate};
-pub use store::{encoding, kv, rows, statistics};
+pub use store::{cold, encoding, kv, rows, statistics};
 pub use transaction::retry_queue::{Attempts, IsOver, Wants};
 pub use transaction::{GoOn, Isolation, Mark, PipelinedCommit, Sequence, Transaction};
 pub use valid_time::timeline::Period;

@@ -235,7 +235,8 @@ impl Shared {
         scan: impl FnOnce(Version, Version) -> Result<Interval<P>>,
     ) -> Result<()> {
         let recorded = self.recorded();
-        if directory.covers(at, version) || version > recorded {
+        let boundary = || Version(self.boundary.load(Ordering::SeqCst));
+        if directory.covers(at, version) || version > recorded || version < boundary() {
             return Ok(());
         }
         let began = Instant::now();
@@ -245,6 +246,11 @@ impl Shared {
         };
         let scanned = scan(version, recorded).inspect_err(|_| rest(TOO_LARGE_REST));
         let Interval { page, from, to } = scanned?;
+        // The scan saw only hot rows, and the boundary may have moved while it ran.
+        let from = from.max(boundary());
+        if version < from {
+            return Ok(());
+        }
         let made_way = directory.install_past(at, Dated::new(from, to, true, page));
         if made_way && self.options.background {
             // The history is too long for the pages that there may be: reads of all of it would have the thread

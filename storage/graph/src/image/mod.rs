@@ -260,6 +260,8 @@ pub(crate) struct Shared {
     catalog: Arc<ArcSwap<Catalog>>,
     /// The latest version whose rows have begun to be written.
     writing: Arc<AtomicU64>,
+    /// The oldest version that needs no cold row. No page is built for an older one.
+    boundary: Arc<AtomicU64>,
     /// The latest version whose changes are in the deltas.
     recorded: AtomicU64,
     /// By direction.
@@ -294,7 +296,7 @@ impl Images {
         options: ImageOptions,
         store: Arc<dyn OrderedStore>,
         catalog: Arc<ArcSwap<Catalog>>,
-        writing: Arc<AtomicU64>,
+        [writing, boundary]: [Arc<AtomicU64>; 2],
         applied: Version,
     ) -> Self {
         let shared = Arc::new(Shared {
@@ -302,6 +304,7 @@ impl Images {
             store,
             catalog,
             writing,
+            boundary,
             recorded: AtomicU64::new(applied.0),
             adjacency: Default::default(),
             records: Default::default(),

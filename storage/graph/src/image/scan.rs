@@ -136,7 +136,7 @@ impl Scanner<'_> {
     }
 
     pub(super) fn history(&self) -> History<'_> {
-        History::of(self.store)
+        History::hot(self.store)
     }
 
     /// The versions of the elements of a block that have ended.

@@ -12,7 +12,6 @@ use crate::graph::CommitRecord;
 use crate::ids::{ElementId, Version};
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::varint::Reader;
-use crate::store::kv::Family;
 use crate::store::rows::closed::version_in;
 use crate::store::rows::entry::{CommitRow, Touched, commit_key};
 
@@ -62,8 +61,9 @@ impl<T> CommitScan<T> {
             false => ([start, start + count], start + count..end),
         };
         let [lower, upper] = wanted.map(|version| commit_key(Version(version)));
-        let mut rows =
-            (self.replica.store).scan(Family::Entry, &lower, &upper, self.is_descending)?;
+        let mut rows = self
+            .replica
+            .scan_entries(&lower, &upper, self.is_descending)?;
         let mut bytes = 0;
         while rows.valid() {
             let version = version_in(rows.key(), 1).unwrap_or_default();

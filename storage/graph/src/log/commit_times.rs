@@ -13,8 +13,9 @@ use parking_lot::{RwLock, RwLockReadGuard};
 use super::replica::Replica;
 use crate::error::GraphError;
 use crate::ids::{SystemTime, Version};
+use crate::log::commit::CommitHeader;
 use crate::store::kv::Family;
-use crate::store::rows::entry::{read_time_key, time_key, time_prefix};
+use crate::store::rows::entry::{CommitRow, commit_key, read_time_key, time_key, time_prefix};
 use crate::store::rows::meta::read_integer;
 use crate::store::rows::prefix_end;
 
@@ -113,13 +114,55 @@ impl Replica {
         Ok(())
     }
 
+    /// The time of a commit; `None` for version 0. Reads of the present need the times of old commits, so no cold file is read.
+    pub(super) fn stored_time(&self, version: Version) -> Result<Option<SystemTime>, GraphError> {
+        self.check_readable(version)?;
+        let mut header = None;
+        self.store
+            .get_with(Family::Entry, &commit_key(version), &mut |bytes| {
+                header =
+                    Some(CommitRow::decode(bytes).and_then(|row| CommitHeader::decode(row.header)));
+            })?;
+        match header {
+            Some(Ok(header)) => Ok(Some(header.time)),
+            Some(Err(error)) => Err(GraphError::corrupt(format!("commit {version}"), error)),
+            None if version == Version(0) => Ok(None),
+            None => self.search_time(version),
+        }
+    }
+
+    /// Finds the time of a version by bisecting the rows that are ordered by time.
+    fn search_time(&self, version: Version) -> Result<Option<SystemTime>, GraphError> {
+        let first = time_prefix();
+        let mut rows = self
+            .store
+            .scan(Family::Entry, &first, &prefix_end(&first), false)?;
+        let (mut low, mut high) = (i64::MIN, self.applied().time.0);
+        while low <= high {
+            let middle = i64::midpoint(low, high);
+            rows.seek(&time_key(SystemTime(middle)));
+            rows.status()?;
+            let found = rows
+                .valid()
+                .then(|| read_integer(rows.value()))
+                .transpose()?;
+            match found.map(|found| found.cmp(&version.0)) {
+                Some(std::cmp::Ordering::Equal) => return Ok(Some(read_time_key(rows.key())?)),
+                Some(std::cmp::Ordering::Less) => low = read_time_key(rows.key())?.0 + 1,
+                _ if middle == low => break,
+                _ => high = middle - 1,
+            }
+        }
+        Ok(None)
+    }
+
     /// The times of a span; `None` unless each of its versions has a row.
     fn read_span(&self, span: u64) -> Result<Option<Box<[SystemTime]>>, GraphError> {
         let first = span * SPAN_VERSIONS + 1;
-        let Some(header) = self.commit_header(Version(first))? else {
+        let Some(time) = self.stored_time(Version(first))? else {
             return Ok(None);
         };
-        let (lower, upper) = (time_key(header.time), prefix_end(&time_prefix()));
+        let (lower, upper) = (time_key(time), prefix_end(&time_prefix()));
         let mut rows = self.store.scan(Family::Entry, &lower, &upper, false)?;
         let mut times = Vec::with_capacity(SPAN_VERSIONS as usize);
         for version in first..first + SPAN_VERSIONS {

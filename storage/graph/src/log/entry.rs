@@ -14,6 +14,7 @@
 //! statements := (id(16) public private)…           what was stated of answers: each public part is a leaf of the ledger
 //! turn    := see the turns module                  a new incarnation or salt key
 //! format  := number                                the store format that a program has to know from here on
+//! tier    := see the cold module                   files of the cold tier
 //! grants  := count (space(1) block owner)…
 //! ```
 //!
@@ -29,6 +30,7 @@ use super::incarnation::Turn;
 use crate::error::ApplyError;
 use crate::ids::{SystemTime, Version};
 use crate::schema::index_build::BuildStep;
+use crate::store::cold::TierChange;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::varint::{Reader, put_i64, put_u64};
 use crate::store::rows::meta::{Identity, put_owner, read_owner};
@@ -47,7 +49,8 @@ pub const FORMAT: u8 = 2;
 /// 5: bulk batches whose files are checked by their CRC.
 /// 6: turns.
 /// 7: entries that require a store format.
-pub const LEVEL: u32 = 7;
+/// 8: changes of tiers.
+pub const LEVEL: u32 = 8;
 
 /// The level of [turns](super::incarnation).
 pub const TURN_LEVEL: u32 = 6;
@@ -73,6 +76,7 @@ const STATEMENTS: u8 = 9;
 const TIMED_INGEST: u8 = 10;
 pub(crate) const TURN: u8 = 11;
 const REQUIRED_FORMAT: u8 = 12;
+const TIER: u8 = 13;
 
 /// Which entry of which leadership one is, and by that which one it follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -161,6 +165,8 @@ pub enum Entry<'a> {
     Turn(Turn),
     /// The store format that a program has to know from here on.
     RequiredFormat(u32),
+    /// Rows become cold, or cold files are replaced.
+    Tier(TierChange),
 }
 
 /// What was stated of an answer.
@@ -191,6 +197,7 @@ impl<'a> Entry<'a> {
             Self::Statements(_) => STATEMENTS,
             Self::Turn(_) => TURN,
             Self::RequiredFormat(_) => REQUIRED_FORMAT,
+            Self::Tier(_) => TIER,
         }
     }
 
@@ -246,6 +253,7 @@ impl<'a> Entry<'a> {
             Self::Build(step) => step.encode(&mut out),
             Self::Lead => {}
             Self::Turn(turn) => turn.encode(&mut out),
+            Self::Tier(change) => change.encode(&mut out),
             Self::RequiredFormat(format) => put_u64(u64::from(*format), &mut out),
             Self::Horizon(version) => put_u64(version.0, &mut out),
             Self::Statements(statements) => {
@@ -316,6 +324,7 @@ impl<'a> Entry<'a> {
             BUILD => Self::Build(BuildStep::decode(&mut reader)?),
             LEAD => Self::Lead,
             TURN => Self::Turn(Turn::decode(&mut reader)?),
+            TIER => Self::Tier(TierChange::decode(&mut reader)?),
             REQUIRED_FORMAT => Self::RequiredFormat(reader.varint_u32("store format")?),
             HORIZON => Self::Horizon(Version(reader.varint("horizon")?)),
             STATEMENTS => {

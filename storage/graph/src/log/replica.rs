@@ -27,7 +27,9 @@ use crate::image::{Everything, Images, ValuesOf};
 use crate::read::Summaries;
 use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::store::blocks::Blocks;
+use crate::store::cold::Cold;
 use crate::store::encoding::DecodeError;
+use crate::store::history::History;
 use crate::store::kv::{Family, OrderedStore, WriteBatch};
 use crate::store::migration::migrate;
 use crate::store::retention::read_horizon;
@@ -42,6 +44,7 @@ use crate::valid_time::asserted_times::StatedTimes;
 /// The rows of a graph.
 pub(crate) struct Replica {
     pub store: Arc<dyn OrderedStore>,
+    pub cold: Cold,
     /// Held while an entry is applied, which may take seconds: queries must not need it.
     pub machine: Mutex<Machine>,
     /// That of the machine, once the store has it.
@@ -89,11 +92,12 @@ impl Replica {
         let stated = StatedTimes::load(store.as_ref(), &blocks)?;
         let applied = machine.applied();
         let writing = Arc::new(AtomicU64::new(applied.version.0));
+        let cold = Cold::load(store.as_ref(), options)?;
         let images = Images::new(
             options.images.clone(),
             Arc::clone(&store),
             Arc::clone(&catalog),
-            Arc::clone(&writing),
+            [&writing, &cold.boundary].map(Arc::clone),
             applied.version,
         );
         let mut observers: Vec<Arc<dyn ApplyObserver>> = Vec::new();
@@ -124,6 +128,7 @@ impl Replica {
             version: AtomicU64::new(applied.version.0),
             published: Mutex::new(applied),
             advanced: Condvar::new(),
+            cold,
             store,
         };
         replica.clean_ingest_directory(false)?;
@@ -178,10 +183,16 @@ impl Replica {
         Version(self.version.load(Ordering::Acquire))
     }
 
+    /// The history rows of both tiers.
+    pub fn history(&self) -> History<'_> {
+        History::of(self.store.as_ref(), &self.cold)
+    }
+
     /// The rows as of a version.
     pub fn stored(&self, version: Version) -> Stored<'_> {
         Stored {
             store: self.store.as_ref(),
+            cold: &self.cold,
             writing: &self.writing,
             horizon: &self.horizon,
             version,
@@ -270,14 +281,14 @@ impl Replica {
         if let Some(time) = known.or_else(|| self.commit_times.time_of(version)) {
             return Ok(time);
         }
-        match self.commit_header(version)? {
-            Some(header) => {
+        match self.stored_time(version)? {
+            Some(time) => {
                 match version == self.latest() {
-                    true => self.moments.note_latest(version, header.time),
-                    false => self.moments.note_time(version, header.time),
+                    true => self.moments.note_latest(version, time),
+                    false => self.moments.note_time(version, time),
                 }
                 self.note_time_missed(version)?;
-                Ok(header.time)
+                Ok(time)
             }
             None => Ok(self
                 .identity()
@@ -304,7 +315,7 @@ impl Replica {
         self.check_readable(version)?;
         let mut part = None;
         let key = commit_key(version);
-        self.store.get_with(Family::Entry, &key, &mut |bytes| {
+        self.with_entry(&key, &mut |bytes| {
             part = Some(CommitRow::decode(bytes).and_then(&read));
         })?;
         part.transpose()

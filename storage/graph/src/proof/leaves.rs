@@ -13,7 +13,6 @@ use crate::graph::Graph;
 use crate::ids::Version;
 use crate::log::entry::Entry;
 use crate::log::replica::Replica;
-use crate::store::kv::Family;
 use crate::store::rows::entry::{LeafRow, leaf_key, read_leaf_key, statement_key};
 
 type Result<T> = std::result::Result<T, GraphError>;
@@ -48,7 +47,7 @@ impl Graph {
                 LeafRow::Entry(entry) => put(leaf, entry),
                 LeafRow::Statements(ids) => {
                     for (leaf, id) in (leaf..).zip(ids).filter(|(at, _)| leaves.contains(at)) {
-                        if let Some(row) = replica.store.get(Family::Entry, &statement_key(id))? {
+                        if let Some(row) = replica.entry(&statement_key(id))? {
                             put(leaf, read_row(*id, &row)?.1.public);
                         }
                     }
@@ -94,7 +93,7 @@ impl Replica {
     /// The last leaf up to this one that has a row; a row of statements is about those behind it, too.
     fn leaf_row_at(&self, leaf: u64) -> Result<u64> {
         let end = leaf_key(leaf.saturating_add(1));
-        let rows = self.store.scan(Family::Entry, &leaf_key(0), &end, true)?;
+        let rows = self.scan_entries(&leaf_key(0), &end, true)?;
         if rows.valid() {
             return Ok(read_leaf_key(rows.key())?);
         }
@@ -109,7 +108,7 @@ impl Replica {
         each: &mut dyn FnMut(u64, LeafRow<'_>) -> Result<()>,
     ) -> Result<()> {
         let (first, end) = (leaf_key(leaves.start), leaf_key(leaves.end));
-        let mut rows = self.store.scan(Family::Entry, &first, &end, false)?;
+        let mut rows = self.scan_entries(&first, &end, false)?;
         while rows.valid() {
             each(read_leaf_key(rows.key())?, LeafRow::decode(rows.value())?)?;
             rows.next();

@@ -3,13 +3,12 @@
 //! The graph does not know what they say. The public part of each is a leaf of the ledger, so that it can be proven to
 //! have been made; both parts are a row by which it is found again.
 
-use retrograph_ledger::Hash;
+use retrograph_ledger::{Hash, LedgerError};
 
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::log::entry::{ENTRY_BYTES_MAX, Entry, Stated};
 use crate::store::encoding::varint::Reader;
-use crate::store::kv::Family;
 use crate::store::rows::entry::{read_statement_key, statement_key};
 use crate::store::rows::read_bytes;
 
@@ -51,7 +50,7 @@ impl Graph {
     /// # Errors
     /// The store cannot be read.
     pub fn statement(&self, id: &[u8; 16]) -> Result<Option<StatedLeaf>, GraphError> {
-        let Some(value) = self.store().get(Family::Entry, &statement_key(id))? else {
+        let Some(value) = self.replica().entry(&statement_key(id))? else {
             return Ok(None);
         };
         let (index, stated) = read_row(*id, &value)?;
@@ -73,7 +72,10 @@ impl Graph {
     /// The ledger has no such leaf or size, or its tiles cannot be read.
     pub fn inclusion_proof(&self, leaf: u64, size: u64) -> Result<Vec<Hash>, GraphError> {
         let path = self.ledger().inclusion_proof(leaf, size);
-        path.map_err(|error| GraphError::corrupt("ledger tiles", error))
+        path.map_err(|error| match error {
+            LedgerError::Store { source, .. } => source.into(),
+            error => GraphError::corrupt("ledger tiles", error),
+        })
     }
 
     /// The id of the last statement from one id to another, both included.
@@ -84,8 +86,8 @@ impl Graph {
         &self,
         [first, last]: [[u8; 16]; 2],
     ) -> Result<Option<[u8; 16]>, GraphError> {
-        let (store, end) = (self.store(), [&statement_key(&last)[..], &[0]].concat());
-        let rows = store.scan(Family::Entry, &statement_key(&first), &end, true)?;
+        let (replica, end) = (self.replica(), [&statement_key(&last)[..], &[0]].concat());
+        let rows = replica.scan_entries(&statement_key(&first), &end, true)?;
         rows.status()?;
         Ok(rows
             .valid()
@@ -102,10 +104,10 @@ impl Graph {
         [first, last]: [[u8; 16]; 2],
         mut each: impl FnMut(Stated<'_>) -> Result<bool, E>,
     ) -> Result<(), E> {
-        let store = self.store();
+        let replica = self.replica();
         let mut end = statement_key(&last).to_vec();
         end.push(0);
-        let rows = store.scan(Family::Entry, &statement_key(&first), &end, false);
+        let rows = replica.scan_entries(&statement_key(&first), &end, false);
         let mut rows = rows.map_err(GraphError::from)?;
         while rows.valid() {
             let id = read_statement_key(rows.key()).map_err(GraphError::from)?;

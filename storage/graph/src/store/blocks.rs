@@ -371,7 +371,7 @@ fn first_unused(
         unused = unused.max(id_of(read_element_key(current.key())?) + 1);
     }
     current.status()?;
-    let ended = History::of(store).last_element_within(space, start..end)?;
+    let ended = History::hot(store).last_element_within(space, start..end)?;
     Ok(ended.map_or(unused, |element| unused.max(id_of(element) + 1)))
 }
 

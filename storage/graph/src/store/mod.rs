@@ -1,6 +1,7 @@
 //! The rows on disk: the ordered key-value store, the layout of keys and values, and their upkeep.
 
 pub(crate) mod blocks;
+pub mod cold;
 pub mod encoding;
 pub(crate) mod history;
 pub(crate) mod key_list;

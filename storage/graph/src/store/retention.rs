@@ -12,7 +12,7 @@ use super::history::{self, History};
 use super::kv::{Family, OrderedStore, RowCursor, WriteBatch};
 use super::rows::closed::{segment_offset, trailing_version, version_in};
 use super::rows::entry::deletions_prefix;
-use super::rows::meta::{HORIZON_KEY, SWEPT_KEY, integer_value, read_integer};
+use super::rows::meta::{HORIZON_KEY, MOVED_KEY, SWEPT_KEY, integer_value, read_integer};
 use super::rows::{Key, VERSION_BYTES, prefix_end, read_element_key, version_bytes};
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
@@ -67,7 +67,8 @@ impl Graph {
         }
     }
 
-    /// Removes rows that only versions before the horizon need, as long as `go_on` says so; returns how many.
+    /// Removes rows that only versions before the horizon need, and the hot copies of cold rows, as long as `go_on` says so.
+    /// Returns how many.
     ///
     /// # Errors
     /// The store cannot be read or written.
@@ -83,18 +84,27 @@ impl Replica {
     }
 
     fn sweep(&self, go_on: &dyn Fn() -> bool) -> Result<u64, GraphError> {
-        let horizon = self.horizon();
+        let _alone = self.cold.sweeping.lock();
+        let (horizon, tiers) = (self.horizon(), self.cold.tiers());
         let store = self.store.as_ref();
-        if read_version(store, &SWEPT_KEY)? >= horizon {
+        let is_swept = read_version(store, &SWEPT_KEY)? >= horizon;
+        let is_moved = read_version(store, &MOVED_KEY)? >= tiers.boundary;
+        // Readers take the tiers for hot until the boundary has been published too.
+        if (is_swept && is_moved) || self.cold.boundary() < tiers.boundary {
             return Ok(0);
         }
-        // They would tell of values that are gone.
-        self.remove_fingerprints(None);
-        let mut removed = 0;
+        if !is_swept {
+            // They would tell of values that are gone.
+            self.remove_fingerprints(None);
+        }
+        let mut removed = match is_moved {
+            true => 0,
+            false => self.remove_cold_entries(&tiers)?,
+        };
         let mut next = Key::new();
         loop {
             let mut piece = Piece::default();
-            let is_done = piece.gather(store, horizon, &mut next)?;
+            let is_done = piece.gather(store, horizon.max(tiers.boundary), &mut next)?;
             removed += piece.rows;
             piece.elements.write(store, &mut piece.batch)?;
             if is_done {
@@ -103,9 +113,14 @@ impl Replica {
                 piece
                     .batch
                     .put(Family::Meta, &SWEPT_KEY, &integer_value(horizon.0));
+                if !is_moved {
+                    piece
+                        .batch
+                        .put(Family::Meta, &MOVED_KEY, &integer_value(tiers.boundary.0));
+                }
             }
             store.write(piece.batch)?;
-            if is_done && removed > 0 {
+            if is_done && (removed > 0 || !is_moved) {
                 // Only deletions that are in files have the store rewrite those with the rows.
                 store.flush()?;
             }
@@ -132,8 +147,8 @@ impl Piece {
         horizon: Version,
         next: &mut Key,
     ) -> Result<bool, GraphError> {
-        let mut cursor = History::of(store).once_from(next)?;
-        let mut ahead = History::of(store).once_from(next)?;
+        let mut cursor = History::hot(store).once_from(next)?;
+        let mut ahead = History::hot(store).once_from(next)?;
         // The segment under the cursor, and whether later versions read another one.
         let mut segment: Option<(Key, bool)> = None;
         let mut looked_at = 0;

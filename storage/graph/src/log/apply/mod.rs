@@ -40,6 +40,7 @@ use crate::graph::Applied;
 use crate::ids::{ElementId, SystemTime, Version};
 use crate::schema::catalog::Catalog;
 use crate::store::blocks::Blocks;
+use crate::store::cold::{TierChange, Tiers};
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::record::RecordRef;
 use crate::store::encoding::varint::{Reader, put_u64};
@@ -48,8 +49,9 @@ use crate::store::retention::read_horizon;
 use crate::store::rows::entry::{LeafRow, leaf_key, log_index_key, statement_key};
 use crate::store::rows::meta::{
     APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, HORIZON_FORMAT, HORIZON_KEY, IDENTITY_KEY, Identity,
-    NEWEST_FORMAT, STORE_FORMAT, Statistic, TURN_FORMAT, block_key, blocks_given_value,
-    integer_value, part_key, part_prefix, put_owner, read_integer, statistic_prefix, turn_key,
+    NEWEST_FORMAT, STORE_FORMAT, Statistic, TIER_FORMAT, TURN_FORMAT, block_key,
+    blocks_given_value, integer_value, part_key, part_prefix, put_owner, read_integer,
+    statistic_prefix, turn_key,
 };
 use crate::store::rows::{prefix_end, put_bytes};
 use crate::valid_time::asserted_times::StatedTimes;
@@ -299,6 +301,7 @@ impl Replica {
         self.begin_writing(loaded.applied.version);
         self.horizon
             .store(read_horizon(store)?.0, Ordering::Release);
+        self.cold.publish(Tiers::load(store)?);
         self.identity.store(loaded.identity.clone());
         self.turns.store(Arc::new(incarnation::load(store)?));
         *machine = loaded;
@@ -438,8 +441,16 @@ impl Replica {
                 let horizon = version.max(self.horizon());
                 batch.put(Family::Meta, &HORIZON_KEY, &integer_value(horizon.0));
                 self.raise_format(HORIZON_FORMAT, &mut batch);
+                let mut tiers = Tiers::clone(&self.cold.tiers());
+                tiers.prune(horizon, &mut batch);
                 self.store.write(batch)?;
-                self.horizon.store(horizon.0, Ordering::Release);
+                // First, so that a reader who misses a file finds out why.
+                self.horizon.store(horizon.0, Ordering::SeqCst);
+                self.cold.publish(tiers);
+            }
+            Entry::Tier(change) => {
+                machine.drop_parts(&mut batch);
+                self.apply_tier_change(machine, batch, (kind, payload), change)?;
             }
             Entry::RequiredFormat(found) => {
                 if found > NEWEST_FORMAT {
@@ -478,6 +489,35 @@ impl Replica {
                 self.apply_turn(machine, batch, (kind, payload), turn)?;
             }
         }
+        Ok(())
+    }
+
+    fn apply_tier_change(
+        &self,
+        machine: &mut Machine,
+        mut batch: WriteBatch,
+        (kind, payload): (u8, &[u8]),
+        change: TierChange,
+    ) -> Result<(), Stop> {
+        let applied = machine.applied;
+        if !(change.after..=applied.version).contains(&change.boundary)
+            || change.leaves >= applied.leaves
+        {
+            return Err(Stop::Diverged(format!(
+                "the boundary cannot move to version {}",
+                change.boundary
+            )));
+        }
+        let mut tiers = Tiers::clone(&self.cold.tiers());
+        if !self.cold.ignores_changes {
+            tiers.change(change, &mut batch);
+        }
+        tiers.prune(self.horizon(), &mut batch);
+        machine.append_entry(payload, &mut batch);
+        machine.put_position(kind, &mut batch);
+        self.raise_format(TIER_FORMAT, &mut batch);
+        self.store.write(batch)?;
+        self.cold.publish(tiers);
         Ok(())
     }
 

@@ -196,7 +196,7 @@ fn closed_rows<'s>(
     first: &SetRange,
     last: &SetRange,
 ) -> Result<Cursor<'s>, GraphError> {
-    History::of(store).sets_between(&first.closed_prefix(), &last.closed_bounds().1)
+    History::hot(store).sets_between(&first.closed_prefix(), &last.closed_bounds().1)
 }
 
 /// Finds the open segment of a set and counts its rows, with a cursor that has passed none of them.
@@ -229,7 +229,7 @@ fn count(
 /// Does what [`count`] does by going to the last segment first. Beyond `most` rows it stops: all larger
 /// segments are treated alike.
 fn count_last(store: &dyn OrderedStore, set: &SetRange, most: u64) -> Result<Open, GraphError> {
-    let history = History::of(store);
+    let history = History::hot(store);
     let start = history
         .segment_before(set, Version::MAX)?
         .unwrap_or_default();
@@ -314,7 +314,7 @@ mod tests {
                 store.write(batch).unwrap();
                 segments.open.retain(|_, _| remembers);
             }
-            let (mut rows, mut keys) = (History::of(&store).all().unwrap(), Vec::new());
+            let (mut rows, mut keys) = (History::hot(&store).all().unwrap(), Vec::new());
             while rows.valid() {
                 keys.push(rows.key().to_vec());
                 rows.next();

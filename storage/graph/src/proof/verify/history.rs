@@ -12,12 +12,13 @@ use foldhash::HashMap;
 use super::derived::derive;
 use super::sums::{Kind, Sums};
 use crate::error::GraphError;
-use crate::ids::{ElementId, Version};
+use crate::ids::{ElementId, LabelId, Version};
 use crate::log::replica::Replica;
 use crate::read::place;
 use crate::schema::catalog::Catalog;
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::{BLOCK_IDS, Blocks};
+use crate::store::cold::{ColdTable, Span, Tiers, merged};
 use crate::store::encoding::record::RecordRef;
 use crate::store::history;
 use crate::store::kv::{Family, RowCursor};
@@ -26,8 +27,8 @@ use crate::store::rows::closed::{
 };
 use crate::store::rows::meta::{AppliedRow, Statistic, read_integer, statistic_prefix};
 use crate::store::rows::{
-    ELEMENT_KEY_BYTES, Key, VERSION_BYTES, index_prefix_bytes, prefix_end, read_element_key,
-    read_from, version_bytes,
+    ELEMENT_KEY_BYTES, Key, VERSION_BYTES, index_prefix_bytes, label_prefix, prefix_end,
+    read_element_key, read_from, version_bytes,
 };
 use crate::valid_time::asserted_times::Stated;
 use crate::valid_time::timeline::{TIMELINE_KEY, Told};
@@ -60,6 +61,7 @@ pub(super) struct History<'s> {
     pub replica: &'s Replica,
     pub applied: AppliedRow,
     pub horizon: Version,
+    pub tiers: Arc<Tiers>,
     pub catalog: Arc<Catalog>,
     pub stated: Option<Arc<Stated>>,
     pub sums: Sums,
@@ -81,9 +83,9 @@ impl Replica {
     pub(super) fn verify_history(&self, go_on: &dyn Fn() -> bool) -> Checked<Uncovered> {
         let between_entries = self.machine.lock();
         let all = |family| self.store.scan(family, &[], &prefix_end(&[]), false);
-        let (mut entries, mut meta) = (all(Family::Entry)?, all(Family::Meta)?);
-        let ended = || history::History::of(&*self.store).all();
-        let (mut elements, mut closed) = (all(Family::Element)?, ended()?);
+        let (entries, mut meta) = (all(Family::Entry)?, all(Family::Meta)?);
+        let ended = || history::History::hot(&*self.store).all();
+        let (mut elements, versions, mut closed) = (all(Family::Element)?, ended()?, ended()?);
         let (mut ahead, current) = (ended()?, [all(Family::Adjacency)?, all(Family::Index)?]);
         let catalog = self.catalog.load_full();
         let rules = || {
@@ -95,6 +97,7 @@ impl Replica {
             replica: self,
             applied: between_entries.applied,
             horizon: self.horizon(),
+            tiers: self.cold.tiers(),
             stated: self.stated.get(),
             sums: Sums::default(),
             blocks: self.blocks.read().clone(),
@@ -113,9 +116,15 @@ impl Replica {
         let turns = self.turns.load_full();
         drop(between_entries);
 
+        let mut entries = self.with_cold_entries(entries, &history.tiers)?;
         let leaves = history.check_log(&mut entries, identity.as_deref(), &turns)?;
         history.check_meta(&mut meta, !turns.is_empty())?;
-        let records = history.add_records(&mut elements, &mut closed)?;
+        let mut versions = history.with_cold(
+            Some(versions),
+            &[ColdTable::Nodes, ColdTable::Relationships],
+        )?;
+        let records = history.add_records(&mut elements, &mut versions)?;
+        history.take_cold_sets()?;
         let open = history.take_closed_sets(&mut closed, &mut ahead)?;
         for (family, mut rows) in [Family::Adjacency, Family::Index].into_iter().zip(current) {
             history.take_current_sets(family, &mut rows, &open)?;
@@ -126,7 +135,17 @@ impl Replica {
     }
 }
 
-impl History<'_> {
+impl<'s> History<'s> {
+    /// Joins all rows of some cold tables to those of a cursor.
+    fn with_cold(&self, hot: Option<Cursor<'s>>, tables: &[ColdTable]) -> Checked<Cursor<'s>> {
+        let (files, end) = (
+            tables.iter().flat_map(|table| self.tiers.of(*table)),
+            prefix_end(&[]),
+        );
+        let spans = files.filter_map(|file| Span::new(file, &[], &end, None));
+        Ok(merged(&self.replica.cold, hot, spans.collect(), false)?)
+    }
+
     /// Hands over the rows whose keys begin with a prefix.
     pub(super) fn each(
         &mut self,
@@ -293,13 +312,45 @@ impl History<'_> {
         }
     }
 
-    /// Subtracts the closed rows of sets. Returns where the last segment of a set begins, if it has several.
+    /// Subtracts the cold rows of sets. Those of a dropped rule stay in their files, and nothing reads them.
+    fn take_cold_sets(&mut self) -> Checked {
+        for (table, family) in [
+            (ColdTable::Adjacency, Family::Adjacency),
+            (ColdTable::Index, Family::Index),
+        ] {
+            let mut rows = self.with_cold(None, &[table])?;
+            self.each(&mut rows, &[], |history, key, value| {
+                let malformed = || GraphError::corrupt("cold rows", "a key is malformed");
+                let (offset, to) = segment_offset(key)
+                    .zip(trailing_version(key))
+                    .ok_or_else(malformed)?;
+                let rest = key
+                    .get(offset + VERSION_BYTES..key.len() - VERSION_BYTES)
+                    .ok_or_else(malformed)?;
+                let row = [&key[1..offset], rest].concat();
+                let is_of_label = row.starts_with(&label_prefix(LabelId(0))[..1]);
+                if family == Family::Adjacency
+                    || is_of_label
+                    || history.rule_of(family, &row).is_some()
+                {
+                    history.take_row(family, &row, [read_from(value)?, to]);
+                }
+                Ok(())
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Subtracts the hot closed rows of sets. Returns where the last segment of a set begins, if it has several.
+    ///
+    /// The segment that holds the boundary stands in for all earlier ones, and the rows that had ended by then count as cold.
     fn take_closed_sets(
         &mut self,
         closed: &mut Cursor<'_>,
         ahead: &mut Cursor<'_>,
     ) -> Checked<HashMap<Key, Version>> {
-        let mut open = HashMap::default();
+        let (mut open, boundary) = (HashMap::default(), self.tiers.boundary);
+        let counted_from = |start: Version| if start <= boundary { Version(0) } else { start };
         for (tag, family) in [(1, Family::Adjacency), (2, Family::Index)] {
             let (mut segment, mut next) = (Key::new(), Version::MAX);
             self.each(closed, &[tag], |history, key, value| {
@@ -311,7 +362,7 @@ impl History<'_> {
                     segment = Key::from_slice(prefix);
                     if start > Version(0) {
                         ensure(rest.is_empty(), "closed rows", "a segment lacks its marker")?;
-                        open.insert(Key::from_slice(set), start);
+                        open.insert(Key::from_slice(set), counted_from(start));
                     }
                     ahead.seek(&[set, &version_bytes(start.next())].concat());
                     ahead.status()?;
@@ -324,7 +375,13 @@ impl History<'_> {
                 if !rest.is_empty() {
                     let to = trailing_version(rest).ok_or_else(malformed)?;
                     let row = [&set[1..], &rest[..rest.len() - VERSION_BYTES]].concat();
-                    history.take_row(family, &row, [read_from(value)?.max(start), to.min(next)]);
+                    if to.min(next) > boundary {
+                        history.take_row(
+                            family,
+                            &row,
+                            [read_from(value)?.max(counted_from(start)), to.min(next)],
+                        );
+                    }
                 }
                 Ok(())
             })?;

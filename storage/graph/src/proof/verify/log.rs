@@ -13,15 +13,16 @@ use crate::log::commit::CommitHeader;
 use crate::log::entry::Entry;
 use crate::log::incarnation::Turn;
 use crate::log::outcomes::VERSIONS;
+use crate::store::cold::ColdFile;
 use crate::store::encoding::varint::Reader;
 use crate::store::rows::closed::version_in;
 use crate::store::rows::entry::{
     CommitRow, LeafRow, Touched, commit_key, leaf_key, read_leaf_key, time_key, time_prefix,
 };
 use crate::store::rows::meta::{
-    FORMAT_KEY, HORIZON_FORMAT, Identity, STORE_FORMAT, SWEPT_KEY, TIMELINE_FORMAT, TURN_FORMAT,
-    TokenKind, integer_value, job_step_key, job_step_prefix, job_step_value, outcome_age_key,
-    outcome_key, read_format, read_integer,
+    FORMAT_KEY, HORIZON_FORMAT, Identity, MOVED_KEY, STORE_FORMAT, SWEPT_KEY, TIER_FORMAT,
+    TIMELINE_FORMAT, TURN_FORMAT, TokenKind, integer_value, job_step_key, job_step_prefix,
+    job_step_value, outcome_age_key, outcome_key, read_format, read_integer,
 };
 
 /// What the headers and the other entries say.
@@ -30,6 +31,9 @@ struct Log {
     time: SystemTime,
     is_observed: bool,
     horizon: Version,
+    /// The boundaries with their numbers of cold leaves, and the cold files, that any entry has named.
+    boundaries: HashSet<(Version, u64)>,
+    cold_files: HashSet<ColdFile>,
     genesis: Option<Identity>,
     /// The leaves whose data is kept.
     leaves: RoaringTreemap,
@@ -58,6 +62,8 @@ impl History<'_> {
             time: SystemTime(i64::MIN),
             is_observed: false,
             horizon: Version(0),
+            boundaries: HashSet::from_iter([(Version(0), 0)]),
+            cold_files: HashSet::new(),
             genesis: None,
             leaves: RoaringTreemap::new(),
             first_row: None,
@@ -87,6 +93,17 @@ impl History<'_> {
             log.horizon == self.horizon,
             "horizon",
             "it is not that of the last entry that moved it",
+        )?;
+        ensure(
+            log.boundaries
+                .contains(&(self.tiers.boundary, self.tiers.leaves))
+                && self
+                    .tiers
+                    .files
+                    .iter()
+                    .all(|file| log.cold_files.contains(file.as_ref())),
+            "cold files",
+            "they are not those that the entries of the log name",
         )?;
         let is_in_time = applied.time == log.time || (unknown > 0 && applied.time > log.time);
         let is_last =
@@ -235,6 +252,7 @@ impl History<'_> {
             (self.horizon > Version(0), HORIZON_FORMAT),
             (self.stated.is_some(), TIMELINE_FORMAT),
             (has_turns, TURN_FORMAT),
+            (self.tiers.boundary > Version(0), TIER_FORMAT),
         ];
         let fits = needs
             .into_iter()
@@ -248,6 +266,13 @@ impl History<'_> {
             ensure(
                 read_integer(value)? <= history.horizon.0,
                 "horizon",
+                "rows were removed beyond it",
+            )
+        })?;
+        self.each(meta, &MOVED_KEY, |history, _, value| {
+            ensure(
+                read_integer(value)? <= history.tiers.boundary.0,
+                "boundary",
                 "rows were removed beyond it",
             )
         })?;
@@ -296,9 +321,14 @@ impl Log {
                 match Entry::decode(0, entry).map(|(_, entry)| entry) {
                     Ok(Entry::Genesis(identity)) => self.genesis = Some(identity),
                     Ok(Entry::Horizon(version)) => self.horizon = self.horizon.max(version),
+                    Ok(Entry::Tier(change)) => {
+                        self.boundaries.insert((change.boundary, change.leaves));
+                        self.cold_files.extend(change.added);
+                    }
                     Ok(Entry::Mark(time)) => self.time = self.time.max(time),
                     _ => {}
                 }
+
                 1
             }
         };

@@ -17,15 +17,14 @@ use retrograph_ledger::{Hash, Ledger, TILE_WIDTH, TileId, TileStore, leaf_hash};
 use super::receipts::read_row;
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
-use crate::log::apply::Tiles;
 use crate::log::commit::CommitHeader;
 use crate::log::effect::{Effect, EffectHasher, encode_effect};
 use crate::log::replica::Replica;
 use crate::log::{entry, incarnation};
 use crate::schema::index::RuleDefinition;
+use crate::store::cold::AllTiles;
 use crate::store::encoding::record::RecordRef;
 use crate::store::encoding::varint::Reader;
-use crate::store::kv::Family;
 use crate::store::rows::entry::{
     CommitRow, LeafRow, Touched, commit_key, read_statement_key, statement_key,
 };
@@ -41,7 +40,7 @@ impl Replica {
             let horizon = self.horizon();
             return Err(GraphError::BeforeHorizon { version, horizon });
         }
-        let Some(row) = self.store.get(Family::Entry, &commit_key(version))? else {
+        let Some(row) = self.entry(&commit_key(version))? else {
             return Ok(Vec::new());
         };
         let row = CommitRow::decode(&row)?;
@@ -95,7 +94,7 @@ impl Replica {
     /// Checks a commit: rebuilds its effects from the rows and compares their root with the header,
     /// and the hash of the header with its leaf in the ledger.
     pub fn verify_version(&self, version: Version) -> Result<(), GraphError> {
-        let Some(bytes) = self.store.get(Family::Entry, &commit_key(version))? else {
+        let Some(bytes) = self.entry(&commit_key(version))? else {
             return Err(lost(version, "its row"));
         };
         let row = CommitRow::decode(&bytes)?;
@@ -129,7 +128,7 @@ impl Replica {
             level: 0,
             index: leaf / TILE_WIDTH as u64,
         };
-        let hashes = Tiles(self.store.as_ref()).get(tile)?.unwrap_or_default();
+        let hashes = AllTiles(self).get(tile)?.unwrap_or_default();
         let (hashes, _) = hashes.as_chunks::<{ Hash::BYTES }>();
         let hash = hashes.get((leaf % TILE_WIDTH as u64) as usize);
         Ok(hash.copied().map(Hash))
@@ -141,7 +140,7 @@ impl Replica {
             LeafRow::Entry(entry) => self.verify_leaf(leaf, entry, || format!("entry {leaf}")),
             LeafRow::Statements(ids) => (leaf..).zip(ids).try_for_each(|(leaf, id)| {
                 let what = || format!("statement {id:02x?}");
-                let row = self.store.get(Family::Entry, &statement_key(id))?;
+                let row = self.entry(&statement_key(id))?;
                 let row =
                     row.ok_or_else(|| GraphError::corrupt(what(), "it is not in the store"))?;
                 self.verify_leaf(leaf, read_row(*id, &row)?.1.public, what)
@@ -193,7 +192,7 @@ impl Replica {
             statement_key(&[0; 16]),
             prefix_end(&statement_key(&[0; 16])[..1]),
         );
-        let mut rows = self.store.scan(Family::Entry, &first, &end, false)?;
+        let mut rows = self.scan_entries(&first, &end, false)?;
         let mut count = 0;
         while rows.valid() {
             let id = read_statement_key(rows.key())?;
@@ -209,7 +208,7 @@ impl Replica {
     /// Checks that the root of the ledger follows from its leaves.
     fn verify_root(&self) -> Result<(), GraphError> {
         let (size, root) = self.machine.lock().ledger_root();
-        let tiles = Tiles(self.store.as_ref());
+        let tiles = AllTiles(self);
         let mut ledger = Ledger::new();
         while ledger.size() < size {
             let index = ledger.size() / TILE_WIDTH as u64;
@@ -250,7 +249,7 @@ impl Replica {
             Err(_) if version <= self.horizon() => {}
             found => return found,
         }
-        let Some(bytes) = self.store.get(Family::Entry, &commit_key(version))? else {
+        let Some(bytes) = self.entry(&commit_key(version))? else {
             return Ok(());
         };
         let row = CommitRow::decode(&bytes)?;

@@ -357,7 +357,7 @@ impl RawRead {
         let (mut ended, mut listed) = (Vec::new(), Listed::default());
         if (self.ended_lists()?).is_none_or(|ended| ended.has_list(node, Some(direction))) {
             let list = adjacency_prefix(node, direction);
-            closed_types(&newer.stored(), &list, |type_id| {
+            closed_types(&newer.stored(), &list, Version(0), |type_id| {
                 let type_id = TypeId(type_id);
                 ended.extend((types.is_empty() || types.contains(&type_id)).then_some(type_id));
                 Ok(())
@@ -428,7 +428,7 @@ impl RawRead {
         // Types of which something has ended are read with their closed rows.
         let mut ended = Vec::new();
         if stored.is_past() {
-            closed_types(&stored, prefix, |type_id| {
+            closed_types(&stored, prefix, stored.version, |type_id| {
                 ended.push(TypeId(type_id));
                 Ok(())
             })?;

@@ -119,6 +119,7 @@ impl RawRead {
     ) -> Result<Option<BTreeSet<ElementId>>> {
         let mut elements = BTreeSet::new();
         for version in (first.0 + 1..=last.0).map(Version) {
+            // A cold commit is not worth the wait: the caller can do without an answer.
             let store = &self.replica.store;
             let Some(row) = store.get(Family::Entry, &commit_key(version))? else {
                 return Ok(None);

@@ -246,7 +246,7 @@ impl RawRead {
             let all;
             let types = match types {
                 [] => {
-                    all = self.types_ever(node, direction)?;
+                    all = self.types_since(*versions.start(), node, direction)?;
                     &all
                 }
                 types => types,
@@ -272,8 +272,13 @@ impl RawRead {
         Ok(found)
     }
 
-    /// The types of all relationships that a node ever had in a direction.
-    fn types_ever(&self, node: NodeId, direction: Direction) -> Result<Vec<TypeId>> {
+    /// The types of all relationships that a node has had in a direction since a version, and maybe some others.
+    fn types_since(
+        &self,
+        first: Version,
+        node: NodeId,
+        direction: Direction,
+    ) -> Result<Vec<TypeId>> {
         let prefix = adjacency_prefix(node, direction);
         let stored = self.stored();
         let mut types = Vec::new();
@@ -287,7 +292,7 @@ impl RawRead {
             )));
         }
         current.status()?;
-        closed_types(&stored, &prefix, |type_id| {
+        closed_types(&stored, &prefix, first, |type_id| {
             types.push(TypeId(type_id));
             Ok(())
         })?;

@@ -12,7 +12,7 @@ use crate::ids::{ElementId, IndexId, Version};
 use crate::read::{RawRead, id_of};
 use crate::schema::index::{RuleDefinition, Target};
 use crate::store::encoding::record::RecordRef;
-use crate::store::history::{ALL_IDS, History};
+use crate::store::history::ALL_IDS;
 use crate::store::kv::RowCursor;
 use crate::store::rows::closed::closed_element_key;
 use crate::store::rows::{VERSION_BYTES, prefix_end, read_element_key};
@@ -82,7 +82,9 @@ impl RawRead {
         }
         let mut found = RoaringTreemap::new();
         let mut closed =
-            History::of(&*self.replica.store).versions_within(rule.space(), ALL_IDS, Version(0))?;
+            self.replica
+                .history()
+                .versions_within(rule.space(), ALL_IDS, Version(0))?;
         // A label may have few of the nodes that ever changed.
         let mut of_label = match rule.targets[..] {
             [Target::Label(label)] => Some(self.nodes_since(Version(0), Some(label))?.into_iter()),

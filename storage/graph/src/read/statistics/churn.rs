@@ -51,7 +51,7 @@ impl RawRead {
     /// How often a node has lost a label, up to [`ENDED_MAX`]. Fills up a sample with such nodes.
     fn ended(&self, label: LabelId, sampled: &mut Vec<NodeId>) -> Result<u64> {
         let first = SetRange::new(Family::Index, label_prefix(label)).closed_prefix();
-        let mut rows = History::of(&*self.replica.store).sets_under(&first)?;
+        let mut rows = History::hot(&*self.replica.store).sets_under(&first)?;
         let mut ended = 0;
         while rows.valid() && ended < ENDED_MAX {
             let key = rows.key();
@@ -72,7 +72,7 @@ impl RawRead {
 
     /// About how many versions of a node have ended.
     fn closed_versions(&self, node: NodeId) -> Result<u64> {
-        let history = History::of(&*self.replica.store);
+        let history = History::hot(&*self.replica.store);
         let mut rows = history.versions_after(node.into(), Version(0))?;
         let mut ends = Vec::new();
         while rows.valid() && (ends.len() as u64) < VERSIONS_MAX {

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use roaring::RoaringBitmap;
 
 use super::backdated::Late;
-use crate::ids::{Direction, IndexId, NodeId};
+use crate::ids::{Direction, IndexId, NodeId, Version};
 use crate::read::{RawRead, Result};
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::Space;
@@ -126,7 +126,11 @@ impl Late {
         rows_max: usize,
         hash_of: impl Fn(&[u8], &[u8]) -> u32,
     ) -> Result<Option<Ended>> {
-        let mut rows = History::of(&*self.newer.replica.store).sets_under(prefix)?;
+        let mut rows = History::hot(&*self.newer.replica.store).sets_under(prefix)?;
+        // The cold rows are too many to pass.
+        if self.newer.replica.cold.boundary() > Version(0) {
+            return Ok(None);
+        }
         let (mut found, mut passed) = (Ended::default(), 0);
         while rows.valid() {
             if passed == rows_max {

@@ -80,7 +80,7 @@ impl Family {
     }
 }
 
-/// The store failed. None of these is retried: the member stops using the store.
+/// The store failed. Apart from the failure of a cold file, none of these is retried: the member stops using the store.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StoreError {
@@ -116,6 +116,9 @@ pub enum StoreError {
         /// What failed.
         detail: String,
     },
+    /// A cold file cannot be read. The hot rows are not affected.
+    #[error(transparent)]
+    Cold(#[from] super::cold::ColdError),
     /// The rows of a sorted file were not given in strictly ascending order.
     #[error("rows of sorted file {path} are not in ascending order")]
     Unsorted {

@@ -109,6 +109,12 @@ pub fn closed_adjacency_prefix(prefix: &[u8]) -> Key {
     key
 }
 
+/// The common start of the closed rows of all labels and indexes.
+#[must_use]
+pub const fn closed_index_prefix() -> [u8; 1] {
+    [INDEX]
+}
+
 /// Where the segment stands in the key of a row of a set, or of a marker; none for an element version.
 #[must_use]
 pub fn segment_offset(key: &[u8]) -> Option<usize> {

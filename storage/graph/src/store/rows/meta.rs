@@ -22,6 +22,10 @@
 //! 17 ‖ space(1) ‖ block(8)           → the first id behind those whose rows this member has removed
 //! 18 ‖ space(1) ‖ block(8)           → 1 if properties differ by time, else 0: a block with stated times ahead
 //! 19 ‖ version(6)                    → nothing: a commit that says something of instants before it
+//! 20 ‖ leaf(8)                       → the whole entry of a turn
+//! 21                                 → boundary, cold leaves      see [`crate::cold`]
+//! 22 ‖ sha256(32)                    → a cold file
+//! 23                                 → the boundary up to which this member has removed rows
 //! ```
 
 use std::sync::Arc;
@@ -54,8 +58,11 @@ pub const TURN_FORMAT: u32 = 6;
 /// The same where the data has rules that older programs would ignore: policies and residency.
 pub const POLICY_FORMAT: u32 = 7;
 
+/// The same where rows lie in [cold files](crate::cold).
+pub const TIER_FORMAT: u32 = 8;
+
 /// The newest store format that this program reads.
-pub const NEWEST_FORMAT: u32 = POLICY_FORMAT;
+pub const NEWEST_FORMAT: u32 = TIER_FORMAT;
 
 /// Key of the applied position.
 pub const APPLIED_KEY: [u8; 1] = [0];
@@ -78,6 +85,7 @@ const REMOVED: u8 = 17;
 const TIMED_BLOCK: u8 = 18;
 const LATE: u8 = 19;
 const TURN: u8 = 20;
+const COLD_FILE: u8 = 22;
 
 /// Key of the turn that is a leaf of the ledger. The value is its whole entry.
 #[must_use]
@@ -94,6 +102,23 @@ pub const BLOCKS_GIVEN_KEY: [u8; 1] = [14];
 pub const HORIZON_KEY: [u8; 1] = [15];
 /// Key of the horizon up to which rows have been removed.
 pub const SWEPT_KEY: [u8; 1] = [16];
+
+/// Key of the boundary between the tiers.
+pub const BOUNDARY_KEY: [u8; 1] = [21];
+/// Key of the boundary up to which the hot copies of cold rows have been removed.
+pub const MOVED_KEY: [u8; 1] = [23];
+
+/// The common start of the keys of cold files.
+#[must_use]
+pub const fn cold_file_prefix() -> [u8; 1] {
+    [COLD_FILE]
+}
+
+/// Key of a cold file.
+#[must_use]
+pub fn cold_file_key(sha256: &[u8; 32]) -> Key {
+    tagged(COLD_FILE, &[sha256])
+}
 
 /// What a token stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

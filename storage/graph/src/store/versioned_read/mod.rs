@@ -14,6 +14,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::blocks::BLOCK_IDS;
+use super::cold::Cold;
 use super::encoding::record::RecordRef;
 use super::history::{Cursor, History};
 use super::kv::{Family, OrderedStore, RowCursor};
@@ -41,6 +42,7 @@ pub(crate) type Skipping = ControlFlow<(), Option<Vec<u8>>>;
 #[derive(Clone, Copy)]
 pub(crate) struct Stored<'a> {
     pub store: &'a dyn OrderedStore,
+    pub cold: &'a Cold,
     /// The latest version that has begun to be written.
     pub writing: &'a AtomicU64,
     /// The oldest version that can be read.
@@ -80,15 +82,9 @@ fn record_under<'c>(
     Ok(None)
 }
 
-/// Where the segment that answers a version starts, and whether it answers alone.
-struct Segment {
-    start: Version,
-    is_sealed: bool,
-}
-
 impl<'a> Stored<'a> {
     const fn history(&self) -> History<'a> {
-        History::of(self.store)
+        History::of(self.store, self.cold)
     }
 
     /// The ended versions of the elements from one to another of the same kind.
@@ -387,7 +383,7 @@ impl<'a> Stored<'a> {
         let end = upper.map_or_else(|| prefix_end(&set.prefix), |upper| set.current_key(upper));
         let mut current = self.store.scan(set.family, &first, &end, false)?;
         let segment = if self.is_past() {
-            self.segment(set)?
+            self.history().segment_of(set, self.version, lower, upper)?
         } else {
             None
         };
@@ -409,12 +405,12 @@ impl<'a> Stored<'a> {
         };
         let prefix = set.segment_prefix(segment.start);
         let mut closed = ClosedRows {
-            cursor: self.history().segment(set, segment.start, lower, upper)?,
+            cursor: segment.rows,
             prefix: prefix.len(),
             version: self.version,
         };
         closed.settle()?;
-        let mut current = (!segment.is_sealed).then_some(current);
+        let mut current = segment.next.is_none().then_some(current);
         loop {
             while let Some(cursor) = &mut current
                 && cursor.valid()
@@ -459,21 +455,6 @@ impl<'a> Stored<'a> {
         self.check_kept()
     }
 
-    /// The segment of a set that answers the version; `None` if nothing of the set ever ended.
-    fn segment(&self, set: &SetRange) -> Result<Option<Segment>> {
-        let (history, next) = (self.history(), self.version.next());
-        let start = history.segment_before(set, next)?;
-        let is_sealed = history.segment_from(set, next)?.is_some();
-        Ok(match start {
-            Some(start) => Some(Segment { start, is_sealed }),
-            None if is_sealed => Some(Segment {
-                start: Version(0),
-                is_sealed,
-            }),
-            None => None,
-        })
-    }
-
     /// Whether a row of a set holds.
     pub fn set_contains(&self, set: &SetRange, rest: &[u8]) -> Result<bool> {
         let mut from = None;
@@ -489,17 +470,18 @@ impl<'a> Stored<'a> {
         if !self.is_past() {
             return Ok(false);
         }
-        let Some(segment) = self.segment(set)? else {
-            return Ok(false);
-        };
         let mut first = Key::from_slice(rest);
         let mut end = first.clone();
         first.extend_from_slice(&version_bytes(self.version.next()));
         end.extend_from_slice(&[0xff; VERSION_BYTES]);
         end.push(0);
-        let cursor = self
+        let Some(segment) = self
             .history()
-            .segment(set, segment.start, &first, Some(&end))?;
+            .segment_of(set, self.version, &first, Some(&end))?
+        else {
+            return Ok(false);
+        };
+        let cursor = segment.rows;
         self.check_kept()?;
         if cursor.valid() {
             return Ok(read_from(cursor.value())? <= self.version);
@@ -553,6 +535,8 @@ fn parse(element: ElementId, bytes: &[u8]) -> Result<RecordRef<'_>> {
 
 fn key_of(cursor: &dyn RowCursor, skip: usize) -> Result<Option<ElementId>> {
     if !cursor.valid() {
+        // A scan that is merged with another would otherwise go on without these rows, and may be ended before it fails.
+        cursor.status()?;
         return Ok(None);
     }
     let key = cursor.key();
@@ -560,16 +544,19 @@ fn key_of(cursor: &dyn RowCursor, skip: usize) -> Result<Option<ElementId>> {
     Ok(Some(read_element_key(key.get(skip..).unwrap_or(&[]))?))
 }
 
-/// The rows of one node's adjacency in one direction, as of the version of `stored`, handed over as
-/// (type, neighbour, relationship) bytes. Types are found by skipping from one to the next.
+/// Visits the types of a node's relationships in one direction that were deleted after a version, and maybe some others.
+/// Types are found by skipping from one to the next.
 pub(crate) fn closed_types(
     stored: &Stored<'_>,
     prefix: &[u8],
+    after: Version,
     mut visit: impl FnMut(u32) -> Result<()>,
 ) -> Result<()> {
     let first = super::rows::closed::closed_adjacency_prefix(prefix);
     let at = first.len();
-    let mut cursor = stored.history().sets_under(&first)?;
+    let mut cursor = stored
+        .history()
+        .adjacency_under(&first, stored.at_hand(after))?;
     while cursor.valid() {
         let Some(bytes) = cursor
             .key()

@@ -165,9 +165,10 @@ impl Stored<'_> {
         Ok(closed.status().map_err(GraphError::from)?)
     }
 
-    /// Whether any row of a set has ended, at whichever version.
+    /// Whether any row of a set may have ended, at whichever version.
     pub fn has_ended_rows(&self, set: &SetRange) -> Result<bool> {
-        Ok(self.history().segment_from(set, Version(0))?.is_some())
+        let history = self.history();
+        Ok(history.segment_from(set, Version(0))?.is_some() || history.boundary() > Version(0))
     }
 
     /// Visits the rows of a set that held at some time from `first` to this version, some of them several times;
@@ -215,14 +216,12 @@ impl Stored<'_> {
             current.next();
         }
         current.status()?;
-        let of_first = Self {
-            version: first,
-            ..*self
-        };
-        let mut segment = of_first.segment(set)?.map(|segment| segment.start);
-        while let Some(start) = segment.filter(|start| *start <= self.version) {
-            let prefix = set.segment_prefix(start);
-            let mut closed = self.history().segment(set, start, lower, upper)?;
+        let mut next = Some(first);
+        while let Some(version) = next
+            && let Some(segment) = self.history().segment_of(set, version, lower, upper)?
+            && segment.start <= self.version
+        {
+            let (prefix, mut closed) = (set.segment_prefix(segment.start), segment.rows);
             passed = 0;
             while closed.valid() {
                 let key = closed.key();
@@ -242,7 +241,7 @@ impl Stored<'_> {
                 closed.next();
             }
             closed.status()?;
-            segment = self.history().segment_from(set, start.next())?;
+            next = segment.next.filter(|next| *next <= self.version);
         }
         Ok(last)
     }

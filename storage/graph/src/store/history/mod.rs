@@ -4,16 +4,21 @@
 //! describes their keys, which the cursors show as they are stored.
 //!
 //! A commit moves a row from the current rows to the history in one batch. A reader of both must therefore open its cursor
-//! over the current rows first.
+//! over the current rows first. Old history rows move on to the [cold tier](super::cold), and the cursors here show both tiers
+//! as one.
+
+mod segment;
+mod versions;
 
 use std::ops::Range;
+use std::sync::Arc;
 
-use super::blocks::Space;
+use super::cold::{Cold, ColdTable, Span, Tiers, merged};
 use super::kv::{Family, OrderedStore, RowCursor, WriteBatch};
-use super::rows::closed::{SetRange, closed_element_key, trailing_version, version_in};
-use super::rows::{prefix_end, read_element_key};
+use super::rows::closed::{SetRange, version_in};
+use super::rows::prefix_end;
 use crate::error::GraphError;
-use crate::ids::{ElementId, Version};
+use crate::ids::Version;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -23,19 +28,51 @@ pub(crate) type Cursor<'s> = Box<dyn RowCursor + 's>;
 /// Every id that an element can have.
 pub(crate) const ALL_IDS: Range<u64> = 0..u64::MAX;
 
-/// The history rows of a store.
+/// The history rows of a graph.
 #[derive(Clone, Copy)]
 pub(crate) struct History<'s> {
     store: &'s dyn OrderedStore,
+    cold: Option<&'s Cold>,
 }
 
 impl<'s> History<'s> {
-    pub const fn of(store: &'s dyn OrderedStore) -> Self {
-        Self { store }
+    /// The rows of both tiers.
+    pub const fn of(store: &'s dyn OrderedStore, cold: &'s Cold) -> Self {
+        Self {
+            store,
+            cold: Some(cold),
+        }
+    }
+
+    /// The hot rows alone, for work that must never wait for a cold file.
+    pub const fn hot(store: &'s dyn OrderedStore) -> Self {
+        Self { store, cold: None }
+    }
+
+    /// The oldest version that needs no cold row.
+    #[inline]
+    pub fn boundary(self) -> Version {
+        self.cold.map_or(Version(0), Cold::boundary)
+    }
+
+    /// The cold tier, if it may have rows that ended after a version.
+    #[inline]
+    fn cold_after(self, version: Version) -> Option<(&'s Cold, Arc<Tiers>)> {
+        self.cold
+            .filter(|cold| version < cold.boundary())
+            .map(|cold| (cold, cold.tiers()))
+    }
+
+    fn get(self, key: &[u8], read: &mut dyn FnMut(&[u8])) -> Result<bool> {
+        Ok(self.store.get_with(Family::Closed, key, read)?)
+    }
+
+    fn scan_towards(self, lower: &[u8], upper: &[u8], is_reverse: bool) -> Result<Cursor<'s>> {
+        Ok(self.store.scan(Family::Closed, lower, upper, is_reverse)?)
     }
 
     fn scan(self, lower: &[u8], upper: &[u8]) -> Result<Cursor<'s>> {
-        Ok(self.store.scan(Family::Closed, lower, upper, false)?)
+        self.scan_towards(lower, upper, false)
     }
 
     /// Reads the key of the last row in a range.
@@ -45,72 +82,23 @@ impl<'s> History<'s> {
         upper: &[u8],
         read: impl FnOnce(&[u8]) -> Result<T>,
     ) -> Result<Option<T>> {
-        let rows = self.store.scan(Family::Closed, lower, upper, true)?;
+        let rows = self.scan_towards(lower, upper, true)?;
         rows.status()?;
         rows.valid().then(|| read(rows.key())).transpose()
     }
 
-    /// All rows: the versions of elements, and then the rows of sets.
+    /// All hot rows: the versions of elements, and then the rows of sets.
     pub fn all(self) -> Result<Cursor<'s>> {
         self.scan(&[], &prefix_end(&[]))
     }
 
-    /// The rows from a key on, for a pass that is not repeated soon and should take no room in the cache.
+    /// The hot rows from a key on, for a pass that is not repeated soon and should take no room in the cache.
     pub fn once_from(self, key: &[u8]) -> Result<Cursor<'s>> {
         Ok(self.store.scan_once(Family::Closed, key, &[0xff])?)
     }
 }
 
-/// The versions of elements.
-impl<'s> History<'s> {
-    /// The versions of an element that ended after a version, oldest first.
-    pub fn versions_after(self, element: ElementId, version: Version) -> Result<Cursor<'s>> {
-        let [lower, upper] =
-            [version.next(), Version::MAX].map(|to| closed_element_key(element, to));
-        self.scan(&lower, &upper)
-    }
-
-    /// The versions of the elements with some ids. Versions that ended before `ended_from` may be left out.
-    pub fn versions_within(
-        self,
-        space: Space,
-        ids: Range<u64>,
-        ended_from: Version,
-    ) -> Result<Cursor<'s>> {
-        self.scan(
-            &closed_element_key(space.element(ids.start), ended_from),
-            &closed_element_key(space.element(ids.end), Version(0)),
-        )
-    }
-
-    /// Passes the record of the version that a commit ended to `read`, if there is such a version.
-    pub fn version_ended_at(
-        self,
-        element: ElementId,
-        to: Version,
-        read: &mut dyn FnMut(&[u8]),
-    ) -> Result<()> {
-        let key = closed_element_key(element, to);
-        self.store.get_with(Family::Closed, &key, read)?;
-        Ok(())
-    }
-
-    /// The last commit before `version` that ended a version of an element.
-    pub fn last_end_before(self, element: ElementId, version: Version) -> Result<Option<Version>> {
-        let [lower, upper] = [Version(0), version].map(|to| closed_element_key(element, to));
-        let end = self.last(&lower, &upper, |key| Ok(trailing_version(key)))?;
-        Ok(end.flatten())
-    }
-
-    /// The element with the highest of some ids that has an ended version.
-    pub fn last_element_within(self, space: Space, ids: Range<u64>) -> Result<Option<ElementId>> {
-        let [lower, upper] =
-            [ids.start, ids.end].map(|id| closed_element_key(space.element(id), Version(0)));
-        self.last(&lower, &upper, |key| Ok(read_element_key(&key[1..])?))
-    }
-}
-
-/// The rows of sets, which are split into segments by time.
+/// The hot rows of sets, which are split into segments by time.
 impl<'s> History<'s> {
     /// The start of the last segment of a set that begins before a version.
     pub fn segment_before(self, set: &SetRange, version: Version) -> Result<Option<Version>> {
@@ -140,14 +128,8 @@ impl<'s> History<'s> {
         lower: &[u8],
         upper: Option<&[u8]>,
     ) -> Result<Cursor<'s>> {
-        let prefix = set.segment_prefix(start);
-        let within = |rest: &[u8]| {
-            let mut key = prefix.clone();
-            key.extend_from_slice(rest);
-            key
-        };
-        let end = upper.map_or_else(|| prefix_end(&prefix), within);
-        self.scan(&within(lower), &end)
+        let [lower, upper] = segment::bounds(set, start, lower, upper);
+        self.scan(&lower, &upper)
     }
 
     /// The rows and markers of all sets whose history keys lie from `lower` up to, not including, `upper`.
@@ -158,6 +140,21 @@ impl<'s> History<'s> {
     /// The rows and markers of all sets whose history keys have a prefix.
     pub fn sets_under(self, prefix: &[u8]) -> Result<Cursor<'s>> {
         self.scan(prefix, &prefix_end(prefix))
+    }
+
+    /// The same for the adjacency of one node, together with its cold rows that ended after a version.
+    pub fn adjacency_under(self, prefix: &[u8], after: Version) -> Result<Cursor<'s>> {
+        let (hot, end, table) = (
+            self.sets_under(prefix)?,
+            prefix_end(prefix),
+            ColdTable::Adjacency,
+        );
+        let Some((cold, tiers)) = self.cold_after(after) else {
+            return Ok(hot);
+        };
+        let files = tiers.of(table).iter().filter(|file| file.until > after);
+        let spans = files.filter_map(|file| Span::new(file, prefix, &end, table.id_in(prefix)));
+        Ok(merged(cold, Some(hot), spans.collect(), false)?)
     }
 }
 
