@@ -42,5 +42,5 @@ pub use moment::Moment;
 pub use reservation::{NoMemory, Reservation};
 pub use scheduler::{Length, Load, Rejected, Requester};
 pub use slow::{SlowLog, SlowQuery};
-pub use ticket::{Charge, Ticket};
+pub use ticket::{Charge, Ticket, without_slot};
 pub use units::{Units, Usage};

@@ -1,7 +1,8 @@
 //! The way of one query through a server: it waits until there is room, holds a slot while it has something to do, takes
 //! memory, and is charged once it is over.
 
-use std::sync::{Arc, OnceLock};
+use std::cell::RefCell;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -11,6 +12,26 @@ use crate::controller::{Admission, Permit, Wait};
 use crate::memory::Pool;
 use crate::scheduler::{Length, Rejected, Requester};
 use crate::units::{Units, Usage};
+
+thread_local! {
+    /// The ticket of the last query that began on this thread.
+    static OF_THREAD: RefCell<Weak<Ticket>> = const { RefCell::new(Weak::new()) };
+}
+
+/// Waits for something outside of this server. If the calling thread runs a query, another may use its slot meanwhile.
+pub fn without_slot<T>(wait: impl FnOnce() -> T) -> T {
+    let ticket = OF_THREAD.with_borrow(Weak::upgrade);
+    let Some(ticket) =
+        ticket.filter(|ticket| matches!(ticket.progress.lock().stage, Stage::Running(_)))
+    else {
+        return wait();
+    };
+    ticket.pause_for_graph();
+    let outcome = wait();
+    // It fails if the query was cancelled or is out of time, which the query's next check of its limits finds too.
+    let _ = ticket.resume();
+    outcome
+}
 
 /// See the module. Dropped, it gives its slot back.
 #[derive(Debug)]
@@ -106,7 +127,7 @@ impl Ticket {
     /// # Errors
     /// It may not run, or not soon enough.
     pub fn begin(
-        &self,
+        self: &Arc<Self>,
         length: Length,
         cancel: [Option<&CancelToken>; 2],
         deadline: Option<Instant>,
@@ -115,6 +136,7 @@ impl Ticket {
         progress.deadline = deadline;
         progress.cancel = cancel.map(Option::<&CancelToken>::cloned);
         let permit = progress.wait(|wait| self.admission.enter(&self.requester, length, wait))?;
+        OF_THREAD.set(Arc::downgrade(self));
         progress.stage = Stage::Running(permit);
         progress.begun = Some(Instant::now());
         Ok(())

@@ -2,6 +2,8 @@
 
 use retrograph_cypher::ErrorKind;
 use retrograph_errors::ErrorCode;
+use retrograph_graph::cold::ColdError;
+use retrograph_graph::kv::StoreError;
 use retrograph_graph::{CommitError, GraphError};
 
 use super::authorizer::Refusal;
@@ -103,6 +105,9 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
         }
         GraphError::Encode(_) => ErrorCode::TypeError,
         GraphError::NotLeading { .. } => ErrorCode::NotLeading,
+        GraphError::Store(StoreError::Cold(ColdError::Unreachable { .. })) => {
+            ErrorCode::Unavailable
+        }
         // Who tries again finds out what became of the graph.
         GraphError::NotCaughtUp { .. } | GraphError::Gone(_) => ErrorCode::Unavailable,
         _ => ErrorCode::Internal,

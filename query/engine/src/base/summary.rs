@@ -107,6 +107,10 @@ pub struct StepProfile {
     pub page_hits: u64,
     /// How often it read a row of the store.
     pub store_reads: u64,
+    /// How many requests it sent for cold files.
+    pub cold_requests: u64,
+    /// The bytes that these asked for.
+    pub cold_bytes: u64,
     /// The relationships that it looked at in a search for paths.
     pub passed: u64,
 }

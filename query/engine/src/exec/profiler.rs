@@ -47,6 +47,8 @@ impl Profiler {
             done.time += now - since;
             done.page_hits += read.pages - before.pages;
             done.store_reads += read.rows - before.rows;
+            done.cold_requests += read.cold_requests - before.cold_requests;
+            done.cold_bytes += read.cold_bytes - before.cold_bytes;
         }
         std::mem::replace(&mut self.current, to)
     }

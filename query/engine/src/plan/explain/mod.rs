@@ -113,6 +113,8 @@ struct Line {
     pages: String,
     reads: String,
     passed: String,
+    cold_requests: String,
+    cold_bytes: String,
 }
 
 /// A title, the cell of a line, and whether it holds numbers.
@@ -146,6 +148,8 @@ impl Table<'_> {
             pages: count(|done| done.page_hits).unwrap_or_default(),
             reads: count(|done| done.store_reads).unwrap_or_default(),
             passed: count(|done| done.passed).unwrap_or_default(),
+            cold_requests: count(|done| done.cold_requests).unwrap_or_default(),
+            cold_bytes: count(|done| done.cold_bytes).unwrap_or_default(),
             time: done.map_or(String::new(), |done| milliseconds(done.time)),
         });
         match &step.operator {
@@ -688,6 +692,13 @@ impl Table<'_> {
             .is_some_and(|steps| steps.iter().any(|done| done.passed > 0))
         {
             columns.push(("passed", |line| &line.passed, true));
+        }
+        if self
+            .profile
+            .is_some_and(|steps| steps.iter().any(|done| done.cold_requests > 0))
+        {
+            columns.push(("cold_requests", |line| &line.cold_requests, true));
+            columns.push(("cold_bytes", |line| &line.cold_bytes, true));
         }
         let cells: Vec<Vec<String>> = std::iter::once(
             columns
