@@ -30,6 +30,7 @@ use crate::cluster::member::{Member, MemberIdentity};
 use crate::cluster::moving::Leaving;
 use crate::cluster::placement::Placement;
 use crate::cluster::{OUTCOME_TIME, SharedCloser};
+use crate::cold::ColdAccess;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::group::Group;
 use crate::group_location::Place;
@@ -113,6 +114,7 @@ pub struct Database {
     pub(crate) leaving: Leaving,
     pub(crate) regional: Regional,
     pub(crate) archiving: Archiving,
+    pub(crate) cold: Arc<ColdAccess>,
     pub(crate) repositories: OnceLock<Weak<dyn Repositories>>,
     list: Latest<GraphList>,
     pub(crate) holders: Latest<Holders>,
@@ -232,7 +234,7 @@ impl Database {
         let notifier = Notifier::default();
         let closer = SharedCloser::default();
         let clock = Arc::new(MemberClock::default());
-        let archiving = Archiving::default();
+        let (archiving, cold) = (Archiving::default(), Arc::default());
         let opening = Opening {
             directory: &directory,
             log: &log,
@@ -243,6 +245,7 @@ impl Database {
             closer: &closer,
             levels: &levels,
             archiving: &archiving,
+            cold: &cold,
             is_loading: false,
             turn: due.remove(&SYSTEM_GROUP),
         };
@@ -296,6 +299,7 @@ impl Database {
             leaving: Leaving::default(),
             regional: Regional::default(),
             archiving,
+            cold,
             repositories: OnceLock::new(),
             list: Latest::new(GraphList::read),
             holders: Latest::new(Holders::read),
@@ -504,6 +508,7 @@ impl Database {
             closer: &self.closer,
             levels: &self.levels,
             archiving: &self.archiving,
+            cold: &self.cold,
             is_loading,
             turn: self.due.lock().get(&id).copied(),
         };
@@ -553,6 +558,7 @@ struct Opening<'a> {
     closer: &'a SharedCloser,
     levels: &'a Levels,
     archiving: &'a Archiving,
+    cold: &'a Arc<ColdAccess>,
     is_loading: bool,
     turn: Option<Wanted>,
 }
@@ -588,6 +594,7 @@ impl Opening<'_> {
             can_apply: Some(self.levels.for_graph()),
             outcome_patience: self.member.map(|_| OUTCOME_TIME).unwrap_or_default(),
             is_log_archived: Arc::clone(&self.archiving.is_on),
+            cold: Some(Arc::<ColdAccess>::clone(self.cold)),
             ..GraphOptions::default()
         };
         let graph = Arc::new(Graph::open(store, options).map_err(unusable)?);

@@ -128,6 +128,7 @@ impl Database {
 
         // Nobody knows of it yet, and others need not wait.
         let made = copied.and_then(|fork| {
+            self.adopt_cold_files(&fork, source)?;
             let last = fork.latest();
             if let Some(version) = version.filter(|version| *version < last) {
                 self.bring_back(&fork, version, &by).map_err(failed)?;

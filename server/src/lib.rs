@@ -19,6 +19,7 @@
 mod backup;
 mod caches;
 mod cluster;
+mod cold;
 mod data_dir;
 mod database;
 mod fork;
@@ -48,6 +49,7 @@ pub use cluster::clock::MemberClock;
 pub use cluster::fork_copies::CopyOrder;
 pub use cluster::member::{Member, MemberIdentity};
 pub use cluster::{Leader, MemberInfo};
+pub use cold::{COLD_FOLDER, ColdStatistics, ColdTier, ColdTierError};
 pub use data_dir::{DataDirError, RESTORING_FOLDER};
 pub use database::{Database, DatabaseError, GroupError, OpenOptions};
 pub use fork::ForkError;
@@ -62,5 +64,5 @@ pub use receipts::{
 pub use registry::policies::{StoredPolicy, StoredPrivilege};
 pub use registry::{GraphInfo, RegistryError};
 pub use residency::ResidencyError;
-pub use retention::Retention;
+pub use retention::{Retention, TierPolicy};
 pub use statistics::{GraphStatistics, Statistics};

@@ -17,7 +17,8 @@ use retrograph_graph::value::{Value, temporal};
 use retrograph_raft::GroupId;
 
 use crate::database::{Database, DatabaseError};
-use crate::registry;
+use crate::registry::retention::{self, Periods};
+use crate::retention::Request;
 
 /// Makes them callable.
 pub(crate) fn register(database: &Arc<Database>) {
@@ -126,21 +127,35 @@ fn retain(database: &Arc<Database>) -> Procedure {
         database,
         "graph.retain",
         "Says how long a graph keeps its history, such as duration('P90D'); null is for ever. What is older can no \
-         longer be read from then on, and its files shrink. That includes periods of valid time: see `graph.retentionCuts`.",
-        &[("name", Type::String), ("hot", Type::Duration)],
+         longer be read from then on, and its files shrink. That includes periods of valid time: see `graph.retentionCuts`. \
+         With the URL of a `store`, older history moves there instead, and is kept until it has the age `cold`, or for ever.",
+        &retention_parameters(),
         2,
-        |database, by, arguments| {
-            database.set_retention_by(&text(arguments, 0), hot_of(arguments)?, by)
-        },
+        |database, by, arguments| database.retain(&text(arguments, 0), &request_of(arguments)?, by),
     )
 }
 
-/// The retention that the second argument is.
-fn hot_of(arguments: &[Value]) -> Result<Option<Duration>, DatabaseError> {
-    match arguments.get(1) {
-        Some(Value::Duration(hot)) => time_of(hot).map(Some).ok_or(DatabaseError::NoTime),
+fn retention_parameters() -> [(&'static str, Type); 4] {
+    [
+        ("name", Type::String),
+        ("hot", Type::Duration),
+        ("cold", Type::Duration),
+        ("store", Type::String),
+    ]
+}
+
+/// What those arguments ask for.
+fn request_of(arguments: &[Value]) -> Result<Request, DatabaseError> {
+    let period = |at: usize| match arguments.get(at) {
+        Some(Value::Duration(period)) => time_of(period).map(Some).ok_or(DatabaseError::NoTime),
         _ => Ok(None),
-    }
+    };
+    let has_store = matches!(arguments.get(3), Some(Value::String(_)));
+    Ok(Request {
+        hot: period(1)?,
+        cold: period(2)?,
+        store: has_store.then(|| text(arguments, 3)),
+    })
 }
 
 fn retention_cuts(database: &Arc<Database>) -> Procedure {
@@ -151,7 +166,7 @@ fn retention_cuts(database: &Arc<Database>) -> Procedure {
         description: "How many nodes and relationships have periods, stated with VALID FROM, that `graph.retain` with these \
                       arguments would cut off, and a warning if there are any. It changes nothing."
             .to_owned(),
-        parameters: [("name", Type::String), ("hot", Type::Duration)].map(named).into(),
+        parameters: retention_parameters().map(named).into(),
         required: 2,
         results: [("elements", Type::Integer), ("warning", Type::String)].map(named).into(),
         needs: Needs::INSPECT,
@@ -161,10 +176,12 @@ fn retention_cuts(database: &Arc<Database>) -> Procedure {
                 return Err(GraphError::Restricted("a count of what retention would cut off").into());
             }
             let failed = |error: DatabaseError| RuntimeError::argument(chain(&error));
-            let Some(hot) = hot_of(arguments).map_err(failed)? else {
+            let (database, name) = (open(&database)?, text(arguments, 0));
+            let periods = request_of(arguments).and_then(|request| database.periods_after(&name, &request));
+            let Some(total) = periods.map_err(failed)?.total else {
                 return sink(vec![Value::Int(0), Value::Null]);
             };
-            let cut = open(&database)?.cut_off_by(&text(arguments, 0), hot);
+            let cut = database.cut_off_by(&name, Duration::from_micros(total.unsigned_abs()));
             sink(match cut.map_err(failed)? {
                 None => vec![Value::Null, Value::string("the graph is on other members; ask one of them which periods are cut off")],
                 Some((0, _)) => vec![Value::Int(0), Value::Null],
@@ -210,9 +227,9 @@ body: Arc::new(move |_, _, sink| {
             let database = open(&database)?;
             let failed = |error: DatabaseError| RuntimeError::argument(chain(&error));
             let held = database.retentions().map_err(failed)?;
-            let hot = registry::retentions(database.system_graph()).map_err(|error| failed(error.into()))?;
+            let hot = retention::all(database.system_graph()).map_err(|error| failed(error.into()))?;
             let mut rows = database.graphs().map_err(failed)?.into_iter().map(|info| {
-                let hot = hot.get(&GroupId(info.group)).map_or(Value::Null, |micros| {
+                let hot = hot.get(&GroupId(info.group)).and_then(Periods::on_members).map_or(Value::Null, |micros| {
                     let seconds = micros / 1_000_000;
                     Value::Duration(Arc::new(temporal::Duration {
                         months: 0,

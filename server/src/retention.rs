@@ -11,13 +11,16 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use retrograph_errors::chain;
 use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::rows::meta::TIER_FORMAT;
 use retrograph_graph::{CommitInfo, Graph, GraphError, background};
 use retrograph_raft::GroupId;
 
+use crate::cold::ColdTierError;
 use crate::database::{Database, DatabaseError};
 use crate::health::report;
 use crate::maintenance::Groups;
-use crate::registry::{self, RegistryError, doing};
+use crate::registry::retention::{self, Periods};
+use crate::registry::{RegistryError, doing};
 
 /// How often it is looked at what has become too old.
 const PERIOD: Duration = Duration::from_secs(60);
@@ -45,8 +48,72 @@ pub struct Retention {
     pub since: SystemTime,
 }
 
+/// For how long and where a graph keeps its history.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TierPolicy {
+    /// The graph.
+    pub graph: Arc<str>,
+    /// For how long history stays on the members; none for ever.
+    pub hot: Option<Duration>,
+    /// For how long it can be read, hot or cold; none for ever.
+    pub total: Option<Duration>,
+    /// The URL of the object store to which older history moves.
+    pub store: Option<Arc<str>>,
+}
+
+fn micros_of(period: Duration) -> i64 {
+    i64::try_from(period.as_micros()).unwrap_or(i64::MAX)
+}
+
+fn period_of(micros: i64) -> Duration {
+    Duration::from_micros(micros.unsigned_abs())
+}
+
+/// What a caller says about the history of a graph.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Request {
+    pub hot: Option<Duration>,
+    pub cold: Option<Duration>,
+    pub store: Option<Arc<str>>,
+}
+
+impl Request {
+    /// The periods of a graph afterwards. A request that names no store leaves the graph's store and its cold period as they are,
+    /// so that shortening the hot period deletes nothing.
+    fn applied_to(&self, before: Periods) -> Result<Periods, DatabaseError> {
+        if self.hot.is_some_and(|hot| hot < SHORTEST) {
+            return Err(DatabaseError::TooShort);
+        }
+        let (hot, cold) = (self.hot.map(micros_of), self.cold.map(micros_of));
+        let refused = |reason| Err(ColdTierError::Periods(reason).into());
+        let total = match (cold, &self.store, &before.store) {
+            (None, None, None) => {
+                return Ok(Periods {
+                    total: hot,
+                    ..Periods::default()
+                });
+            }
+            (Some(_), None, None) => return refused("a cold period needs a store"),
+            (Some(cold), ..) if hot.is_none_or(|hot| cold < hot) => {
+                return refused(
+                    "the cold period is counted from now, so it cannot be shorter than the hot period",
+                );
+            }
+            (None, None, Some(_)) => before.total.zip(hot).map(|(total, hot)| total.max(hot)),
+            (cold, ..) => cold,
+        };
+        Ok(Periods {
+            total,
+            hot,
+            store: self.store.clone().or(before.store),
+        })
+    }
+}
+
 impl Database {
-    /// Says how long a graph keeps its history, none for ever; takes effect at once.
+    /// Says how long a graph keeps its history, none for ever; takes effect at once. If the graph has a store for cold history,
+    /// this is only how long the history stays hot.
     ///
     /// # Errors
     /// If there is no such graph, or it is to keep less than a minute.
@@ -56,22 +123,85 @@ impl Database {
         hot: Option<Duration>,
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
-        if hot.is_some_and(|hot| hot < SHORTEST) {
-            return Err(DatabaseError::TooShort);
+        self.retain(
+            name,
+            &Request {
+                hot,
+                ..Request::default()
+            },
+            by,
+        )
+    }
+
+    /// The periods that a request would give a graph.
+    pub(crate) fn periods_after(
+        &self,
+        name: &str,
+        request: &Request,
+    ) -> Result<Periods, DatabaseError> {
+        let group = GroupId(self.known(name)?.group);
+        let mut before = retention::all(self.system.graph())?
+            .remove(&group)
+            .unwrap_or_default();
+        // A restored graph has cold files but no settings. A hot period alone must not delete its history either.
+        if let (None, Ok(graph)) = (&before.store, self.graph(name)) {
+            let tiers = graph.tiers();
+            before.store = tiers
+                .files
+                .iter()
+                .max_by_key(|file| file.until)
+                .map(|file| Arc::clone(&file.store));
         }
-        let info = self.known(name)?;
+        request.applied_to(before)
+    }
+
+    pub(crate) fn retain(
+        &self,
+        name: &str,
+        request: &Request,
+        by: CommitInfo,
+    ) -> Result<(), DatabaseError> {
+        let (periods, info) = (self.periods_after(name, request)?, self.known(name)?);
         match self.graph(name) {
             Err(DatabaseError::Elsewhere { .. }) => {}
             opened => drop(opened?),
         }
-        let micros = hot.map(|hot| i64::try_from(hot.as_micros()).unwrap_or(i64::MAX));
+        if let Some(url) = &request.store {
+            self.cold_tier()?.check(url)?;
+            if !self
+                .system
+                .graph()
+                .require_format(TIER_FORMAT)
+                .map_err(RegistryError::from)?
+            {
+                return Err(ColdTierError::FormatHeld.into());
+            }
+        }
         let by = doing(by, format!("keep the history of graph `{name}`"));
-        registry::set_retention(&self.engine, self.system.graph(), &info, micros, by)?;
+        retention::set(&self.engine, self.system.graph(), &info, periods, by)?;
         move_horizons(self.system.graph(), &self.groups)?;
         if let Some(keeper) = &self.keeper {
             keeper.ring();
         }
         Ok(())
+    }
+
+    /// The policies of the graphs that do not keep all their history hot, by name.
+    ///
+    /// # Errors
+    /// If `system` cannot be read.
+    pub fn tier_policies(&self) -> Result<Vec<TierPolicy>, DatabaseError> {
+        let mut all = retention::all(self.system.graph())?;
+        let policies = self.graphs()?.into_iter().filter_map(|info| {
+            let periods = all.remove(&GroupId(info.group))?;
+            Some(TierPolicy {
+                graph: info.name,
+                hot: periods.on_members().map(period_of),
+                total: periods.total.map(period_of),
+                store: periods.store,
+            })
+        });
+        Ok(policies.collect())
     }
 
     /// How many elements of a graph have periods, stated with `VALID FROM`, of which a retention would cut off a part, with the
@@ -88,8 +218,7 @@ impl Database {
             Err(DatabaseError::Elsewhere { .. }) => return Ok(None),
             graph => graph?,
         };
-        let micros = i64::try_from(hot.as_micros()).unwrap_or(i64::MAX);
-        let instant = SystemTime(graph.now().0.saturating_sub(micros));
+        let instant = SystemTime(graph.now().0.saturating_sub(micros_of(hot)));
         let count = graph.read_latest().stated_before(instant);
         let unusable = |source| DatabaseError::Graph {
             graph: name.into(),
@@ -115,7 +244,7 @@ impl Database {
     }
 
     fn limited_graphs(&self) -> Result<Vec<Arc<str>>, DatabaseError> {
-        let kept = registry::retentions(self.system.graph())?;
+        let kept = retention::all(self.system.graph())?;
         let graphs = self.held_graphs()?.into_iter();
         let limited = graphs.filter(|info| kept.contains_key(&GroupId(info.group)));
         Ok(limited.map(|info| info.name).collect())
@@ -126,17 +255,17 @@ impl Database {
     /// # Errors
     /// If a graph cannot be read.
     pub fn retentions(&self) -> Result<Vec<Retention>, DatabaseError> {
-        let kept = registry::retentions(self.system.graph())?;
+        let kept = retention::all(self.system.graph())?;
         let graphs = self.held_graphs()?.into_iter();
         let retention = graphs.map(|info| {
             let graph = self.graph(&info.name)?;
-            let micros = kept.get(&GroupId(info.group));
+            let micros = kept.get(&GroupId(info.group)).and_then(Periods::on_members);
             let unusable = |source| DatabaseError::Graph {
                 graph: Arc::clone(&info.name),
                 source,
             };
             Ok(Retention {
-                hot: micros.map(|micros| Duration::from_micros(micros.unsigned_abs())),
+                hot: micros.map(period_of),
                 oldest: graph.horizon(),
                 since: graph.oldest_time().map_err(unusable)?,
                 graph: info.name,
@@ -149,8 +278,8 @@ impl Database {
 /// Moves the horizons of the open graphs that this member leads.
 fn move_horizons(system: &Arc<Graph>, groups: &Groups) -> Result<(), RegistryError> {
     let now = system.now();
-    for (group, micros) in registry::retentions(system)? {
-        let Some(group) = groups.lock().get(&group).cloned() else {
+    for (group, periods) in retention::all(system)? {
+        let Some((group, micros)) = groups.lock().get(&group).cloned().zip(periods.total) else {
             continue;
         };
         let graph = group.graph();
@@ -244,7 +373,7 @@ fn run(system: &Arc<Graph>, groups: &Groups, signal: &(Mutex<Signal>, Condvar)) 
             .map(|(id, group)| (*id, Arc::clone(group)))
             .collect();
         for (id, group) in open {
-            if group.graph().horizon() == Version(0) {
+            if group.graph().horizon().max(group.graph().tiers().boundary) == Version(0) {
                 continue;
             }
             match group.graph().sweep(&|| !signal.0.lock().is_stopped) {

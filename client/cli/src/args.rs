@@ -10,11 +10,13 @@ mod policy;
 mod psi;
 mod receipt;
 mod tenant;
+mod tier;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 pub use self::console::ConsoleArguments;
+pub use self::tier::{RetentionAction, TierAction};
 pub use approval::{ApprovalAction, DecisionArguments, FlagAction, ListingArguments, Switch};
 pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
 use clap::builder::{PathBufValueParser, TypedValueParser};
@@ -35,7 +37,7 @@ pub use tenant::TenantAction;
 use crate::demo::Size;
 use crate::moment::Moment;
 use crate::output::Format;
-use crate::past::{self, Point};
+use crate::past::Point;
 use crate::settings::SettingArguments;
 
 /// Where data is when neither the command line nor the environment says so.
@@ -112,6 +114,11 @@ pub enum Command {
     Retention {
         #[command(subcommand)]
         action: RetentionAction,
+    },
+    /// Show and move the cold history in object stores
+    Tier {
+        #[command(subcommand)]
+        action: TierAction,
     },
     /// Check a receipt, or all that a data directory holds
     Verify(VerifyArguments),
@@ -609,40 +616,6 @@ pub struct UndoArguments {
     pub output: Format,
     #[command(flatten)]
     pub server: ServerArguments,
-}
-
-/// `retrograph retention …`
-#[derive(Debug, Subcommand)]
-pub enum RetentionAction {
-    /// Say for how long a graph keeps its history; what is older is gone for good
-    #[command(after_help = "Example: retrograph retention set harbor --hot 90d")]
-    Set {
-        /// The graph
-        graph: String,
-        /// So many days (90d), hours (36h) or minutes (30m), or `forever`
-        #[arg(long, value_name = "TIME", value_parser = past::Kept::parse)]
-        hot: past::Kept,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// List how long the graphs keep their history, and since when they have it
-    #[command(after_help = "Example: retrograph retention list")]
-    List {
-        /// How it is printed
-        #[arg(long, value_enum, default_value_t = Format::Table)]
-        output: Format,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-}
-
-impl RetentionAction {
-    /// The server that is asked.
-    pub const fn server(&self) -> &ServerArguments {
-        match self {
-            Self::Set { server, .. } | Self::List { server, .. } => server,
-        }
-    }
 }
 
 /// `retrograph shell`

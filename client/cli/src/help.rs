@@ -14,7 +14,10 @@ const GROUPS: [(&str, &[&str]); 6] = [
             "demo", "console", "query", "shell", "serve", "import", "export", "graph", "info",
         ],
     ),
-    ("History", &["log", "diff", "blame", "undo", "retention"]),
+    (
+        "History",
+        &["log", "diff", "blame", "undo", "retention", "tier"],
+    ),
     (
         "Receipts and proofs",
         &[

@@ -60,6 +60,9 @@ pub fn run() -> ExitCode {
         Command::Retention { action } => {
             commands::past::retention(&reachable(action.server()), action)
         }
+        Command::Tier { action } => {
+            commands::past::tier(&reachable(&action.listing().server), &action)
+        }
         Command::Verify(arguments) => commands::verify::verify(&data, &arguments),
         Command::Manifest(arguments) => {
             commands::manifest::manifest(&reachable(&arguments.server), &arguments)

@@ -62,15 +62,18 @@ impl Kept {
         if text.eq_ignore_ascii_case("forever") {
             return Ok(Self("null".to_owned()));
         }
-        let wrong = || "say how many days, hours or minutes, such as 90d, 36h or 30m, or `forever`";
-        let unit = match text.chars().last() {
-            Some('d') => "days",
-            Some('h') => "hours",
-            Some('m') => "minutes",
+        let wrong = || "say how many years, days, hours or minutes, such as 7y, 90d, 36h or 30m, or `forever`";
+        let (unit, quarters) = match text.chars().last() {
+            // A year has 365¼ days.
+            Some('y') => ("days", 1_461),
+            Some('d') => ("days", 4),
+            Some('h') => ("hours", 4),
+            Some('m') => ("minutes", 4),
             _ => return Err(wrong().to_owned()),
         };
         let number = &text[..text.len() - 1];
         let number: u32 = number.parse().map_err(|_| wrong().to_owned())?;
+        let number = (u64::from(number) * quarters).div_ceil(4);
         Ok(Self(format!("duration({{{unit}: {number}}})")))
     }
 }
@@ -85,18 +88,11 @@ pub fn fork(graph: &str, to: &str, moment: Option<&Point>) -> String {
     )
 }
 
-/// Says how long a graph keeps its history.
-pub fn retain(graph: &str, hot: &Kept) -> String {
-    format!("CALL graph.retain({}, {})", literal(graph), hot.0)
-}
-
-/// The warning about the periods of valid time that such a retention would cut off, or null.
-pub fn retention_cuts(graph: &str, hot: &Kept) -> String {
-    format!(
-        "CALL graph.retentionCuts({}, {}) YIELD warning RETURN warning",
-        literal(graph),
-        hot.0
-    )
+/// The arguments of `graph.retain`. Older servers know only the first two.
+pub fn retention(graph: &str, hot: &Kept, cold: Option<&Kept>, store: Option<&str>) -> String {
+    let cold = cold.map_or("null", |cold| &cold.0);
+    let more = store.map_or_else(String::new, |store| format!(", {cold}, {}", literal(store)));
+    format!("{}, {}{more}", literal(graph), hot.0)
 }
 
 /// How long the graphs keep their history.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_config::settings::Engine;
-use retrograph_daemon::{SessionError, limit_queries};
+use retrograph_daemon::{SessionError, attach_cold_tier, limit_queries};
 use retrograph_engine::{
     AsOf, CancelToken, Control, Parameters, QueryError, RowSink, Summary, Views,
 };
@@ -31,8 +31,14 @@ pub fn open_to_look(data: &Path) -> Result<Arc<Database>, Failure> {
     if !Database::is_backup(data) && MemberIdentity::read(data)?.is_none() {
         return open(data);
     }
+    open_to_read(data)
+}
+
+/// Opens a data directory without changing a byte of it.
+pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
     let database = Database::open_to_read(data)?;
     limit_queries(&database, &settings::of_engine()?)?;
+    attach_cold_tier(&database, &settings::of_cold()?);
     Ok(database)
 }
 
@@ -44,6 +50,7 @@ pub fn open_or_create(data: &Path) -> Result<Arc<Database>, Failure> {
 fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<Database>, Failure> {
     let database = Database::open(data, options)?;
     limit_queries(&database, engine)?;
+    attach_cold_tier(&database, &settings::of_cold()?);
     Ok(database)
 }
 

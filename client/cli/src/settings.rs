@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
 use retrograph_config::settings::Backup;
-use retrograph_config::settings::{Engine, SECTIONS, declarations};
+use retrograph_config::settings::{Cold, Engine, SECTIONS, declarations};
 use retrograph_config::{CONFIG_VARIABLE, Declaration, Loaded, Settings, Sources, load};
 
 use crate::failure::{Failure, Kind};
@@ -22,6 +22,7 @@ const CONFIG: &str = "config";
 const ENGINE_VARIABLES: &str = "RETROGRAPH_ENGINE_";
 /// How those of the section `backup` begin.
 const BACKUP_VARIABLES: &str = "RETROGRAPH_BACKUP_";
+const COLD_VARIABLES: &str = "RETROGRAPH_COLD_";
 
 /// What the command line says about settings.
 #[derive(Clone, Debug, Default)]
@@ -55,13 +56,21 @@ impl SettingArguments {
 
 /// What the environment says about single queries, for commands that open a data directory themselves.
 pub fn of_engine() -> Result<Engine, Failure> {
-    let is_of_engine = |name: &OsString| name.to_string_lossy().starts_with(ENGINE_VARIABLES);
-    let environment = std::env::vars_os().filter(|(name, _)| is_of_engine(name));
-    let sources = Sources {
+    Ok(of_variables(ENGINE_VARIABLES)?.engine)
+}
+
+/// The same about cold history.
+pub fn of_cold() -> Result<Cold, Failure> {
+    Ok(of_variables(COLD_VARIABLES)?.cold)
+}
+
+fn of_variables(prefix: &str) -> Result<Settings, Failure> {
+    let environment =
+        std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with(prefix));
+    checked(load(&Sources {
         environment: environment.collect(),
         ..Sources::default()
-    };
-    Ok(checked(load(&sources))?.engine)
+    }))
 }
 
 /// What a file and the environment say about backups, for commands that use a repository themselves.

@@ -94,6 +94,22 @@ settings! {
         renew_after: Option<Duration>;
     }
 
+    /// Cold history in object stores. `retrograph retention set` says which graphs have some, and where.
+    ["cold"] cold: Cold {
+        /// A file with lines such as AWS_ACCESS_KEY_ID=…, which take precedence over the environment. Not set: none.
+        credentials_file: Option<PathBuf>;
+        /// Ask the cloud's metadata service if there are no other credentials.
+        metadata_service: bool = "false";
+        /// The memory for rows that were read from cold files.
+        cache_bytes_max: Bytes = "256MiB", from "1MiB" to "1024TiB";
+        /// For how long such rows are used before they are read again.
+        cache_time: Duration = "10m", from "0s" to "8760h";
+        /// How often a server looks for history that is due to move.
+        interval: Duration = "1m", from "100ms" to "24h";
+        /// How long a file stays in its store after the last graph has let go of it. Queries and backups must end within this time.
+        delete_after: Duration = "24h", from "0s" to "8760h";
+    }
+
     /// What all listeners share.
     ["server"] server: Server {
         /// Connections there may be; further ones are refused. There are fewer where the system does not allow

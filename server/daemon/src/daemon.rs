@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 
+use retrograph_cold::tier::Service;
 use retrograph_config::Settings;
 use retrograph_identity::{Authenticator, Directory, ensure_admin, procedures, read_issuers};
 use retrograph_net::{Access, Options, Server, Stop, machine_bytes};
@@ -17,7 +18,7 @@ use crate::backups::{self, ServerBackups};
 use crate::database::{actor, disabled_rules, limit_queries, read_csv_from, read_passphrase};
 use crate::member::Member;
 use crate::options::{caches, options};
-use crate::{DaemonError, address_file, check};
+use crate::{DaemonError, address_file, attach_cold_tier, check};
 
 /// The last format that every released member writes.
 const FORMAT_LEVEL_MIN: usize = 5;
@@ -27,6 +28,7 @@ pub struct OpenedDaemon {
     options: Options,
     new_credential: Option<PathBuf>,
     backups: ServerBackups,
+    tiering: Service,
     database: Arc<Database>,
     member: Option<Member>,
 }
@@ -37,6 +39,7 @@ pub struct Daemon {
     console_url: Option<String>,
     recorder: Recorder,
     backups: ServerBackups,
+    tiering: Service,
     database: Arc<Database>,
     member: Option<Member>,
 }
@@ -86,6 +89,7 @@ impl OpenedDaemon {
                 (Arc::clone(&member.database), Some(member))
             }
         };
+        let tiering = attach_cold_tier(&database, &settings.cold);
         if let Some(region) = &settings.general.region {
             database.run_in_region(region)?;
             if let Some(member) = &member {
@@ -116,6 +120,8 @@ impl OpenedDaemon {
             &database,
             member.as_ref().map(|member| &member.cluster),
         )?;
+        let tiering =
+            Service::start(tiering, settings.cold.interval).map_err(DaemonError::Thread)?;
         let options = Options {
             cluster: member.as_ref().map(|member| Arc::clone(&member.cluster)),
             ..options(settings, access)
@@ -124,6 +130,7 @@ impl OpenedDaemon {
             options,
             new_credential,
             backups,
+            tiering,
             database,
             member,
         })
@@ -143,6 +150,7 @@ impl OpenedDaemon {
         let Self {
             options,
             backups,
+            tiering,
             database,
             member,
             ..
@@ -171,6 +179,7 @@ impl OpenedDaemon {
             console_url,
             recorder,
             backups,
+            tiering,
             database,
             member,
         })
@@ -221,6 +230,7 @@ impl Daemon {
             server,
             recorder,
             backups,
+            tiering,
             database,
             member,
             ..
@@ -245,6 +255,7 @@ impl Daemon {
         address_file::withdraw(database.path());
         info!("stopping: making everything durable");
         drop(recorder);
+        drop(tiering);
         drop(backups);
         database.flush()?;
         drop(database);

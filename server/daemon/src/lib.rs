@@ -18,6 +18,7 @@
 pub mod address_file;
 mod backups;
 pub mod check;
+mod cold;
 mod daemon;
 mod database;
 mod error;
@@ -27,6 +28,7 @@ mod options;
 mod session;
 
 pub use backups::backup_options;
+pub use cold::attach_cold_tier;
 pub use daemon::{Daemon, OpenedDaemon, RunningDaemon};
 pub use database::{actor, limit_queries, read_csv_from, read_passphrase};
 pub use error::DaemonError;

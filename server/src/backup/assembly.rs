@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use retrograph_graph::cold::ColdReader;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::kv::{RocksOptions, RocksStore, sync_directory};
 use retrograph_graph::{Graph, GraphError, GraphOptions};
@@ -49,8 +50,26 @@ impl Assembly {
     /// # Errors
     /// They are no store, or one of a newer program.
     pub fn open(&self, group: u64) -> Result<Arc<Graph>, GraphError> {
+        self.open_with_cold(group, None)
+    }
+
+    /// The same with a reader for its cold files. Rows that later entries would move to cold files stay hot, because the backup
+    /// lacks those files.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn open_with_cold(
+        &self,
+        group: u64,
+        cold: Option<Arc<dyn ColdReader>>,
+    ) -> Result<Arc<Graph>, GraphError> {
         let store = RocksStore::open(&self.place(group), &RocksOptions::default())?;
-        Graph::open(Arc::new(store), GraphOptions::default()).map(Arc::new)
+        let options = GraphOptions {
+            cold,
+            ignores_tier_changes: true,
+            ..GraphOptions::default()
+        };
+        Graph::open(Arc::new(store), options).map(Arc::new)
     }
 
     /// Makes a graph part of the backup as it is now. It has every commit up to the instant `through`.

@@ -111,6 +111,7 @@ impl Database {
             let (graph, begun) = (group.graph(), group.graph().now());
             is_in_touch = is_in_touch && self.is_current(graph);
             let (_, copy) = self.copy_group(id, group, &groups, &log, id)?;
+            self.copy_cold_files(&copy, path)?;
             let copied = Copied {
                 version: copy.latest().0,
                 leaves: copy.ledger_root().0,

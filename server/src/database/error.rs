@@ -127,6 +127,9 @@ pub enum DatabaseError {
     /// A graph is to forget what has just happened.
     #[error("a graph keeps its history for a minute at least")]
     TooShort,
+    /// Cold history cannot be set up, copied or shared.
+    #[error(transparent)]
+    Cold(#[from] crate::cold::ColdTierError),
     /// There is no other signing key.
     #[error("the key that signs receipts cannot be changed: {0}")]
     Key(String),

@@ -33,6 +33,7 @@ mod latest;
 pub(crate) mod list;
 pub(crate) mod policies;
 mod receipts;
+pub(crate) mod retention;
 
 pub(crate) use holders::{Holders, choose_holders, set_region, set_residency};
 pub(crate) use incarnations::{OwnSince, own_since, sharing_parents};
@@ -52,7 +53,6 @@ const CREATED: &str = "created";
 const LAST: &str = "LastGroup";
 const FOUNDERS: &str = "founders";
 const MEMBERS: &str = "members";
-const RETENTION: &str = "retention";
 const PARENT: &str = "parent";
 const FORKED_AT: &str = "forkedAt";
 const MEMBER: &str = "Member";
@@ -498,7 +498,7 @@ pub(crate) fn add_fork(
                 WITH count(*) AS reserved OPTIONAL MATCH (parent:Graph {group: $parent}) \
                 CREATE (:Graph {name: $name, group: $group, incarnation: $incarnation, ownSince: $ownSince, \
                                 created: $created, members: parent.members, residency: $residency, parent: $parent, forkedAt: $version, \
-                                retention: parent.retention, receipts: parent.receipts, \
+                                retention: parent.retention, hotRetention: parent.hotRetention, coldStore: parent.coldStore, receipts: parent.receipts, \
                                 receiptsRequired: parent.receiptsRequired}) \
                 WITH count(*) AS made MATCH (r:Role) WHERE $parent IN r.receiptsOf \
                 SET r.receiptsOf = r.receiptsOf + $group";
@@ -588,41 +588,6 @@ pub(crate) fn rename(
         ("to", to.into()),
     ];
     change(engine, system, by, text, parameters)
-}
-
-/// Says for how many microseconds a graph keeps its history; none for ever.
-pub(crate) fn set_retention(
-    engine: &Engine,
-    system: &Arc<Graph>,
-    info: &GraphInfo,
-    micros: Option<i64>,
-    by: CommitInfo,
-) -> Result<(), RegistryError> {
-    let text = "MATCH (g:Graph {name: $name}) SET g.retention = $micros";
-    let parameters = [
-        ("name", Value::String(Arc::clone(&info.name))),
-        ("micros", micros.map_or(Value::Null, Value::Int)),
-    ];
-    change(engine, system, by, text, parameters)
-}
-
-/// For how many microseconds graphs keep their history, for those that do not keep it for ever.
-pub(crate) fn retentions(system: &Arc<Graph>) -> Result<HashMap<GroupId, i64>, RegistryError> {
-    let read = system.read_latest();
-    let keys = [GROUP, RETENTION].map(|name| key(&read, name));
-    let mut retentions = HashMap::new();
-    if keys[1].is_none() {
-        return Ok(retentions);
-    }
-    for node in nodes(&read, LABEL)? {
-        if let [Value::Int(group), Value::Int(micros)] = [
-            property(&read, node.into(), keys[0])?,
-            property(&read, node.into(), keys[1])?,
-        ] {
-            retentions.insert(GroupId(group.cast_unsigned()), micros);
-        }
-    }
-    Ok(retentions)
 }
 
 fn change<'p>(

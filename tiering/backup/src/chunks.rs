@@ -68,8 +68,8 @@ fn read_piece(path: &Path, offset: u64) -> Result<Vec<u8>> {
 
 /// Uploads files to a repository.
 pub(crate) struct Uploader<'a> {
-    repository: &'a Repository,
-    job: &'a Job,
+    pub repository: &'a Repository,
+    pub job: &'a Job,
     /// The chunks that can be used again, by their hashes.
     known: Mutex<HashMap<String, Chunk>>,
     uploaded: AtomicU64,
@@ -107,8 +107,13 @@ impl<'a> Uploader<'a> {
         })
     }
 
-    /// Uploads the files of a checkpoint, and notes them in its snapshot.
-    pub(crate) fn upload(&self, directory: &Path, snapshot: &mut Snapshot) -> Result<()> {
+    /// Uploads the files of a checkpoint, and notes them in its snapshot together with its cold files.
+    pub(crate) fn upload(
+        &self,
+        directory: &Path,
+        cold: Vec<StoredFile>,
+        snapshot: &mut Snapshot,
+    ) -> Result<()> {
         let mut files = files_in(directory).map_err(BackupError::file("read", directory))?;
         snapshot.bytes = files.iter().map(|file| file.bytes).sum();
         self.job.expect(snapshot.bytes);
@@ -121,19 +126,43 @@ impl<'a> Uploader<'a> {
         for ((at, _), chunk) in pieces.into_iter().zip(chunks) {
             files[at].chunks.push(chunk);
         }
+        snapshot.bytes += cold.iter().map(|file| file.bytes).sum::<u64>();
+        files.extend(cold);
         snapshot.manifest = self.store(&to_json(&files))?;
         snapshot.uploaded = self.uploaded.swap(0, Ordering::Relaxed);
         Ok(())
     }
 
+    /// Stores the content of a whole file.
+    pub(crate) fn store_all(&self, content: &[u8]) -> Result<Vec<Chunk>> {
+        in_parallel(
+            &Vec::from_iter(content.chunks(CHUNK_BYTES as usize)),
+            |piece| self.store(piece),
+        )
+    }
+
+    /// Chunks with the same content as some others, if all can be used again.
+    pub(crate) fn reuse_all(&self, chunks: &[Chunk]) -> Result<Option<Vec<Chunk>>> {
+        let reuse =
+            |chunk: &Chunk| hash_of(&chunk.object).map_or(Ok(None), |hash| self.reuse(hash));
+        chunks.iter().map(reuse).collect()
+    }
+
+    fn reuse(&self, hash: &str) -> Result<Option<Chunk>> {
+        let mut known = self.known.lock().get(hash).cloned();
+        if let Some(chunk) = known
+            .as_mut()
+            .filter(|chunk| self.repository.is_versioned && chunk.version.is_none())
+        {
+            chunk.version = self.repository.objects.version(&chunk.object)?;
+        }
+        Ok(known)
+    }
+
     fn store(&self, content: &[u8]) -> Result<Chunk> {
         self.job.check()?;
         let (repository, hash) = (self.repository, self.repository.key.hash(content));
-        let known = self.known.lock().get(&hash).cloned();
-        if let Some(mut chunk) = known {
-            if repository.is_versioned && chunk.version.is_none() {
-                chunk.version = repository.objects.version(&chunk.object)?;
-            }
+        if let Some(chunk) = self.reuse(&hash)? {
             return Ok(chunk);
         }
         let object = format!(

@@ -59,7 +59,7 @@ impl Backups {
                 );
             }
         };
-        uploader.upload(&directory.path().join(SYSTEM), &mut system)?;
+        uploader.upload(&directory.path().join(SYSTEM), Vec::new(), &mut system)?;
 
         let mut take = |info: &GraphInfo| {
             Some(Snapshot {
@@ -134,12 +134,17 @@ impl Backups {
         let scratch = self.scratch()?;
         let directory = scratch.path().join(group.to_string());
         let checkpoint = self.database.checkpoint(group, &directory)?;
-        let Some(mut snapshot) = checkpoint
-            .map(|checkpoint| Snapshot::of(group, name, &checkpoint.graph, checkpoint.through.0))
-        else {
+        let described = checkpoint.map(|checkpoint| {
+            (
+                Snapshot::of(group, name, &checkpoint.graph, checkpoint.through.0),
+                checkpoint.graph.tiers(),
+            )
+        });
+        let Some((mut snapshot, tiers)) = described else {
             return Ok(None);
         };
-        uploader.upload(&directory, &mut snapshot)?;
+        let cold = uploader.upload_cold(&self.database, &tiers, &snapshot)?;
+        uploader.upload(&directory, cold, &mut snapshot)?;
         Ok(Some(snapshot))
     }
 }

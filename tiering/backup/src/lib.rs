@@ -18,6 +18,7 @@ mod archive;
 mod backups;
 mod catalog;
 mod chunks;
+mod cold;
 mod create;
 mod error;
 mod index;

@@ -1,18 +1,23 @@
 //! The files of nodes and of relationships.
 
-use std::path::Path;
+use std::io::Write;
+use std::sync::Arc;
 
+use parquet::errors::ParquetError;
 use retrograph_graph::Period;
+use retrograph_graph::value::Value;
 use retrograph_ingest::json::write_property;
 
-use crate::error::ExportError;
 use crate::properties::{Census, DAYS, PropertyColumn, PropertyColumns, SECONDS_PER_DAY};
 use crate::row::{ElementKind, Row, Shape};
-use crate::table::{Cell, Column, Scalar, TableWriter, Written};
+use crate::table::{Cell, Column, Scalar, TableWriter};
+
+/// How many columns precede those of the labels, or of the ends and the type.
+pub(crate) const COMMON_COLUMNS: usize = 5;
 
 /// The columns with which both files begin.
-const COMMON: [(&str, Scalar); 5] = [
-    ("id", Scalar::Sequence),
+const COMMON: [(&str, Scalar); COMMON_COLUMNS] = [
+    ("id", Scalar::Integer),
     ("from_version", Scalar::Integer),
     ("to_version", Scalar::Integer),
     ("valid_from", Scalar::Instant),
@@ -23,15 +28,21 @@ const COMMON: [(&str, Scalar); 5] = [
 const FIRST_INSTANT: i64 = *DAYS.start() * SECONDS_PER_DAY * 1_000_000;
 
 /// A file of elements that is being written.
-pub(crate) struct ElementWriter {
-    table: TableWriter,
+pub(crate) struct ElementWriter<W: Write + Send> {
+    pub table: TableWriter<W>,
     properties: PropertyColumns,
     /// The position of the column `other_properties`.
     others: usize,
 }
 
-impl ElementWriter {
-    pub fn create(path: &Path, kind: ElementKind, census: Census) -> Result<Self, ExportError> {
+impl<W: Write + Send> ElementWriter<W> {
+    /// Begins a file with the columns that a census asks for, and perhaps an extra one at the end.
+    pub fn new(
+        out: W,
+        kind: ElementKind,
+        census: Census,
+        extra: Option<Column>,
+    ) -> Result<Self, ParquetError> {
         let mut columns = Vec::from(COMMON.map(|(name, scalar)| Column::single(name, scalar)));
         match kind {
             ElementKind::Node => columns.push(Column {
@@ -39,23 +50,33 @@ impl ElementWriter {
                 ..Column::single("labels", Scalar::String)
             }),
             ElementKind::Relationship => columns.extend([
-                Column::single("src", Scalar::Sequence),
-                Column::single("dst", Scalar::Sequence),
+                Column::single("src", Scalar::Integer),
+                Column::single("dst", Scalar::Integer),
                 Column::single("type", Scalar::String),
             ]),
         }
         let properties = census.choose(&mut columns);
         let others = columns.len();
         columns.push(Column::single("other_properties", Scalar::String));
+        columns.extend(extra);
         Ok(Self {
-            table: TableWriter::create(path, &columns)?,
+            table: TableWriter::new(out, &columns)?,
             properties,
             others,
         })
     }
 
-    /// Appends a row of the file's kind.
-    pub fn write(&mut self, row: Row) -> Result<(), ExportError> {
+    pub fn property_columns(&self) -> &[PropertyColumn] {
+        &self.properties.listed
+    }
+
+    /// Sets the extra column in the current row.
+    pub fn set_extra(&mut self, cell: Cell<'_>) {
+        self.table.set(self.others + 1, cell);
+    }
+
+    /// Fills the current row. Returns the properties that no column holds exactly, sorted by key.
+    pub fn set_row(&mut self, row: Row) -> Vec<(Arc<str>, Value)> {
         let table = &mut self.table;
         table.set_first([
             Some(Cell::number(row.id)),
@@ -66,7 +87,7 @@ impl ElementWriter {
                 .and_then(|period| period.to)
                 .map(|to| Cell::Int64(to.0)),
         ]);
-        let next = COMMON.len();
+        let next = COMMON_COLUMNS;
         match row.shape {
             Shape::Node { mut labels } => {
                 labels.sort_unstable();
@@ -94,11 +115,7 @@ impl ElementWriter {
                 Cell::text(&serde_json::Value::from_iter(members).to_string()),
             );
         }
-        table.end_row()
-    }
-
-    pub fn finish(self) -> Result<(Written, Vec<PropertyColumn>), ExportError> {
-        Ok((self.table.finish()?, self.properties.listed))
+        others
     }
 }
 

@@ -1,18 +1,20 @@
 //! An export: a directory with the files of nodes, relationships and commits, and their listing.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use parquet::errors::ParquetError;
 use retrograph_graph::CommitHeader;
 use retrograph_graph::ids::Version;
 use serde::Serialize;
+use sha2::{Digest as _, Sha256};
 
 use crate::elements::ElementWriter;
 use crate::error::ExportError;
 use crate::properties::{Census, PropertyColumn};
 use crate::row::{ElementKind, Row};
-use crate::table::{Cell, Column, Scalar, TableWriter, Written};
+use crate::table::{Cell, Column, Scalar, TableWriter};
 
 /// The name of the [`Listing`] in the directory of an export.
 pub const LISTING_FILE: &str = "export.json";
@@ -94,26 +96,6 @@ pub struct ListedFile {
     pub properties: Vec<PropertyColumn>,
 }
 
-impl ListedFile {
-    fn new(
-        name: &'static str,
-        Written {
-            rows,
-            bytes,
-            sha256,
-        }: Written,
-        properties: Vec<PropertyColumn>,
-    ) -> Self {
-        Self {
-            name,
-            rows,
-            bytes,
-            sha256,
-            properties,
-        }
-    }
-}
-
 impl Listing {
     /// Writes the content of [`LISTING_FILE`].
     ///
@@ -178,38 +160,59 @@ fn write_files(
         (ElementKind::Node, NODES_FILE),
         (ElementKind::Relationship, RELATIONSHIPS_FILE),
     ] {
-        let mut pass = |visit: Visit<'_, Row>| {
-            let mut rows = 0;
-            source.rows(kind, &mut |row| {
-                rows += 1;
-                progress(name, rows);
-                visit(row)
-            })
-        };
-        let mut census = Census::default();
-        pass(&mut |row| {
-            census.add(row.properties);
-            Ok(())
-        })?;
-        let mut writer = ElementWriter::create(&directory.join(name), kind, census)?;
-        pass(&mut |row| writer.write(row))?;
-        let (written, properties) = writer.finish()?;
-        files.push(ListedFile::new(name, written, properties));
+        files.push(write_elements(
+            source,
+            kind,
+            &Target::new(directory, name),
+            progress,
+        )?);
     }
     if source.content() == Content::History {
-        let written = write_commits(source, &directory.join(COMMITS_FILE), progress)?;
-        files.push(ListedFile::new(COMMITS_FILE, written, Vec::new()));
+        files.push(write_commits(
+            source,
+            &Target::new(directory, COMMITS_FILE),
+            progress,
+        )?);
     }
     Ok(files)
 }
 
+fn write_elements(
+    source: &dyn Source,
+    kind: ElementKind,
+    target: &Target,
+    progress: &mut dyn FnMut(&str, u64),
+) -> Result<ListedFile, ExportError> {
+    let mut pass = |visit: Visit<'_, Row>| {
+        let mut rows = 0;
+        let passed = source.rows(kind, &mut |row| {
+            rows += 1;
+            progress(target.name, rows);
+            visit(row)
+        });
+        passed.map(|()| rows)
+    };
+    let mut census = Census::default();
+    pass(&mut |row| {
+        census.add(row.properties);
+        Ok(())
+    })?;
+    let mut writer = target.check(ElementWriter::new(target.create()?, kind, census, None))?;
+    let rows = pass(&mut |row| {
+        writer.set_row(row);
+        target.check(writer.table.end_row_of_group())
+    })?;
+    let properties = writer.property_columns().to_vec();
+    target.finish(&mut writer.table, rows, properties)
+}
+
 fn write_commits(
     source: &dyn Source,
-    path: &Path,
+    target: &Target,
     progress: &mut dyn FnMut(&str, u64),
-) -> Result<Written, ExportError> {
+) -> Result<ListedFile, ExportError> {
     let columns = [
-        ("version", Scalar::Sequence),
+        ("version", Scalar::Integer),
         ("time", Scalar::Instant),
         ("time_is_asserted", Scalar::Boolean),
         ("actor", Scalar::String),
@@ -218,14 +221,14 @@ fn write_commits(
         ("activity", Scalar::String),
         ("purpose", Scalar::String),
     ];
-    let mut table = TableWriter::create(
-        path,
-        &columns.map(|(name, scalar)| Column::single(name, scalar)),
-    )?;
-    let mut rows = 0;
+    let columns = columns.map(|(name, scalar)| Column::single(name, scalar));
+    let (mut table, mut rows) = (
+        target.check(TableWriter::new(target.create()?, &columns))?,
+        0,
+    );
     source.commits(&mut |commit| {
         rows += 1;
-        progress(COMMITS_FILE, rows);
+        progress(target.name, rows);
         table.set_first([
             Some(Cell::number(commit.version.0)),
             Some(Cell::Int64(commit.time.0)),
@@ -236,7 +239,75 @@ fn write_commits(
             commit.activity.as_deref().map(Cell::text),
             commit.purpose.as_deref().map(Cell::text),
         ]);
-        table.end_row()
+        target.check(table.end_row_of_group())
     })?;
-    table.finish()
+    target.finish(&mut table, rows, Vec::new())
+}
+
+/// One of the files of an export.
+struct Target {
+    name: &'static str,
+    path: PathBuf,
+}
+
+impl Target {
+    fn new(directory: &Path, name: &'static str) -> Self {
+        Self {
+            name,
+            path: directory.join(name),
+        }
+    }
+
+    fn create(&self) -> Result<HashedFile, ExportError> {
+        let file =
+            File::create(&self.path).map_err(|error| ExportError::of_file(&self.path, error))?;
+        Ok(HashedFile {
+            file,
+            bytes: 0,
+            hash: Sha256::new(),
+        })
+    }
+
+    fn check<T>(&self, result: Result<T, ParquetError>) -> Result<T, ExportError> {
+        result.map_err(|error| ExportError::of_parquet(&self.path, error))
+    }
+
+    /// Completes the file, and waits until it is on disk.
+    fn finish(
+        &self,
+        table: &mut TableWriter<HashedFile>,
+        rows: u64,
+        properties: Vec<PropertyColumn>,
+    ) -> Result<ListedFile, ExportError> {
+        let HashedFile { file, bytes, hash } = self.check(table.finish())?;
+        file.sync_all()
+            .map_err(|error| ExportError::of_file(&self.path, error))?;
+        Ok(ListedFile {
+            name: self.name,
+            rows,
+            bytes: *bytes,
+            sha256: hex::encode(hash.clone().finalize()),
+            properties,
+        })
+    }
+}
+
+/// A file that counts and hashes what is written to it.
+struct HashedFile {
+    file: File,
+    bytes: u64,
+    hash: Sha256,
+}
+
+impl Write for HashedFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let written = self.file.write(bytes)?;
+        self.hash.update(&bytes[..written]);
+        self.bytes += written as u64;
+        Ok(written)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
 }

@@ -4,12 +4,13 @@
 //! ignore the case of a column's name. Whatever no column holds exactly is left to the column of other properties.
 
 use std::cmp::Reverse;
+use std::io::Write;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _};
 use retrograph_graph::value::{Value, Vector};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::table::{Cell, Column, Scalar, TableWriter};
 
@@ -22,8 +23,13 @@ pub(crate) const DAYS: RangeInclusive<i64> = -719_162..=2_932_896;
 pub(crate) const SECONDS_PER_DAY: i64 = 86_400;
 
 /// The type of a column of properties.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-enum PropertyType {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[allow(
+    missing_docs,
+    reason = "each is named after the values that it stands for"
+)]
+pub enum PropertyType {
     Boolean,
     Integer,
     Float,
@@ -167,7 +173,7 @@ impl Census {
             all.listed.push(PropertyColumn {
                 column: name.clone(),
                 key: key.to_string(),
-                type_name: suffix,
+                of_type,
             });
             all.by_key
                 .entry(key)
@@ -208,7 +214,7 @@ pub struct PropertyColumn {
     pub key: String,
     /// The type of the values, as in the name of the column.
     #[serde(rename = "type")]
-    pub type_name: &'static str,
+    pub of_type: PropertyType,
 }
 
 /// The columns of properties in one file.
@@ -220,7 +226,12 @@ pub(crate) struct PropertyColumns {
 
 impl PropertyColumns {
     /// Puts a property into its column of the current row, if it has one. Returns whether the column holds the exact value.
-    pub fn put(&self, table: &mut TableWriter, key: &str, value: &Value) -> bool {
+    pub fn put(
+        &self,
+        table: &mut TableWriter<impl Write + Send>,
+        key: &str,
+        value: &Value,
+    ) -> bool {
         let wanted = PropertyType::of(value);
         let is_empty_list = matches!(value, Value::List(items) if items.is_empty());
         let mut of_key = self.by_key.get(key).into_iter().flatten();

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use retrograph_graph::Period;
-use retrograph_graph::ids::{NodeId, Version};
+use retrograph_graph::ids::{LabelId, NodeId, TypeId, Version};
 use retrograph_graph::value::Value;
+use retrograph_graph::{Period, ReadCatalog};
 
 /// Nodes and relationships have a file each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +32,29 @@ pub enum Shape {
         /// The node at which it ends.
         end: NodeId,
     },
+}
+
+impl Shape {
+    /// That of a relationship with a type and ends, or else that of a node with some labels.
+    pub(crate) fn of(
+        ends: Option<(TypeId, NodeId, NodeId)>,
+        labels: &[LabelId],
+        catalog: &ReadCatalog,
+    ) -> Self {
+        match ends {
+            Some((type_id, start, end)) => Self::Relationship {
+                type_name: catalog.type_name(type_id).unwrap_or_default(),
+                start,
+                end,
+            },
+            None => Self::Node {
+                labels: labels
+                    .iter()
+                    .filter_map(|label| catalog.label_name(*label))
+                    .collect(),
+            },
+        }
+    }
 }
 
 /// One state of an element.

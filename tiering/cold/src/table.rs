@@ -1,8 +1,6 @@
 //! Writes one Parquet file row by row. Every column is optional, and holds single values or lists of them.
 
-use std::fs::File;
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::io::Write;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -12,17 +10,15 @@ use parquet::basic::{
 use parquet::column::writer::ColumnWriter;
 use parquet::data_type::ByteArray;
 use parquet::errors::ParquetError;
+use parquet::file::metadata::KeyValue;
 use parquet::file::properties::WriterProperties;
 use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::types::{ColumnPath, Type};
-use sha2::{Digest as _, Sha256};
 
-use crate::error::ExportError;
-
-/// A row group ends at this many rows, which is what DuckDB scans in one piece.
+/// A row group is full at this many rows, which is what DuckDB scans in one piece.
 const GROUP_ROWS_MAX: usize = 122_880;
 
-/// A row group also ends when about this much is buffered, so that wide or long rows need no more memory.
+/// A row group is also full when about this much is buffered, so that wide or long rows need no more memory.
 const GROUP_BYTES_MAX: usize = 64 << 20;
 
 /// What the levels of one value take in a buffer. A null takes as much.
@@ -35,12 +31,13 @@ const ZSTD_LEVEL: i32 = 3;
 pub(crate) enum Scalar {
     Boolean,
     Integer,
-    /// An integer that mostly differs little from that of the previous row.
-    Sequence,
+
     Float,
     Double,
     String,
     Bytes,
+    /// Bytes that mostly begin like those of the previous row.
+    SortedBytes,
     /// Days since 1970.
     Date,
     /// Microseconds since 1970 in UTC.
@@ -50,15 +47,27 @@ pub(crate) enum Scalar {
 }
 
 impl Scalar {
+    /// The encoding of a column of single values, where that is smaller than a dictionary.
+    const fn encoding(self) -> Option<Encoding> {
+        match self {
+            Self::Integer | Self::Instant | Self::LocalDateTime => {
+                Some(Encoding::DELTA_BINARY_PACKED)
+            }
+            Self::SortedBytes => Some(Encoding::DELTA_BYTE_ARRAY),
+            Self::Bytes => Some(Encoding::DELTA_LENGTH_BYTE_ARRAY),
+            _ => None,
+        }
+    }
+
     fn field(self, name: &str, repetition: Repetition) -> Result<Type, ParquetError> {
         let timestamp = |is_utc| Some(LogicalType::timestamp(is_utc, TimeUnit::MICROS));
         let (physical, logical) = match self {
             Self::Boolean => (Physical::BOOLEAN, None),
-            Self::Integer | Self::Sequence => (Physical::INT64, None),
+            Self::Integer => (Physical::INT64, None),
             Self::Float => (Physical::FLOAT, None),
             Self::Double => (Physical::DOUBLE, None),
             Self::String => (Physical::BYTE_ARRAY, Some(LogicalType::String)),
-            Self::Bytes => (Physical::BYTE_ARRAY, None),
+            Self::Bytes | Self::SortedBytes => (Physical::BYTE_ARRAY, None),
             Self::Date => (Physical::INT32, Some(LogicalType::Date)),
             Self::Instant => (Physical::INT64, timestamp(true)),
             Self::LocalDateTime => (Physical::INT64, timestamp(false)),
@@ -214,59 +223,38 @@ impl Buffer {
     }
 }
 
-/// A file that counts and hashes what is written to it.
-struct HashedFile {
-    file: File,
-    bytes: u64,
-    hash: Sha256,
-}
-
-impl Write for HashedFile {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.file.write(bytes)?;
-        self.hash.update(&bytes[..written]);
-        self.bytes += written as u64;
-        Ok(written)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.file.flush()
-    }
-}
-
-/// A file that is complete and on disk.
-pub(crate) struct Written {
-    pub rows: u64,
-    pub bytes: u64,
-    /// In hexadecimal.
-    pub sha256: String,
-}
-
 /// A file that is being written. Each column may be set once in a row, and is null otherwise.
-pub(crate) struct TableWriter {
-    path: PathBuf,
-    file: SerializedFileWriter<HashedFile>,
+pub(crate) struct TableWriter<W: Write + Send> {
+    file: SerializedFileWriter<W>,
     buffers: Vec<Buffer>,
     group_rows: usize,
     group_bytes: usize,
-    rows: u64,
 }
 
-impl TableWriter {
-    pub fn create(path: &Path, columns: &[Column]) -> Result<Self, ExportError> {
-        let file = File::create(path).map_err(|error| ExportError::of_file(path, error))?;
-        let file = HashedFile {
-            file,
-            bytes: 0,
-            hash: Sha256::new(),
-        };
+impl<W: Write + Send> TableWriter<W> {
+    pub fn new(out: W, columns: &[Column]) -> Result<Self, ParquetError> {
+        let fields = columns
+            .iter()
+            .map(Column::field)
+            .collect::<Result<_, _>>()?;
+        let schema = Type::group_type_builder("schema")
+            .with_fields(fields)
+            .build()?;
+        let mut settings = WriterProperties::builder()
+            .set_compression(Compression::ZSTD(ZstdLevel::try_new(ZSTD_LEVEL)?));
+        for column in columns.iter().filter(|column| !column.is_list) {
+            if let Some(encoding) = column.scalar.encoding() {
+                let path = ColumnPath::new(vec![column.name.clone()]);
+                settings = settings
+                    .set_column_dictionary_enabled(path.clone(), false)
+                    .set_column_encoding(path, encoding);
+            }
+        }
         Ok(Self {
-            path: path.to_owned(),
-            file: begin(file, columns).map_err(|error| ExportError::of_parquet(path, error))?,
+            file: SerializedFileWriter::new(out, Arc::new(schema), Arc::new(settings.build()))?,
             buffers: columns.iter().map(|_| Buffer::default()).collect(),
             group_rows: 0,
             group_bytes: 0,
-            rows: 0,
         })
     }
 
@@ -302,18 +290,22 @@ impl TableWriter {
         }
     }
 
-    pub fn end_row(&mut self) -> Result<(), ExportError> {
-        self.rows += 1;
+    pub fn end_row(&mut self) {
         self.group_rows += 1;
         self.group_bytes += LEVEL_BYTES * self.buffers.len();
-        if self.group_rows < GROUP_ROWS_MAX && self.group_bytes < GROUP_BYTES_MAX {
-            return Ok(());
-        }
-        self.end_group()
-            .map_err(|error| ExportError::of_parquet(&self.path, error))
     }
 
-    fn end_group(&mut self) -> Result<(), ParquetError> {
+    /// Ends a row, and its row group if that is full.
+    pub fn end_row_of_group(&mut self) -> Result<(), ParquetError> {
+        self.end_row();
+        match self.group_rows < GROUP_ROWS_MAX && self.group_bytes < GROUP_BYTES_MAX {
+            true => Ok(()),
+            false => self.end_group(),
+        }
+    }
+
+    /// Writes the rows that are buffered as one row group.
+    pub fn end_group(&mut self) -> Result<(), ParquetError> {
         if self.group_rows == 0 {
             return Ok(());
         }
@@ -329,43 +321,28 @@ impl TableWriter {
         Ok(())
     }
 
-    /// Writes the footer, and waits until the file is on disk.
-    pub fn finish(mut self) -> Result<Written, ExportError> {
-        // `finish` reports a failed write with its cause, whereas `into_inner` only quotes it.
-        let ended = self.end_group().and_then(|()| self.file.finish());
-        ended.map_err(|error| ExportError::of_parquet(&self.path, error))?;
-        let HashedFile { file, bytes, hash } = self.file.inner();
-        file.sync_all()
-            .map_err(|error| ExportError::of_file(&self.path, error))?;
-        Ok(Written {
-            rows: self.rows,
-            bytes: *bytes,
-            sha256: hex::encode(hash.clone().finalize()),
-        })
+    /// The size of the file without the rows that are buffered.
+    pub fn bytes_written(&self) -> usize {
+        self.file.bytes_written()
     }
-}
 
-fn begin(
-    file: HashedFile,
-    columns: &[Column],
-) -> Result<SerializedFileWriter<HashedFile>, ParquetError> {
-    let fields = columns
-        .iter()
-        .map(Column::field)
-        .collect::<Result<_, _>>()?;
-    let schema = Type::group_type_builder("schema")
-        .with_fields(fields)
-        .build()?;
-    let mut settings = WriterProperties::builder()
-        .set_compression(Compression::ZSTD(ZstdLevel::try_new(ZSTD_LEVEL)?));
-    for column in columns
-        .iter()
-        .filter(|column| column.scalar == Scalar::Sequence)
-    {
-        let path = ColumnPath::new(vec![column.name.clone()]);
-        settings = settings
-            .set_column_dictionary_enabled(path.clone(), false)
-            .set_column_encoding(path, Encoding::DELTA_BINARY_PACKED);
+    /// The output, once it has all those bytes.
+    pub fn flushed(&mut self) -> Result<&W, ParquetError> {
+        self.file.flush()?;
+        Ok(self.file.inner())
     }
-    SerializedFileWriter::new(file, Arc::new(schema), Arc::new(settings.build()))
+
+    /// Adds to the metadata of the footer.
+    pub fn describe(&mut self, key: &str, value: String) {
+        self.file
+            .append_key_value_metadata(KeyValue::new(key.to_owned(), value));
+    }
+
+    /// Writes the remaining rows and the footer, and returns the output.
+    pub fn finish(&mut self) -> Result<&mut W, ParquetError> {
+        self.end_group()?;
+        // `finish` reports a failed write with its cause, whereas `into_inner` only quotes it.
+        self.file.finish()?;
+        Ok(self.file.inner_mut())
+    }
 }

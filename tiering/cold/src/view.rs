@@ -46,19 +46,6 @@ impl ViewSource {
     /// A row of the view's version without valid time.
     fn row(&self, element: ElementId, ends: Option<Ends>, (labels, properties): State) -> Row {
         let catalog = &self.catalog;
-        let shape = match ends {
-            Some((type_id, start, end)) => Shape::Relationship {
-                type_name: catalog.type_name(type_id).unwrap_or_default(),
-                start,
-                end,
-            },
-            None => Shape::Node {
-                labels: labels
-                    .into_iter()
-                    .filter_map(|label| catalog.label_name(label))
-                    .collect(),
-            },
-        };
         let name = |key: KeyId| {
             catalog
                 .key_name(key)
@@ -69,7 +56,7 @@ impl ViewSource {
                 ElementId::Node(id) => id.0,
                 ElementId::Relationship(id) => id.0,
             },
-            shape,
+            shape: Shape::of(ends, &labels, catalog),
             properties: properties
                 .into_iter()
                 .map(|(key, value)| (name(key), value))

@@ -9,38 +9,7 @@ use retrograph_graph::ids::{KeyId, SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, GraphRead};
 
-use crate::support::{Exported, Record, number, run};
-
-const YEARS: [i64; 5] = [2000, 2005, 2010, 2200, 2300];
-
-/// A write to a few elements. Many of them fail, which changes nothing.
-fn some_write(random: &mut ChaCha8Rng, k: u32, has_times: bool) -> String {
-    let first = random.random_range(0..4);
-    let range = match random.random_bool(0.5) {
-        true => format!(
-            "FROM '{}-01-01' TO '{}-01-01'",
-            YEARS[first],
-            YEARS[random.random_range(first + 1..5)]
-        ),
-        false => format!("FROM '{}-01-01'", YEARS[first]),
-    };
-    let (valid, portion) = match has_times && random.random_bool(0.5) {
-        true => (format!("VALID {range}"), format!("FOR VALID_TIME {range}")),
-        false => Default::default(),
-    };
-    let [a, b] = [(); 2].map(|()| format!("k % 3 = {}", random.random_range(0..3)));
-    match random.random_range(0..12) {
-        0..=2 => format!("CREATE (:N {{k: {k}, v: 0}}) {valid}"),
-        3..=5 => format!(
-            "MATCH (a:N WHERE a.{a}), (b:N WHERE b.{b}) LIMIT 1 CREATE (a)-[:R {{k: {k}}}]->(b) {valid}"
-        ),
-        6 | 7 => format!("MATCH (n:N WHERE n.{a}) SET n.v = (n.v + 1) % 3 {valid}"),
-        8 => format!("MATCH (n:N WHERE n.{a}) LIMIT 1 DETACH DELETE n {valid}"),
-        9 => format!("{portion} MATCH (n:N WHERE n.{a})-[r]-() SET r.v = n.v, n.v = {k}"),
-        10 => format!("{portion} MATCH (n:N WHERE n.{a})-[r]->() DELETE r"),
-        _ => format!("MATCH (n:N WHERE n.{a}) SET n:L{}", k % 2),
-    }
-}
+use crate::support::{Exported, Record, number, run, some_write};
 
 /// The elements of a view, in the form of [`shown`].
 fn state(read: &GraphRead) -> Vec<String> {

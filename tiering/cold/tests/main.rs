@@ -9,3 +9,4 @@
 mod columns;
 mod history;
 mod support;
+mod tier;

@@ -24,7 +24,7 @@ pub enum ObjectError {
     /// There are no credentials, and the metadata service may not be asked.
     #[error(
         "there are no credentials for {url}: set {variables} in the environment or in the file of credentials, or allow the \
-         cloud's metadata service with the setting `backup.metadata_service`"
+         cloud's metadata service with the setting `backup.metadata_service` or `cold.metadata_service`"
     )]
     NoCredentials {
         /// The store.
@@ -55,6 +55,14 @@ pub enum ObjectError {
         url: String,
         /// Its size.
         bytes: u64,
+    },
+    /// An object does not have the size that it was written with.
+    #[error("it has {bytes} bytes instead of {expected}")]
+    OtherSize {
+        /// Its size.
+        bytes: u64,
+        /// The size that it should have.
+        expected: u64,
     },
     /// A request has failed, also when it was repeated.
     #[error(

@@ -1,5 +1,6 @@
 //! The requests to a store.
 
+use std::ops::Range;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 use std::{io, thread};
@@ -153,6 +154,39 @@ impl Objects {
         })
     }
 
+    /// Reads a part of an object that has a known size. Returns none if there is no such object.
+    ///
+    /// # Errors
+    /// The request fails, or the object has another size.
+    pub fn get_range(
+        &self,
+        name: &str,
+        range: Range<u64>,
+        size: u64,
+    ) -> Result<Option<Bytes>, ObjectError> {
+        let path = Path::from(name);
+        let found = self.request("read", name, async || {
+            let options = GetOptions {
+                range: Some(range.clone().into()),
+                ..GetOptions::default()
+            };
+            match self.store.get_opts(&path, options).await {
+                Ok(found) if found.meta.size == size => Ok(Ok(Some(found.bytes().await?))),
+                Ok(found) => Ok(Err(found.meta.size)),
+                Err(Error::NotFound { .. }) => Ok(Ok(None)),
+                // Stores refuse a range that begins after the end of a truncated object, each with an error of its own.
+                Err(error) => match self.store.head(&path).await {
+                    Ok(found) if found.size != size => Ok(Err(found.size)),
+                    _ => Err(error),
+                },
+            }
+        })?;
+        found.map_err(|bytes| ObjectError::OtherSize {
+            bytes,
+            expected: size,
+        })
+    }
+
     /// The current version of an object, in a bucket that keeps versions.
     ///
     /// # Errors
@@ -161,6 +195,18 @@ impl Objects {
         let path = Path::from(name);
         self.request("read", name, async || {
             Ok(self.store.head(&path).await?.version)
+        })
+    }
+
+    /// The size of an object; none if there is no such object.
+    ///
+    /// # Errors
+    /// The request fails.
+    pub fn size(&self, name: &str) -> Result<Option<u64>, ObjectError> {
+        let path = Path::from(name);
+        self.request("read", name, async || match self.store.head(&path).await {
+            Err(Error::NotFound { .. }) => Ok(None),
+            found => Ok(Some(found?.size)),
         })
     }
 

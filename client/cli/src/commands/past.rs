@@ -1,11 +1,12 @@
-//! `retrograph log`, `diff`, `blame`, `undo` and `retention`: what was changed, by whom and from which source; taking it
+//! `retrograph log`, `diff`, `blame`, `undo`, `retention` and `tier`: what was changed, by whom and from which source; taking it
 //! back; how long it is known.
 
 use retrograph_graph::value::Value;
 
 use super::query;
 use crate::args::{
-    BlameArguments, DiffArguments, LogArguments, QueryArguments, RetentionAction, UndoArguments,
+    BlameArguments, DiffArguments, LogArguments, QueryArguments, RetentionAction, TierAction,
+    UndoArguments,
 };
 use crate::failure::{Failure, Kind};
 use crate::past;
@@ -83,18 +84,27 @@ pub fn undo(place: &Place, arguments: UndoArguments) -> Result<(), Failure> {
 /// Says how long graphs keep their history.
 pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> {
     let query = match action {
-        RetentionAction::Set { graph, hot, .. } => {
+        RetentionAction::Set {
+            graph,
+            hot,
+            cold,
+            store,
+            ..
+        } => {
+            let arguments = past::retention(&graph, &hot, cold.as_ref(), store.as_deref());
             let mut session = query::begin(place, &QueryArguments::default())?;
             session.use_graph(&graph)?;
             // Older servers cannot tell; any other failure comes again when the retention is set.
-            let warnings = super::receipt::rows(&*session, &past::retention_cuts(&graph, &hot));
+            let cuts =
+                format!("CALL graph.retentionCuts({arguments}) YIELD warning RETURN warning");
+            let warnings = super::receipt::rows(&*session, &cuts);
             for warning in warnings.unwrap_or_default().into_iter().flatten() {
                 if let Value::String(warning) = warning {
                     crate::terminal::complain(&format!("warning: {warning}"));
                 }
             }
             QueryArguments {
-                text: Some(past::retain(&graph, &hot)),
+                text: Some(format!("CALL graph.retain({arguments})")),
                 graph: Some(graph),
                 ..QueryArguments::default()
             }
@@ -106,6 +116,28 @@ pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> 
             output,
             ..QueryArguments::default()
         },
+    };
+    query::run(place, query)
+}
+
+/// Shows or moves cold history.
+pub fn tier(place: &Place, action: &TierAction) -> Result<(), Failure> {
+    let (graph, text) = match action {
+        TierAction::Status(_) => ("system", "CALL tier.status()".to_owned()),
+        TierAction::Run { graph, .. } => {
+            (&**graph, format!("CALL tier.run({})", past::literal(graph)))
+        }
+        TierAction::Files { graph, .. } => (
+            &**graph,
+            format!("CALL tier.files({})", past::literal(graph)),
+        ),
+    };
+    let query = QueryArguments {
+        graph: Some(graph.to_owned()),
+        text: Some(text),
+        only_looks: !matches!(action, TierAction::Run { .. }),
+        output: action.listing().output,
+        ..QueryArguments::default()
     };
     query::run(place, query)
 }

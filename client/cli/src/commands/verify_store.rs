@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use retrograph_daemon::limit_queries;
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphError};
@@ -75,8 +74,7 @@ pub fn verify_store(data: &Path, arguments: &VerifyArguments) -> Result<(), Fail
         .as_ref()
         .map(|path| Known::read(path, arguments));
     let known = known.transpose()?;
-    let database = Database::open_to_read(data)?;
-    limit_queries(&database, &crate::settings::of_engine()?)?;
+    let database = crate::session::open_to_read(data)?;
     let mut graphs = Vec::new();
     for info in database.graphs()? {
         graphs.push((Arc::clone(&info.name), database.graph(&info.name)?));

@@ -1,6 +1,7 @@
 //! Several servers as one: the real command in processes of their own, through every protocol.
 
 mod backups;
+mod cold;
 mod copies;
 mod history;
 mod imports;

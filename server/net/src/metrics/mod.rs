@@ -5,6 +5,7 @@
 //! names of graphs and tenants.
 
 mod backups;
+mod cold;
 mod exposition;
 mod members;
 mod requests;
@@ -99,6 +100,9 @@ database.residency_refusals() as f64,
             .and_then(|repositories| repositories.statistics())
         {
             backups::write(&mut out, &statistics);
+        }
+        if let Ok(tier) = database.cold_tier() {
+            cold::write(&mut out, &tier.statistics());
         }
         if let Some(cluster) = cluster {
             members::write(&mut out, cluster);

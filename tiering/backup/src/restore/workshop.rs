@@ -11,13 +11,17 @@ use std::collections::HashMap;
 use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use retrograph_cold::tier::{CacheSettings, ColdStore};
 use retrograph_lock::FileLock;
-use retrograph_server::Assembly;
+use retrograph_objects::Credentials;
+use retrograph_server::{Assembly, COLD_FOLDER};
 
 use super::RestoredGraph;
 use super::plan::{Plan, Target};
 use super::replay::Replay;
+use crate::cold::{COLD_PREFIX, place_cold};
 use crate::error::{BackupError, Result, damage_apart};
 use crate::index::Snapshot;
 use crate::job::{Job, in_parallel};
@@ -94,9 +98,14 @@ impl<'a> Workshop<'a> {
         let place = self.assembly.place(snapshot.group);
         remove(&place)?;
         copy_store(&downloaded, &files, &place).map_err(BackupError::file("write into", &place))?;
+        let copies = self.assembly_path().join(COLD_FOLDER);
+        place_cold(&downloaded, &files, &copies)
+            .map_err(BackupError::file("write into", &copies))?;
+        let cold =
+            ColdStore::new(Credentials::default(), CacheSettings::default()).with_copies(copies);
         let graph = self
             .assembly
-            .open(snapshot.group)
+            .open_with_cold(snapshot.group, Some(Arc::new(cold)))
             .map_err(BackupError::graph(name))?;
         if !snapshot.head.is_of(&graph) {
             return Err(BackupError::HeadDiffers {
@@ -218,7 +227,7 @@ fn lock(folder: &Path) -> Result<FileLock> {
 /// Copies the files of a store durably. Sorted files never change, so they are linked.
 fn copy_store(from: &Path, files: &[String], to: &Path) -> io::Result<()> {
     fs::create_dir(to)?;
-    for name in files {
+    for name in files.iter().filter(|name| !name.starts_with(COLD_PREFIX)) {
         let (from, to) = (from.join(name), to.join(name));
         if !name.ends_with(".sst") || fs::hard_link(&from, &to).is_err() {
             fs::copy(&from, &to)?;

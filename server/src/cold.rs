@@ -1,0 +1,162 @@
+//! The extension point for cold history. The crate `retrograph-cold` implements it.
+
+use std::error::Error;
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+use retrograph_graph::Graph;
+use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex};
+use retrograph_graph::kv::sync_directory;
+
+use crate::data_dir::DataDirError;
+use crate::database::{Database, DatabaseError};
+
+/// The folder in which a backup directory has its own copies of cold files.
+pub const COLD_FOLDER: &str = "cold";
+
+/// Cold history cannot be set up, copied or shared.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ColdTierError {
+    /// The program has not called [`Database::use_cold_tier`].
+    #[error("this program has no access to cold files; use the `retrograph` command or its server")]
+    Absent,
+    /// Not all members know the format.
+    #[error(
+        "cold history needs format 8: upgrade all members, and start them without --format-level"
+    )]
+    FormatHeld,
+    /// The periods and the store do not go together.
+    #[error("{0}")]
+    Periods(&'static str),
+    /// The object store cannot be used.
+    #[error(transparent)]
+    Store(Box<dyn Error + Send + Sync>),
+}
+
+/// What a member has done with cold files since it started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ColdStatistics {
+    /// The requests that read from object stores.
+    pub requests: u64,
+    /// The bytes that they asked for.
+    pub bytes: u64,
+    /// The reads that have failed.
+    pub read_failures: u64,
+    /// The attempts to move history, or to look after its files, that have failed.
+    pub move_failures: u64,
+    /// The memory that the cache takes now.
+    pub cached_bytes: usize,
+}
+
+/// Gives a database access to the cold files of its graphs.
+pub trait ColdTier: ColdReader {
+    /// Checks that a URL is valid and that there are credentials for it. No request is sent.
+    ///
+    /// # Errors
+    /// It is not, or there are none.
+    fn check(&self, url: &str) -> Result<(), ColdTierError>;
+
+    /// All bytes of a file, checked against its hash.
+    ///
+    /// # Errors
+    /// The file cannot be read, or is not the one that the log names.
+    fn read_file(&self, file: &ColdFile) -> Result<Vec<u8>, ColdError>;
+
+    /// Makes a new copy of a graph a holder of the files that it names, so that no other graph deletes them. Files that are
+    /// missing from their store are put back from the folder `copies`.
+    ///
+    /// # Errors
+    /// The store cannot be written, or a file is in neither place.
+    fn adopt(&self, graph: &Graph, copies: &Path) -> Result<(), ColdTierError>;
+
+    /// What this member has done so far.
+    fn statistics(&self) -> ColdStatistics;
+}
+
+/// Lets the graphs that are open already use a tier that is attached later.
+#[derive(Default)]
+pub(crate) struct ColdAccess(OnceLock<Arc<dyn ColdTier>>);
+
+impl ColdAccess {
+    fn tier(&self, file: &ColdFile) -> Result<&dyn ColdTier, ColdError> {
+        let absent = || ColdError::Unreachable {
+            file: file.url(),
+            cause: ColdTierError::Absent.to_string(),
+        };
+        self.0.get().map(Arc::as_ref).ok_or_else(absent)
+    }
+}
+
+impl ColdReader for ColdAccess {
+    fn index(&self, file: &ColdFile) -> Result<Arc<FileIndex>, ColdError> {
+        self.tier(file)?.index(file)
+    }
+
+    fn block(&self, file: &ColdFile, number: usize) -> Result<Arc<Block>, ColdError> {
+        self.tier(file)?.block(file, number)
+    }
+}
+
+impl Database {
+    /// Lets graphs read cold files. Only the first call counts.
+    pub fn use_cold_tier(&self, tier: Arc<dyn ColdTier>) {
+        self.cold.0.get_or_init(|| tier);
+    }
+
+    /// What reads the cold files of this database.
+    ///
+    /// # Errors
+    /// There is nothing.
+    pub fn cold_tier(&self) -> Result<&dyn ColdTier, ColdTierError> {
+        self.cold
+            .0
+            .get()
+            .map(Arc::as_ref)
+            .ok_or(ColdTierError::Absent)
+    }
+
+    /// Gives a backup directory its own copy of each cold file of a graph.
+    pub(crate) fn copy_cold_files(
+        &self,
+        graph: &Graph,
+        backup: &Path,
+    ) -> Result<(), DatabaseError> {
+        let folder = backup.join(COLD_FOLDER);
+        for file in &graph.tiers().files {
+            let path = folder.join(file.copy_name());
+            // A fork may have brought it already.
+            if path.exists() {
+                continue;
+            }
+            let bytes = self
+                .cold_tier()?
+                .read_file(file)
+                .map_err(|error| ColdTierError::Store(error.into()))?;
+            let write = || {
+                fs::create_dir_all(&folder)?;
+                let mut copy = File::create(&path)?;
+                copy.write_all(&bytes)?;
+                copy.sync_all()?;
+                sync_directory(&folder)
+            };
+            write().map_err(|error| DataDirError::io("write", &path, error))?;
+        }
+        Ok(())
+    }
+
+    /// Lets a fork or a restored graph share the cold files of its original, which is in the database `source`.
+    pub(crate) fn adopt_cold_files(
+        &self,
+        copy: &Graph,
+        source: &Self,
+    ) -> Result<(), DatabaseError> {
+        if !copy.tiers().files.is_empty() {
+            self.cold_tier()?
+                .adopt(copy, &source.path().join(COLD_FOLDER))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,271 @@
+//! Moves the history of a database's graphs as their retention says: on request, and in a server by itself.
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use parking_lot::Mutex;
+use retrograph_errors::chain;
+use retrograph_graph::cold::Tiers;
+use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::{CommitError, Graph, background};
+use retrograph_server::{COLD_FOLDER, Database, DatabaseError, TierPolicy};
+use tracing::{info, warn};
+
+use super::mover::{Moved, Mover, TierError};
+use super::procedures;
+use super::store::ColdStore;
+
+/// A server moves the boundary once it lags by this part of the hot period. A file of history spans at most this part of the
+/// whole period, unless one step has written it.
+const PARTS: u32 = 32;
+
+/// How often the lists of an unchanged graph are renewed, and the trash of its store is looked at.
+const TIDYING_PERIOD: Duration = Duration::from_secs(3_600);
+
+/// What this member knows of the work on one graph.
+#[derive(Clone, Default)]
+pub(super) struct Work {
+    /// What the move that is under way has written so far.
+    pub moving: Option<Moved>,
+    /// Why the last attempt has failed.
+    pub failure: Option<String>,
+    /// The files for which its store was tidied last, and when.
+    tidied: Option<(Arc<Tiers>, Instant)>,
+}
+
+/// The cold tier of one database.
+pub struct Tiering {
+    database: Weak<Database>,
+    store: Arc<ColdStore>,
+    delete_after: Duration,
+    /// Held while files are written or tidied.
+    working: Mutex<()>,
+    /// By the name of the graph.
+    pub(super) work: Mutex<HashMap<Arc<str>, Work>>,
+}
+
+impl Tiering {
+    /// Lets a database read cold files, and registers the procedures `tier.*`. A file that no graph needs any more is deleted
+    /// once `delete_after` has passed.
+    pub fn attach(database: &Arc<Database>, store: ColdStore, delete_after: Duration) -> Arc<Self> {
+        let tiering = Arc::new(Self {
+            database: Arc::downgrade(database),
+            store: Arc::new(store),
+            delete_after,
+            working: Mutex::default(),
+            work: Mutex::default(),
+        });
+        database.use_cold_tier(Arc::<ColdStore>::clone(&tiering.store));
+        procedures::register(database, &tiering);
+        tiering
+    }
+
+    /// Moves all history of a graph that is older than its hot period, merges small files, and tidies the store.
+    pub(super) fn run(
+        &self,
+        policy: &TierPolicy,
+        graph: &Arc<Graph>,
+        go_on: &dyn Fn() -> bool,
+    ) -> Result<Moved, TierError> {
+        if !graph.is_leading() {
+            return Err(CommitError::NotLeading.into());
+        }
+        let _working = self.working.lock();
+        let note = |change: &dyn Fn(&mut Work)| {
+            change(
+                self.work
+                    .lock()
+                    .entry(Arc::clone(&policy.graph))
+                    .or_default(),
+            )
+        };
+        let told = |moved| {
+            note(&|work| work.moving = Some(moved));
+            go_on()
+        };
+        let outcome = self.advance(policy, graph, &told).and_then(|moved| {
+            let tiers = graph.tiers();
+            self.store.tidy(graph, self.delete_after)?;
+            note(&|work| work.tidied = Some((Arc::clone(&tiers), Instant::now())));
+            graph.sweep(go_on)?;
+            Ok(moved)
+        });
+        if outcome.is_err() {
+            self.store.reconnect();
+        }
+        let failure = outcome
+            .as_ref()
+            .err()
+            .filter(|error| !matches!(error, TierError::Stopped));
+        self.store
+            .move_failures
+            .fetch_add(failure.is_some().into(), Ordering::Relaxed);
+        note(&|work| (work.moving, work.failure) = (None, failure.map(|error| chain(error))));
+        outcome
+    }
+
+    fn advance(
+        &self,
+        policy: &TierPolicy,
+        graph: &Arc<Graph>,
+        go_on: &dyn Fn(Moved) -> bool,
+    ) -> Result<Moved, TierError> {
+        let Some((url, until)) = policy.store.as_deref().zip(due(policy, graph)?) else {
+            return Ok(Moved::default());
+        };
+        let mut mover = Mover::new(graph, &self.store, url, go_on)?;
+        mover.advance(until)?;
+        mover.compact(&|after, until| {
+            let span = between(graph, after, until);
+            policy
+                .total
+                .is_none_or(|total| span.is_ok_and(|span| span <= total / PARTS))
+        })?;
+        Ok(mover.moved())
+    }
+
+    /// Whether a server has something to do for a graph.
+    fn has_work(&self, policy: &TierPolicy, graph: &Graph) -> Result<bool, TierError> {
+        let tiers = graph.tiers();
+        if let Some((until, hot)) = due(policy, graph)?
+            .filter(|until| *until > tiers.boundary)
+            .zip(policy.hot)
+            && (tiers.boundary == Version(0)
+                || between(graph, tiers.boundary, until)? >= hot / PARTS)
+        {
+            return Ok(true);
+        }
+        let tidied = self
+            .work
+            .lock()
+            .get(&policy.graph)
+            .and_then(|work| work.tidied.clone());
+        let is_tidy = tidied
+            .is_some_and(|(known, at)| known.files == tiers.files && at.elapsed() < TIDYING_PERIOD);
+        Ok(!tiers.files.is_empty() && !is_tidy)
+    }
+
+    /// Does what is due for the graphs that this member leads. What fails is logged, and tried again in the next round.
+    fn round(&self, go_on: &dyn Fn() -> bool) -> Result<(), TierError> {
+        let Some(database) = self.database.upgrade() else {
+            return Ok(());
+        };
+        for policy in database.tier_policies()?.iter().take_while(|_| go_on()) {
+            let work = || {
+                let graph = match database.graph(&policy.graph) {
+                    Err(DatabaseError::Elsewhere { .. }) => return Ok(None),
+                    graph => graph?,
+                };
+                (graph.is_leading() && self.has_work(policy, &graph)?)
+                    .then(|| self.run(policy, &graph, go_on))
+                    .transpose()
+            };
+            match work() {
+                Ok(Some(Moved {
+                    files: files @ 1..,
+                    rows,
+                    bytes,
+                })) => {
+                    info!(
+                        graph = &*policy.graph,
+                        files, rows, bytes, "history has moved to cold files"
+                    );
+                }
+                Ok(_) | Err(TierError::Stopped) => {}
+                Err(error) => warn!(
+                    graph = &*policy.graph,
+                    cause = chain(&error),
+                    "a graph cannot move its history to cold files"
+                ),
+            }
+        }
+        let copies = database.path().join(COLD_FOLDER);
+        match copies.exists() && go_on() {
+            true => self.give_copies_back(&database, &copies).inspect_err(|_| {
+                self.store.move_failures.fetch_add(1, Ordering::Relaxed);
+            }),
+            false => Ok(()),
+        }
+    }
+
+    /// A backup that is served has its own copies of its cold files. They are removed once the stores have all files, and hold
+    /// them for this database.
+    fn give_copies_back(&self, database: &Database, copies: &Path) -> Result<(), TierError> {
+        let _working = self.working.lock();
+        for info in database.held_graphs()? {
+            self.store
+                .adopt_files(&*database.graph(&info.name)?, copies)?;
+        }
+        fs::remove_dir_all(copies).map_err(|source| TierError::Copies {
+            path: copies.to_owned(),
+            source,
+        })
+    }
+}
+
+/// The last version that is older than the hot period, if the graph is to move its history.
+fn due(policy: &TierPolicy, graph: &Graph) -> Result<Option<Version>, TierError> {
+    let Some(hot) = policy.hot.filter(|_| policy.store.is_some()) else {
+        return Ok(None);
+    };
+    let micros = i64::try_from(hot.as_micros()).unwrap_or(i64::MAX);
+    Ok(graph.reached_at(SystemTime(graph.now().0.saturating_sub(micros)))?)
+}
+
+/// The time from one commit to a later one.
+fn between(graph: &Graph, first: Version, last: Version) -> Result<Duration, TierError> {
+    let micros = graph
+        .version_time(last)?
+        .0
+        .saturating_sub(graph.version_time(first.max(Version(1)))?.0);
+    Ok(Duration::from_micros(micros.try_into().unwrap_or(0)))
+}
+
+/// The thread with which a server moves history by itself. It ends when this is dropped.
+pub struct Service {
+    is_stopped: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Service {
+    /// Looks for work at once, and then after each interval.
+    ///
+    /// # Errors
+    /// The thread cannot be started.
+    pub fn start(tiering: Arc<Tiering>, interval: Duration) -> io::Result<Self> {
+        let is_stopped = Arc::new(AtomicBool::new(false));
+        let stop = Arc::clone(&is_stopped);
+        let thread = background::start("retrograph-tier", move || {
+            let go_on = || !stop.load(Ordering::Relaxed);
+            while go_on() {
+                if let Err(error) = tiering.round(&go_on) {
+                    warn!(
+                        cause = chain(&error),
+                        "the cold files of this database cannot be looked after"
+                    );
+                }
+                std::thread::park_timeout(interval);
+            }
+        })?;
+        Ok(Self {
+            is_stopped,
+            thread: Some(thread),
+        })
+    }
+}
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        self.is_stopped.store(true, Ordering::Relaxed);
+        if let Some(thread) = self.thread.take() {
+            thread.thread().unpark();
+            // A panic of the thread has been reported already.
+            let _ = thread.join();
+        }
+    }
+}

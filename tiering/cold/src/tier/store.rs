@@ -1,0 +1,318 @@
+//! Reads cold files from object stores, checks them against the hashes of the log, and keeps what was read for a while.
+
+use std::fs::File;
+use std::io::{Read as _, Seek as _, SeekFrom};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use foldhash::HashMap;
+use parking_lot::Mutex;
+use retrograph_admission::without_slot;
+use retrograph_errors::chain;
+use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex};
+use retrograph_graph::{Graph, Reads};
+use retrograph_objects::{Credentials, ObjectError, Objects};
+use retrograph_server::{ColdStatistics, ColdTier, ColdTierError};
+use sha2::{Digest as _, Sha256};
+
+use super::cache::Cache;
+use super::decode::Layout;
+use super::footer::Malformed;
+
+/// The bounds of the cache of decoded footers and blocks.
+#[derive(Clone, Copy, Debug)]
+pub struct CacheSettings {
+    /// How much memory it may take.
+    pub bytes_max: usize,
+    /// For how long something is used after it was read.
+    pub time_to_live: Duration,
+}
+
+impl Default for CacheSettings {
+    fn default() -> Self {
+        Self {
+            bytes_max: 256 << 20,
+            time_to_live: Duration::from_secs(600),
+        }
+    }
+}
+
+#[derive(Clone)]
+enum Cached {
+    Layout(Arc<Layout>),
+    Block(Arc<Block>),
+}
+
+/// The hash of a file, and the number of a block or none for the footer.
+type CacheKey = ([u8; 32], Option<usize>);
+
+/// Access to the cold files of any number of graphs.
+pub struct ColdStore {
+    credentials: Credentials,
+    credentials_file: Option<PathBuf>,
+    /// A folder with copies of files, which are read in place of those in their stores.
+    copies: Option<PathBuf>,
+    stores: Mutex<HashMap<Arc<str>, Objects>>,
+    cache: Mutex<Cache<CacheKey, Cached>>,
+    requests: AtomicU64,
+    bytes: AtomicU64,
+    read_failures: AtomicU64,
+    pub(super) move_failures: AtomicU64,
+}
+
+impl ColdStore {
+    /// Reads with these credentials. No request is sent yet.
+    #[must_use]
+    pub fn new(credentials: Credentials, cache: CacheSettings) -> Self {
+        Self {
+            credentials,
+            stores: Mutex::default(),
+            cache: Mutex::new(Cache::new(cache.bytes_max, cache.time_to_live)),
+            requests: AtomicU64::new(0),
+            bytes: AtomicU64::new(0),
+            read_failures: AtomicU64::new(0),
+            move_failures: AtomicU64::new(0),
+            credentials_file: None,
+            copies: None,
+        }
+    }
+
+    /// The same with more credentials from a file, which is read again whenever a store has failed.
+    #[must_use]
+    pub fn with_credentials_file(self, credentials_file: Option<PathBuf>) -> Self {
+        Self {
+            credentials_file,
+            ..self
+        }
+    }
+
+    /// The same for a backup, which has its own copies of files in a folder.
+    #[must_use]
+    pub fn with_copies(self, folder: PathBuf) -> Self {
+        Self {
+            copies: Some(folder),
+            ..self
+        }
+    }
+
+    /// Forgets all that was read.
+    pub fn empty_cache(&self) {
+        self.cache.lock().clear();
+    }
+
+    fn credentials(&self) -> Result<Credentials, ObjectError> {
+        let credentials = self.credentials.clone();
+        match &self.credentials_file {
+            Some(path) => credentials.with_file(path),
+            None => Ok(credentials),
+        }
+    }
+
+    /// Has the next request to each store read the credentials again.
+    pub(super) fn reconnect(&self) {
+        self.stores.lock().clear();
+    }
+
+    /// The object store at a URL. A directory is created if `creates` says so.
+    pub(super) fn objects(&self, url: &str, creates: bool) -> Result<Objects, ObjectError> {
+        if let Some(known) = self.stores.lock().get(url) {
+            return Ok(known.clone());
+        }
+        let objects = Objects::open(url, &self.credentials()?, creates)?;
+        self.stores.lock().insert(url.into(), objects.clone());
+        Ok(objects)
+    }
+
+    /// Reads a part of a file from its copy if there is one, and else from its store.
+    fn fetch(&self, file: &ColdFile, range: Range<u64>) -> Result<Bytes, ColdError> {
+        let copy = self
+            .copies
+            .as_ref()
+            .and_then(|folder| File::open(folder.join(file.copy_name())).ok());
+        let Some(mut copy) = copy else {
+            return self.request(file, range);
+        };
+        let mut bytes = vec![0; (range.end - range.start) as usize];
+        let read = copy
+            .seek(SeekFrom::Start(range.start))
+            .and_then(|_| copy.read_exact(&mut bytes));
+        read.map_err(|error| {
+            damaged(
+                file,
+                &format!("its copy {} cannot be read: {error}", file.copy_name()).into(),
+            )
+        })?;
+        Ok(bytes.into())
+    }
+
+    fn request(&self, file: &ColdFile, range: Range<u64>) -> Result<Bytes, ColdError> {
+        Reads::count_cold_request(range.end - range.start);
+        self.requests.fetch_add(1, Ordering::Relaxed);
+        self.bytes
+            .fetch_add(range.end - range.start, Ordering::Relaxed);
+        let objects = self.objects(&file.store, false);
+        let found = objects
+            .and_then(|objects| without_slot(|| objects.get_range(&file.name, range, file.bytes)));
+        match found {
+            Ok(Some(bytes)) => Ok(bytes),
+            Ok(None) => Err(ColdError::Damaged {
+                file: file.url(),
+                problem: "is missing".to_owned(),
+            }),
+            Err(error @ ObjectError::OtherSize { .. }) => Err(damaged(file, &error.into())),
+            Err(error) => {
+                self.reconnect();
+                Err(ColdError::Unreachable {
+                    file: file.url(),
+                    cause: chain(&error),
+                })
+            }
+        }
+    }
+
+    fn layout(&self, file: &ColdFile) -> Result<Arc<Layout>, ColdError> {
+        let key = (file.sha256, None);
+        if let Some(Cached::Layout(layout)) = self.cache.lock().get(key, Instant::now()) {
+            return Ok(layout);
+        }
+        let tail = self.fetch(
+            file,
+            file.bytes.saturating_sub(file.index_bytes)..file.bytes,
+        )?;
+        let layout = Arc::new(layout_of(file, &tail)?);
+        self.cache.lock().put(
+            key,
+            Cached::Layout(Arc::clone(&layout)),
+            layout.bytes,
+            Instant::now(),
+        );
+        Ok(layout)
+    }
+
+    /// Reads a whole file from its store, checks all its hashes, and visits its blocks. Neither the cache nor a copy is used.
+    ///
+    /// # Errors
+    /// The file cannot be read, or is not the one that the log names.
+    pub fn read_back(
+        &self,
+        file: &ColdFile,
+        visit: &mut dyn FnMut(&Block),
+    ) -> Result<(), ColdError> {
+        let bytes = self.request(file, 0..file.bytes)?;
+        check_hash(file, &bytes)?;
+        let layout = layout_of(
+            file,
+            &bytes[bytes.len().saturating_sub(file.index_bytes as usize)..],
+        )?;
+        for number in 0..layout.index.blocks.len() {
+            let block = layout.range(number).and_then(|range| {
+                let piece = bytes
+                    .get(range.start as usize..range.end as usize)
+                    .ok_or("a block lies outside of it")?;
+                layout.block(number, bytes.slice_ref(piece))
+            });
+            visit(&block.map_err(|error| damaged(file, &error))?);
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn check_hash(file: &ColdFile, bytes: &[u8]) -> Result<(), ColdError> {
+    match Sha256::digest(bytes)[..] == file.sha256 {
+        true => Ok(()),
+        false => Err(damaged(file, &"it has the wrong hash".into())),
+    }
+}
+
+fn layout_of(file: &ColdFile, tail: &[u8]) -> Result<Layout, ColdError> {
+    if Sha256::digest(tail)[..] != file.index_sha256 {
+        return Err(damaged(file, &"its footer has the wrong hash".into()));
+    }
+    Layout::decode(file.table, tail).map_err(|error| damaged(file, &error))
+}
+
+fn damaged(file: &ColdFile, cause: &Malformed) -> ColdError {
+    ColdError::Damaged {
+        file: file.url(),
+        problem: format!("is damaged or was replaced: {cause}"),
+    }
+}
+
+impl ColdStore {
+    fn cached_block(&self, file: &ColdFile, number: usize) -> Result<Arc<Block>, ColdError> {
+        let key = (file.sha256, Some(number));
+        if let Some(Cached::Block(block)) = self.cache.lock().get(key, Instant::now()) {
+            return Ok(block);
+        }
+        let layout = self.layout(file)?;
+        let bytes = self.fetch(
+            file,
+            layout
+                .range(number)
+                .map_err(|error| damaged(file, &error))?,
+        )?;
+        let block = Arc::new(
+            layout
+                .block(number, bytes)
+                .map_err(|error| damaged(file, &error))?,
+        );
+        self.cache.lock().put(
+            key,
+            Cached::Block(Arc::clone(&block)),
+            block.bytes(),
+            Instant::now(),
+        );
+        Ok(block)
+    }
+
+    fn counted<T>(&self, read: Result<T, ColdError>) -> Result<T, ColdError> {
+        self.read_failures
+            .fetch_add(read.is_err().into(), Ordering::Relaxed);
+        read
+    }
+}
+
+impl ColdReader for ColdStore {
+    fn index(&self, file: &ColdFile) -> Result<Arc<FileIndex>, ColdError> {
+        Ok(Arc::clone(&self.counted(self.layout(file))?.index))
+    }
+
+    fn block(&self, file: &ColdFile, number: usize) -> Result<Arc<Block>, ColdError> {
+        self.counted(self.cached_block(file, number))
+    }
+}
+
+impl ColdTier for ColdStore {
+    fn check(&self, url: &str) -> Result<(), ColdTierError> {
+        let checked = self
+            .credentials()
+            .and_then(|credentials| Objects::check(url, &credentials));
+        checked.map_err(|error| ColdTierError::Store(error.into()))
+    }
+
+    fn read_file(&self, file: &ColdFile) -> Result<Vec<u8>, ColdError> {
+        let read = self
+            .fetch(file, 0..file.bytes)
+            .and_then(|bytes| check_hash(file, &bytes).map(|()| bytes.into()));
+        self.counted(read)
+    }
+
+    fn adopt(&self, graph: &Graph, copies: &Path) -> Result<(), ColdTierError> {
+        self.adopt_files(graph, copies)
+            .map_err(|error| ColdTierError::Store(error.into()))
+    }
+
+    fn statistics(&self) -> ColdStatistics {
+        ColdStatistics {
+            requests: self.requests.load(Ordering::Relaxed),
+            bytes: self.bytes.load(Ordering::Relaxed),
+            read_failures: self.read_failures.load(Ordering::Relaxed),
+            move_failures: self.move_failures.load(Ordering::Relaxed),
+            cached_bytes: self.cache.lock().bytes(),
+        }
+    }
+}
