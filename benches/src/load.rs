@@ -38,9 +38,9 @@ pub struct Loaded {
     /// Its graph.
     pub graph: Arc<Graph>,
     /// The nodes by the number of the person.
-    nodes: Vec<NodeId>,
+    pub(crate) nodes: Vec<NodeId>,
     /// The relationships by their number.
-    relationships: Vec<RelationshipId>,
+    pub(crate) relationships: Vec<RelationshipId>,
 }
 
 /// What loading took.

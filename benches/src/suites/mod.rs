@@ -3,6 +3,7 @@
 pub mod backups;
 pub mod changing;
 pub mod clauses;
+pub mod cold;
 pub mod explorers;
 pub mod hierarchies;
 pub mod history;
