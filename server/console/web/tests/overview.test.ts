@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -26,7 +26,7 @@ const panel = (page: Page, name: string): Locator =>
   page.getByRole('region', { name, exact: true });
 
 async function loaded(page: Page): Promise<void> {
-  await page.locator('.overview-panel[aria-busy="false"]').nth(6).waitFor();
+  await page.locator('.overview-panel[aria-busy="false"]').nth(7).waitFor();
   assert.deepEqual(await page.locator('.overview [role="alert"]').allTextContents(), []);
 }
 
@@ -68,6 +68,9 @@ test('a single server shows its graphs, and says what it has none of', async (t)
   assert.equal(harbor?.Version, counts?.version.toLocaleString('en-US'));
   assert.equal(harbor?.['History kept'], 'Forever');
   await panel(page, 'Backups').getByText('no backup').waitFor();
+  await panel(page, 'Cold history')
+    .getByText('retrograph retention set GRAPH --hot 90d --cold 7y --store URL')
+    .waitFor();
   await panel(page, 'Policies').getByText('There are no policies').waitFor();
   await assertAccessible(page);
 });
@@ -125,6 +128,83 @@ test('jobs, backups and policies appear after a refresh, with names as text', as
   await assertAccessible(page);
 });
 
+test('cold history shows what has moved to the store of a graph', async (t) => {
+  const own = await TestServer.start();
+  t.after(() => own.close());
+  const folder = join(own.folder, 'cold');
+  await mkdir(folder);
+  const store = pathToFileURL(folder).href;
+  await own.run("CALL graph.retain('harbor', duration('P1D'), null, $store)", { store });
+  await own.run("CALL tier.run('harbor')");
+  const [status] = await own.run<Record<string, bigint>>('CALL tier.status()', {}, SYSTEM);
+  assert.ok(status?.files && status.rows && status.hotVersion);
+
+  const page = await open(t, { server: own, as: own.admin, path });
+  await loaded(page);
+  const [{ Size = '', 'Hot since': since = '', ...row } = {}, ...others] = await rowsOf(
+    page,
+    'Cold history',
+  );
+  assert.deepEqual(others, []);
+  assert.deepEqual(row, {
+    Graph: 'harbor',
+    'Hot for': '1 day',
+    'Kept for': 'Forever',
+    Store: store,
+    'Hot from version': status.hotVersion.toLocaleString('en-US'),
+    Files: status.files.toLocaleString('en-US'),
+    Rows: status.rows.toLocaleString('en-US'),
+  });
+  assert.match(Size, /^[\d.]+ (B|KiB|MiB)$/);
+  assert.match(since, /^\d{4}-\d\d-\d\d \d\d:\d\d UTC$/);
+  const harbor = (await rowsOf(page, 'Graphs')).find((graph) => graph.Graph === 'harbor');
+  assert.equal(harbor?.['History kept'], 'Forever');
+  await assertAccessible(page);
+
+  await page.setViewportSize(NARROW);
+  assert.ok(
+    await page.locator('.overview').evaluate((element) => element.scrollWidth <= window.innerWidth),
+  );
+});
+
+test('cold history shows moves and failures as text, and copes without its procedure', async (t) => {
+  const page = await open(t, { as: server.admin, path });
+  await loaded(page);
+  // These states are brief or need a cluster, so the server gets other statements that give their rows.
+  const replacements = new Map([
+    [
+      'CALL tier.status()',
+      `UNWIND [1200, null] AS movedRows
+       RETURN 'far' AS graph, duration('P90D') AS hot, duration('P2555D') AS cold, 'file:///<i>' AS store,
+         null AS files, movedRows, '<b>full</b>' AS failure`,
+    ],
+  ]);
+  await page.route('**/query/v2', (route) => {
+    const body = route.request().postDataJSON();
+    const statement = replacements.get(body.statement) ?? body.statement;
+    return route.fallback({ postData: JSON.stringify({ ...body, statement }) });
+  });
+  await page.getByRole('button', { name: 'Refresh' }).click();
+  await panel(page, 'Cold history').getByText('graphs that this member holds').waitFor();
+  const far = {
+    Graph: 'far',
+    'Hot for': '90 days',
+    'Kept for': '2,555 days',
+    Store: 'file:///<i>',
+  };
+  assert.deepEqual(await rowsOf(page, 'Cold history'), [
+    { ...far, Move: 'running', Details: '1,200 rows moved so far\nLast attempt: <b>full</b>' },
+    { ...far, Move: 'failed', Details: 'Last attempt: <b>full</b>' },
+  ]);
+
+  const lookUp = 'SHOW PROCEDURES YIELD name WHERE name =';
+  replacements.set(`${lookUp} 'tier.status'`, `${lookUp} 'absent'`);
+  await page.getByRole('button', { name: 'Refresh' }).click();
+  await panel(page, 'Cold history').getByText('does not support cold history').waitFor();
+  await loaded(page);
+  assert.equal(await panel(page, 'Cold history').getByText('retention set').count(), 0);
+});
+
 test('a restricted user reaches the overview by keyboard, and learns nothing hidden', async (t) => {
   const ana = await server.createRestrictedUser();
   const page = await open(t, { as: ana });
@@ -132,6 +212,7 @@ test('a restricted user reaches the overview by keyboard, and learns nothing hid
   await page.keyboard.press('Enter');
   await loaded(page);
   await panel(page, 'Backups').getByText('Only administrators').waitFor();
+  await panel(page, 'Cold history').getByText('Only administrators').waitFor();
   await panel(page, 'Policies').getByText('Only administrators').waitFor();
   assert.ok(!(await page.locator('.overview').textContent())?.includes(HIDDEN_ORGANISATION));
 
@@ -178,7 +259,7 @@ test('a cluster shows its members and leaders, and each panel reports a lost ser
 
   await member.kill();
   await page.getByRole('button', { name: 'Refresh' }).click();
-  await page.locator('.overview').getByText('The server cannot be reached.').nth(6).waitFor();
+  await page.locator('.overview').getByText('The server cannot be reached.').nth(7).waitFor();
 });
 
 test('a server without logins says that it has no policies, budgets or approvals', async (t) => {

@@ -92,7 +92,7 @@ test('an analyst spends only by choosing Run, and sees the receipt and the meter
     .getByText(/privacy\.appeal .*epsilon: 2/)
     .waitFor();
   await region(page, 'Approvals').getByText('pending').waitFor();
-  await page.locator('.overview-panel[aria-busy="false"]').nth(6).waitFor();
+  await page.locator('.overview-panel[aria-busy="false"]').nth(7).waitFor();
   assert.deepEqual(await page.getByRole('alert').allTextContents(), []);
   await assertAccessible(page);
   await page.setViewportSize(NARROW);

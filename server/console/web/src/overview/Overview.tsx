@@ -6,13 +6,14 @@ import type { Panel } from './panel';
 import { approvals } from './panels/approvals';
 import { backups } from './panels/backups';
 import { budgets } from './panels/budgets';
+import { cold } from './panels/cold';
 import { graphs as graphsPanel } from './panels/graphs';
 import { jobs } from './panels/jobs';
 import { members } from './panels/members';
 import { policies } from './panels/policies';
 import './Overview.css';
 
-const PANELS: Panel[] = [members, graphsPanel, jobs, backups, policies, budgets, approvals];
+const PANELS: Panel[] = [members, graphsPanel, jobs, backups, cold, policies, budgets, approvals];
 
 /** The state of the server, as far as the user may see it. Each panel loads and fails by itself. */
 export function Overview({ graphs }: { graphs: string[] }): JSX.Element {

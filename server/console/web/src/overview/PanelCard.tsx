@@ -48,7 +48,7 @@ export function PanelCard({ panel, graphs, loadedAt }: PanelCardProps): JSX.Elem
           <Notice kind="error">{toApiError(error).message}</Notice>
         </div>
       )}
-      {data?.rows.length === 0 && <p class="overview-message muted">{panel.empty}</p>}
+      {data?.rows.length === 0 && <p class="overview-message muted">{data.empty ?? panel.empty}</p>}
       {data && data.rows.length > 0 && <PanelTable panel={panel} rows={data.rows} />}
       {data?.notes && data.notes.length > 0 && (
         <footer class="muted">

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { formatValue, type Value } from '../api/values';
 import { Badge, type Tone } from '../ui/Badge';
-import { formatCount } from '../ui/format';
+import { countOf, formatCount } from '../ui/format';
 
 type Cell = Value | undefined;
 
@@ -61,6 +61,13 @@ export function time(value: Cell): string {
   return Number.isNaN(epoch)
     ? text(value)
     : new Date(epoch).toISOString().replace(/T(.{5}).*/, ' $1 UTC');
+}
+
+/** For how long history is kept. Null is for ever. */
+export function period(value: Cell): string {
+  if (value === null) return 'Forever';
+  const days = /^P(\d+)D$/.exec(text(value))?.[1];
+  return days ? countOf(Number(days), 'day') : text(value);
 }
 
 export function bytes(value: Cell): string {

@@ -22,6 +22,8 @@ export interface PanelData {
   rows: Row[];
   /** Sentences under the table. They say what was left out, among other things. */
   notes?: string[];
+  /** Replaces the panel's own `empty`, if the lack of rows has another reason. */
+  empty?: string;
 }
 
 /** One table of the overview. To add one, write it in panels/ and list it in Overview.tsx. */
@@ -96,10 +98,10 @@ export class Source {
   async fromEachGraph(
     subject: string,
     load: (graph: string) => Promise<Row[]>,
-  ): Promise<Required<PanelData>> {
+  ): Promise<{ rows: Row[]; notes: string[] }> {
     // Graphs may have been created or dropped since the page was loaded.
     const graphs = (await listGraphs()).filter((graph) => graph !== 'system');
-    const data: Required<PanelData> = { rows: [], notes: [] };
+    const data: { rows: Row[]; notes: string[] } = { rows: [], notes: [] };
     for (const graph of graphs.slice(0, GRAPHS_ASKED_MAX)) {
       try {
         data.rows = data.rows.concat((await load(graph)).map((row) => ({ ...row, graph })));

@@ -1,5 +1,4 @@
-import { countOf } from '../../ui/format';
-import { count, name, state, text, time } from '../cells';
+import { count, name, period, state, text, time } from '../cells';
 import type { Panel, Row } from '../panel';
 
 /** In a cluster, this has a row for each copy of a graph. */
@@ -21,7 +20,7 @@ export const graphs: Panel = {
     { title: 'Relationships', kind: 'number', cell: (row) => count(row.relationships) },
     { title: 'Version', kind: 'number', cell: (row) => count(row.version) },
     { title: 'Last commit', cell: (row) => time(row.time) },
-    { title: 'History kept', cell: retention },
+    { title: 'History kept', cell: (row) => period('cold' in row ? row.cold : row.hot) },
     { title: 'Leader', cell: (row) => text(row.leader) },
     { title: 'Copies on', cell: (row) => text(row.copies) },
   ],
@@ -39,6 +38,10 @@ export const graphs: Panel = {
     const details = [
       ...sizes.rows,
       ...(await source.askIfAllowed('CALL graph.retention()')),
+      // A graph with a store keeps its history beyond the hot period.
+      ...((await source.hasProcedure('tier.status'))
+        ? await source.askIfAllowed('CALL tier.status() YIELD graph, cold')
+        : []),
       ...((await source.hasProcedure('cluster.graphs'))
         ? await source.askIfAllowed('CALL cluster.graphs()')
         : []),
@@ -52,10 +55,4 @@ export const graphs: Panel = {
 function byName(left: Row, right: Row): number {
   const system = Number(left.graph === 'system') - Number(right.graph === 'system');
   return system || text(left.graph).localeCompare(text(right.graph));
-}
-
-function retention({ hot }: Row): string {
-  if (hot === null) return 'Forever';
-  const days = /^P(\d+)D$/.exec(text(hot))?.[1];
-  return days ? countOf(Number(days), 'day') : text(hot);
 }
