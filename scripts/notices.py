@@ -162,7 +162,8 @@ def static_notices() -> Iterator[tuple[str, str]]:
 
 
 def notices(is_static: bool) -> Iterator[tuple[str, str]]:
-    allowed = tomllib.loads(read(ROOT / "deny.toml"))["licenses"]["allow"]
+    licences = tomllib.loads(read(ROOT / "deny.toml"))["licenses"]
+    allowed, exceptions = licences["allow"], {entry["crate"]: entry["allow"] for entry in licences["exceptions"]}
     standard = Path(run("rustc", "--print", "sysroot")) / "share/doc/rust/licenses"
     if is_static:
         yield from static_notices()
@@ -174,7 +175,7 @@ def notices(is_static: bool) -> Iterator[tuple[str, str]]:
     yield "The stop words of Snowball", read(ROOT / "storage/text/src/analysis/stop/LICENSE-SNOWBALL")
     yield from console_notices(allowed)
     for crate in linked_crates():
-        yield from crate_notices(crate, allowed, standard)
+        yield from crate_notices(crate, allowed + exceptions.get(crate.name, []), standard)
 
 
 def render(pairs: Iterator[tuple[str, str]]) -> str:
