@@ -234,6 +234,24 @@ mod tests {
     }
 
     #[test]
+    fn a_thread_that_waits_for_something_outside_lends_the_slot_of_its_query() {
+        let admission = Admission::new(&Settings::default());
+        let ticket = ticket(&admission);
+        ticket
+            .begin(Length::Long, [None, None], None)
+            .expect("room");
+        let running = || (without_slot(|| admission.load().0), admission.load().0);
+        assert_eq!(running(), (0, 1));
+        assert_eq!(
+            std::thread::scope(|scope| scope.spawn(running).join().ok()),
+            Some((1, 1))
+        );
+        // A query that has paused for its client is not resumed by such a wait.
+        ticket.pause();
+        assert_eq!(running(), (0, 0));
+    }
+
+    #[test]
     fn a_slot_is_held_while_there_is_something_to_do_and_charged_once() {
         let admission = Admission::new(&Settings {
             slots: 1,

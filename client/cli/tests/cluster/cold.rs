@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use retrograph_testing::object_store::ObjectStore;
 
 use super::backups::Bucket;
+use super::rights::{PASSWORD, administer};
 use super::*;
 
 /// Imports a history of 2020 in which a counter is raised each day, and a node of that day replaces the previous one.
@@ -280,6 +281,29 @@ fn a_cluster_moves_history_by_itself_and_every_member_and_the_archive_have_it() 
         });
         assert_eq!(cluster.query(member, PAST).success(), ANSWER);
     }
+    let mut admin = cluster.connect(0);
+    for text in [
+        &format!("CREATE USER ben SET PASSWORD '{PASSWORD}' CHANGE NOT REQUIRED"),
+        "GRANT ROLE reader TO ben",
+        "DENY TRAVERSE ON GRAPH neo4j FOR (d:Day) WHERE d.day = 10 TO reader",
+    ] {
+        administer(&mut admin, text);
+    }
+    let mut ben = cluster
+        .log_in(0, "ben".to_owned(), PASSWORD.to_owned())
+        .expect("let in");
+    for (version, days) in [(10, 0), (11, 1)] {
+        ben.ask(run(
+            &format!("AS OF VERSION {version} MATCH (d:Day) RETURN count(d)"),
+            Mode::Read,
+        ))
+        .expect("sent");
+        assert_eq!(
+            ben.answer().expect("answered").0,
+            [[Value::Int(days)]],
+            "a policy holds for cold rows"
+        );
+    }
     cluster
         .query(2, "MATCH (c:Counter) SET c.day = 29")
         .success();
@@ -310,4 +334,18 @@ fn a_cluster_moves_history_by_itself_and_every_member_and_the_archive_have_it() 
     assert!(!restored.directory().join("data/cold").exists());
     assert_eq!(past(&restored, "neo4j").success(), ANSWER);
     command(&restored, "verify --store").success();
+}
+
+#[test]
+fn a_server_that_holds_the_format_back_gets_no_store() {
+    let mut member = Member::new();
+    import_history(&member.retrograph, "g");
+    member.start_with(&["--format-level", "7"]);
+    let refusal = command(
+        &member.retrograph,
+        "retention set g --hot 90d --store file:///nowhere",
+    )
+    .failure(1);
+    assert!(refusal.contains("needs format 8"), "{refusal}");
+    assert_eq!(past(&member.retrograph, "g").success(), ANSWER);
 }
