@@ -12,6 +12,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use retrograph_backup::Credentials;
 use retrograph_cold::tier::{CacheSettings, ColdStore, Mover};
+use retrograph_cold::{Content, ViewSource, export};
 use retrograph_engine::{AsOf, Collected, Output, Parameters, RunOptions};
 use retrograph_graph::Reads;
 use retrograph_graph::ids::Version;
@@ -110,7 +111,8 @@ pub fn run(settings: &Settings, out: &mut dyn std::io::Write) -> Result<()> {
     );
     let mut calls = [Vec::new(), Vec::new()];
     for (kind, (_, text)) in QUERIES.iter().enumerate() {
-        while calls[kind].len() < settings.calls {
+        // Each state of the cache has its own calls, because the result cache would answer repeated ones.
+        while calls[kind].len() < 2 * settings.calls {
             // The version just before a random change.
             let at = random.random_range(0..churn.updates.len());
             let id = match (kind, churn.updates[at]) {
@@ -171,11 +173,23 @@ pub fn run(settings: &Settings, out: &mut dyn std::io::Write) -> Result<()> {
     )?;
     writeln!(
         out,
-        "cold {:.1} MB in {} files, {:.1} bytes for each change, moved in {:.1} s\n",
+        "cold {:.1} MB in {} files, {:.1} bytes for each change, moved in {:.1} s",
         megabytes(cold_bytes),
         tiers.files.len(),
         cold_bytes as f64 / settings.updates as f64,
         took.as_secs_f64()
+    )?;
+    let (source, begun) = (
+        ViewSource::new(graph.read_latest(), Content::History),
+        Instant::now(),
+    );
+    let files = export("graph", &source, folder.path(), &mut |_, _| ())?.files;
+    writeln!(
+        out,
+        "export with history {:.1} MB, {} rows of relationships, written in {:.1} s\n",
+        megabytes(files.iter().map(|file| file.bytes).sum()),
+        files[1].rows,
+        begun.elapsed().as_secs_f64()
     )?;
     writeln!(
         out,
@@ -183,7 +197,10 @@ pub fn run(settings: &Settings, out: &mut dyn std::io::Write) -> Result<()> {
         " --- |".repeat(6)
     )?;
     for ((name, text), calls) in QUERIES.iter().zip(&calls) {
-        for (cache, is_emptied) in [("empty", true), ("filling", false)] {
+        for ((cache, is_emptied), calls) in [("empty", true), ("filling", false)]
+            .into_iter()
+            .zip(calls.chunks(settings.calls.max(1)))
+        {
             let (before, begun) = (Reads::of_thread(), Instant::now());
             for call in calls {
                 if is_emptied {
