@@ -11,7 +11,7 @@ import tempfile
 from typing import Any
 
 import duckdb
-from exported import EXAMPLES, Exported
+from exported import EXAMPLES, GRAPH, Exported
 
 QUERIES = {
     "nodes": "MATCH (e) RETURN id(e) AS id, labels(e) AS shape, properties(e) AS properties",
@@ -60,6 +60,20 @@ def answered(exported: Exported, table: str, known: str, valid: str | None) -> l
     return [(row["id"], shape(row["shape"]), {k: comparable(v) for k, v in row["properties"].items()}) for row in rows]
 
 
+def check_cold_files(database: Any, exported: Exported) -> None:
+    """The cold files have the ended rows of the export, under the same column names."""
+    files = exported.rows(f"CALL tier.files('{GRAPH}')")
+    for table, columns in (("nodes", "labels, name_string, born_date"), ("relationships", "src, dst, type, since_date")):
+        paths = [file["url"].removeprefix("file://") for file in files if file["table"] == table]
+        boundary, whole = max(file["until"] for file in files), str(exported.files / f"{table}.parquet")
+        query = f"""SELECT id, from_version, to_version, {columns} FROM read_parquet($files, union_by_name = true)
+            WHERE to_version <= $boundary AND id IN (SELECT id FROM read_parquet($whole) WHERE valid_from IS NULL) ORDER BY 1, 2"""
+        cold, ended = (
+            database.execute(query, {"files": given, "boundary": boundary, "whole": whole}).fetchall() for given in (paths, [whole])
+        )
+        assert cold and cold == ended, (table, len(cold), len(ended))
+
+
 def check(exported: Exported) -> None:
     database = duckdb.connect(config={"autoinstall_known_extensions": False})
     database.execute("SET TimeZone = 'UTC'")
@@ -76,6 +90,7 @@ def check(exported: Exported) -> None:
             assert found == expected, (table, known, valid, len(found), len(expected), differing)
             states.add(repr(found))
     assert len(states) > len(moments), "the moments differ too little"
+    check_cold_files(database, exported)
     try:
         rebuilt(database, exported, "nodes", "1999-01-01", None)
     except duckdb.Error as error:

@@ -20,12 +20,14 @@ CREATE (:Odd {name: 1, Name: 1.5, NAME: '=1+1', `a b`: [true], none: [], born: d
 
 
 class Exported:
-    """A data directory, and the export of its graph with the whole history."""
+    """A data directory whose older history is cold, and the export of its graph with the whole history."""
 
     def __init__(self, program: str, folder: pathlib.Path) -> None:
         self.program, self.data, self.files = program, folder / "data", folder / "export"
         self.run("demo", "--size", "tiny")
         self.run("query", GRAPH, CHANGES)
+        self.run("retention", "set", GRAPH, "--hot", "1d", "--store", (folder / "cold").as_uri())
+        self.run("tier", "run", GRAPH)
         self.run("export", GRAPH, "--format", "parquet", "--history", "--to", str(self.files))
 
     def run(self, *arguments: str) -> str:
