@@ -285,7 +285,9 @@ fn a_cluster_moves_history_by_itself_and_every_member_and_the_archive_have_it() 
     for text in [
         &format!("CREATE USER ben SET PASSWORD '{PASSWORD}' CHANGE NOT REQUIRED"),
         "GRANT ROLE reader TO ben",
-        "DENY TRAVERSE ON GRAPH neo4j FOR (d:Day) WHERE d.day = 10 TO reader",
+        "CREATE ROLE analyst",
+        "GRANT ROLE analyst TO ben",
+        "DENY TRAVERSE ON GRAPH neo4j FOR (d:Day) WHERE d.day = 10 TO analyst",
     ] {
         administer(&mut admin, text);
     }
