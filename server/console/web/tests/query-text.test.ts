@@ -114,6 +114,15 @@ test('time clauses are keywords, but names that spell a keyword are not', () => 
   );
 });
 
+test('holds and personal properties have keywords', () => {
+  const keywords = (text: string): string[] =>
+    styledTokens(text).flatMap(({ token, style }) => (style === 'keyword' ? token.text : []));
+  assert.deepEqual(keywords('SHOW HOLDS'), ['SHOW', 'HOLDS']);
+  assert.deepEqual(keywords('REQUIRE p.personal IS PERSONAL'), ['REQUIRE', 'IS', 'PERSONAL']);
+  assert.ok(completions('sho‸').includes('SHOW HOLDS'));
+  assert.ok(completions('REQUIRE p.email IS pers‸').includes('REQUIRE p.email IS PERSONAL'));
+});
+
 test('completion offers what fits the place, escaped', () => {
   const cases: [string, string[]][] = [
     ['MATCH (n:‸)', ['MATCH (n:Person)', 'MATCH (n:`Odd ``one```)']],
