@@ -46,7 +46,14 @@ export function Contents({ evidence, statement, opening }: ContentsProps): JSX.E
   return (
     <section class="receipt-section" aria-label="Contents">
       <h3 class="eyebrow">Contents</h3>
-      {opening && <pre class="receipt-query">{opening.text}</pre>}
+      {opening ? (
+        <pre class="receipt-query">{opening.text}</pre>
+      ) : (
+        <p class="receipt-hint">
+          The query and the user are in the opening, which is not loaded. The server has no opening
+          for a query whose text was erased or has expired.
+        </p>
+      )}
       <dl class="receipt-pairs">
         {facts
           .filter(([, value]) => value)

@@ -14,7 +14,7 @@ const CHANGES_PER_PAGE = 50;
 
 const VERDICTS: Record<
   string,
-  { kind: 'success' | 'warning' | 'error'; title: string; text?: string }
+  { kind: 'info' | 'success' | 'warning' | 'error'; title: string; text?: string }
 > = {
   identical: {
     kind: 'success',
@@ -33,6 +33,11 @@ const VERDICTS: Record<
   },
   'other semantics': { kind: 'warning', title: 'Answered by another release' },
   pruned: { kind: 'warning', title: 'The version is no longer kept' },
+  erased: {
+    kind: 'info',
+    title: 'Personal data has been erased',
+    text: 'The query concerned personal data that has been erased since, so it cannot be replayed. This is not a failure of the receipt.',
+  },
 };
 
 interface ReplaySectionProps extends Omit<ReplayRequest, 'isAgainstToday'> {

@@ -10,7 +10,7 @@ export interface RowChange {
 }
 
 export interface Replay {
-  /** `identical`, `differs`, `not replayable`, `other semantics`, `pruned` or `failed`. */
+  /** `identical`, `differs`, `not replayable`, `other semantics`, `pruned`, `erased` or `failed`. */
   verdict: string;
   reason: string | undefined;
   /** How today's result differs. It is undefined if that was not asked, or could not be found out. */
@@ -44,7 +44,8 @@ export async function replay(
   const names = items(columns).map(formatValue);
   return {
     verdict: formatValue(verdict),
-    reason: typeof reason === 'string' ? reason : undefined,
+    // The reason for `erased` only repeats the verdict.
+    reason: typeof reason === 'string' && verdict !== 'erased' ? reason : undefined,
     changes:
       isAgainstToday && hasRun
         ? items(changes).map((change) => toRowChange(change, names))
