@@ -6,6 +6,9 @@ import { QueryEditor } from '../editor/QueryEditor';
 import { useAppearance } from '../graph/appearance';
 import type { Layout } from '../graph/layout';
 import { type GraphElement, isElementId } from '../graph/scene';
+import { GraphHolds } from '../holds/HoldNotice';
+import { NO_HOLDS } from '../holds/holds';
+import { useHolds } from '../holds/useHolds';
 import { StartView } from '../start/StartView';
 import { Timeline, type Times } from '../time/Timeline';
 import { LoadError } from '../ui/LoadError';
@@ -74,6 +77,8 @@ export function Explore({
       [graph, writeCount],
     ),
   );
+  const loadedHolds = useHolds(graph, answer);
+  const holds = loadedHolds.lastValue ?? NO_HOLDS;
   const appearance = useAppearance(graph, schema.value?.labels);
   const controls = useSceneControls(initial, appearance, layout);
   const { steps, selectedId } = controls;
@@ -155,9 +160,14 @@ export function Explore({
             . Read it, and run it yourself if you trust it.
           </Notice>
         )}
+        <GraphHolds holds={holds} />
+        {/* The other parts of the page already report a lost connection or login. */}
+        {loadedHolds.error?.kind === 'query' && (
+          <LoadError title="The legal holds cannot be read." loaded={loadedHolds} />
+        )}
       </section>
       {answer ? (
-        <Results view={view} isBusy={isBusy} controls={controls} />
+        <Results view={view} isBusy={isBusy} holds={holds} controls={controls} />
       ) : (
         <section class="explore-result card" aria-label="Start">
           <LoadError title="The schema cannot be read." loaded={schema} />
@@ -168,6 +178,7 @@ export function Explore({
         graph={graph}
         revision={answer}
         times={times}
+        holds={holds}
         selection={
           selectedId === undefined || !isElementId(selectedId)
             ? undefined
@@ -181,6 +192,7 @@ export function Explore({
         view={view.value}
         isComparing={times.from !== undefined}
         element={element}
+        holds={holds}
         controls={controls}
         onGoTo={(at) => changeTimes({ at })}
       />

@@ -5,6 +5,8 @@ import type { SceneControls } from '../graph/controls';
 import type { Drawing } from '../graph/drawing';
 import { GraphView } from '../graph/GraphView';
 import { elementsIn } from '../graph/scene';
+import type { Hold } from '../holds/holds';
+import { WithheldNotice } from '../receipts/WithheldNotice';
 import { DownloadMenu } from '../results/DownloadMenu';
 import { hasPlan, PlanView } from '../results/PlanView';
 import { ResultFooter } from '../results/ResultFooter';
@@ -33,6 +35,7 @@ const TABS: Tab<TabId>[] = [
 interface ResultsProps {
   view: Loaded<View | undefined>;
   isBusy: boolean;
+  holds: Hold[];
   controls: SceneControls;
 }
 
@@ -43,7 +46,7 @@ function firstTab({ result, isRepeatable }: Answer): TabId {
   return mayHaveElements ? 'graph' : 'table';
 }
 
-export function Results({ view: loaded, isBusy, controls }: ResultsProps): JSX.Element {
+export function Results({ view: loaded, isBusy, holds, controls }: ResultsProps): JSX.Element {
   const view = loaded.value;
   const answer = view?.answer;
   const drawing = useRef<Drawing | undefined>(undefined);
@@ -102,11 +105,13 @@ export function Results({ view: loaded, isBusy, controls }: ResultsProps): JSX.E
               scene={view.scene}
               source={view.answer}
               reader={view.reader}
+              holds={holds}
               controls={controls}
               drawing={drawing}
             />
           </>
         )}
+        {view && tab === 'table' && <WithheldNotice result={view.result} />}
         {view && tab === 'table' && (
           <ResultTable
             result={view.result}

@@ -4,6 +4,7 @@ import { ChangesPanel } from '../changes/ChangesPanel';
 import type { SceneControls } from '../graph/controls';
 import { Details } from '../graph/Details';
 import { elementsIn, type GraphElement } from '../graph/scene';
+import type { Hold } from '../holds/holds';
 import { ReceiptPanel } from '../receipts/ReceiptPanel';
 import type { Instant } from '../time/instant';
 import { EmptyState } from '../ui/EmptyState';
@@ -23,6 +24,7 @@ interface SidePanelProps {
   view: View | undefined;
   isComparing: boolean;
   element: GraphElement | undefined;
+  holds: Hold[];
   controls: SceneControls;
   onGoTo: (at: Instant) => void;
 }
@@ -32,6 +34,7 @@ export function SidePanel({
   view,
   isComparing,
   element,
+  holds,
   controls,
   onGoTo,
 }: SidePanelProps): JSX.Element {
@@ -69,6 +72,7 @@ export function SidePanel({
           <Details
             scene={view.scene}
             element={returned ?? element}
+            holds={holds}
             isInResult={returned !== undefined}
             controls={controls}
           />

@@ -1,5 +1,7 @@
 import type { JSX } from 'preact';
 import { formatValue, type Value } from '../api/values';
+import { ElementHolds } from '../holds/HoldNotice';
+import { type Hold, holdsOn } from '../holds/holds';
 import { Badge } from '../ui/Badge';
 import { Button } from '../ui/Button';
 import { EmptyState } from '../ui/EmptyState';
@@ -18,6 +20,7 @@ interface DetailsProps {
   element: GraphElement | undefined;
   /** Whether the element is in the rows of the result, although it is not drawn. */
   isInResult: boolean;
+  holds: Hold[];
   controls: SceneControls;
 }
 
@@ -28,7 +31,13 @@ const MARK_TEXTS = {
   changed: 'Changed',
 };
 
-export function Details({ scene, element, isInResult, controls }: DetailsProps): JSX.Element {
+export function Details({
+  scene,
+  element,
+  isInResult,
+  holds,
+  controls,
+}: DetailsProps): JSX.Element {
   const { appearance, layout } = controls;
   if (!element) {
     return (
@@ -64,6 +73,7 @@ export function Details({ scene, element, isInResult, controls }: DetailsProps):
           )}
         </div>
       </header>
+      <ElementHolds holds={holdsOn(holds, id)} />
       {!isDrawn && (
         <Notice>
           This element is not in the picture at this moment. The tab Changes shows its history.

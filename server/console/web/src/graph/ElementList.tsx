@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { HoldSign } from '../holds/HoldSign';
 import { Icon } from '../ui/Icon';
 import type { Appearance } from './appearance';
 import type { SceneControls } from './controls';
@@ -12,6 +13,8 @@ interface ElementListProps {
   scene: Scene;
   /** The elements to list, in their order. */
   elements: GraphElement[];
+  /** The ids of the elements that a legal hold names. */
+  held: Set<string>;
   controls: SceneControls;
 }
 
@@ -28,7 +31,7 @@ export function titleOf(element: GraphElement, scene: Scene, appearance: Appeara
 }
 
 /** The elements of the canvas as a list, for keyboards and screen readers. */
-export function ElementList({ scene, elements, controls }: ElementListProps): JSX.Element {
+export function ElementList({ scene, elements, held, controls }: ElementListProps): JSX.Element {
   const { appearance, layout, selectedId } = controls;
   const list = useRef<HTMLDivElement>(null);
   const index = elements.findIndex(({ id }) => id === selectedId);
@@ -84,7 +87,12 @@ export function ElementList({ scene, elements, controls }: ElementListProps): JS
           const title = titleOf(element, scene, appearance);
           const kind = element.kind === 'node' ? element.labels.join(', ') : element.type;
           const isPinned = layout.pinned.has(id);
-          const unseen = [element.kind === 'node' && kind, mark, isPinned && 'pinned'];
+          const unseen = [
+            element.kind === 'node' && kind,
+            mark,
+            isPinned && 'pinned',
+            held.has(id) && 'under a legal hold',
+          ];
           return (
             // biome-ignore lint/a11y/useKeyWithClickEvents lint/a11y/useFocusableInteractive: The list has the focus and handles the keys.
             <div
@@ -105,6 +113,7 @@ export function ElementList({ scene, elements, controls }: ElementListProps): JS
               )}
               <span class="element-list-title truncate">{title}</span>
               {isPinned && <Icon name="pin" size={12} />}
+              {held.has(id) && <HoldSign />}
               {mark && <MarkSign mark={mark} />}
               <span class="visually-hidden">{unseen.filter(Boolean).join(', ')}</span>
             </div>

@@ -1,6 +1,7 @@
 import type { JSX, RefObject } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { formatValue } from '../api/values';
+import { type Hold, holdsOn } from '../holds/holds';
 import { Button } from '../ui/Button';
 import { EmptyState } from '../ui/EmptyState';
 import { countOf } from '../ui/format';
@@ -19,6 +20,7 @@ interface GraphViewProps {
   /** Identifies the query. When it changes, the whole picture is brought into view. */
   source: unknown;
   reader: Reader;
+  holds: Hold[];
   controls: SceneControls;
   /** Receives the drawing, from which a picture can be saved. */
   drawing: RefObject<Drawing | undefined>;
@@ -37,6 +39,7 @@ export function GraphView({
   scene,
   source,
   reader,
+  holds,
   controls,
   drawing,
 }: GraphViewProps): JSX.Element {
@@ -48,6 +51,11 @@ export function GraphView({
   const theme = useTheme();
   const latest = useRef(controls);
   latest.current = controls;
+
+  const held = useMemo(
+    () => new Set([...scene.elements.keys()].filter((id) => holdsOn(holds, id).length > 0)),
+    [scene, holds],
+  );
 
   const text = search.trim().toLowerCase();
   const listed = useMemo(() => {
@@ -85,10 +93,11 @@ export function GraphView({
       scene,
       appearance,
       selectedId,
+      held,
       matches: text ? new Set(listed.map(({ id }) => id)) : undefined,
     });
     if (isNewQuery) drawing.current?.fit();
-  }, [scene, source, appearance, selectedId, listed, layout.pinned.size]);
+  }, [scene, source, appearance, selectedId, held, listed, layout.pinned.size]);
 
   const isSelectionDrawn = selectedId !== undefined && scene.elements.has(selectedId);
   useEffect(() => {
@@ -103,8 +112,8 @@ export function GraphView({
 
   // The rows are built only when they change, and not for every move of the slider's thumb.
   const list = useMemo(
-    () => <ElementList scene={scene} elements={listed} controls={controls} />,
-    [scene, listed, controls],
+    () => <ElementList scene={scene} elements={listed} held={held} controls={controls} />,
+    [scene, listed, held, controls],
   );
   const nodeCount = nodesOf(scene).length;
   const size = `${countOf(nodeCount, 'node')}, ${countOf(scene.elements.size - nodeCount, 'relationship')}`;
@@ -196,7 +205,7 @@ export function GraphView({
             />
           </div>
         </div>
-        <Legend scene={scene} appearance={appearance} />
+        <Legend scene={scene} heldCount={held.size} appearance={appearance} />
       </div>
     </div>
   );

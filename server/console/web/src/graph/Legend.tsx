@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { HoldSign } from '../holds/HoldSign';
 import { Button } from '../ui/Button';
 import { Field } from '../ui/Field';
 import { formatCount } from '../ui/format';
@@ -14,8 +15,12 @@ interface LegendProps {
   appearance: Appearance;
 }
 
-/** The labels in the picture and the marks of a comparison. A label opens the choice of its colour and caption. */
-export function Legend({ scene, appearance }: LegendProps): JSX.Element {
+/** The labels in the picture and its marks. A label opens the choice of its colour and caption. */
+export function Legend({
+  scene,
+  appearance,
+  heldCount,
+}: LegendProps & { heldCount: number }): JSX.Element {
   const [edited, setEdited] = useState<string>();
   const counts = new Map<string, number>();
   for (const label of nodesOf(scene)
@@ -46,6 +51,12 @@ export function Legend({ scene, appearance }: LegendProps): JSX.Element {
           appearance={appearance}
           onClose={() => setEdited(undefined)}
         />
+      )}
+      {heldCount > 0 && (
+        <p class="legend-held">
+          <HoldSign />
+          {formatCount(heldCount)} held
+        </p>
       )}
       {scene.before && (
         <p class="legend-marks" role="status">

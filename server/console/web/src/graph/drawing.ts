@@ -17,6 +17,8 @@ export interface Picture {
   scene: Scene;
   appearance: Appearance;
   selectedId: string | undefined;
+  /** The elements that a legal hold names. */
+  held: Set<string>;
   /** The elements that a search has found. The others are faded. */
   matches: Set<string> | undefined;
 }
@@ -224,7 +226,7 @@ export class Drawing {
 
   private classesOf(
     { id, kind }: GraphElement,
-    { scene, selectedId, matches }: Picture,
+    { scene, selectedId, held, matches }: Picture,
     isCrowded: boolean,
   ): string {
     const classes = [
@@ -232,6 +234,7 @@ export class Drawing {
       id === selectedId && 'selected',
       matches && !matches.has(id) && 'unmatched',
       this.layout.pinned.has(id) && 'pinned',
+      held.has(id) && 'held',
       isCrowded &&
         kind === 'relationship' &&
         id !== selectedId &&
@@ -244,12 +247,13 @@ export class Drawing {
 
 function dataOf(
   element: GraphElement,
-  { scene, appearance }: Picture,
+  { scene, appearance, held }: Picture,
 ): { caption: string; color?: string } {
   const caption = shorten(appearance.captionOf(element), 22);
   if (element.kind === 'relationship') {
     const mark = scene.marks.get(element.id);
-    return { caption: mark ? `${MARK_SIGNS[mark]} ${caption}` : caption };
+    const parts = [mark && MARK_SIGNS[mark], caption, held.has(element.id) && '(held)'];
+    return { caption: parts.filter(Boolean).join(' ') };
   }
   const more = scene.unexpanded.get(element.id);
   return {

@@ -11,9 +11,27 @@ const MARKS = {
 
 const PIN_GLYPH = 'M9 6h6M10 6v5l-2 3h8l-2-3V6M12 14v4';
 
-function glyphImage(path: string, color: string): string {
-  const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="96" height="96" viewBox="0 0 24 24"><path d="${path}" fill="none" stroke="${color}" stroke-width="2" stroke-linecap="round" stroke-linejoin="round"/></svg>`;
+const LOCK_GLYPH = 'M8 11.5h8v5H8zM9.5 11V9a2.5 2.5 0 0 1 5 0v2';
+
+function glyphImage(path: string, color: string, background = ''): string {
+  const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="96" height="96" viewBox="0 0 24 24">${background}<path d="${path}" fill="none" stroke="${color}" stroke-width="2" stroke-linecap="round" stroke-linejoin="round"/></svg>`;
   return `data:image/svg+xml,${encodeURIComponent(svg)}`;
+}
+
+/**
+ * Gives nodes a glyph in their middle. Held nodes have a padlock on their rim as a second image, so
+ * that they can be pinned or compared as well.
+ */
+function glyphStyles(selector: string, glyph: string): StylesheetJson {
+  const [hold, surface] = [tokenColor('--color-hold'), tokenColor('--color-surface')];
+  const disc = `<circle cx="12" cy="12" r="11" fill="${hold}" stroke="${surface}" stroke-width="2"/>`;
+  return [
+    { selector, style: { 'background-image': glyph } },
+    {
+      selector: `${selector}.held`,
+      style: { 'background-image': [glyph, glyphImage(LOCK_GLYPH, surface, disc)] },
+    },
+  ];
 }
 
 /** By how much shapes are enlarged at a zoom, so that they remain visible from afar. */
@@ -26,10 +44,11 @@ export function magnificationAt(zoom: number): number {
 /** The styles of the canvas in the current theme. Text from the graph reaches them only as data. */
 export function stylesheet(magnification: number): StylesheetJson {
   const stroke = magnification ** 1.6;
-  const [surface, accent, edge] = [
+  const [surface, accent, edge, hold] = [
     tokenColor('--color-surface'),
     tokenColor('--color-accent'),
     tokenColor('--color-edge'),
+    tokenColor('--color-hold'),
   ];
   const text = {
     label: 'data(caption)',
@@ -81,7 +100,33 @@ export function stylesheet(magnification: number): StylesheetJson {
       style: { 'curve-style': 'haystack', 'haystack-radius': 0, label: '' },
     },
     { selector: 'node[?hasCaptionAbove]', style: { 'text-valign': 'top', 'text-margin-y': -5 } },
-    { selector: 'node.pinned', style: { 'background-image': glyphImage(PIN_GLYPH, '#141a29') } },
+    {
+      selector: 'node.held',
+      style: {
+        'background-fit': ['contain', 'none'],
+        'background-clip': ['node', 'none'],
+        'background-image-containment': ['inside', 'over'],
+        'background-width': ['auto', '62%'],
+        'background-height': ['auto', '62%'],
+        'background-position-x': ['50%', '175%'],
+        'background-position-y': ['50%', '-15%'],
+        'bounds-expansion': 14 * magnification ** 1.4,
+      },
+    },
+    {
+      selector: 'edge.held',
+      style: {
+        width: 2.6 * stroke,
+        'line-color': hold,
+        'target-arrow-color': hold,
+        'source-arrow-color': hold,
+        'source-arrow-shape': 'square',
+        color: hold,
+        'font-weight': 600,
+      },
+    },
+    ...glyphStyles('node', 'none'),
+    ...glyphStyles('node.pinned', glyphImage(PIN_GLYPH, '#141a29')),
     { selector: 'edge.unchanged', style: { 'line-opacity': 0.7 } },
     {
       selector: 'node.unchanged',
@@ -91,6 +136,7 @@ export function stylesheet(magnification: number): StylesheetJson {
       const color = tokenColor(token);
       const isRemoved = mark === 'removed';
       return [
+        ...glyphStyles(`node.${mark}`, glyphImage(glyph, isRemoved ? color : '#141a29')),
         {
           selector: `node.${mark}`,
           style: {
@@ -100,7 +146,6 @@ export function stylesheet(magnification: number): StylesheetJson {
             'border-style': border,
             'border-color': color,
             'background-opacity': isRemoved ? 0.25 : 1,
-            'background-image': glyphImage(glyph, isRemoved ? color : '#141a29'),
             color,
             'font-weight': 600,
           },

@@ -1,5 +1,7 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
+import { HoldBands } from '../holds/HoldBands';
+import type { Hold } from '../holds/holds';
 import { Button } from '../ui/Button';
 import { countOf } from '../ui/format';
 import { Icon } from '../ui/Icon';
@@ -24,6 +26,7 @@ interface TimelineProps {
   /** A change of this value makes the timeline look for new commits. */
   revision: unknown;
   times: Times;
+  holds: Hold[];
   selection: { id: string; caption: string } | undefined;
   isBusy: boolean;
   /** Receives only the times that change. */
@@ -77,7 +80,7 @@ export function Timeline(props: TimelineProps): JSX.Element {
 const ZOOM_FACTOR = 4;
 
 function RecordedTimeline(props: TimelineProps & { history: History }): JSX.Element {
-  const { graph, history, times, selection, isBusy, onChange } = props;
+  const { graph, history, times, holds, selection, isBusy, onChange } = props;
   const { at, from } = times;
   const [zoom, setZoom] = useState<Span>();
   const [message, setMessage] = useState('');
@@ -227,6 +230,7 @@ function RecordedTimeline(props: TimelineProps & { history: History }): JSX.Elem
           </Button>
         </div>
       </div>
+      <HoldBands holds={holds} span={spanOf(histogram)} />
       <Slider
         histogram={histogram}
         noun="commit"

@@ -2,7 +2,13 @@ import type { ComponentChildren, JSX } from 'preact';
 import { Icon } from './Icon';
 import './Notice.css';
 
-const ICONS = { info: 'info', success: 'check', warning: 'alert', error: 'error' } as const;
+const ICONS = {
+  info: 'info',
+  success: 'check',
+  warning: 'alert',
+  error: 'error',
+  hold: 'lock',
+} as const;
 
 interface NoticeProps {
   kind?: keyof typeof ICONS;
