@@ -27,7 +27,7 @@ override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
 export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy psi duckdb docs docs-commands
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody psi duckdb docs docs-commands
 # These are the parts of `make test-long`.
 LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j spark differential leaks simulate jepsen-long loom deny anchor
 
@@ -168,6 +168,11 @@ manifests: test-programs #> Have tools of others read what jobs say of themselve
 privacy: test-programs #> Compare the noise of private queries with SciPy, and their composition with dp-accounting
 	REQUIREMENTS=scripts/privacy/requirements.txt scripts/python.sh --or-skip privacy scripts/privacy/check.py \
 		$(TARGET)/debug/retrograph
+
+.PHONY: custody
+custody: test-programs #> Open escrow with other libraries, and search all files and keys for an erased value
+	PYTHONPATH=scripts:examples/escrow REQUIREMENTS=scripts/custody/requirements.txt scripts/python.sh --or-skip custody \
+		-m custody $(TARGET)/debug/retrograph
 
 .PHONY: psi
 psi: test-programs #> Run a client of private set intersection that uses another RFC 9497 library against a server

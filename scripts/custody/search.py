@@ -1,0 +1,126 @@
+"""Takes directories apart into every piece of data that they hold, and finds what is sealed in the pieces."""
+import base64
+import contextlib
+import dataclasses
+import io
+import json
+import pathlib
+import re
+from collections.abc import Iterator
+
+import pyarrow
+import pyarrow.parquet
+import zstandard
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+
+from . import rocks
+
+FILE, LOG_RECORD, PARQUET = "file", "log record", "Parquet cell"
+CHUNK_BYTES = 4 << 20
+
+# A sealed value is bound to the token of its property. The graphs of this suite have fewer properties than this.
+PROPERTY_TOKENS = tuple(token.to_bytes(4) for token in range(16))
+# In a record: the tag, the key id as a varint, and the length of the ciphertext, which is a multiple of 16.
+IN_RECORD = re.compile(rb"(?=\x13([\x80-\xff]{0,9}[\x00-\x7f])([\x20\x30\x40\x50\x60\x70]))")
+# In an index key: the tag, the key id, and the ciphertext with its zeros escaped.
+IN_INDEX_KEY = re.compile(rb"(?=\x38(.{8})((?:[^\x00]|\x00\xff){32,112})\x00\x00)", re.DOTALL)
+# The two-byte length of a statement, the head of its CBOR map, its format and its id. The opening follows the statement.
+STATEMENT = re.compile(rb"([\x80-\xff][\x01-\x7f])[\xa0-\xb7]\x00\x01\x01\x50(.{16})", re.DOTALL)
+
+
+@dataclasses.dataclass(frozen=True)
+class Piece:
+    """Some bytes of a file, after decryption with a repository's key and after decompression."""
+
+    form: str
+    data: bytes
+
+
+@dataclasses.dataclass(frozen=True)
+class Sealed:
+    """What may be a ciphertext. An opening has the id of its receipt, and a value has none."""
+
+    leaves: tuple[int, ...]
+    contexts: tuple[bytes, ...]
+    ciphertext: bytes
+    receipt: bytes | None = None
+
+
+def cells(value: object) -> Iterator[bytes]:
+    if isinstance(value, bytes):
+        yield value
+    elif isinstance(value, dict | list | tuple):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from cells(item)
+    elif value is not None:
+        yield str(value).encode()
+
+
+def pieces_of(data: bytes, form: str = FILE) -> Iterator[Piece]:
+    """The bytes themselves, and the content of the tables or the Parquet file in them. Log entries can carry tables."""
+    yield Piece(form, data)
+    if data.startswith(b"PAR1") and data.endswith(b"PAR1"):
+        table = pyarrow.parquet.ParquetFile(io.BytesIO(data)).read(use_threads=False)
+        # Times cannot hold text, and converting them needs a database of time zones.
+        columns = [column.to_pylist() for column in table.columns if not pyarrow.types.is_temporal(column.type)]
+        yield from (Piece(PARQUET, cell) for cell in cells(columns))
+    for magic in re.finditer(re.escape(rocks.TABLE_MAGIC), data):
+        for codec, row in rocks.table_rows(data[: magic.end()]):
+            yield from pieces_of(row, codec)
+
+
+def files(directory: pathlib.Path) -> Iterator[tuple[str, bytes]]:
+    for path in sorted(directory.rglob("*")):
+        # A running server may delete a file after the listing.
+        with contextlib.suppress(FileNotFoundError):
+            if path.is_file():
+                yield path.relative_to(directory).as_posix(), path.read_bytes()
+
+
+def in_directory(directory: pathlib.Path) -> set[Piece]:
+    pieces = set()
+    for name, data in files(directory):
+        if re.search(r"/(\d+\.log|MANIFEST-\d+)$", name):
+            pieces.add(Piece(FILE, data))
+            pieces.update(piece for record in rocks.log_records(data) for piece in pieces_of(record, LOG_RECORD))
+        else:
+            pieces.update(pieces_of(data))
+    return pieces
+
+
+def in_repository(repository: pathlib.Path, key_file: pathlib.Path, folders: tuple[str, ...]) -> set[Piece]:
+    """The objects in some folders of a repository, decrypted as docs/internals/backup.md describes."""
+    secret, pieces = bytes.fromhex(key_file.read_text()), set()
+    for name, stored in files(repository):
+        # An upload in progress has a temporary name.
+        if not name.startswith(folders) or "#" in name:
+            continue
+        pieces.add(Piece(FILE, stored))
+        sealed = base64.b64decode(json.loads(stored.splitlines()[0])["sealed"]) if name.startswith("index/") else stored
+        key = HKDF(hashes.SHA256(), length=32, salt=sealed[:32], info=b"retrograph backup object").derive(secret)
+        content = zstandard.decompress(AESGCM(key).decrypt(bytes(12), sealed[32:], name.encode()))
+        assert len(content) < CHUNK_BYTES, f"{name} may be only a part of a file"
+        pieces.update(pieces_of(content))
+    return pieces
+
+
+def sealed_in(data: bytes) -> Iterator[Sealed]:
+    """All that looks like a sealed value or a sealed opening, at any offset. A false match does not decrypt."""
+    for match in IN_RECORD.finditer(data):
+        key_id, _ = rocks.varint(match[1], 0)
+        yield Sealed((key_id,), PROPERTY_TOKENS, data[match.end(2) : match.end(2) + match[2][0]])
+    for match in IN_INDEX_KEY.finditer(data):
+        yield Sealed((int.from_bytes(match[1]),), PROPERTY_TOKENS, match[2].replace(b"\0\xff", b"\0"))
+    for match in STATEMENT.finditer(data):
+        opening = data[match.end(1) + rocks.varint(match[1], 0)[0] :]
+        # In a row, the opening is the rest of the value. In a log entry, its length comes first.
+        if opening[:1] > b"\0":
+            length, at = rocks.varint(opening, 0)
+            opening = opening[at : at + length]
+        if opening[:1] == b"\0" and opening[1:2] > b"\0":
+            names_end = 2 + 16 * opening[1]
+            header_end = names_end + 2 + int.from_bytes(opening[names_end : names_end + 2])
+            leaves = tuple(int.from_bytes(opening[at : at + 16]) for at in range(2, names_end, 16))
+            yield Sealed(leaves, (match[2] + opening[:header_end],), opening[header_end:], match[2])
