@@ -12,8 +12,10 @@ use crate::lexer::{Token, TokenKind, tokenize};
 /// What is shown in place of a literal.
 const SHOWN: &str = "******";
 
-/// Procedures that take passwords, in lower case.
-const PROCEDURES: [&str; 4] = [
+/// Procedures that take passwords, or queries that may name a person who is to be erased, in lower case.
+const PROCEDURES: [&str; 6] = [
+    "erasure.request",
+    "hold.place",
     "user.create",
     "user.alter",
     "user.setpassword",
@@ -100,7 +102,7 @@ fn may_be_secret(text: &str) -> bool {
         let mut places = text.as_bytes().windows(word.len());
         places.any(|place| place[0] | 0x20 == word[0] && place.eq_ignore_ascii_case(word))
     };
-    has(b"user") || has(b"password")
+    has(b"user") || has(b"password") || has(b"erasure") || (has(b"hold") && has(b"place"))
 }
 
 struct Words<'t, 'w> {

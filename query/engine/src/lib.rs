@@ -38,7 +38,7 @@ pub use base::output::{Collected, Control, Output, RowSink, Views};
 pub use base::planner_statistics::{Alternative, Answers};
 pub use base::private::{PRIVATE_QUERY, Spend, SpendSlot};
 pub use base::restriction::{PastPolicy, Restriction, ViewRequest};
-pub use base::schema_items::schema_statements;
+pub use base::schema_items::{personal_statements, schema_statements};
 pub use base::summary::{Consistency, Counters, Notification, StepProfile, Summary, TrialsProfile};
 pub use base::{authorizer, csv, error, error_codes, host_info, output, summary, types};
 pub use bind::{Compiled, compile, compile_with};

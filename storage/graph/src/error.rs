@@ -249,6 +249,22 @@ pub enum GraphError {
         "{0} is not available to callers whom a policy restricts; ask a user who may see the whole graph"
     )]
     Restricted(&'static str),
+    /// Something cannot be done with a personal property; the text says what and why.
+    #[error("{0}")]
+    Personal(String),
+    /// Personal properties can be neither sealed nor opened.
+    #[error("personal properties cannot be read or written: {0}")]
+    Keyring(String),
+    /// A legal hold keeps history that was to be given up.
+    #[error("legal hold {id} (case {case}) keeps the history from version {from} on")]
+    Held {
+        /// The id of the hold.
+        id: Arc<str>,
+        /// Its case.
+        case: Arc<str>,
+        /// The oldest version that it keeps.
+        from: Version,
+    },
     /// A write would violate a constraint together with data that is hidden from the caller.
     #[error("the write conflicts with data that the policy of this graph hides from you")]
     HiddenConflict,

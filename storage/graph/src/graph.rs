@@ -30,6 +30,7 @@ use crate::log::leadership::Leader;
 use crate::log::marks::NotClosed;
 use crate::log::replica::Replica;
 use crate::log::replicate::Loopback;
+use crate::personal::SubjectKeys;
 use crate::proof::verify::Verified;
 use crate::read::{GraphRead, RawRead};
 use crate::schema::index_build::BuildWaker;
@@ -66,6 +67,8 @@ pub struct GraphOptions {
     /// Changes of tiers become leaves of the ledger, but move nothing. It is for replaying an archive, whose entries may name
     /// files that no longer exist.
     pub ignores_tier_changes: bool,
+    /// Seals and opens personal properties. Without it, whatever needs one of their values fails.
+    pub subject_keys: Option<Arc<dyn SubjectKeys>>,
 }
 
 /// By how much another member's clock may be ahead of this one's, in microseconds.
@@ -118,6 +121,7 @@ impl Default for GraphOptions {
             is_log_archived: Arc::default(),
             cold: None,
             ignores_tier_changes: false,
+            subject_keys: None,
         }
     }
 }
@@ -562,6 +566,7 @@ impl Graph {
             copy,
             GraphOptions {
                 cold: self.options.cold.clone(),
+                subject_keys: self.options.subject_keys.clone(),
                 ..GraphOptions::default()
             },
         )

@@ -15,6 +15,7 @@
 //! | `store` | the key-value store and the layout of every row |
 //! | `image` | the page cache above the store |
 //! | `schema` | names, indexes and constraints |
+//! | [`personal`] | personal properties, which are sealed before they enter the log |
 //! | `valid_time` | when in the world each state of an element holds |
 //! | `proof` | ledger leaves, receipts and the verification of stored data |
 
@@ -26,6 +27,7 @@ pub mod graph;
 pub mod ids;
 mod image;
 mod log;
+pub mod personal;
 mod prefetch;
 mod proof;
 pub mod read;
@@ -67,6 +69,7 @@ pub use schema::vector::VectorSettings;
 pub use schema::{catalog, index as rule, index_build as build, vector};
 pub use store::blocks::BLOCK_IDS;
 pub use store::encoding::record::{ElementState, set_property};
+pub use store::holds::Hold;
 pub use store::statistics::{Estimates, IndexEstimate};
 pub use store::{cold, encoding, kv, rows, statistics};
 pub use transaction::retry_queue::{Attempts, IsOver, Wants};

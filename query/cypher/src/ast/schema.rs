@@ -163,6 +163,8 @@ pub enum ConstraintRule {
     Exists,
     /// `IS :: type | type`: what is there has one of these types.
     Typed(Vec<PropertyType>),
+    /// `IS PERSONAL`: it is sealed under a key of its element, so that it can be erased.
+    Personal,
 }
 
 /// `CREATE CONSTRAINT [name] [IF NOT EXISTS] FOR target REQUIRE … IS rule [OPTIONS {…}]`.
@@ -232,6 +234,7 @@ pub enum ConstraintSort {
     Key,
     Exists,
     Typed,
+    Personal,
 }
 
 /// `EXECUTABLE [BY …]`.
@@ -284,6 +287,8 @@ pub enum ShowSubject {
     Policies,
     /// `BUDGETS`.
     Budgets,
+    /// `HOLDS`.
+    Holds,
     /// `CURRENT USER`.
     CurrentUser,
     /// `USERS`.

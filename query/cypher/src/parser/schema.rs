@@ -140,12 +140,18 @@ impl Parser<'_> {
         }
         let rule_at = self.span();
         let rule = self.constraint_rule(target.is_relationship)?;
-        let takes_one = matches!(rule, ConstraintRule::Exists | ConstraintRule::Typed(_));
+        let takes_one = matches!(
+            rule,
+            ConstraintRule::Exists | ConstraintRule::Typed(_) | ConstraintRule::Personal
+        );
         if takes_one && properties.len() > 1 {
             return Err(Diagnostic::error(
                 Detail::UnexpectedSyntax,
                 properties[1].span,
-                "a constraint on existence or type is on one property",
+                match rule {
+                    ConstraintRule::Personal => "`IS PERSONAL` is on one property",
+                    _ => "a constraint on existence or type is on one property",
+                },
             )
             .secondary(rule_at, "demanded here")
             .help("make one for each property"));
@@ -168,6 +174,9 @@ impl Parser<'_> {
         if self.eat_keyword(Keyword::Not) {
             self.expect_keyword(Keyword::Null)?;
             return Ok(ConstraintRule::Exists);
+        }
+        if self.eat_word("PERSONAL") {
+            return Ok(ConstraintRule::Personal);
         }
         let is_typed = self.eat_word("TYPED")
             || (self.is(TokenKind::Colon) && self.peek(1) == TokenKind::Colon && {
@@ -197,8 +206,8 @@ impl Parser<'_> {
             return Err(self.unexpected_word("`KEY` or `UNIQUE`", &["KEY", "UNIQUE"]));
         }
         Err(self.unexpected_word(
-            "`UNIQUE`, `KEY`, `NOT NULL` or `::`",
-            &["UNIQUE", "KEY", "NODE KEY", "TYPED"],
+            "`UNIQUE`, `KEY`, `NOT NULL`, `PERSONAL` or `::`",
+            &["UNIQUE", "KEY", "NODE KEY", "TYPED", "PERSONAL"],
         ))
     }
 

@@ -12,7 +12,7 @@ use crate::keyword::Keyword;
 use crate::lexer::TokenKind;
 
 /// What may follow SHOW, for suggestions.
-const SUBJECTS: [&str; 21] = [
+const SUBJECTS: [&str; 22] = [
     "INDEXES",
     "CONSTRAINTS",
     "FUNCTIONS",
@@ -25,6 +25,7 @@ const SUBJECTS: [&str; 21] = [
     "RECEIPTS",
     "POLICIES",
     "BUDGETS",
+    "HOLDS",
     "CURRENT USER",
     "USERS",
     "ROLES",
@@ -141,6 +142,9 @@ impl Parser<'_> {
         }
         if self.eat_any(&["BUDGETS", "BUDGET"]) {
             return Ok(ShowSubject::Budgets);
+        }
+        if self.eat_any(&["HOLDS", "HOLD"]) {
+            return Ok(ShowSubject::Holds);
         }
         if self.eat_any(&["SERVERS", "SERVER"]) {
             return Ok(ShowSubject::Servers);
@@ -302,6 +306,8 @@ impl Parser<'_> {
             sort = Some(ConstraintSort::Key);
         } else if self.eat_any(&["EXISTENCE", "EXIST", "EXISTS"]) {
             sort = Some(ConstraintSort::Exists);
+        } else if self.eat_word("PERSONAL") {
+            sort = Some(ConstraintSort::Personal);
         } else if self.eat_word("PROPERTY") {
             if self.eat_word("TYPE") {
                 sort = Some(ConstraintSort::Typed);

@@ -65,6 +65,7 @@ fn create_constraint(f: &mut Formatter<'_>, constraint: &CreateConstraint) -> fm
         }
         ConstraintRule::Key => f.write_str("NODE KEY")?,
         ConstraintRule::Exists => f.write_str("NOT NULL")?,
+        ConstraintRule::Personal => f.write_str("PERSONAL")?,
         ConstraintRule::Typed(types) => {
             f.write_str(":: ")?;
             separated(f, " | ", types, |f, property_type| property_type.fmt(f))?;
@@ -181,6 +182,7 @@ fn subject(f: &mut Formatter<'_>, subject: &ShowSubject) -> fmt::Result {
         ShowSubject::Receipts => f.write_str("SHOW RECEIPTS"),
         ShowSubject::Policies => f.write_str("SHOW POLICIES"),
         ShowSubject::Budgets => f.write_str("SHOW BUDGETS"),
+        ShowSubject::Holds => f.write_str("SHOW HOLDS"),
         ShowSubject::CurrentUser => f.write_str("SHOW CURRENT USER"),
         ShowSubject::Users => f.write_str("SHOW USERS"),
         ShowSubject::Roles {
@@ -208,6 +210,7 @@ fn constraints(f: &mut Formatter<'_>, filter: ConstraintFilter) -> fmt::Result {
         None => "",
         Some(ConstraintSort::Unique) => "UNIQUENESS ",
         Some(ConstraintSort::Key) => "KEY ",
+        Some(ConstraintSort::Personal) => "PERSONAL ",
         Some(ConstraintSort::Exists) => "EXISTENCE ",
         Some(ConstraintSort::Typed) => "PROPERTY TYPE ",
     })?;

@@ -92,6 +92,8 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
         | GraphError::FutureInstant { .. }
         | GraphError::BeforeGraph { .. }
         | GraphError::IndexedValueTooLong { .. }
+        | GraphError::Personal(_)
+        | GraphError::Held { .. }
         | GraphError::TooManyProperties { .. } => ErrorCode::ArgumentError,
         GraphError::TransactionTooLarge { .. } | GraphError::TooManyTerms { .. } => {
             ErrorCode::OutOfMemory
@@ -103,6 +105,7 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
         GraphError::SchemaAndData | GraphError::Denied(_) | GraphError::Restricted(_) => {
             ErrorCode::Forbidden
         }
+        GraphError::Keyring(_) => ErrorCode::ProcedureCallFailed,
         GraphError::Encode(_) => ErrorCode::TypeError,
         GraphError::NotLeading { .. } => ErrorCode::NotLeading,
         GraphError::Store(StoreError::Cold(ColdError::Unreachable { .. })) => {

@@ -153,6 +153,17 @@ pub fn schema_statements(read: &GraphRead) -> Vec<Arc<str>> {
     constraints.chain(indexes).collect()
 }
 
+/// Those of the [statements](schema_statements) that declare properties personal. They have to run before any data is loaded.
+#[must_use]
+pub fn personal_statements(read: &GraphRead) -> Vec<Arc<str>> {
+    let personal = constraint_items(read)
+        .into_iter()
+        .filter(|constraint| constraint.sort == ConstraintSort::Personal);
+    personal
+        .map(|constraint| constraint.statement().into())
+        .collect()
+}
+
 /// The constraints of a view, by name.
 pub(crate) fn constraint_items(read: &GraphRead) -> Vec<ConstraintItem> {
     let catalog = read.catalog();
@@ -166,6 +177,7 @@ pub(crate) fn constraint_items(read: &GraphRead) -> Vec<ConstraintItem> {
                     RuleKind::Unique => ConstraintSort::Unique,
                     RuleKind::Key => ConstraintSort::Key,
                     RuleKind::Exists => ConstraintSort::Exists,
+                    RuleKind::Personal => ConstraintSort::Personal,
                     RuleKind::Typed(_) => ConstraintSort::Typed,
                     RuleKind::Index(_) => return None,
                 },
@@ -349,6 +361,8 @@ impl ConstraintItem {
             (ConstraintSort::Key, true) => "RELATIONSHIP_KEY",
             (ConstraintSort::Exists, false) => "NODE_PROPERTY_EXISTENCE",
             (ConstraintSort::Exists, true) => "RELATIONSHIP_PROPERTY_EXISTENCE",
+            (ConstraintSort::Personal, false) => "NODE_PROPERTY_PERSONAL",
+            (ConstraintSort::Personal, true) => "RELATIONSHIP_PROPERTY_PERSONAL",
             (ConstraintSort::Typed, false) => "NODE_PROPERTY_TYPE",
             (ConstraintSort::Typed, true) => "RELATIONSHIP_PROPERTY_TYPE",
         }
@@ -364,7 +378,9 @@ impl ConstraintItem {
                 ]);
                 Value::Map(Arc::new(map))
             }
-            ConstraintSort::Exists | ConstraintSort::Typed => Value::Null,
+            ConstraintSort::Exists | ConstraintSort::Typed | ConstraintSort::Personal => {
+                Value::Null
+            }
         }
     }
 
@@ -379,6 +395,7 @@ impl ConstraintItem {
             ConstraintSort::Unique => "UNIQUE".to_owned(),
             ConstraintSort::Key => format!("{} KEY", self.entity()),
             ConstraintSort::Exists => "NOT NULL".to_owned(),
+            ConstraintSort::Personal => "PERSONAL".to_owned(),
             ConstraintSort::Typed => format!(":: {}", self.types.as_deref().unwrap_or_default()),
         };
         format!("CREATE CONSTRAINT {name} FOR {target} REQUIRE ({keys}) IS {rule}")

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use retrograph_admission::CancelToken;
 use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::personal::SubjectTrace;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, CommitInfo, Isolation, Transaction};
 
@@ -131,6 +132,8 @@ pub struct RunOptions {
     pub trace: Option<Arc<Trace>>,
     /// Where a private query records its spend; such a query is refused if absent.
     pub spend: Option<SpendSlot>,
+    /// Is told whose personal values the statement reads and writes.
+    pub subjects: Option<Arc<SubjectTrace>>,
 }
 
 impl RunOptions {

@@ -48,6 +48,7 @@ impl Question {
     pub fn of(prepared: &Prepared, read: &GraphRead, parameters: &[Value]) -> Option<Self> {
         let is_lasting = read.is_dated()
             && !read.is_restricted()
+            && !read.has_personal_properties()
             && prepared.follows_from_state
             && prepared.mode.is_none()
             && !prepared.slots.is_empty()

@@ -230,6 +230,7 @@ impl Run<'_> {
                     past: None,
                 };
                 inner.restrict(self.admit(inner.view(), &request)?.visibility);
+                inner.trace(self.options.subjects.clone());
                 self.restriction.lock().present = Some(inner.view());
                 let writes = (&*inner, &transaction.reservation);
                 let outcome = self.statement(writes, Some(statement), times, &mut deliver(sink))?;
@@ -254,6 +255,7 @@ impl Run<'_> {
 
     /// Turns the owner's view into the caller's, if the caller is [admitted](Self::admit).
     fn admitted(&self, read: GraphRead, now: i64) -> Result<GraphRead, QueryError> {
+        let read = read.traced(self.options.subjects.clone());
         let present = restriction::present(&read);
         let past = self.past_policy(&read, now)?;
         let earlier = past
@@ -330,7 +332,10 @@ impl Run<'_> {
         let Some(clause) = &self.prepared.plan.view else {
             return Ok(read);
         };
-        let mut clause = Cow::Borrowed(clause);
+        let (read, mut clause) = (
+            read.traced(self.options.subjects.clone()),
+            Cow::Borrowed(clause),
+        );
         if let Some(visible) = self.restricted_for_clauses(&read)? {
             self.in_clause(&visible, now, |context, _| {
                 for operand in clause.to_mut().expressions_mut() {
@@ -561,6 +566,7 @@ impl Run<'_> {
             isolation: options.isolation,
             commit: &options.commit,
             authorizer: options.authorizer.as_deref(),
+            subjects: options.subjects.as_ref(),
             retries_max: self.engine.settings.retries_max,
             last: None,
             count: 0,
@@ -690,6 +696,7 @@ impl Run<'_> {
             .admit(transaction.view(), &ViewRequest::WRITING)?
             .visibility;
         transaction.restrict(visibility.clone());
+        transaction.trace(options.subjects.clone());
         let reservation = self.limits.account.reservation();
         let mut held: Vec<Value> = Vec::new();
         let mut bytes = 0;
@@ -742,7 +749,9 @@ impl Run<'_> {
             ticket.leave();
         }
         if !held.is_empty() {
-            let read = graph.read_at(committed.version)?;
+            let read = graph
+                .read_at(committed.version)?
+                .traced(options.subjects.clone());
             outcome.views.reads[0] =
                 restriction::apply(read, visibility.as_deref(), committed.version)?;
             for row in held.chunks(width) {

@@ -67,6 +67,17 @@ impl ViewSchema {
                 distinct: vec![distinct; rule.keys.len()],
             };
         };
+        if rule.kind == RuleKind::Personal {
+            // Nothing is known of sealed values, which mostly identify their subjects.
+            let entries = match rule.targets[0] {
+                Target::Label(label) => self.nodes(Some(label)),
+                Target::Type(type_id) => self.relationships(Some(type_id)),
+            };
+            return IndexEstimate {
+                entries,
+                distinct: vec![entries],
+            };
+        }
         estimates.indexes.get(&rule.id).cloned().unwrap_or_default()
     }
 
@@ -148,6 +159,7 @@ impl Schema for ViewSchema {
                     },
                     keys: rule.keys.clone(),
                     is_unique: rule.kind.is_unique(),
+                    is_equality_only: rule.kind == RuleKind::Personal,
                     entries: estimate.entries,
                     distinct: estimate.distinct,
                 }

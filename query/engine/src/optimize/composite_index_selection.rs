@@ -174,7 +174,7 @@ impl<'a> Finder<'a> {
         }
         let used = equal.len() + usize::from(!matches!(next, Next::Any));
         let is_whole = rows.keys.iter().skip(used).all(|key| self.implies(*key));
-        if used == 0 || !is_whole {
+        if used == 0 || !is_whole || (rows.is_equality_only && equal.is_empty()) {
             return None;
         }
         let found = match equal.len() {

@@ -44,6 +44,8 @@ pub struct RowsInfo {
     pub keys: Vec<KeyId>,
     /// Whether no two elements have the same values of all properties.
     pub is_unique: bool,
+    /// Whether it finds equal values only, as the lookup of a personal property does.
+    pub is_equality_only: bool,
     /// How many rows there are.
     pub entries: u64,
     /// How many different values the first property has, the first two together, and so on.

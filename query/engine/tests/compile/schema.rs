@@ -145,6 +145,7 @@ impl Schema for Harbor {
         of_target
             .map(
                 |(place, (_, _, keys, sort, is_unique, entries, distinct))| RowsInfo {
+                    is_equality_only: false,
                     id: IndexId(100 + u32::try_from(place).unwrap_or_default()),
                     sort: *sort,
                     keys: keys.iter().filter_map(|key| self.key(key)).collect(),

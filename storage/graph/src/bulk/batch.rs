@@ -48,8 +48,9 @@ pub(super) struct Batch {
     pub labels: Vec<(LabelId, NodeId)>,
     /// Keys of the rows of rules to come.
     pub index: Vec<Key>,
-    /// The [facts](crate::schema::index::fulltext::text_fact) of the texts that the batch brings into full-text indexes.
-    pub texts: Vec<Key>,
+    /// The [facts](crate::schema::index::fulltext::text_fact) of the texts that the batch brings into full-text indexes, and
+    /// those of its personal values.
+    pub facts: Vec<Key>,
     /// Who in the batch has which values that are to be unique, as their rows begin.
     pub unique: UniqueValues,
     /// What it adds. Elements, labels and types are counted when it is closed.
@@ -70,7 +71,7 @@ impl Batch {
             periods: Periods::default(),
             labels: Vec::new(),
             index: Vec::new(),
-            texts: Vec::new(),
+            facts: Vec::new(),
             unique: UniqueValues::default(),
             counts: BTreeMap::new(),
             tokens: OwnTokens::default(),

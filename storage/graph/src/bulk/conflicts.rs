@@ -46,7 +46,7 @@ impl Batch {
     /// Whether its keys take much of the room for those of recent commits. Were they forgotten, a batch with an earlier view
     /// would be refused.
     pub(super) fn is_large(&self) -> bool {
-        let rows = self.index.iter().chain(&self.texts);
+        let rows = self.index.iter().chain(&self.facts);
         let row_bytes: usize = rows.map(|row| row.len()).sum();
         row_bytes + WriteKeys::size_of(self.index.len() + self.lazy_keys()) > RECENT_BYTES_MAX / 4
     }
@@ -59,7 +59,7 @@ impl Batch {
     /// The keys that the batch writes, as a transaction of the same elements would have them.
     pub(super) fn write_keys(&self) -> WriteKeys {
         let mut keys = KeyList::default();
-        let rows = self.index.iter().chain(&self.texts);
+        let rows = self.index.iter().chain(&self.facts);
         keys.extend(rows.map(|row| fact::index(row)));
         let tokens = self.tokens.all();
         keys.extend(tokens.map(|(kind, _, name)| fact::token(kind, &name)));

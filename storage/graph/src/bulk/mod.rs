@@ -34,6 +34,7 @@ mod ends;
 mod files;
 mod ingest;
 mod periods;
+mod personal;
 mod reserved_ids;
 mod room;
 mod root;
@@ -321,7 +322,14 @@ impl BulkLoader {
                 rows.push((rule, row));
             }
         }
-        self.batch.push_record(element, shape, properties)?;
+        match self.seal(element, &rules, properties)? {
+            None => self.batch.push_record(element, shape, properties)?,
+            Some(sealed) => {
+                self.batch
+                    .push_record(element, shape, &borrowed(&sealed.properties))?;
+                self.batch.facts.extend(sealed.rows);
+            }
+        }
         for (rule, row) in rows {
             for (statistic, by) in rule.counts_of_row(&row) {
                 *self.batch.counts.entry(statistic).or_default() += by;
@@ -334,7 +342,7 @@ impl BulkLoader {
         }
         let texts = rules.iter().filter(|rule| rule.kind.is_fulltext());
         self.batch
-            .texts
+            .facts
             .extend(texts.map(|rule| text_fact(rule.id, element)));
         Ok(())
     }

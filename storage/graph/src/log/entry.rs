@@ -15,6 +15,8 @@
 //! turn    := see the turns module                  a new incarnation or salt key
 //! format  := number                                the store format that a program has to know from here on
 //! tier    := see the cold module                   files of the cold tier
+//! hold    := id case version description…          a legal hold
+//! release := id                                    the end of a hold
 //! grants  := count (space(1) block owner)…
 //! ```
 //!
@@ -33,8 +35,9 @@ use crate::schema::index_build::BuildStep;
 use crate::store::cold::TierChange;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::varint::{Reader, put_i64, put_u64};
+use crate::store::holds::Hold;
 use crate::store::rows::meta::{Identity, put_owner, read_owner};
-use crate::store::rows::{put_bytes, read_bytes};
+use crate::store::rows::{put_bytes, read_bytes, read_text};
 
 /// The newest format of entries this program reads and the one it writes.
 pub const FORMAT: u8 = 2;
@@ -50,7 +53,8 @@ pub const FORMAT: u8 = 2;
 /// 6: turns.
 /// 7: entries that require a store format.
 /// 8: changes of tiers.
-pub const LEVEL: u32 = 8;
+/// 9: legal holds, and constraints that declare properties personal.
+pub const LEVEL: u32 = 9;
 
 /// The level of [turns](super::incarnation).
 pub const TURN_LEVEL: u32 = 6;
@@ -77,6 +81,8 @@ const TIMED_INGEST: u8 = 10;
 pub(crate) const TURN: u8 = 11;
 const REQUIRED_FORMAT: u8 = 12;
 const TIER: u8 = 13;
+const HOLD: u8 = 14;
+const RELEASE: u8 = 15;
 
 /// Which entry of which leadership one is, and by that which one it follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -167,6 +173,10 @@ pub enum Entry<'a> {
     RequiredFormat(u32),
     /// Rows become cold, or cold files are replaced.
     Tier(TierChange),
+    /// A legal hold begins.
+    Hold(Hold),
+    /// The hold of this id ends.
+    Release(&'a str),
 }
 
 /// What was stated of an answer.
@@ -198,6 +208,8 @@ impl<'a> Entry<'a> {
             Self::Turn(_) => TURN,
             Self::RequiredFormat(_) => REQUIRED_FORMAT,
             Self::Tier(_) => TIER,
+            Self::Hold(_) => HOLD,
+            Self::Release(_) => RELEASE,
         }
     }
 
@@ -254,6 +266,8 @@ impl<'a> Entry<'a> {
             Self::Lead => {}
             Self::Turn(turn) => turn.encode(&mut out),
             Self::Tier(change) => change.encode(&mut out),
+            Self::Hold(hold) => hold.encode(&mut out),
+            Self::Release(id) => put_bytes(id.as_bytes(), &mut out),
             Self::RequiredFormat(format) => put_u64(u64::from(*format), &mut out),
             Self::Horizon(version) => put_u64(version.0, &mut out),
             Self::Statements(statements) => {
@@ -325,6 +339,8 @@ impl<'a> Entry<'a> {
             LEAD => Self::Lead,
             TURN => Self::Turn(Turn::decode(&mut reader)?),
             TIER => Self::Tier(TierChange::decode(&mut reader)?),
+            HOLD => Self::Hold(Hold::decode(&mut reader)?),
+            RELEASE => Self::Release(read_text(&mut reader, "id of a hold")?),
             REQUIRED_FORMAT => Self::RequiredFormat(reader.varint_u32("store format")?),
             HORIZON => Self::Horizon(Version(reader.varint("horizon")?)),
             STATEMENTS => {

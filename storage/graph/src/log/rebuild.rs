@@ -39,7 +39,13 @@ impl Graph {
         let identity = copy.identity();
         let identity = identity.ok_or_else(|| GraphError::corrupt("identity", "it is missing"))?;
         let mut building = Building {
-            graph: Self::open(store, GraphOptions::default())?,
+            graph: Self::open(
+                store,
+                GraphOptions {
+                    subject_keys: self.options.subject_keys.clone(),
+                    ..GraphOptions::default()
+                },
+            )?,
 
             granted: HashSet::new(),
         };

@@ -24,12 +24,14 @@ use crate::error::GraphError;
 use crate::graph::{Applied, CommitRecord, GraphOptions};
 use crate::ids::{IndexId, LabelId, SystemTime, Version};
 use crate::image::{Everything, Images, ValuesOf};
+use crate::personal::lookup::Lookups;
 use crate::read::Summaries;
 use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::store::blocks::Blocks;
 use crate::store::cold::Cold;
 use crate::store::encoding::DecodeError;
 use crate::store::history::History;
+use crate::store::holds::Holds;
 use crate::store::kv::{Family, OrderedStore, WriteBatch};
 use crate::store::migration::migrate;
 use crate::store::retention::read_horizon;
@@ -64,6 +66,8 @@ pub(crate) struct Replica {
     pub writing: Arc<AtomicU64>,
     /// The oldest version that can be read.
     pub horizon: AtomicU64,
+    pub holds: ArcSwap<Holds>,
+    pub lookups: Lookups,
     /// The format of the store; 0 before its first entry.
     format: AtomicU32,
     pub moments: Moments,
@@ -117,6 +121,8 @@ impl Replica {
             images,
             writing,
             horizon: AtomicU64::new(read_horizon(store.as_ref())?.0),
+            holds: ArcSwap::from_pointee(Holds::load(store.as_ref())?),
+            lookups: Lookups::default(),
             format: AtomicU32::new(format),
             unindexed: Mutex::default(),
             moments: Moments::default(),

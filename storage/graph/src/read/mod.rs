@@ -48,7 +48,7 @@ use crate::ids::{
 };
 use crate::image::Images;
 use crate::log::replica::Replica;
-use crate::schema::catalog::ReadCatalog;
+use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::ElementState;
@@ -80,6 +80,8 @@ pub(crate) struct RawRead {
     moment: Option<Moment>,
     /// Whether it was asked for by its version, and so must answer the same for ever.
     is_dated: bool,
+    /// Whether values may be [sealed](crate::personal).
+    pub(crate) has_personal: bool,
 }
 
 impl RawRead {
@@ -91,6 +93,7 @@ impl RawRead {
     ) -> Self {
         let moment = Moment::now(&replica, own.as_ref(), &*graph.options.clock);
         Self {
+            has_personal: replica.catalog.load().has_personal(),
             graph,
             replica,
             version,
@@ -193,6 +196,11 @@ impl RawRead {
             own: self.own.clone(),
             ..self.replica.catalog_at(Version::MAX)
         }
+    }
+
+    /// Hands all names and rules there ever were to `read`.
+    pub(crate) fn with_catalog<T>(&self, read: impl FnOnce(&Catalog) -> T) -> T {
+        read(&self.replica.catalog.load())
     }
 
     /// Hands the definition of an index or constraint to `read`, also that of a dropped one.

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use smallvec::SmallVec;
 
-use super::index::{RuleDefinition, Target};
+use super::index::{RuleDefinition, RuleKind, Target};
 use crate::error::GraphError;
 use crate::ids::{IndexId, KeyId, LabelId, TypeId, Version};
 use crate::read::Among;
@@ -44,6 +44,8 @@ pub(crate) struct Catalog {
     rules: BTreeMap<IndexId, Arc<RuleDefinition>>,
     /// Those that commits check and whose rows they keep now, by target.
     rules_by_target: HashMap<Target, Vec<Arc<RuleDefinition>>, RandomState>,
+    /// The constraints that declare or once declared a property personal.
+    personal: BTreeMap<IndexId, Arc<RuleDefinition>>,
     /// Counts changes.
     pub epoch: u64,
 }
@@ -113,7 +115,20 @@ impl Catalog {
                 of_target.push(Arc::clone(&definition));
             }
         }
+        if definition.kind == RuleKind::Personal {
+            self.personal.insert(definition.id, Arc::clone(&definition));
+        }
         self.rules.insert(definition.id, definition);
+    }
+
+    /// Whether any property was ever declared personal, so that values may be sealed.
+    pub fn has_personal(&self) -> bool {
+        !self.personal.is_empty()
+    }
+
+    /// The constraints that declare properties personal, also those that were dropped.
+    pub fn personal_rules(&self) -> impl Iterator<Item = &Arc<RuleDefinition>> {
+        self.personal.values()
     }
 
     /// A rule, also one that was dropped.
@@ -366,14 +381,16 @@ impl ReadCatalog {
             .collect()
     }
 
-    /// The rules about a label or type whose rows can be *used* at the view's version.
+    /// The rules about a label or type whose rows can be *used* at the view's version, and those that declare a property
+    /// personal, which can be searched by equality at any version.
     #[must_use]
     pub fn usable_rules(&self, target: Target) -> Vec<Arc<RuleDefinition>> {
         self.catalog
             .rules_about(target)
             .iter()
             .filter(|rule| {
-                rule.kind.has_rows() && rule.covers_from <= self.rows && self.shows(rule)
+                let has_rows = rule.kind.has_rows() && rule.covers_from <= self.rows;
+                (has_rows || rule.kind == RuleKind::Personal) && self.shows(rule)
             })
             .cloned()
             .collect()

@@ -4,6 +4,7 @@ pub(crate) mod blocks;
 pub mod cold;
 pub mod encoding;
 pub(crate) mod history;
+pub(crate) mod holds;
 pub(crate) mod key_list;
 pub mod kv;
 pub(crate) mod migration;

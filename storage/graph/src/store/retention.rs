@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 
 use super::blocks::Removed;
 use super::history::{self, History};
+use super::holds::Hold;
 use super::kv::{Family, OrderedStore, RowCursor, WriteBatch};
 use super::rows::closed::{segment_offset, trailing_version, version_in};
 use super::rows::entry::deletions_prefix;
@@ -45,14 +46,23 @@ impl Graph {
     /// Gives up the versions before one, for good. Where older ones are given up already nothing happens.
     ///
     /// # Errors
-    /// This member does not lead the graph, there is no such version, or the log cannot be written.
+    /// A [hold](super::holds) keeps an older version, this member does not lead the graph, there is no such version, or the log
+    /// cannot be written.
     pub fn retain_from(&self, version: Version) -> Result<(), CommitError> {
         let replica = self.replica();
         replica.check_readable(version)?;
         if version <= replica.horizon() {
             return Ok(());
         }
-        self.leader()?.put_alone(self, &Entry::Horizon(version), 0)
+        let check_holds = || match self.hold_before(version) {
+            Some(Hold { id, case, from, .. }) => Err(GraphError::Held { id, case, from }),
+            None => Ok(()),
+        };
+        check_holds()?;
+        self.leader()?
+            .put_alone(self, &Entry::Horizon(version), 0)?;
+        // A hold may have come in between.
+        Ok(check_holds()?)
     }
 
     /// The last version at or before an instant that has been reached; none before the first commit.

@@ -153,6 +153,9 @@ impl Transaction {
             }
             (ElementState::Node { .. }, None) => {}
         }
+        let mut state = like.with(properties);
+        self.seal_anew(element, [&mut state])?;
+        let properties = std::mem::take(state.properties_mut());
         let (mut draft, began, held) = (
             latest.draft()?,
             self.state.began(),

@@ -146,11 +146,13 @@ impl Transaction {
         let catalog = self.state.replica.catalog.load();
         let mut overlay = self.state.overlay.write();
         overlay.reserve(ids.len());
-        for (id, state) in ids.iter().zip(states) {
+        for (id, mut state) in ids.iter().zip(states) {
             if overlay.bytes > TRANSACTION_BYTES_MAX {
                 return Err(too_large());
             }
-            let (element, mut state) = ((*id).into(), self.created(state, writing.valid));
+            let element = (*id).into();
+            self.seal_new(element, &mut state)?;
+            let mut state = self.created(state, writing.valid);
             set_provenance(&mut state, writing.provenance.as_deref());
             self.put_by(
                 &catalog,

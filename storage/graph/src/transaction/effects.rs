@@ -225,6 +225,13 @@ impl Transaction {
                 return Err(too_large());
             }
         }
+        keys.extend(
+            self.state
+                .sealed
+                .lock()
+                .iter()
+                .map(|(token, _)| fact::index(&token.row())),
+        );
         let schema = self.state.schema.lock();
         let mut first = Vec::new();
         for change in schema.iter() {

@@ -57,13 +57,9 @@ fn ask(go_on: GoOn<'_>, bytes: usize) -> Result<()> {
 type Visit<'a> = &'a mut dyn FnMut(ElementId, &RecordRef<'_>, GoOn<'_>) -> Result<ControlFlow<()>>;
 
 impl Transaction {
-    /// Checks the elements there are against a rule to be.
-    pub(super) fn check_existing_elements(
-        &self,
-        rule: &RuleDefinition,
-        go_on: GoOn<'_>,
-    ) -> Result<()> {
-        for target in &rule.targets {
+    /// Has the commit fail if another changes the elements of some labels or types.
+    pub(super) fn require_elements(&self, targets: &[Target]) {
+        for target in targets {
             match target {
                 Target::Label(label) => {
                     self.require(fact::label(*label));
@@ -75,6 +71,15 @@ impl Transaction {
                 }
             }
         }
+    }
+
+    /// Checks the elements there are against a rule to be.
+    pub(super) fn check_existing_elements(
+        &self,
+        rule: &RuleDefinition,
+        go_on: GoOn<'_>,
+    ) -> Result<()> {
+        self.require_elements(&rule.targets);
         if self.has_stated_times() {
             return self.check_existing_at_times(rule, go_on);
         }
@@ -179,7 +184,12 @@ impl Transaction {
     }
 
     /// Visits the elements of the view with a label or of a type.
-    fn visit_elements(&self, targets: &[Target], go_on: GoOn<'_>, visit: Visit<'_>) -> Result<()> {
+    pub(super) fn visit_elements(
+        &self,
+        targets: &[Target],
+        go_on: GoOn<'_>,
+        visit: Visit<'_>,
+    ) -> Result<()> {
         let stored = self.state.replica.stored(self.state.view);
         let mut types = Vec::new();
         for target in targets {

@@ -180,9 +180,13 @@ impl Transaction {
     /// The view with all own writes. Bind it with [`GraphRead::below`] to see only earlier ones.
     #[must_use]
     pub fn read(&self) -> GraphRead {
-        match &*self.state.guard.load() {
+        let read = match &*self.state.guard.load() {
             None => GraphRead::new(self.raw_read()),
             Some(guard) => GraphRead::of_transaction(self.raw_read(), &guard.visibility),
+        };
+        match self.state.has_personal {
+            true => read.traced(self.state.trace.load_full()),
+            false => read,
         }
     }
 

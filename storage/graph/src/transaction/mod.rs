@@ -5,6 +5,7 @@
 //! to hold under either isolation. At the end its writes become effects, which the sequencer
 //! certifies.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -22,6 +23,8 @@ use crate::log::entry::TRANSACTION_BYTES_MAX;
 use crate::log::leadership::Leader;
 use crate::log::provenance::set_provenance;
 use crate::log::replica::Replica;
+use crate::personal::SubjectTrace;
+use crate::personal::lookup::Token;
 use crate::read::{RawRead, place};
 use crate::schema::catalog::Catalog;
 use crate::schema::index::RuleDefinition;
@@ -44,6 +47,7 @@ mod holders;
 pub(crate) mod new_tokens;
 mod notes;
 pub(crate) mod overlay;
+pub(crate) mod personal;
 pub(crate) mod retry_queue;
 pub(crate) mod rules;
 mod texts;
@@ -136,6 +140,12 @@ pub(crate) struct TransactionState {
     spares_past: AtomicBool,
     /// See [`Transaction::restrict`].
     guard: ArcSwapOption<Guard>,
+    /// Whether values may have to be sealed. A declaration after its start has its commit fail, as any change of the schema does.
+    has_personal: bool,
+    /// The personal values that it has written, with the ids of their elements.
+    sealed: Mutex<BTreeSet<(Token, u64)>>,
+    /// See [`Transaction::trace`].
+    trace: ArcSwapOption<SubjectTrace>,
 }
 
 impl TransactionState {
@@ -147,6 +157,9 @@ impl TransactionState {
         isolation: Isolation,
     ) -> Arc<Self> {
         Arc::new(Self {
+            has_personal: replica.catalog.load().has_personal(),
+            sealed: Mutex::default(),
+            trace: ArcSwapOption::empty(),
             graph,
             replica,
             view,
@@ -193,6 +206,15 @@ impl TransactionState {
 enum SchemaChange {
     Create(RuleDefinition),
     Drop(Arc<RuleDefinition>),
+}
+
+impl SchemaChange {
+    const fn created(&self) -> Option<&RuleDefinition> {
+        match self {
+            Self::Create(rule) => Some(rule),
+            Self::Drop(_) => None,
+        }
+    }
 }
 
 impl Drop for TransactionState {
@@ -448,11 +470,12 @@ impl Transaction {
         &self,
         sequence: Sequence,
         element: ElementId,
-        state: ElementState,
+        mut state: ElementState,
     ) -> Result<()> {
         self.refuse_if_restricted("an undo")?;
         self.check_room()?;
         self.leader()?;
+        self.seal_anew(element, [&mut state])?;
         if let ElementState::Relationship { start, end, .. } = &state {
             self.check_ends([*start, *end].into_iter(), self.has_stated_times())?;
         }

@@ -46,7 +46,8 @@ pub(crate) fn check_alone(
         return Ok(());
     }
     for key in &rule.keys {
-        let value = property(*key);
+        let value =
+            property(*key).filter(|value| !matches!(value, Value::Sealed(it) if it.is_tombstone()));
         match (&value, rule.kind) {
             (None, kind) if kind.is_required() => {
                 return Err(GraphError::PropertyMissing {
@@ -87,7 +88,7 @@ fn target_name(rule: &RuleDefinition, names: &ReadCatalog) -> Arc<str> {
     }
 }
 
-fn property_name(rule: &RuleDefinition, names: &ReadCatalog, key: KeyId) -> Box<str> {
+pub(super) fn property_name(rule: &RuleDefinition, names: &ReadCatalog, key: KeyId) -> Box<str> {
     let key = names.key_name(key).unwrap_or_default();
     format!("{}.{key}", target_name(rule, names)).into()
 }
@@ -204,6 +205,9 @@ impl Transaction {
         let catalog = self.state.replica.catalog.load();
         if catalog.has_no_rule() {
             return Ok(());
+        }
+        if self.state.has_personal {
+            self.check_sealed(&catalog, element, state)?;
         }
         let names = || self.raw_read().catalog();
         let shows_changes = is_written_once && !before.is_some_and(ElementState::has_timeline);
@@ -369,10 +373,7 @@ impl Transaction {
             .all_rules()
             .filter(|other| other.dropped.is_none() && !is_dropped(other.id))
             .map(|other| &**other)
-            .chain(schema.iter().filter_map(|change| match change {
-                SchemaChange::Create(other) => Some(other),
-                SchemaChange::Drop(_) => None,
-            }))
+            .chain(schema.iter().filter_map(SchemaChange::created))
             .find(|other| other.clashes_with(&rule));
         if let Some(existing) = existing {
             let name = Arc::clone(&existing.name);
@@ -384,7 +385,8 @@ impl Transaction {
             );
         }
         drop(catalog);
-        if kind.is_constraint() {
+        self.check_personal_rule(&rule, &schema, go_on)?;
+        if kind.is_constraint() && kind != RuleKind::Personal {
             self.check_existing_elements(&rule, go_on)?;
         }
         let id = rule.id;

@@ -7,26 +7,29 @@ use super::{Changed, Result, Transaction, Writing, check_storable};
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId};
 use crate::store::encoding::record::{ElementState, normalize_properties, set_property};
-use crate::valid_time::timeline::shown;
+use crate::valid_time::timeline::{Period, shown};
 use crate::value::Value;
 
 impl Transaction {
-    /// Runs a write whose `change` a restricted caller has to be allowed to make.
+    /// Runs a write whose `change` a restricted caller has to be allowed to make, and seals its personal values.
     fn checked_change(
+        &self,
+        element: ElementId,
         guarded: Option<&Guarded>,
         change: impl Fn(&mut ElementState) -> bool,
         write: impl FnOnce(&dyn Fn(&mut ElementState) -> bool) -> Result<()>,
     ) -> Result<()> {
         let Some(guarded) = guarded else {
-            return write(&change);
+            return self.sealing(element, &change, write);
         };
         let refusal = OnceCell::new();
-        write(&|state| {
+        let allowed = |state: &mut ElementState| {
             guarded.change(state, &change).unwrap_or_else(|error| {
                 refusal.get_or_init(|| error);
                 false
             })
-        })?;
+        };
+        self.sealing(element, &allowed, write)?;
         refusal.into_inner().map_or(Ok(()), Err)
     }
 
@@ -77,14 +80,26 @@ impl Transaction {
         };
         self.check_writing(&writing)?;
         let element = node.into();
-        Self::checked_change(
+        self.checked_change(
+            element,
             self.guarded(element)?.as_ref(),
             of_node,
             |change| match self.has_stated_times() {
                 true => self.change_always(&writing, element, change),
-                false => self.change(writing, element, Changed::CONTENT, change),
+                false => self.change(writing.clone(), element, Changed::CONTENT, change),
             },
-        )
+        )?;
+        if !(self.state.has_personal && self.has_timeline(element)?) {
+            return Ok(());
+        }
+        // The states of all valid times were said again, and a new label may make their properties personal.
+        let always = Writing {
+            valid: Some(Period::ALWAYS),
+            ..writing
+        };
+        self.sealing(element, &|_| false, |seal| {
+            self.change(always, element, Changed::CONTENT, seal)
+        })
     }
 
     /// Sets a property; null removes it.
@@ -125,7 +140,7 @@ impl Transaction {
             }
             is_changed
         };
-        Self::checked_change(guarded.as_ref(), set, |change| {
+        self.checked_change(element, guarded.as_ref(), set, |change| {
             self.change(writing, element, Changed::keys(keys), change)
         })
     }
@@ -157,7 +172,7 @@ impl Transaction {
             }
             true
         };
-        Self::checked_change(guarded.as_ref(), replace, |change| {
+        self.checked_change(element, guarded.as_ref(), replace, |change| {
             self.change(writing, element, Changed::CONTENT, change)
         })
     }

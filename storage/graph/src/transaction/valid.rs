@@ -223,11 +223,14 @@ impl Transaction {
             ahead: Steps::always(None),
             known: Steps::always(Some(None)),
         };
-        for Holding {
-            period, properties, ..
-        } in holdings
-        {
-            let held: Held = Some(Arc::new(properties.clone()));
+        let mut states = Vec::from_iter(
+            holdings
+                .iter()
+                .map(|it| latest.state().with(it.properties.clone())),
+        );
+        self.seal_anew(element, &mut states)?;
+        for (Holding { period, .. }, mut state) in holdings.iter().zip(states) {
+            let held: Held = Some(Arc::new(std::mem::take(state.properties_mut())));
             timeline.ahead.change(*period, |_| held.clone());
             timeline.known.change(*period, |_| Some(held.clone()));
         }

@@ -1,6 +1,7 @@
 //! The versions of single elements, built on the filtered primitives.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use super::Result;
 use super::door::{GraphRead, History, Keys, VisibleHistory};
@@ -156,12 +157,15 @@ impl GraphRead {
     pub fn pass_lives<E: From<GraphError>>(
         &self,
         first: ElementId,
-        visit: impl FnMut(ElementId, Life<ElementState>) -> Result<(), E>,
+        mut visit: impl FnMut(ElementId, Life<ElementState>) -> Result<(), E>,
     ) -> Result<(), E> {
         let raw = self
             .unrestricted()
             .ok_or(GraphError::Restricted("an export with history"))?;
-        raw.pass_stored_lives(first, visit)
+        raw.pass_stored_lives(first, |element, mut life| {
+            self.open_state(&mut life.state)?;
+            visit(element, life)
+        })
     }
 
     /// What the view's commit says of an element that it touched.
@@ -172,7 +176,15 @@ impl GraphRead {
         let raw = self
             .unrestricted()
             .ok_or(GraphError::Restricted("an export with history"))?;
-        raw.said_by_commit(element)
+        let mut said = raw.said_by_commit(element)?;
+        for state in said
+            .iter_mut()
+            .filter_map(|(_, state)| state.as_mut())
+            .filter(|_| self.has_personal_properties())
+        {
+            self.open_state(Arc::make_mut(state))?;
+        }
+        Ok(said)
     }
 
     /// How many elements with stated valid times hold before an instant.

@@ -364,13 +364,15 @@ impl GraphRead {
 
     /// Raw access, if the policy hides none of some elements, and no property that some conditions read.
     fn unfiltered_for(&self, among: Among<'_>, conditions: &[Filter]) -> Option<&RawRead> {
-        self.unrestricted().or_else(|| {
-            let mut keys = Vec::new();
-            conditions
-                .iter()
-                .for_each(|filter| filter.add_keys(&mut keys));
-            self.unfiltered(among, Keys::These(&keys))
-        })
+        self.unrestricted()
+            .filter(|_| !self.has_personal_properties())
+            .or_else(|| {
+                let mut keys = Vec::new();
+                conditions
+                    .iter()
+                    .for_each(|filter| filter.add_keys(&mut keys));
+                self.unfiltered(among, Keys::These(&keys))
+            })
     }
 
     /// The nodes of a label, or all, that meet some conditions, in the next block that may have any. `None` unless pages tell.
@@ -457,10 +459,13 @@ impl GraphRead {
     }
 
     /// The same view, which notes what is read through it and is slower for that. `None` unless the view was asked for by
-    /// its version, in a graph without stated valid times.
+    /// its version, in a graph without stated valid times and personal properties.
     #[must_use]
     pub fn noting(&self) -> Option<Self> {
-        self.unrestricted()?.noting().map(Self::new)
+        self.unrestricted()
+            .filter(|_| !self.has_personal_properties())?
+            .noting()
+            .map(Self::new)
     }
 
     /// What was read through a [noting](Self::noting) view.

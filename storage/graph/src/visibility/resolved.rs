@@ -40,6 +40,17 @@ impl Attributes for ElementState {
     }
 }
 
+/// Applies a test. It refuses a sealed value, whose erasure would change who sees the element.
+pub(crate) fn passes(test: &Test, value: &Value) -> Result<bool, GraphError> {
+    match value {
+        Value::Sealed(sealed) if sealed.is_tombstone() => Ok(test.passes(&Value::Null)),
+        Value::Sealed(_) => Err(GraphError::Personal(
+            "a policy that applies to you has a condition on a personal property; its author has to use another property".to_owned(),
+        )),
+        value => Ok(test.passes(value)),
+    }
+}
+
 /// A [`Predicate`] about the elements of one space.
 #[derive(Debug)]
 pub(crate) enum Resolved {
@@ -147,7 +158,7 @@ impl Resolved {
             Self::UnknownName | Self::UnknownType => false,
             Self::Label(label) => state.has_label(*label),
             Self::Type(type_id) => state.type_id() == Some(*type_id),
-            Self::Property(key, test) => test.passes(&state.value(*key)?),
+            Self::Property(key, test) => passes(test, &state.value(*key)?)?,
             Self::Not(inner) => !inner.holds(state)?,
             Self::Earlier(inner) => state.meets_earlier(inner)?,
             Self::Joined { is_any, parts } => {

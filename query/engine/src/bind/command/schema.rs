@@ -287,6 +287,7 @@ fn create_constraint(binder: &mut Binder<'_>, create: &CreateConstraint) -> Boun
             ConstraintRule::Unique => RuleKind::Unique,
             ConstraintRule::Key => RuleKind::Key,
             ConstraintRule::Exists => RuleKind::Exists,
+            ConstraintRule::Personal => RuleKind::Personal,
             ConstraintRule::Typed(types) => RuleKind::Typed(property_types(types)),
         },
         if_not_exists: create.if_not_exists,

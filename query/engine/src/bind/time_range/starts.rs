@@ -111,7 +111,7 @@ impl Order<'_, '_, '_> {
             Some((value.clone(), is_list))
         };
         let (value, is_list) = match index.keys[..] {
-            _ if index.sort != IndexSort::Range => return None,
+            _ if index.sort != IndexSort::Range || index.is_equality_only => return None,
             [key] => value(key, false).or_else(|| value(key, true))?,
             _ => {
                 let values = index.keys.iter().map(|key| Some(value(*key, false)?.0));

@@ -21,6 +21,7 @@ use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::{
     ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version,
 };
+use retrograph_graph::personal::SubjectTrace;
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::{Value, ViewNumber};
 use retrograph_graph::{CommitInfo, Committed, Graph, GraphRead, Isolation, Sequence, Transaction};
@@ -196,6 +197,8 @@ pub(crate) struct Commits<'a> {
     pub(crate) commit: &'a CommitInfo,
     /// Decides whether the caller may still write.
     pub(crate) authorizer: Option<&'a dyn Authorizer>,
+    /// Is told whose personal values they read and write.
+    pub(crate) subjects: Option<&'a Arc<SubjectTrace>>,
     /// How often a transaction that met a write conflict is run again.
     pub(crate) retries_max: u32,
     /// The last commit.
@@ -207,7 +210,10 @@ pub(crate) struct Commits<'a> {
 impl Commits<'_> {
     /// The caller's view of the version that one of the commits made.
     pub(crate) fn view_of(&self, committed: Committed) -> Result<GraphRead, QueryError> {
-        let read = self.graph.read_at(committed.version)?;
+        let read = self
+            .graph
+            .read_at(committed.version)?
+            .traced(self.subjects.cloned());
         let visibility = Restriction::of(self.authorizer, &ViewRequest::READING)?.visibility;
         restriction::apply(read, visibility.as_deref(), committed.version)
     }

@@ -136,6 +136,15 @@ pub(super) fn budgets(procedures: &Procedures) -> Option<Listing> {
     })
 }
 
+/// `SHOW HOLDS`.
+pub(super) fn holds(procedures: &Procedures) -> Option<Listing> {
+    Some(Listing {
+        procedure: Arc::clone(procedures.get("hold.list")?),
+        shown: usize::MAX,
+        hidden: &["elementIds", "fromVersion", "toVersion"],
+    })
+}
+
 /// `SHOW [POPULATED] ROLES [WITH USERS]`.
 pub(super) fn roles(
     procedures: &Procedures,

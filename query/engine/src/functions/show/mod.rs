@@ -73,6 +73,7 @@ pub(crate) fn listing(subject: &ShowSubject, procedures: &Procedures) -> Option<
         ShowSubject::Receipts => administration::receipts(procedures)?,
         ShowSubject::Policies => administration::policies(procedures)?,
         ShowSubject::Budgets => administration::budgets(procedures)?,
+        ShowSubject::Holds => administration::holds(procedures)?,
         ShowSubject::CurrentUser => {
             administration::current_user(procedures).unwrap_or_else(server::current_user)
         }

@@ -125,6 +125,7 @@ pub(super) fn schema_change(change: &SchemaChange, texts: &Texts<'_>) -> String 
                 RuleKind::Unique => "UNIQUE".to_owned(),
                 RuleKind::Key => "KEY".to_owned(),
                 RuleKind::Exists => "NOT NULL".to_owned(),
+                RuleKind::Personal => "PERSONAL".to_owned(),
                 RuleKind::Typed(types) => format!(":: {types}"),
                 RuleKind::Index(sort) => {
                     return format!(

@@ -44,13 +44,14 @@ use crate::store::cold::{TierChange, Tiers};
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::record::RecordRef;
 use crate::store::encoding::varint::{Reader, put_u64};
+use crate::store::holds::{Hold, Holds};
 use crate::store::kv::{Family, OrderedStore, StoreError, WriteBatch};
 use crate::store::retention::read_horizon;
 use crate::store::rows::entry::{LeafRow, leaf_key, log_index_key, statement_key};
 use crate::store::rows::meta::{
-    APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, HORIZON_FORMAT, HORIZON_KEY, IDENTITY_KEY, Identity,
-    NEWEST_FORMAT, STORE_FORMAT, Statistic, TIER_FORMAT, TURN_FORMAT, block_key,
-    blocks_given_value, integer_value, part_key, part_prefix, put_owner, read_integer,
+    APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, CUSTODY_FORMAT, HORIZON_FORMAT, HORIZON_KEY,
+    IDENTITY_KEY, Identity, NEWEST_FORMAT, STORE_FORMAT, Statistic, TIER_FORMAT, TURN_FORMAT,
+    block_key, blocks_given_value, integer_value, part_key, part_prefix, put_owner, read_integer,
     statistic_prefix, turn_key,
 };
 use crate::store::rows::{prefix_end, put_bytes};
@@ -302,6 +303,7 @@ impl Replica {
         self.horizon
             .store(read_horizon(store)?.0, Ordering::Release);
         self.cold.publish(Tiers::load(store)?);
+        self.holds.store(Arc::new(Holds::load(store)?));
         self.identity.store(loaded.identity.clone());
         self.turns.store(Arc::new(incarnation::load(store)?));
         *machine = loaded;
@@ -438,7 +440,7 @@ impl Replica {
                 machine.drop_parts(&mut batch);
                 machine.append_entry(payload, &mut batch);
                 machine.put_position(kind, &mut batch);
-                let horizon = version.max(self.horizon());
+                let horizon = self.holds.load().limit(version).max(self.horizon());
                 batch.put(Family::Meta, &HORIZON_KEY, &integer_value(horizon.0));
                 self.raise_format(HORIZON_FORMAT, &mut batch);
                 let mut tiers = Tiers::clone(&self.cold.tiers());
@@ -451,6 +453,24 @@ impl Replica {
             Entry::Tier(change) => {
                 machine.drop_parts(&mut batch);
                 self.apply_tier_change(machine, batch, (kind, payload), change)?;
+            }
+            Entry::Hold(hold) => {
+                let (mut holds, key, mut row) = (
+                    Holds::clone(&self.holds.load()),
+                    Hold::key(&hold.id),
+                    Vec::new(),
+                );
+                hold.encode(&mut row);
+                if holds.place(hold, self.horizon()) {
+                    batch.put(Family::Meta, &key, &row);
+                }
+                self.apply_holds(machine, batch, (kind, payload), holds)?;
+            }
+            Entry::Release(id) => {
+                let mut holds = Holds::clone(&self.holds.load());
+                holds.release(id);
+                batch.delete(Family::Meta, &Hold::key(id));
+                self.apply_holds(machine, batch, (kind, payload), holds)?;
             }
             Entry::RequiredFormat(found) => {
                 if found > NEWEST_FORMAT {
@@ -489,6 +509,22 @@ impl Replica {
                 self.apply_turn(machine, batch, (kind, payload), turn)?;
             }
         }
+        Ok(())
+    }
+
+    fn apply_holds(
+        &self,
+        machine: &mut Machine,
+        mut batch: WriteBatch,
+        (kind, payload): (u8, &[u8]),
+        holds: Holds,
+    ) -> Result<(), Stop> {
+        machine.drop_parts(&mut batch);
+        machine.append_entry(payload, &mut batch);
+        machine.put_position(kind, &mut batch);
+        self.raise_format(CUSTODY_FORMAT, &mut batch);
+        self.store.write(batch)?;
+        self.holds.store(Arc::new(holds));
         Ok(())
     }
 

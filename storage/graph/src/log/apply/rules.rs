@@ -10,10 +10,12 @@ use super::new_rows::NewRows;
 use crate::error::GraphError;
 use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::schema::catalog::Catalog;
+use crate::schema::index::RuleKind;
 use crate::schema::index::{RuleDefinition, Target};
 use crate::store::encoding::record::RecordRef;
 use crate::store::history;
 use crate::store::kv::{Family, OrderedStore};
+use crate::store::rows::meta::CUSTODY_FORMAT;
 use crate::store::rows::meta::{Statistic, rule_row_key};
 use crate::store::rows::{
     Key, element_key, from_value, label_prefix, prefix_end, read_element_key, read_trailing_node,
@@ -115,6 +117,9 @@ impl Application<'_> {
     /// not change in one commit, so what is in the store is all there is.
     pub(super) fn create_rule(&mut self, rule: RuleDefinition) -> Result<(), Stop> {
         self.touched.schema.push((rule.id, false));
+        if rule.kind == RuleKind::Personal {
+            self.replica.raise_format(CUSTODY_FORMAT, &mut self.batch);
+        }
         if rule.build.is_none() && rule.kind.has_rows() {
             let store = Arc::clone(&self.replica.store);
             let mut written = NewRows::new(store.as_ref(), self.version);

@@ -21,6 +21,7 @@ use crate::store::blocks::{BLOCK_IDS, Blocks};
 use crate::store::cold::{ColdTable, Span, Tiers, merged};
 use crate::store::encoding::record::RecordRef;
 use crate::store::history;
+use crate::store::holds::Holds;
 use crate::store::kv::{Family, RowCursor};
 use crate::store::rows::closed::{
     CLOSED_ELEMENT_KEY_BYTES, segment_offset, trailing_version, version_in,
@@ -58,6 +59,8 @@ pub(super) fn ensure(holds: bool, what: &str, detail: &str) -> Checked {
 
 /// One state of a store, and what has been summed up of it.
 pub(super) struct History<'s> {
+    /// The holds that the entries of the log leave in force.
+    pub holds: Holds,
     pub replica: &'s Replica,
     pub applied: AppliedRow,
     pub horizon: Version,
@@ -100,6 +103,7 @@ impl Replica {
             tiers: self.cold.tiers(),
             stated: self.stated.get(),
             sums: Sums::default(),
+            holds: Holds::default(),
             blocks: self.blocks.read().clone(),
             online: rules()
                 .filter(|rule| rule.is_online())

@@ -15,14 +15,15 @@ use crate::log::incarnation::Turn;
 use crate::log::outcomes::VERSIONS;
 use crate::store::cold::ColdFile;
 use crate::store::encoding::varint::Reader;
+use crate::store::holds::Holds;
 use crate::store::rows::closed::version_in;
 use crate::store::rows::entry::{
     CommitRow, LeafRow, Touched, commit_key, leaf_key, read_leaf_key, time_key, time_prefix,
 };
 use crate::store::rows::meta::{
-    FORMAT_KEY, HORIZON_FORMAT, Identity, MOVED_KEY, STORE_FORMAT, SWEPT_KEY, TIER_FORMAT,
-    TIMELINE_FORMAT, TURN_FORMAT, TokenKind, integer_value, job_step_key, job_step_prefix,
-    job_step_value, outcome_age_key, outcome_key, read_format, read_integer,
+    CUSTODY_FORMAT, FORMAT_KEY, HOLDS_PREFIX, HORIZON_FORMAT, Identity, MOVED_KEY, STORE_FORMAT,
+    SWEPT_KEY, TIER_FORMAT, TIMELINE_FORMAT, TURN_FORMAT, TokenKind, integer_value, job_step_key,
+    job_step_prefix, job_step_value, outcome_age_key, outcome_key, read_format, read_integer,
 };
 
 /// What the headers and the other entries say.
@@ -31,6 +32,7 @@ struct Log {
     time: SystemTime,
     is_observed: bool,
     horizon: Version,
+    holds: Holds,
     /// The boundaries with their numbers of cold leaves, and the cold files, that any entry has named.
     boundaries: HashSet<(Version, u64)>,
     cold_files: HashSet<ColdFile>,
@@ -62,6 +64,7 @@ impl History<'_> {
             time: SystemTime(i64::MIN),
             is_observed: false,
             horizon: Version(0),
+            holds: Holds::default(),
             boundaries: HashSet::from_iter([(Version(0), 0)]),
             cold_files: HashSet::new(),
             genesis: None,
@@ -105,6 +108,7 @@ impl History<'_> {
             "cold files",
             "they are not those that the entries of the log name",
         )?;
+        self.holds = log.holds.clone();
         let is_in_time = applied.time == log.time || (unknown > 0 && applied.time > log.time);
         let is_last =
             applied.version == log.latest && applied.observed == log.is_observed && is_in_time;
@@ -253,6 +257,10 @@ impl History<'_> {
             (self.stated.is_some(), TIMELINE_FORMAT),
             (has_turns, TURN_FORMAT),
             (self.tiers.boundary > Version(0), TIER_FORMAT),
+            (
+                self.catalog.has_personal() || self.holds != Holds::default(),
+                CUSTODY_FORMAT,
+            ),
         ];
         let fits = needs
             .into_iter()
@@ -276,6 +284,15 @@ impl History<'_> {
                 "rows were removed beyond it",
             )
         })?;
+        let mut holds = Holds::default();
+        self.each(meta, &HOLDS_PREFIX, |_, key, value| {
+            Ok(holds.add_row(key, value)?)
+        })?;
+        ensure(
+            holds == self.holds,
+            "holds",
+            "they are not those that the entries of the log leave in force",
+        )?;
         self.each(meta, &job_step_prefix(), |history, key, value| {
             history.sums.add(Kind::Jobs, (key, value), -1);
             Ok(())
@@ -320,7 +337,11 @@ impl Log {
             LeafRow::Entry(entry) => {
                 match Entry::decode(0, entry).map(|(_, entry)| entry) {
                     Ok(Entry::Genesis(identity)) => self.genesis = Some(identity),
-                    Ok(Entry::Horizon(version)) => self.horizon = self.horizon.max(version),
+                    Ok(Entry::Horizon(version)) => {
+                        self.horizon = self.horizon.max(self.holds.limit(version))
+                    }
+                    Ok(Entry::Hold(hold)) => drop(self.holds.place(hold, self.horizon)),
+                    Ok(Entry::Release(id)) => self.holds.release(id),
                     Ok(Entry::Tier(change)) => {
                         self.boundaries.insert((change.boundary, change.leaves));
                         self.cold_files.extend(change.added);

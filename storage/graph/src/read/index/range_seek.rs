@@ -34,7 +34,9 @@ impl RawRead {
     ) -> Result<Option<Vec<ElementId>>, E> {
         let usable = || {
             let rule = self.replica.catalog.load().rule(index).cloned();
-            rule.filter(|rule| rule.dropped.is_none() && rule.covers_from <= self.latest())
+            rule.filter(|rule| {
+                rule.kind.has_rows() && rule.dropped.is_none() && rule.covers_from <= self.latest()
+            })
         };
         let Some(rule) = usable() else {
             return Ok(None);

@@ -194,7 +194,9 @@ impl RawRead {
         let covers = |first| first <= self.rows || (is_value && self.is_all_said_since(first));
         let catalog = self.replica.catalog.load();
         match catalog.rule(id) {
-            Some(rule) if rule.dropped.is_none() && covers(rule.covers_from) => {
+            Some(rule)
+                if rule.kind.has_rows() && rule.dropped.is_none() && covers(rule.covers_from) =>
+            {
                 Ok(Arc::clone(rule))
             }
             _ => Err(GraphError::IndexNotCovering {

@@ -56,6 +56,11 @@ impl ScanCursor {
         self.done
     }
 
+    /// Ends the scan.
+    pub(crate) const fn finish(&mut self) {
+        self.done = true;
+    }
+
     /// The least key behind the last row given. No key is the start of another, and closed rows
     /// have a version behind theirs, so it is not enough to append a byte.
     pub(super) fn next_key(&self) -> Key {

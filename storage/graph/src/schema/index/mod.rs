@@ -113,6 +113,8 @@ pub enum RuleKind {
     Exists,
     /// The property, where there is one, has one of these types.
     Typed(PropertyTypes),
+    /// The property is [sealed](crate::personal) before it enters the log.
+    Personal,
     /// Nothing: it is an index.
     Index(IndexSort),
 }
@@ -122,6 +124,7 @@ const KEY: u8 = 1;
 const EXISTS: u8 = 2;
 const TYPED: u8 = 3;
 const INDEX: u8 = 4;
+const PERSONAL: u8 = 5;
 /// One label or type: its number follows.
 const OF_LABEL: u8 = 0;
 const OF_TYPE: u8 = 1;
@@ -167,7 +170,9 @@ impl RuleKind {
     fn overlaps(self, other: Self) -> bool {
         match (self, other) {
             (Self::Index(sort), kind) | (kind, Self::Index(sort)) => sort.is_kept_by(kind),
-            (Self::Exists, Self::Exists) | (Self::Typed(_), Self::Typed(_)) => true,
+            (Self::Exists, Self::Exists)
+            | (Self::Typed(_), Self::Typed(_))
+            | (Self::Personal, Self::Personal) => true,
             _ => self.is_unique() && other.is_unique(),
         }
     }
@@ -282,6 +287,7 @@ impl RuleDefinition {
             RuleKind::Unique => out.push(UNIQUE),
             RuleKind::Key => out.push(KEY),
             RuleKind::Exists => out.push(EXISTS),
+            RuleKind::Personal => out.push(PERSONAL),
             RuleKind::Typed(types) => {
                 out.push(TYPED);
                 put_u64(u64::from(types.scalars), out);
@@ -349,6 +355,7 @@ impl RuleDefinition {
             UNIQUE => RuleKind::Unique,
             KEY => RuleKind::Key,
             EXISTS => RuleKind::Exists,
+            PERSONAL => RuleKind::Personal,
             TYPED => {
                 let mut mask = || {
                     let offset = reader.offset();

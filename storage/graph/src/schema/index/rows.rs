@@ -48,7 +48,7 @@ impl RuleDefinition {
         let mut rows = Rows::new();
         let mut bytes = Vec::with_capacity(32);
         match self.kind {
-            RuleKind::Exists | RuleKind::Typed(_) => return Ok(rows),
+            RuleKind::Exists | RuleKind::Typed(_) | RuleKind::Personal => return Ok(rows),
             RuleKind::Unique | RuleKind::Key | RuleKind::Index(IndexSort::Range) => {
                 for key in &self.keys {
                     match property(*key)? {

@@ -55,7 +55,7 @@ impl IndexSort {
             RuleKind::Index(Self::Vector(_)) => matches!(self, Self::Vector(_)),
             RuleKind::Index(sort) => sort == self,
             RuleKind::Unique | RuleKind::Key => self == Self::Range,
-            RuleKind::Exists | RuleKind::Typed(_) => false,
+            RuleKind::Exists | RuleKind::Typed(_) | RuleKind::Personal => false,
         }
     }
 

@@ -61,8 +61,11 @@ pub const POLICY_FORMAT: u32 = 7;
 /// The same where rows lie in [cold files](crate::cold).
 pub const TIER_FORMAT: u32 = 8;
 
+/// The same where there are legal holds, personal properties or sealed openings.
+pub const CUSTODY_FORMAT: u32 = 9;
+
 /// The newest store format that this program reads.
-pub const NEWEST_FORMAT: u32 = TIER_FORMAT;
+pub const NEWEST_FORMAT: u32 = CUSTODY_FORMAT;
 
 /// Key of the applied position.
 pub const APPLIED_KEY: [u8; 1] = [0];
@@ -107,6 +110,9 @@ pub const SWEPT_KEY: [u8; 1] = [16];
 pub const BOUNDARY_KEY: [u8; 1] = [21];
 /// Key of the boundary up to which the hot copies of cold rows have been removed.
 pub const MOVED_KEY: [u8; 1] = [23];
+
+/// The common start of the keys of legal holds.
+pub const HOLDS_PREFIX: [u8; 1] = [24];
 
 /// The common start of the keys of cold files.
 #[must_use]

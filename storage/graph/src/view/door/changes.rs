@@ -286,14 +286,15 @@ impl GraphRead {
     /// transaction's own writes are left out.
     pub fn holdings(&self, element: ElementId, period: Period) -> Result<Vec<Holding>> {
         let stored = |element| self.raw.holdings(element, period);
-        self.shown_holdings(element, stored(element)?, stored)
+        self.open_holdings(self.shown_holdings(element, stored(element)?, stored)?)
     }
 
     /// The [holdings](Self::holdings) of an element with the transaction's own writes; `None` if it has not written the element.
     pub fn own_holdings(&self, element: ElementId, period: Period) -> Result<Option<Vec<Holding>>> {
         let own = |element| self.raw.own_holdings(element, period);
         let of_end = |end| own(end)?.map_or_else(|| self.raw.holdings(end, period), Ok);
-        let shown = own(element)?.map(|all| self.shown_holdings(element, all, of_end));
+        let shown =
+            own(element)?.map(|all| self.open_holdings(self.shown_holdings(element, all, of_end)?));
         shown.transpose()
     }
 

@@ -66,7 +66,9 @@ impl GraphRead {
     /// A property of an element; null if the element lacks it or does not exist.
     #[inline]
     pub fn property(&self, element: ElementId, key: KeyId) -> Result<Value> {
-        self.if_shown(element, &[key], || self.raw.property(element, key))
+        self.if_shown(element, &[key], || {
+            self.open(key, self.raw.property(element, key)?)
+        })
     }
 
     /// A node; `None` if it does not exist.
@@ -74,6 +76,9 @@ impl GraphRead {
         let mut data = self.if_shown(id, &[], || self.raw.node(id))?;
         if let Some((data, mask)) = data.as_mut().zip(self.mask_of(Space::Nodes)) {
             self.hide_properties(mask, id.into(), &mut data.source)?;
+        }
+        if let Some(data) = &mut data {
+            self.open_source(&mut data.source)?;
         }
         Ok(data)
     }
@@ -83,6 +88,9 @@ impl GraphRead {
         let mut data = self.if_shown(id, &[], || self.raw.relationship(id))?;
         if let Some((data, mask)) = data.as_mut().zip(self.mask_of(Space::Relationships)) {
             self.hide_properties(mask, id.into(), &mut data.source)?;
+        }
+        if let Some(data) = &mut data {
+            self.open_source(&mut data.source)?;
         }
         Ok(data)
     }
@@ -119,7 +127,8 @@ impl GraphRead {
     /// Replaces a column by one property of nodes, with null where a node or the property is absent.
     pub fn node_properties(&self, ids: &[NodeId], key: KeyId, out: &mut Column) -> Result<()> {
         self.raw.node_properties(ids, key, out)?;
-        self.hide_in_column(ids, key, out, Mask::keep_nodes)
+        self.hide_in_column(ids, key, out, Mask::keep_nodes)?;
+        self.open_column(Space::Nodes, key, ids.len(), out)
     }
 
     /// Replaces a column by one property of relationships, with null where a relationship or the property is absent.
@@ -130,7 +139,8 @@ impl GraphRead {
         out: &mut Column,
     ) -> Result<()> {
         self.raw.relationship_properties(ids, key, out)?;
-        self.hide_in_column(ids, key, out, Mask::keep_relationships)
+        self.hide_in_column(ids, key, out, Mask::keep_relationships)?;
+        self.open_column(Space::Relationships, key, ids.len(), out)
     }
 
     #[inline]
@@ -148,7 +158,7 @@ impl GraphRead {
         ) -> Result<()>,
     ) -> Result<()> {
         let among = Among::all(T::SPACE);
-        let (Some(mask), None) = (&self.mask, self.unfiltered(among, Keys::These(&[key]))) else {
+        let (Some(mask), false) = (&self.mask, self.hides_none(among, Keys::These(&[key]))) else {
             return Ok(());
         };
         let mut kept: Kept = smallvec![true; ids.len()];

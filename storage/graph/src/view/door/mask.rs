@@ -15,7 +15,7 @@ use crate::transaction::Sequence;
 use crate::value::column::Column;
 use crate::view::Result;
 use crate::visibility::Visibility;
-use crate::visibility::resolved::{Attributes, ReadRights, Resolved};
+use crate::visibility::resolved::{Attributes, ReadRights, Resolved, passes};
 
 /// For each element of a batch, whether it is kept.
 pub(super) type Kept = SmallVec<[bool; 64]>;
@@ -299,12 +299,12 @@ fn evaluate<T: Id>(
         }
         Resolved::Label(_) | Resolved::Type(_) => T::keep_named(raw, predicate, ids, kept)?,
         Resolved::Property(key, test) => match ids {
-            [only] => kept[0] = test.passes(&raw.property((*only).into(), *key)?),
+            [only] => kept[0] = passes(test, &raw.property((*only).into(), *key)?)?,
             _ => {
                 let mut column = Column::default();
                 T::column(raw, ids, *key, &mut column)?;
                 for (row, is_kept) in kept.iter_mut().enumerate().filter(|(_, it)| **it) {
-                    *is_kept = test.passes(&column.get(row));
+                    *is_kept = passes(test, &column.get(row))?;
                 }
             }
         },

@@ -4,6 +4,7 @@ mod changes;
 mod elements;
 mod mask;
 mod metadata;
+mod personal;
 mod scans;
 mod searches;
 
@@ -15,6 +16,7 @@ use super::Result;
 use crate::error::GraphError;
 use crate::graph::Graph;
 use crate::ids::{KeyId, SystemTime, Version};
+use crate::personal::SubjectTrace;
 use crate::read::{Among, RawRead};
 use crate::schema::catalog::ReadCatalog;
 use crate::store::blocks::Space;
@@ -31,6 +33,7 @@ pub struct GraphRead {
     raw: RawRead,
     /// `None` for the owner.
     mask: Option<Arc<Mask>>,
+    trace: Option<Arc<SubjectTrace>>,
 }
 
 /// The properties that a read looks at.
@@ -47,7 +50,11 @@ impl Keys<'_> {
 impl GraphRead {
     /// The owner's view.
     pub(crate) const fn new(raw: RawRead) -> Self {
-        Self { raw, mask: None }
+        Self {
+            raw,
+            mask: None,
+            trace: None,
+        }
     }
 
     /// The same view for a caller who sees only what a visibility allows.
@@ -78,7 +85,7 @@ impl GraphRead {
         let earlier = Some(earlier.max(self.version())).filter(|earlier| *earlier < present);
         let earlier = earlier.map(|earlier| self.raw.at(earlier)).transpose()?;
         let mask = Mask::new(visibility, self.raw.committed_now(present)?, earlier);
-        Ok(Self::with_mask(self.raw, mask))
+        Ok(Self::with_mask(self.raw, mask).traced(self.trace))
     }
 
     /// The restricted view of a transaction, for which the version that it began on is the present.
@@ -89,7 +96,11 @@ impl GraphRead {
 
     fn with_mask(raw: RawRead, mask: Mask) -> Self {
         let mask = Some(Arc::new(mask));
-        Self { raw, mask }
+        Self {
+            raw,
+            mask,
+            trace: None,
+        }
     }
 
     /// Whether it is the view of a restricted caller.
@@ -98,9 +109,15 @@ impl GraphRead {
         self.mask.is_some()
     }
 
-    /// Raw access, if the policy hides none of some elements and of some of their properties.
+    /// Raw access, if the policy hides none of some elements and of some of their properties, and none of these is sealed.
     #[inline]
     pub(super) fn unfiltered(&self, among: Among<'_>, keys: Keys<'_>) -> Option<&RawRead> {
+        (self.hides_none(among, keys) && !self.may_be_sealed(among.space(), keys))
+            .then_some(&self.raw)
+    }
+
+    #[inline]
+    fn hides_none(&self, among: Among<'_>, keys: Keys<'_>) -> bool {
         let is_shown = |mask: &Arc<Mask>| {
             let read = &mask.rights(among.space()).read;
             let is_readable = |key: &KeyId| read.of(*key).decided(among) == Some(true);
@@ -110,7 +127,7 @@ impl GraphRead {
                     Keys::All => read.hold_for(among),
                 }
         };
-        self.mask.as_ref().is_none_or(is_shown).then_some(&self.raw)
+        self.mask.as_ref().is_none_or(is_shown)
     }
 
     /// Raw access for the owner alone. It serves reads that tell of the graph as a whole, such as statistics.
@@ -129,8 +146,8 @@ impl GraphRead {
     }
 
     fn derived(&self, raw: RawRead) -> Self {
-        let mask = self.mask.clone();
-        Self { raw, mask }
+        let (mask, trace) = (self.mask.clone(), self.trace.clone());
+        Self { raw, mask, trace }
     }
 
     /// The view of another version, older or newer, without a transaction's own writes.
@@ -229,7 +246,7 @@ impl GraphRead {
 
     /// The mask, unless it hides nothing of a space.
     fn mask_of(&self, space: Space) -> Option<&Mask> {
-        let hides = || self.unfiltered(Among::all(space), Keys::All).is_none();
+        let hides = || !self.hides_none(Among::all(space), Keys::All);
         self.mask.as_deref().filter(|_| hides())
     }
 }

@@ -224,6 +224,9 @@ impl GraphRead {
         limit: usize,
         out: &mut Vec<ElementId>,
     ) -> Result<()> {
+        if let Some(rule) = self.personal_rule(rule) {
+            return self.seek_personal(&rule, sought, (cursor, limit, out));
+        }
         self.filtered(
             (cursor, limit, out),
             |cursor, limit, out| self.raw.seek_rows(rule, sought, cursor, limit, out),

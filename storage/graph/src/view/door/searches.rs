@@ -13,10 +13,10 @@ use crate::view::Result;
 impl GraphRead {
     /// Runs a search, with the test that it has to apply if the policy hides something that the index covers.
     fn search<T>(&self, index: &RuleDefinition, search: impl FnOnce(Option<Shows<'_>>) -> T) -> T {
-        let shows_all = index.targets.iter().all(|target| {
-            self.unfiltered(Among::of(target), Keys::These(&index.keys))
-                .is_some()
-        });
+        let shows_all = index
+            .targets
+            .iter()
+            .all(|target| self.hides_none(Among::of(target), Keys::These(&index.keys)));
         let shows = |element: ElementId, key: KeyId| self.shows(element, &[key]);
         search((!shows_all).then_some(&shows))
     }

@@ -207,6 +207,7 @@ impl TransactionsState {
             let transaction = attempts.begin(graph, commits.isolation);
             transaction
                 .restrict(Restriction::of(commits.authorizer, &ViewRequest::WRITING)?.visibility);
+            transaction.trace(commits.subjects.cloned());
             let reservation = context.reservation();
             let mut inner = context.for_transaction(&transaction, &reservation);
             let run = self

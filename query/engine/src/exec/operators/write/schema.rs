@@ -72,6 +72,7 @@ pub(crate) fn change(change: &SchemaChange, context: &mut Context<'_>) -> Result
                     RuleKind::Unique => "unique",
                     RuleKind::Key => "key",
                     RuleKind::Exists => "exists",
+                    RuleKind::Personal => "personal",
                     RuleKind::Typed(_) => "type",
                     RuleKind::Index(IndexSort::Range) => "index",
                     RuleKind::Index(sort) => &sort.word().to_lowercase(),

@@ -283,7 +283,7 @@ impl Ruled {
                         ruled.required.insert(place);
                     }
                     ConstraintSort::Exists => drop(ruled.required.insert(place)),
-                    ConstraintSort::Typed => {}
+                    ConstraintSort::Typed | ConstraintSort::Personal => {}
                 }
             }
         }
