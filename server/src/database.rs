@@ -35,6 +35,7 @@ use crate::data_dir::{DataDir, DataDirError};
 use crate::group::Group;
 use crate::group_location::Place;
 use crate::index_builder::{IndexBuilder, Notifier};
+use crate::keyring::{KeyringAnswerer, MemberKeyring};
 use crate::maintenance::{Groups, Maintenance};
 use crate::procedures;
 use crate::receipts::{self, Receipts};
@@ -115,6 +116,8 @@ pub struct Database {
     pub(crate) regional: Regional,
     pub(crate) archiving: Archiving,
     pub(crate) cold: Arc<ColdAccess>,
+    pub(crate) keyring: Arc<MemberKeyring>,
+    pub(crate) keyring_answerer: OnceLock<KeyringAnswerer>,
     pub(crate) repositories: OnceLock<Weak<dyn Repositories>>,
     list: Latest<GraphList>,
     pub(crate) holders: Latest<Holders>,
@@ -235,6 +238,10 @@ impl Database {
         let closer = SharedCloser::default();
         let clock = Arc::new(MemberClock::default());
         let (archiving, cold) = (Archiving::default(), Arc::default());
+        let keyring = Arc::new(MemberKeyring::new(
+            directory.path(),
+            directory.is_read_only(),
+        ));
         let opening = Opening {
             directory: &directory,
             log: &log,
@@ -246,10 +253,12 @@ impl Database {
             levels: &levels,
             archiving: &archiving,
             cold: &cold,
+            keyring: &keyring,
             is_loading: false,
             turn: due.remove(&SYSTEM_GROUP),
         };
         let system = opening.open(SYSTEM_GROUP, SYSTEM)?;
+        keyring.follow(system.graph());
         let groups: Groups = Arc::default();
         groups.lock().insert(SYSTEM_GROUP, system.clone());
         let maintenance = Maintenance::start(groups.clone()).map_err(DatabaseError::Thread)?;
@@ -300,6 +309,8 @@ impl Database {
             regional: Regional::default(),
             archiving,
             cold,
+            keyring,
+            keyring_answerer: OnceLock::new(),
             repositories: OnceLock::new(),
             list: Latest::new(GraphList::read),
             holders: Latest::new(Holders::read),
@@ -509,6 +520,7 @@ impl Database {
             levels: &self.levels,
             archiving: &self.archiving,
             cold: &self.cold,
+            keyring: &self.keyring,
             is_loading,
             turn: self.due.lock().get(&id).copied(),
         };
@@ -559,6 +571,7 @@ struct Opening<'a> {
     levels: &'a Levels,
     archiving: &'a Archiving,
     cold: &'a Arc<ColdAccess>,
+    keyring: &'a Arc<MemberKeyring>,
     is_loading: bool,
     turn: Option<Wanted>,
 }
@@ -595,6 +608,8 @@ impl Opening<'_> {
             outcome_patience: self.member.map(|_| OUTCOME_TIME).unwrap_or_default(),
             is_log_archived: Arc::clone(&self.archiving.is_on),
             cold: Some(Arc::<ColdAccess>::clone(self.cold)),
+            // The keyring reads `system`, which therefore cannot need it.
+            subject_keys: (id != SYSTEM_GROUP).then(|| Arc::clone(self.keyring) as _),
             ..GraphOptions::default()
         };
         let graph = Arc::new(Graph::open(store, options).map_err(unusable)?);

@@ -17,7 +17,7 @@ use retrograph_graph::entry::TURN_LEVEL;
 use retrograph_graph::graph::Genesis;
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::StoreError;
-use retrograph_graph::rule::RuleDefinition;
+use retrograph_graph::rule::{RuleDefinition, RuleKind};
 use retrograph_graph::turns::{Cause, Kept, Wanted};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, CommitInfo, Graph, GraphError, GraphRead, Isolation};
@@ -129,6 +129,11 @@ impl Database {
         // Nobody knows of it yet, and others need not wait.
         let made = copied.and_then(|fork| {
             self.adopt_cold_files(&fork, source)?;
+            // The holds of a parent stay with it. A restored graph is the same graph, and keeps them.
+            for hold in fork.holds().iter().filter(|_| std::ptr::eq(self, source)) {
+                fork.release_hold(&hold.id)
+                    .map_err(|error| failed(error.into()))?;
+            }
             let last = fork.latest();
             if let Some(version) = version.filter(|version| *version < last) {
                 self.bring_back(&fork, version, &by).map_err(failed)?;
@@ -344,7 +349,14 @@ impl Database {
             missing.retain(|rule| others.iter().all(|other| other.id != rule.id));
             missing
         };
-        let (newer, older) = (missing(&now, &then), missing(&then, &now));
+        let (mut newer, mut older) = (missing(&now, &then), missing(&then, &now));
+        // What is personal now stays so, or the values that are brought back would be written in plain.
+        newer.retain(|rule| rule.kind != RuleKind::Personal);
+        older.retain(|rule| {
+            let mut personal = now.iter().filter(|it| it.kind == RuleKind::Personal);
+            !personal
+                .any(|it| rule.keys.contains(&it.keys[0]) && rule.targets.contains(&it.targets[0]))
+        });
         if !newer.is_empty() {
             let transaction = fork.begin(Isolation::Serializable);
             for rule in newer {
@@ -379,6 +391,18 @@ impl Database {
         Ok(())
     }
 
+    /// The last version that two graphs have in common, if one was forked from the other, or both from a third.
+    ///
+    /// # Errors
+    /// If there is no such graph.
+    pub fn common_version(
+        &self,
+        [one, other]: [&str; 2],
+    ) -> Result<Option<Version>, DatabaseError> {
+        let groups = [self.known(one)?, self.known(other)?].map(|info| GroupId(info.group));
+        Ok(registry::common_version(self.system.graph(), groups)?)
+    }
+
     /// The present of two graphs of which one was forked from the other, or both from a third, and the last version
     /// that they have in common.
     ///
@@ -389,12 +413,12 @@ impl Database {
         names: [&str; 2],
     ) -> Result<([GraphRead; 2], Version), DatabaseError> {
         let [one, other] = names;
-        let groups = [self.known(one)?, self.known(other)?].map(|info| GroupId(info.group));
-        let common = registry::common_version(self.system.graph(), groups)?;
-        let common = common.ok_or_else(|| DatabaseError::NoCommonPast {
-            one: one.to_owned(),
-            other: other.to_owned(),
-        })?;
+        let common = self
+            .common_version(names)?
+            .ok_or_else(|| DatabaseError::NoCommonPast {
+                one: one.to_owned(),
+                other: other.to_owned(),
+            })?;
         let graphs = [self.graph(one)?, self.graph(other)?];
         Ok((graphs.map(|graph| graph.read_latest()), common))
     }

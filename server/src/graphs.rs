@@ -46,7 +46,7 @@ impl Database {
     /// The name is free at once. That the graph was there, and who dropped it, stays in the past of `system`.
     ///
     /// # Errors
-    /// If there is none of that name, or it is `system`.
+    /// If there is none of that name, it is `system`, or it is under a legal hold.
     pub fn drop_graph(&self, name: &str) -> Result<(), DatabaseError> {
         self.drop_graph_by(name, registry::own())
     }
@@ -54,16 +54,22 @@ impl Database {
     /// The same for somebody, who is recorded.
     ///
     /// # Errors
-    /// If there is none of that name, or it is `system`.
+    /// If there is none of that name, it is `system`, or it is under a legal hold.
     pub fn drop_graph_by(&self, name: &str, by: CommitInfo) -> Result<(), DatabaseError> {
         // Its log goes with it, and whoever drops a graph by mistake wants the last commits back, too.
         if let Some(repositories) = self.repositories() {
             repositories.await_archive();
         }
-        let _opening = self.opening.lock();
+        self.check_not_held(&self.known(name)?)?;
+        let opening = self.opening.lock();
         let info = self.known(name)?;
         let by = doing(by, format!("drop graph `{name}`"));
-        registry::remove(&self.engine, self.system.graph(), &info, by)?;
+        registry::remove(&self.engine, self.system.graph(), &info, by.clone())?;
+        if self.known(name).is_ok_and(|left| left.group == info.group) {
+            // A hold has come in between, and the statement has changed nothing.
+            drop(opening);
+            return self.drop_graph_by(name, by);
+        }
         self.names.fetch_add(1, Ordering::Release);
         let id = GroupId(info.group);
         self.discard(id, name);

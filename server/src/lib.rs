@@ -12,6 +12,7 @@
 //! <data>/MEMBER             as which member of a cluster it takes part, if it does
 //! <data>/WITHDRAWN          why it takes part no more, if its copy of a graph differed
 //! <data>/signing.keys       the keys that sign receipts, sealed with <data>/machine.key
+//! <data>/keyring            the keys of personal properties, if the database has any
 //! <data>/restoring/         what a restore from a repository has downloaded so far
 //! <data>/signing.pub        the public one, for those who check them
 //! ```
@@ -27,7 +28,9 @@ mod graphs;
 mod group;
 mod group_location;
 mod health;
+mod holds;
 mod index_builder;
+mod keyring;
 mod maintenance;
 mod procedures;
 mod read_only;
@@ -37,6 +40,7 @@ mod replication;
 mod residency;
 mod retention;
 mod statistics;
+mod system_records;
 
 pub use backup::Backup;
 pub use backup::assembly::Assembly;
@@ -55,14 +59,20 @@ pub use database::{Database, DatabaseError, GroupError, OpenOptions};
 pub use fork::ForkError;
 pub use group::FlushError;
 pub use health::Trouble;
+pub use holds::HoldInfo;
+pub use keyring::{
+    KEYRING_FILE, KeyringAnswerer, KeyringError, MemberKeyring, generation_domain, restore_keyring,
+    subject_key, text_domain,
+};
 pub use receipts::{
-    Difference, JobKind, JobState, JobStep, Receipt, ReceiptError, ReceiptPolicy, Recorder, Replay,
-    ReplayError, Scope, Verdict, Wanted, check_openings, is_time_observed, is_uncommitted,
-    ledger_name, policies_in_force, read_parameters, recorded_signing_keys, spend_of, write_output,
-    write_parameters,
+    Difference, JobKind, JobState, JobStep, KeptOpening, Receipt, ReceiptError, ReceiptPolicy,
+    Recorder, Replay, ReplayError, Scope, Verdict, Wanted, Withheld, check_openings,
+    is_time_observed, is_uncommitted, ledger_name, policies_in_force, read_parameters,
+    recorded_signing_keys, spend_of, write_output, write_parameters,
 };
 pub use registry::policies::{StoredPolicy, StoredPrivilege};
 pub use registry::{GraphInfo, RegistryError};
 pub use residency::ResidencyError;
 pub use retention::{Retention, TierPolicy};
 pub use statistics::{GraphStatistics, Statistics};
+pub use system_records::{Record, Records};

@@ -113,6 +113,7 @@ body: Arc::new(move |context, arguments, _| {
 if authorizer.is_some_and(|it| names.iter().any(|name| it.is_restricted_on(name))) {
     return Err(GraphError::Restricted("a comparison of two graphs").into());
 }
+context.read.note_any_subject();
 let found = open(&database)?.related([&names[0], &names[1]]);
             let ([one, other], common) =
                 found.map_err(|error| RuntimeError::argument(chain(&error)))?;
@@ -164,7 +165,7 @@ fn retention_cuts(database: &Arc<Database>) -> Procedure {
     Procedure {
         name: "graph.retentionCuts".to_owned(),
         description: "How many nodes and relationships have periods, stated with VALID FROM, that `graph.retain` with these \
-                      arguments would cut off, and a warning if there are any. It changes nothing."
+                      arguments would cut off, and a warning if there are any, or if a legal hold overrides the retention. It changes nothing."
             .to_owned(),
         parameters: retention_parameters().map(named).into(),
         required: 2,
@@ -181,19 +182,22 @@ fn retention_cuts(database: &Arc<Database>) -> Procedure {
             let Some(total) = periods.map_err(failed)?.total else {
                 return sink(vec![Value::Int(0), Value::Null]);
             };
-            let cut = database.cut_off_by(&name, Duration::from_micros(total.unsigned_abs()));
-            sink(match cut.map_err(failed)? {
-                None => vec![Value::Null, Value::string("the graph is on other members; ask one of them which periods are cut off")],
-                Some((0, _)) => vec![Value::Int(0), Value::Null],
+            let total = Duration::from_micros(total.unsigned_abs());
+            let (count, cut) = match database.cut_off_by(&name, total).map_err(failed)? {
+                None => (Value::Null, Some("the graph is on other members; ask one of them which periods are cut off".to_owned())),
+                Some((0, _)) => (Value::Int(0), None),
                 Some((count, instant)) => {
                     let warning = format!(
                         "nodes and relationships with periods, stated with VALID FROM, that begin before {}: {count}. With this \
                          retention, valid time before the horizon cannot be read either; `retrograph export --times` saves it",
                         to_text(&instant_utc(instant.0))
                     );
-                    vec![Value::Int(count.cast_signed()), Value::string(warning)]
+                    (Value::Int(count.cast_signed()), Some(warning))
                 }
-            })
+            };
+            let warnings = [database.retention_obstacle(&name, total).map_err(failed)?, cut].into_iter().flatten();
+            let warning = warnings.reduce(|first, second| format!("{first}; {second}"));
+            sink(vec![count, warning.map_or(Value::Null, Value::string)])
         }),
     }
 }

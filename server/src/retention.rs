@@ -18,6 +18,7 @@ use retrograph_raft::GroupId;
 use crate::cold::ColdTierError;
 use crate::database::{Database, DatabaseError};
 use crate::health::report;
+use crate::holds;
 use crate::maintenance::Groups;
 use crate::registry::retention::{self, Periods};
 use crate::registry::{RegistryError, doing};
@@ -227,6 +228,32 @@ impl Database {
         Ok(Some((count.map_err(unusable)?, instant)))
     }
 
+    /// What keeps a retention from giving up all of a graph's history that it would, as a sentence.
+    pub(crate) fn retention_obstacle(
+        &self,
+        name: &str,
+        total: Duration,
+    ) -> Result<Option<String>, DatabaseError> {
+        let (group, until) = (
+            self.known(name)?.group,
+            self.system.graph().now().0.saturating_sub(micros_of(total)),
+        );
+        let mut holds = self.holds()?;
+        holds.retain(|hold| hold.is_active && hold.group == group);
+        Ok(match holds.into_iter().min_by_key(|hold| hold.from) {
+            Some(hold) => Some(format!(
+                "legal hold {} (case {}) overrides this retention{}: the history since {} stays until the hold is released",
+                hold.id,
+                hold.case,
+                if hold.from.0 < until { "" } else { " later" },
+                hold.from
+            )),
+            None => self.are_holds_unconfirmed()?.then(|| {
+                "the database was restored, so no history is given up before `retrograph hold confirm`".to_owned()
+            }),
+        })
+    }
+
     /// Opens the graphs that keep their history for a limited time, as long as `go_on` says so: only open ones let go of it.
     /// What fails is logged.
     pub fn resume_retention(&self, go_on: &dyn Fn() -> bool) {
@@ -277,6 +304,9 @@ impl Database {
 
 /// Moves the horizons of the open graphs that this member leads.
 fn move_horizons(system: &Arc<Graph>, groups: &Groups) -> Result<(), RegistryError> {
+    if holds::are_unconfirmed(system)? {
+        return Ok(());
+    }
     let now = system.now();
     for (group, periods) in retention::all(system)? {
         let Some((group, micros)) = groups.lock().get(&group).cloned().zip(periods.total) else {
@@ -303,6 +333,7 @@ fn due(graph: &Graph, until: SystemTime, micros: i64) -> Result<Option<Version>,
     let Some(version) = graph.reached_at(until)? else {
         return Ok(None);
     };
+    let version = graph.hold_before(version).map_or(version, |hold| hold.from);
     let horizon = graph.horizon();
     let is_due = version > horizon
         && (horizon == Version(0) || until.0 - graph.version_time(horizon)?.0 >= micros / PARTS);

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use retrograph_engine::{
     Control, OpenTransaction, Parameters, QueryError, RowSink, RunOptions, RuntimeError, Views,
 };
+use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::{Map, Value};
 
-use super::Directory;
-use crate::Author;
+use crate::database::Database;
 
 /// How often a transaction is tried that conflicts with the changes of graphs and members.
 const ATTEMPTS_MAX: usize = 10;
@@ -119,7 +119,7 @@ impl RowSink for Collected {
 
 /// A transaction on `system`.
 pub struct Records<'d> {
-    directory: &'d Directory,
+    database: &'d Database,
     transaction: OpenTransaction,
 }
 
@@ -134,7 +134,7 @@ impl Records<'_> {
         parameters: [(&str, Value); N],
     ) -> Result<Vec<Record>, QueryError> {
         let parameters = Parameters::from(parameters.map(|(name, value)| (name.to_owned(), value)));
-        let (engine, mut found) = (self.directory.database.engine(), Collected::default());
+        let (engine, mut found) = (self.database.engine(), Collected::default());
         engine.run_in(
             &self.transaction,
             text,
@@ -146,54 +146,43 @@ impl Records<'_> {
     }
 }
 
-impl Directory {
-    fn begin(&self, options: RunOptions) -> Result<Records<'_>, QueryError> {
+impl Database {
+    fn begin_records(&self, options: RunOptions) -> Result<Records<'_>, QueryError> {
         Ok(Records {
-            directory: self,
-            transaction: self.database.engine().begin(&self.system, options)?,
+            database: self,
+            transaction: self.engine.begin(self.system.graph(), options)?,
         })
     }
 
-    /// The incarnation of `system`. It changes when `system` is restored or recovered, which may lose records.
-    #[must_use]
-    pub fn incarnation(&self) -> u64 {
-        self.system
-            .identity()
-            .map_or(1, |identity| identity.incarnation)
-    }
-
-    /// A read-only transaction that sees all that was acknowledged, as far as a majority can be reached.
+    /// A read-only transaction on this member's copy of `system`.
     ///
     /// # Errors
     /// The system graph cannot be read.
     pub fn records(&self) -> Result<Records<'_>, QueryError> {
-        self.has_news()?;
-        self.begin(RunOptions {
+        self.begin_records(RunOptions {
             is_read_only: true,
             ..RunOptions::default()
         })
     }
 
-    /// Runs `work` in a serializable transaction, and commits it durably unless `work` fails. Returns the version, too.
+    /// Runs `work` in a serializable transaction on `system`, and commits it durably unless `work` fails. Returns the version, too.
     ///
     /// # Errors
     /// This member does not lead `system`, `work` fails, or the commit does.
     pub fn change_records<T>(
         &self,
-        author: &Author,
-        activity: &str,
+        by: &CommitInfo,
         work: impl Fn(&Records<'_>) -> Result<T, QueryError>,
     ) -> Result<(T, Version), QueryError> {
-        if !self.database.leads() {
+        if !self.leads() {
             let message = "this statement has to run on the member that leads the cluster: send it in write mode, \
                 on a graph that this leader holds";
             return Err(RuntimeError::argument(message).into());
         }
-        let _changing = self.changing.lock();
         let mut attempts = 1;
         loop {
-            let records = self.begin(RunOptions {
-                commit: author.clone().commit(activity),
+            let records = self.begin_records(RunOptions {
+                commit: by.clone(),
                 ..RunOptions::default()
             })?;
             let result = work(&records)?;

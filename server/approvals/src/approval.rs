@@ -61,6 +61,73 @@ impl Person {
     }
 }
 
+/// The caller, who must not be acting for another user.
+///
+/// # Errors
+/// The caller is impersonating, or has not logged in.
+pub fn in_person(call: &Call<'_, '_>) -> Result<Principal, QueryError> {
+    Ok(Person::acting(call)?.principal)
+}
+
+/// A request as it stands, for features in which others act on it too.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Approval {
+    /// What identifies it.
+    pub id: Arc<str>,
+    /// `pending`, `approved`, `refused`, `used` or `expired`.
+    pub state: Arc<str>,
+    /// What it is about.
+    pub subject: Arc<str>,
+    /// The id of the user who asked.
+    pub requester: Arc<str>,
+    /// What the approver agrees to.
+    pub details: Parameters,
+    /// All that is stored.
+    pub record: Record,
+}
+
+impl Approval {
+    /// The requests of a kind, the latest first.
+    ///
+    /// # Errors
+    /// The system graph cannot be read.
+    pub fn all(records: &Records<'_>, kind: &str) -> Result<Vec<Self>, QueryError> {
+        let text =
+            "MATCH (a:Approval {kind: $kind}) RETURN properties(a) ORDER BY a.requested DESC";
+        let of = |record: Record| Self {
+            id: record.text("id"),
+            state: state(&record),
+            subject: record.text("subject"),
+            requester: record.text("requester"),
+            details: details(&record),
+            record,
+        };
+        Ok(records
+            .run(text, [("kind", kind.into())])?
+            .into_iter()
+            .map(of)
+            .collect())
+    }
+
+    /// Refuses it unless it is approved, unexpired and unused.
+    ///
+    /// # Errors
+    /// It is in another state, which the error names.
+    pub fn check_approved(&self) -> Result<(), QueryError> {
+        expect_state(&self.record, "approved")
+    }
+
+    /// Uses it up. It stays unused if the transaction does not commit.
+    ///
+    /// # Errors
+    /// As [`Self::check_approved`], or the system graph cannot be changed.
+    pub fn use_up(&self, records: &Records<'_>) -> Result<(), QueryError> {
+        self.check_approved()?;
+        mark_used(records, &self.id)
+    }
+}
+
 /// A request for an approval.
 #[derive(Clone, Debug)]
 pub struct Request<'r> {
@@ -86,6 +153,14 @@ impl Request<'_> {
     /// # Errors
     /// The role does not exist or is the caller's own, or the caller has too many pending requests.
     pub fn file(&self, call: &Call<'_, '_>) -> Result<String, QueryError> {
+        Ok(self.file_as_version(call)?.0)
+    }
+
+    /// The same, with the version of `system` that records it.
+    ///
+    /// # Errors
+    /// As [`Self::file`].
+    pub fn file_as_version(&self, call: &Call<'_, '_>) -> Result<(String, Version), QueryError> {
         let (person, role, now) = (Person::acting(call)?, self.role, MachineClock.now().0);
         if !call.directory.has_role(role)? {
             return Err(refused(format!("there is no role `{role}`")));
@@ -124,7 +199,7 @@ impl Request<'_> {
             "request approval {id} ({}) from the role `{role}`",
             self.kind
         );
-        call.directory.change_records(&call.actor(), &activity, |records| {
+        let (_, version) = call.directory.change_records(&call.actor(), &activity, |records| {
             let pending = "MATCH (a:Approval {requester: $requester, state: 'pending'}) WHERE a.expires > $now RETURN {count: count(a)}";
             let pending = records.run(pending, [("requester", requester.clone()), ("now", Value::Int(now))])?;
             if pending.iter().any(|pending| pending.count("count") >= PENDING_MAX) {
@@ -132,7 +207,7 @@ impl Request<'_> {
             }
             records.run("CREATE (a:Approval) SET a = $approval", [("approval", approval.clone())])
         })?;
-        Ok(id)
+        Ok((id, version))
     }
 }
 

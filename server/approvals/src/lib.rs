@@ -16,7 +16,7 @@ mod procedures;
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_identity::{Arguments, Entry};
 
-pub use approval::{Request, decisions, take};
+pub use approval::{Approval, Request, decisions, in_person, take};
 pub use flags::flag_in_force;
 
 /// The longest reason, in bytes.

@@ -92,6 +92,7 @@ mod topic {
     pub const STATE: &str = "state";
     /// A graph is to be uploaded to a repository.
     pub const BACKUP: &str = "backup";
+    pub const KEYRING: &str = "keyring";
     /// The member is to go on with its copy of a graph alone.
     pub const RECOVER_GRAPH: &str = "recover-graph";
     /// The copies of a graph are to be compared.

@@ -77,6 +77,7 @@ impl BackupNote {
         let due: HashMap<_, _> = directory.all_groups()?.into_iter().map(wanted).collect();
         let database = Database::open_directory(directory, options, None, Turning::Due(due))?;
         database.check_checksums(crate::database::SYSTEM)?;
+        database.unconfirm_holds()?;
         for info in database.graphs()? {
             database.check_checksums(&info.name)?;
         }

@@ -96,6 +96,14 @@ pub trait Repositories: Send + Sync {
     /// Waits a few seconds at most until the archive has all that is committed.
     fn await_archive(&self);
 
+    /// Tells the configured repository, if there is one, which legal holds are in force.
+    ///
+    /// # Errors
+    /// The repository cannot be written.
+    fn record_holds(&self) -> Result<(), RepositoryError> {
+        Ok(())
+    }
+
     /// Answers the same implementation on another member.
     ///
     /// # Errors

@@ -21,6 +21,18 @@ use crate::residency::ResidencyError;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DatabaseError {
+    /// A graph cannot be dropped.
+    #[error(
+        "graph `{name}` is under legal hold {id} (case {case}), and cannot be dropped until the hold is released"
+    )]
+    Held {
+        /// The graph.
+        name: Arc<str>,
+        /// The id of the hold.
+        id: Arc<str>,
+        /// Its case.
+        case: Arc<str>,
+    },
     /// The data directory cannot be used.
     #[error(transparent)]
     DataDir(#[from] DataDirError),

@@ -17,6 +17,7 @@ use super::ReceiptError;
 use super::keys::NAME;
 use super::outbox::Unsent;
 use super::rows::Rows;
+use super::sealed::Sealing;
 
 /// The longest opening that is kept beside its statement. Whoever asks for a receipt gets any.
 const OPENING_BYTES_MAX: usize = 1 << 20;
@@ -30,6 +31,8 @@ pub(super) struct Asked {
     pub principal: Arc<str>,
     pub purpose: Option<Arc<str>>,
     pub secret: Secret,
+    /// How the opening is sealed, unless it is kept in plain.
+    pub sealing: Option<Sealing>,
 }
 
 /// What a statement is about.
@@ -131,22 +134,20 @@ impl Numbered {
 
     /// The statement as the log takes it.
     pub fn into_unsent(self) -> Unsent {
-        let graph = Arc::clone(&self.answered.asked.graph);
-        let (statement, opening) = self.into_statement();
-        unsent(graph, &statement, opening)
+        let (statement, opening) = self.statement();
+        unsent(&self.answered.asked, &statement, opening)
     }
 
     /// The same, and as whoever asked gets it.
     pub fn into_both(self) -> (Unsent, Made) {
-        let graph = Arc::clone(&self.answered.asked.graph);
-        let (statement, opening) = self.into_statement();
+        let (statement, opening) = self.statement();
         (
-            unsent(graph, &statement, opening.clone()),
+            unsent(&self.answered.asked, &statement, opening.clone()),
             (statement, opening),
         )
     }
 
-    fn into_statement(self) -> Made {
+    fn statement(&self) -> Made {
         let (answered, asked) = (&self.answered, &self.answered.asked);
         let answer = answered.rows.root(&asked.secret, answered.order);
         let opening = Opening {
@@ -179,13 +180,17 @@ impl Numbered {
     }
 }
 
-fn unsent(graph: Arc<Graph>, statement: &Statement, opening: Vec<u8>) -> Unsent {
+fn unsent(asked: &Asked, statement: &Statement, opening: Vec<u8>) -> Unsent {
     let is_kept = opening.len() <= OPENING_BYTES_MAX;
     Unsent {
-        graph,
+        graph: Arc::clone(&asked.graph),
         id: statement.id.0,
         public: statement.encode(),
-        private: if is_kept { opening } else { Vec::new() },
+        private: match &asked.sealing {
+            _ if !is_kept => Vec::new(),
+            Some(sealing) => sealing.seal(&asked.graph, statement, &asked.principal, &opening),
+            None => opening,
+        },
     }
 }
 

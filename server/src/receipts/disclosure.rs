@@ -15,7 +15,6 @@ use super::keys::NAME;
 use super::procedures::refuse_restricted_auditor;
 use super::procedures::{Found, find, listing, sees_all};
 use super::releases::Release;
-use super::replay::ReplayError;
 use super::replay::Replayer;
 use crate::database::Database;
 use crate::procedures::text;
@@ -34,7 +33,7 @@ fn opening<'f>(
     context: &CallContext<'_>,
     procedure: &str,
 ) -> Result<&'f Opening, QueryError> {
-    let opening = found.opening.as_ref().ok_or(ReplayError::NoOpening);
+    let opening = found.opening.for_replay();
     let opening = opening.map_err(|error| RuntimeError::argument(chain(&error)))?;
     if !sees_all(context) && opening.principal != context.caller.actor {
         refuse_restricted_auditor(context)?;
@@ -133,6 +132,10 @@ fn prove_property(database: &Arc<Database>) -> Procedure {
                 return Ok(());
             };
             let graph = read.graph_for("a proof of a property")?;
+            if graph.has_personal_properties() && graph.subject(element)?.sealed.contains(&key) {
+                let message = "a personal property has no such proof, which would outlive its erasure; prove the row of a query instead";
+                return Err(RuntimeError::argument(message).into());
+            }
             let Some(proven) = graph.prove_property(version, element, key)? else {
                 return Ok(());
             };

@@ -11,8 +11,9 @@ use retrograph_engine::{Effect, Needs, QueryError, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_receipt::{Opening, Plan, Statement};
+use retrograph_receipt::{Plan, Statement};
 
+use super::KeptOpening;
 use super::policies_in_force;
 use super::procedures::{int, listing, sees_all, unreadable};
 use super::procedures::{ledger_of, refuse_restricted_auditor};
@@ -120,10 +121,9 @@ impl List {
             if statement.incarnation < own_since {
                 return Ok(true);
             }
-            let opening = super::openings::kept_opening(&statement, stated.private)?;
-            let is_own = |opening: &Opening| opening.principal == context.caller.actor;
-            if sees_all(context) || opening.as_ref().is_some_and(is_own) {
-                if let Some(opening) = &opening {
+            let opening = KeptOpening::read(&graph, &statement, stated.private)?;
+            if sees_all(context) || opening.principal() == Some(&context.caller.actor) {
+                if let Some(opening) = opening.opening() {
                     release.add(statement.id, opening);
                 }
                 let row = row(&statement, opening, name);
@@ -153,12 +153,19 @@ impl List {
 
 fn row(
     statement: &Statement,
-    opening: Option<Opening>,
+    opening: KeptOpening,
     name: impl Fn(&Arc<str>) -> (Arc<str>, Option<Arc<str>>),
 ) -> Vec<Value> {
     let (mut asked, mut rows) = ([const { Value::Null }; 5], Value::Null);
-    let policies = opening.as_ref().map(policies_in_force).unwrap_or_default();
-    if let Some(opening) = opening {
+    let policies = opening.opening().map(policies_in_force).unwrap_or_default();
+    if let KeptOpening::Withheld(principal, _) = &opening {
+        let (name, tenant) = name(principal);
+        (asked[0], asked[1]) = (
+            Value::String(name),
+            tenant.map_or(Value::Null, Value::String),
+        );
+    }
+    if let KeptOpening::Whole(opening) = opening {
         let parameters = read_parameters(&opening.parameters).unwrap_or_default();
         let parameters = parameters.iter();
         let parameters = parameters.map(|(name, value)| (name.as_str(), value.clone()));

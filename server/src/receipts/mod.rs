@@ -24,6 +24,7 @@ mod records;
 mod releases;
 mod replay;
 mod rows;
+mod sealed;
 mod signing;
 mod spend;
 mod values;
@@ -61,13 +62,15 @@ use rows::HashedRows;
 
 pub(crate) use jobs::record_builds;
 pub use jobs::{JobKind, JobState, JobStep};
-pub use openings::check_openings;
+pub use openings::{KeptOpening, check_openings};
 use pins::{Pins, Trailer};
 pub use pins::{is_time_observed, is_uncommitted, policies_in_force};
 pub use policy::ReceiptPolicy;
 pub(crate) use procedures::register;
 pub use records::Recorder;
 pub use replay::{Difference, Replay, ReplayError, Verdict};
+use sealed::Sealing;
+pub use sealed::Withheld;
 pub use spend::spend_of;
 pub use values::{read_parameters, write as write_output, write_parameters};
 
@@ -117,7 +120,8 @@ pub struct Receipt {
     pub id: String,
     /// The receipt, or its promise: a COSE message.
     pub receipt: Vec<u8>,
-    /// The opening, which is for whoever asked and those who may audit. Empty if it was too long to be kept.
+    /// The opening, which is for whoever asked and those who may audit. Empty if it was too long to be kept, has
+    /// expired or was erased.
     pub opening: Vec<u8>,
 }
 
@@ -292,7 +296,13 @@ impl Database {
             spend::check_size(text, parameters, commit.purpose.as_deref())?;
         }
         let now = options.now.unwrap_or_else(|| MachineClock.now());
+        let (sealing, stripped) = (
+            Sealing::of(graph, text, parameters),
+            sealed::without_openings(parameters),
+        );
+        let recorded = stripped.as_ref().unwrap_or(parameters);
         let options = RunOptions {
+            subjects: sealing.as_ref().map(|sealing| Arc::clone(&sealing.trace)),
             now: Some(now),
             spend: slot.clone(),
             ..options.clone()
@@ -306,6 +316,7 @@ impl Database {
             principal: Arc::clone(&commit.actor),
             purpose: commit.purpose.clone(),
             secret: secret.clone(),
+            sealing: sealing.clone(),
         };
         let mut rows = HashedRows::new(sink, &secret);
         let ran = scope.run(&self.engine, text, parameters, &options, &mut rows);
@@ -325,9 +336,11 @@ impl Database {
                 let Some(version) = version.or_else(|| has_read.then(latest)) else {
                     return Err(error);
                 };
+                // It may have failed before it came to the subject that its text names.
+                sealing.as_ref().inspect(|sealing| sealing.trace.note_any());
                 let is_secret = Concealed::of(text).is_secret();
                 let answered = Answered {
-                    asked: asked(if is_secret { &none } else { parameters }),
+                    asked: asked(if is_secret { &none } else { recorded }),
                     version,
                     time: None,
                     valid_at: None,
@@ -371,7 +384,7 @@ impl Database {
         let is_own = matches!(scope, Scope::Within(transaction) if transaction.has_written());
         let plan = match summary.repeats {
             Repeats::Never => Plan::NotReplayable,
-            _ if is_own => Plan::NotReplayable,
+            _ if is_own || stripped.is_some() => Plan::NotReplayable,
             Repeats::Always if !summary.drawn.has_clock() => Plan::Deterministic,
             Repeats::Always | Repeats::WithSamePlan => Plan::Pinned,
         };
@@ -400,7 +413,7 @@ impl Database {
             }),
         };
         let answered = Answered {
-            asked: asked(if summary.is_secret { &none } else { parameters }),
+            asked: asked(if summary.is_secret { &none } else { recorded }),
             version,
             time: summary.time,
             policy_epoch: summary.restriction.epoch,

@@ -18,6 +18,7 @@ use retrograph_graph::ids::{ElementId, Version};
 use retrograph_graph::value::Value;
 use retrograph_receipt::{Opening, ReceiptId, Statement};
 
+use super::KeptOpening;
 use super::releases::Release;
 use super::replay::Replayer;
 use super::replay::{Difference, ReplayError, Verdict};
@@ -151,6 +152,8 @@ pub(super) fn ledger_of(
     database: &Database,
     context: &CallContext<'_>,
 ) -> Result<Arc<Graph>, QueryError> {
+    // Openings and replays may quote any subject.
+    context.read.note_any_subject();
     if let Ok(graph) = context.read.graph_for("the ledger") {
         return Ok(Arc::clone(graph));
     }
@@ -210,8 +213,14 @@ fn fetch(database: &Arc<Database>) -> Procedure {
                 return Ok(());
             };
             let opening = Opening::decode(&receipt.opening).ok();
-            let is_own = |opening: &Opening| opening.principal == context.caller.actor;
-            if !sees_all(context) && !opening.as_ref().is_some_and(is_own) {
+            let asker = match &opening {
+                Some(opening) => Some(Arc::clone(&opening.principal)),
+                None => find(database, context, arguments, None)?
+                    .opening
+                    .principal()
+                    .cloned(),
+            };
+            if !sees_all(context) && asker.as_ref() != Some(&context.caller.actor) {
                 return Ok(());
             }
             if let Some(opening) = &opening {
@@ -265,7 +274,7 @@ fn replay(database: &Arc<Database>) -> Procedure {
         database,
         ("graph.replay", Needs::READ),
         "Runs the query of a receipt again over the version that it read, and says whether the answer is `identical`, \
-         `differs`, is `not replayable`, `pruned` or of `other semantics`. With `against`, a moment, `changes` has the rows that were removed \
+         `differs`, is `not replayable`, `pruned`, `erased` or of `other semantics`. With `against`, a moment, `changes` has the rows that were removed \
          and added by then. The `opening` is needed if the graph does not keep it. For who asked, and those who may audit.",
         &[("id", Type::String), ("options", Type::Map)],
         1,
@@ -292,8 +301,7 @@ fn replay(database: &Arc<Database>) -> Procedure {
                 None | Some(Value::Null) => None,
                 Some(moment) => Some(moment_of(context, moment)?),
             };
-            let is_own = |opening: &Opening| opening.principal == context.caller.actor;
-            if !found.opening.as_ref().is_some_and(is_own) {
+            if found.opening.principal() != Some(&context.caller.actor) {
                 may_audit(context, "graph.replay")?;
             }
             if let (Some(_), Some(authorizer), false) =
@@ -304,9 +312,9 @@ fn replay(database: &Arc<Database>) -> Procedure {
                     ..RequiredPrivileges::only(Access::Read)
                 })?;
             }
-            let replayed = match &found.opening {
-                None => Err(ReplayError::NoOpening),
-                Some(opening) => {
+            let replayed = match found.opening.for_replay() {
+                Err(error) => Err(error),
+                Ok(opening) => {
                     let replayer = &Replayer::of(context)?;
                     database.replay_until(
                         &found.graph,
@@ -340,6 +348,7 @@ fn replay(database: &Arc<Database>) -> Procedure {
                 Err(error) => {
                     let verdict = match error {
                         ReplayError::Pruned(_) => "pruned",
+                        ReplayError::Erased => "erased",
                         ReplayError::OtherSemantics(_) => "other semantics",
                         _ => "failed",
                     };
@@ -357,8 +366,8 @@ fn replay(database: &Arc<Database>) -> Procedure {
 pub(super) struct Found {
     pub graph: Arc<Graph>,
     pub statement: Statement,
-    /// What it keeps to itself, if that is known.
-    pub opening: Option<Opening>,
+    /// What it keeps to itself, as far as that is known.
+    pub opening: KeptOpening,
 }
 
 /// The receipt whose id is the first argument, with the opening that is given or kept. A fork has the receipts of its
@@ -374,13 +383,16 @@ pub(super) fn find(
     let leaf = graph.statement(&id.0)?.ok_or_else(|| unknown(id))?;
     let statement = Statement::decode(&leaf.public).map_err(|_| unreadable(&id.0))?;
     let opening = match opening {
-        Some(Value::Bytes(opening)) => opening.to_vec(),
-        _ if database.is_own(&graph, &statement)? => leaf.private,
+        Some(Value::Bytes(opening)) => {
+            Opening::decode(opening).map_or(KeptOpening::None, KeptOpening::Whole)
+        }
+        _ if database.is_own(&graph, &statement)? => {
+            KeptOpening::read(&graph, &statement, &leaf.private)?
+        }
         _ => return Err(unknown(id)),
     };
-    let opening = Opening::decode(&opening).ok();
     if opening
-        .as_ref()
+        .opening()
         .is_some_and(|opening| opening.commitments() != statement.commitments)
     {
         let message = "the opening is not that of the receipt";

@@ -63,6 +63,8 @@ impl Release {
                 principal: self.actor,
                 purpose: Some(PURPOSE.into()),
                 secret: self.secret,
+                // The arguments and the rows are times and ids.
+                sealing: None,
             },
             version: context.read.version(),
             time: None,

@@ -64,6 +64,12 @@ pub enum ReplayError {
     /// What was asked is not known.
     #[error("the opening of the receipt is not kept here: give it")]
     NoOpening,
+    /// The query read personal values that were erased since.
+    #[error("erased: the query concerned personal data that has been erased")]
+    Erased,
+    /// The opening was kept for a limited time.
+    #[error("the text of the query is no longer kept: give the opening")]
+    Expired,
     /// The opening has parameters or a plan that no program of ours wrote.
     #[error("the opening cannot be read")]
     Opening,
@@ -329,6 +335,7 @@ impl<'a> Asking<'a> {
                 ..Origin::default()
             },
             is_anew: true,
+            subjects: graph.has_personal_properties().then(Arc::default),
             spend: super::spend::replaying(statement, opening),
             drops_failing_rows: true,
             is_read_only: true,
@@ -435,6 +442,14 @@ impl<'a> Asking<'a> {
         }
         let is_cut = match ran {
             _ if fits => return None,
+            _ if self
+                .options
+                .subjects
+                .as_ref()
+                .is_some_and(|trace| trace.has_met_erased()) =>
+            {
+                return Some(ReplayError::Erased);
+            }
             Ok(_) => has_drawn(Source::AllHistory),
             Err(ReplayError::Query(QueryError::Compile(wrong))) => {
                 wrong.detail == Detail::TimeBeforeHistory

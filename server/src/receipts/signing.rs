@@ -6,11 +6,11 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::{Graph, GraphError};
 use retrograph_keys::{KeyStore, Passphrase, SignedNote, StoredKey, VerifierKey};
 use retrograph_receipt::{
-    Commit, Inclusion, ReceiptId, SigningKey, Statement, commit_receipt, receipt,
+    Commit, Inclusion, Opening, ReceiptId, SigningKey, Statement, commit_receipt, receipt,
 };
 
 use super::keys::NAME;
-use super::{Receipt, ReceiptError, ledger_name};
+use super::{KeptOpening, Receipt, ReceiptError, ledger_name};
 use crate::database::Database;
 
 impl Database {
@@ -27,7 +27,7 @@ impl Database {
         if statement.incarnation < self.own_since(graph)? {
             return Ok(None);
         }
-        super::openings::kept_opening(&statement, &leaf.private)?;
+        let kept = KeptOpening::read(graph, &statement, &leaf.private)?;
         let mut inclusion = Inclusion {
             index: leaf.index,
             size: leaf.size,
@@ -45,7 +45,7 @@ impl Database {
         Ok(Some(Receipt {
             id: id.to_string(),
             receipt: self.sign(|key| receipt(&statement, NAME, key, &inclusion, key))?,
-            opening: leaf.private,
+            opening: kept.opening().map(Opening::encode).unwrap_or_default(),
         }))
     }
 

@@ -319,16 +319,20 @@ fn of_users(
 }
 
 /// The number of a property, if anything has it.
-fn key(read: &GraphRead, name: &str) -> Option<KeyId> {
+pub(crate) fn key(read: &GraphRead, name: &str) -> Option<KeyId> {
     read.catalog().key(name)
 }
 
-fn property(read: &GraphRead, element: ElementId, key: Option<KeyId>) -> Result<Value, GraphError> {
+pub(crate) fn property(
+    read: &GraphRead,
+    element: ElementId,
+    key: Option<KeyId>,
+) -> Result<Value, GraphError> {
     key.map_or(Ok(Value::Null), |key| read.property(element, key))
 }
 
 /// The nodes of a label.
-fn nodes(read: &GraphRead, label: &str) -> Result<Vec<NodeId>, RegistryError> {
+pub(crate) fn nodes(read: &GraphRead, label: &str) -> Result<Vec<NodeId>, RegistryError> {
     let mut nodes = Vec::new();
     if let Some(label) = read.catalog().label(label) {
         let mut cursor = ScanCursor::default();
@@ -560,10 +564,11 @@ pub(crate) fn remove(
     info: &GraphInfo,
     by: CommitInfo,
 ) -> Result<(), RegistryError> {
-    let text = "CALL () { MATCH (p:Policy {group: $group}) REMOVE p:Policy SET p:FormerPolicy } \
-                MATCH (g:Graph {name: $name}) DETACH DELETE g \
+    let text = "MATCH (g:Graph {name: $name}) WHERE NOT EXISTS { (:Hold {group: $group, state: 'active'}) } \
+                CALL () { MATCH (p:Policy {group: $group}) REMOVE p:Policy SET p:FormerPolicy } \
+                DETACH DELETE g \
                 CREATE (:DroppedGraph {name: $name, group: $group}) \
-                WITH count(*) AS dropped \
+                WITH count(*) AS dropped WHERE dropped > 0 \
                 MATCH (grant:Grant {graph: $name}) DETACH DELETE grant";
     let parameters = [
         ("name", Value::String(Arc::clone(&info.name))),
@@ -590,7 +595,7 @@ pub(crate) fn rename(
     change(engine, system, by, text, parameters)
 }
 
-fn change<'p>(
+pub(crate) fn change<'p>(
     engine: &Engine,
     system: &Arc<Graph>,
     by: CommitInfo,

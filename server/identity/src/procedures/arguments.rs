@@ -20,7 +20,13 @@ pub struct Arguments<'a> {
     pub(super) values: &'a [Value],
 }
 
-impl Arguments<'_> {
+impl<'a> Arguments<'a> {
+    /// Those of a call of the procedure `name`.
+    #[must_use]
+    pub const fn new(name: &'static str, values: &'a [Value]) -> Self {
+        Self { name, values }
+    }
+
     /// An argument as it is; null if it is left out.
     #[must_use]
     pub fn value(&self, place: usize) -> &Value {

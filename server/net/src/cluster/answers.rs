@@ -71,6 +71,12 @@ impl Receive for Cluster {
                     .map_err(|error| chain(&*error))?
                     .into());
             }
+            if topic == topic::KEYRING {
+                return Ok(cluster
+                    .database
+                    .answer_about_keyring(from.0, &question)?
+                    .into());
+            }
             if topic == topic::COPY {
                 let order = serde_json::from_slice(&question);
                 let order = order.map_err(|error| error.to_string())?;

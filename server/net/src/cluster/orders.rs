@@ -129,6 +129,20 @@ impl Cluster {
         self.wait(DIGEST_TIME, &peer, answer).map(Vec::from)
     }
 
+    /// Passes a question about the keyring to another member. On a thread that may wait.
+    ///
+    /// # Errors
+    /// The member does not answer, or refuses.
+    pub fn ask_about_keyring(
+        &self,
+        member: MemberId,
+        question: Vec<u8>,
+    ) -> Result<Vec<u8>, String> {
+        let peer = self.peer(member)?;
+        let answer = self.network.ask(&peer, topic::KEYRING, question.into());
+        self.wait(ELECTION_TIME, &peer, answer).map(Vec::from)
+    }
+
     /// Compares the copies of a graph, here or at the member that leads it if this one has no copy.
     pub(crate) fn compare_anywhere(&self, graph: &str) -> Result<Comparison, String> {
         if !matches!(
