@@ -14,8 +14,8 @@ use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_objects::{Credentials, Objects};
 use retrograph_server::{
-    BackupJob, BackupRequest, BackupStatistics, Database, Repositories, RepositoryError,
-    RestoreRequest,
+    BackupJob, BackupRequest, BackupStatistics, Database, DatabaseError, HoldInfo, Repositories,
+    RepositoryError, RestoreRequest,
 };
 use tempfile::TempDir;
 use tracing::{info, warn};
@@ -158,6 +158,10 @@ impl Backups {
             .unwrap_or_default()
     }
 
+    pub(crate) fn holds(&self) -> Result<Vec<HoldInfo>> {
+        Ok(self.database.holds().map_err(DatabaseError::from)?)
+    }
+
     /// A directory for a checkpoint. On the volume of the data, the checkpoint consists of hard links.
     pub(crate) fn scratch(&self) -> Result<TempDir> {
         let parent = match self.database.is_read_only() {
@@ -260,6 +264,7 @@ impl Backups {
     ) -> Result<Backup> {
         self.run("backup", &self.backing_up, url, cancel, |job| {
             let (repository, new_key) = self.open_with_new_key(url)?;
+            repository.record_holds(&self.holds()?)?;
             let backup = self.create(&repository, groups, is_partial, job)?;
             let sum = |of: fn(&Snapshot) -> u64| backup.snapshots.iter().map(of).sum::<u64>();
             let mut summary = format!("backup {} has {} bytes, of which {} were uploaded", backup.id, sum(|it| it.bytes), sum(|it| it.uploaded));
@@ -335,6 +340,15 @@ impl Repositories for Backups {
         if let Some(status) = self.status.get() {
             status.await_archive();
         }
+    }
+
+    fn record_holds(&self) -> Result<(), RepositoryError> {
+        let Some(status) = self.status.get() else {
+            return Ok(());
+        };
+        Ok(self
+            .open_to_write(&status.schedule.url)?
+            .record_holds(&self.holds()?)?)
     }
 
     fn answer(&self, question: &[u8]) -> Result<Vec<u8>, RepositoryError> {

@@ -21,6 +21,7 @@ mod chunks;
 mod cold;
 mod create;
 mod error;
+mod holds;
 mod index;
 mod job;
 mod key;

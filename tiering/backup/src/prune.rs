@@ -29,6 +29,8 @@ pub struct Pruned {
     pub chunks: usize,
     /// The number of chunks that wait for the end of their grace time.
     pub waiting: usize,
+    /// The legal holds that keep backups which would have gone otherwise, each with its case.
+    pub held: Vec<String>,
 }
 
 /// A list of chunks that are to be deleted. Its name says when.
@@ -54,15 +56,23 @@ fn is_superseded(backup: &Backup, all: &[Backup], cutoff: Time) -> bool {
 }
 
 impl Repository {
-    /// Removes what is not needed to restore any moment of the last `keep`. The last backup of each graph always stays.
+    /// Removes what is not needed to restore any moment of the last `keep`. The last backup of each graph always stays,
+    /// and so does all that is needed to restore any moment since the beginning of a legal hold.
     ///
     /// # Errors
     /// The store fails, or an index or a list of files is damaged, so that it is not known which chunks are needed.
     pub fn prune(&self, keep: Duration, grace: Duration, is_dry_run: bool) -> Result<Pruned> {
         let (now, all) = (name::now(), Catalog::read(self)?.undamaged()?);
+        let (wanted, mut holds) = (now - name::micros(keep), self.holds()?);
+        holds.retain(|hold| {
+            all.iter().any(|backup| {
+                is_superseded(backup, &all, wanted) && !is_superseded(backup, &all, hold.from)
+            })
+        });
+        let cutoff = holds.iter().map(|hold| hold.from).fold(wanted, Time::min);
         let (old, kept): (Vec<_>, Vec<_>) = all
             .iter()
-            .partition(|backup| is_superseded(backup, &all, now - name::micros(keep)));
+            .partition(|backup| is_superseded(backup, &all, cutoff));
         let needed = self.needed_by(&kept)?;
         let first = kept
             .iter()
@@ -123,6 +133,10 @@ impl Repository {
             backups: old.into_iter().map(|backup| backup.id.clone()).collect(),
             segments: segments.len(),
             chunks: doomed.len(),
+            held: holds
+                .iter()
+                .map(|hold| format!("{} (case {})", hold.id, hold.case))
+                .collect(),
             waiting: waiting.iter().map(|list| list.chunks.len()).sum(),
         })
     }

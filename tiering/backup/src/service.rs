@@ -66,7 +66,7 @@ struct State {
 
 /// What the threads share with each other and with the database.
 pub(crate) struct Status {
-    schedule: Schedule,
+    pub(crate) schedule: Schedule,
     started: Time,
     state: Mutex<State>,
     changed: Condvar,
@@ -317,10 +317,12 @@ impl Scheduler<'_> {
                 // One graph without a member must not leave the others without a backup. The age of the last complete one shows it.
                 self.backups.run_backup(&schedule.url, None, true, cancel)?;
                 if let Some(keep) = schedule.keep {
+                    repository.record_holds(&self.backups.holds()?)?;
                     let pruned = repository.prune(keep, PRUNE_GRACE, false)?;
                     info!(
                         backups = pruned.backups.len(),
                         chunks = pruned.chunks,
+                        held_by = pruned.held.join(", "),
                         "the repository is pruned"
                     );
                 }
