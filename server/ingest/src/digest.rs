@@ -6,6 +6,7 @@
 
 use retrograph_graph::encoding::value::encode_value;
 use retrograph_graph::encoding::varint::put_u64;
+use retrograph_graph::{Graph, GraphError};
 use retrograph_ledger::Hasher;
 
 use crate::change::IdRef;
@@ -62,6 +63,26 @@ impl Digest {
         checksum.copy_from_slice(&hasher.finish().0[..16]);
         checksum
     }
+}
+
+/// A checksum as a graph records it. Where rows may hold personal values, it is salted so that it confirms no guess after an
+/// erasure.
+pub(crate) fn recorded(checksum: Checksum, salt: Option<[u8; 32]>) -> Checksum {
+    let Some(salt) = salt else {
+        return checksum;
+    };
+    let mut salted = Digest::default();
+    salted.bytes.extend(salt.into_iter().chain(checksum));
+    salted.checksum()
+}
+
+/// Whether a graph has recorded a checksum, before or after it got personal properties.
+pub(crate) fn is_recorded(
+    graph: &Graph,
+    checksum: Checksum,
+    stored: Checksum,
+) -> Result<bool, GraphError> {
+    Ok(stored == checksum || stored == recorded(checksum, graph.erasable_salt()?))
 }
 
 #[inline]

@@ -9,7 +9,7 @@ use retrograph_graph::commit::JobStep;
 use retrograph_graph::ids::Version;
 use retrograph_graph::{Graph, GraphError};
 
-use crate::digest::{Checksum, Digest};
+use crate::digest::{Checksum, Digest, is_recorded};
 use crate::events::Events;
 use crate::loader::LoadError;
 use crate::source::Source;
@@ -222,7 +222,9 @@ impl JobName {
             if checksum.is_none() {
                 checksum = Some(read()?);
             }
-            if job.checksum() == checksum {
+            if let Some((read, stored)) = checksum.zip(job.checksum())
+                && is_recorded(graph, read, stored)?
+            {
                 return Err(LoadError::SameContent {
                     job: name,
                     origin: job.origin().into(),

@@ -10,13 +10,15 @@
 use std::io::Write;
 use std::sync::Arc;
 
-use retrograph_engine::schema_statements;
 use retrograph_graph::GraphRead;
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
 
-use super::{ExportError, ExportReport, Line, Names};
+use super::{ExportError, ExportReport, Line, Names, SchemaPart, write_schema};
+
+/// How long before the first commit properties are declared personal. Each declaration takes one of these microseconds.
+const DECLARATION_LEAD_US: i64 = 1_000_000;
 
 /// Writes the history of a graph up to a view as JSON Lines, and behind it the constraints and indexes of
 /// the view.
@@ -37,6 +39,13 @@ pub fn export_history(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRep
             after: read.at(version)?,
             time: text_of(record.header.time),
         };
+        if last_time.is_none() {
+            // The declarations get an instant of their own, so that the first commit keeps its time.
+            let before = text_of(SystemTime(
+                record.header.time.0.saturating_sub(DECLARATION_LEAD_US),
+            ));
+            report.schema += write_schema(read, SchemaPart::Personal, Some(&before), out)?;
+        }
         match read.valid_instant() {
             Some(_) => step.write_periods(&record.touched, out)?,
             None => step.write(&record.touched, out)?,
@@ -44,12 +53,10 @@ pub fn export_history(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRep
         last_time = Some(step.time);
         report.versions += 1;
     }
-    for statement in schema_statements(read) {
-        report.schema += 1;
-        Line::schema(&statement)
-            .with("time", last_time.as_ref())
-            .write(out)?;
+    if last_time.is_none() {
+        report.schema += write_schema(read, SchemaPart::Personal, None, out)?;
     }
+    report.schema += write_schema(read, SchemaPart::Rest, last_time.as_ref(), out)?;
     out.flush()?;
     report.nodes = read.count_nodes(None)?;
     report.relationships = read.count_relationships(None)?;

@@ -17,7 +17,7 @@ use std::sync::Arc;
 pub use csv::{Formulas, export_csv, is_formula};
 pub use history::export_history;
 pub use line::Line;
-use retrograph_engine::schema_statements;
+use retrograph_engine::{personal_statements, schema_statements};
 use retrograph_graph::ids::{KeyId, TypeId};
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphError, GraphRead, NodeData, ReadCatalog};
@@ -109,6 +109,37 @@ impl Names {
     }
 }
 
+/// The statements of a schema that stand together in an export.
+#[derive(Clone, Copy)]
+enum SchemaPart {
+    /// Those before the data, so that an import seals personal values before they enter the log.
+    Personal,
+    /// Those after it.
+    Rest,
+}
+
+/// Writes a part of the schema, and returns the number of its statements.
+fn write_schema(
+    read: &GraphRead,
+    part: SchemaPart,
+    time: Option<&String>,
+    out: &mut dyn Write,
+) -> Result<u64, ExportError> {
+    let personal = personal_statements(read);
+    let statements = match part {
+        SchemaPart::Personal => personal,
+        SchemaPart::Rest => Vec::from_iter(
+            schema_statements(read)
+                .into_iter()
+                .filter(|it| !personal.contains(it)),
+        ),
+    };
+    for statement in &statements {
+        Line::schema(statement).with("time", time).write(out)?;
+    }
+    Ok(statements.len() as u64)
+}
+
 /// Writes the graph as JSON Lines: nodes, relationships, constraints and indexes.
 ///
 /// # Errors
@@ -116,6 +147,7 @@ impl Names {
 pub fn export_jsonl(read: &GraphRead, out: &mut dyn Write) -> Result<ExportReport, ExportError> {
     let names = Names::of(read)?;
     let mut report = ExportReport::default();
+    report.schema += write_schema(read, SchemaPart::Personal, None, out)?;
     read.pass_nodes::<ExportError>(|node, data| {
         let properties = names.properties(data.properties()?);
         let properties = properties.iter().map(|(key, value)| (key, value));
@@ -132,10 +164,7 @@ pub fn export_jsonl(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRepor
         report.relationships += 1;
         Ok(line.write(out)?)
     })?;
-    for statement in schema_statements(read) {
-        report.schema += 1;
-        Line::schema(&statement).write(out)?;
-    }
+    report.schema += write_schema(read, SchemaPart::Rest, None, out)?;
     out.flush()?;
     Ok(report)
 }

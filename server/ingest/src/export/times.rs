@@ -6,12 +6,11 @@
 
 use std::io::Write;
 
-use retrograph_engine::schema_statements;
 use retrograph_graph::ids::{ElementId, SystemTime, Version};
 use retrograph_graph::{GraphRead, Holding, Period};
 
 use super::history::{pairs, text_of};
-use super::{ExportError, ExportReport, Line, Names};
+use super::{ExportError, ExportReport, Line, Names, SchemaPart, write_schema};
 
 /// The first instant of the year 1: what holds since ever is said to hold since then.
 const FIRST_INSTANT: SystemTime = SystemTime(-62_135_596_800_000_000);
@@ -23,6 +22,7 @@ const FIRST_INSTANT: SystemTime = SystemTime(-62_135_596_800_000_000);
 pub fn export_times(read: &GraphRead, out: &mut dyn Write) -> Result<ExportReport, ExportError> {
     let names = Names::of(read)?;
     let mut report = ExportReport::default();
+    report.schema += write_schema(read, SchemaPart::Personal, None, out)?;
     for node in read.nodes_since(Version(0), None)? {
         let is_written = write(read, node.into(), out, |held| {
             let labels = held.labels.iter();
@@ -43,10 +43,7 @@ pub fn export_times(read: &GraphRead, out: &mut dyn Write) -> Result<ExportRepor
         })?;
         report.relationships += u64::from(is_written);
     }
-    for statement in schema_statements(read) {
-        report.schema += 1;
-        Line::schema(&statement).write(out)?;
-    }
+    report.schema += write_schema(read, SchemaPart::Rest, None, out)?;
     out.flush()?;
     Ok(report)
 }

@@ -31,8 +31,8 @@ mod schema;
 
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 
 use retrograph_engine::Engine;
 use retrograph_graph::bulk::BulkLoader;
@@ -41,7 +41,7 @@ use retrograph_graph::ids::{RelationshipId, SystemTime, Version};
 use retrograph_graph::{CommitError, Graph, PipelinedCommit, Transaction};
 
 use crate::change::ExternalId;
-use crate::digest::Digest;
+use crate::digest::{self, Digest};
 use crate::events::{Events, ItemRef, Kind};
 use crate::existing::{ExistingSpace, preload};
 use crate::jobs::{self, Job, is_cancelled};
@@ -205,6 +205,7 @@ pub fn load(
         existing_found: Vec::new(),
         relationships: HashMap::new(),
         digest: Digest::default(),
+        salt: OnceLock::new(),
         report: LoadReport::default(),
         events: 0,
         sequence: job.sequence,
@@ -261,6 +262,8 @@ struct Loader<'a> {
     relationships: HashMap<ExternalId, RelationshipId>,
     /// Of the events consumed.
     digest: Digest,
+    /// It is taken once, because the checksum goes on covering the rows of a subject who is erased meanwhile.
+    salt: OnceLock<[u8; 32]>,
     report: LoadReport,
     /// Events consumed, those of earlier runs included.
     events: u64,
@@ -583,6 +586,11 @@ impl Loader<'_> {
         if now.is_some() && now != self.leadership {
             return Err(CommitError::NotLeading);
         }
+        if self.salt.get().is_none()
+            && let Some(salt) = self.graph.erasable_salt()?
+        {
+            self.salt.get_or_init(|| salt);
+        }
         let first = |text: &str| match self.is_first {
             true => text.to_owned(),
             false => String::new(),
@@ -599,7 +607,10 @@ impl Loader<'_> {
             ),
             events: self.events,
             rejects: self.report.rejects,
-            checksum: Some(self.digest.checksum()),
+            checksum: Some(digest::recorded(
+                self.digest.checksum(),
+                self.salt.get().copied(),
+            )),
             ..watermark
         };
         Ok(CommitInfo {

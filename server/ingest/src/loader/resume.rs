@@ -105,7 +105,9 @@ impl Loader<'_> {
             }
         }
         let is_same = match watermark.checksum {
-            Some(checksum) => checksum == self.digest.checksum(),
+            Some(checksum) => {
+                crate::digest::is_recorded(self.graph, self.digest.checksum(), checksum)?
+            }
             // Without a checksum, rejects show whether this release reads the rows as that one did.
             None => !only_creates || self.report.rejects == watermark.rejects,
         };
@@ -151,7 +153,10 @@ impl Loader<'_> {
     fn changed(&self, job: &Job, between: String) -> LoadError {
         LoadError::SourceChanged {
             job: Arc::clone(&self.options.job),
-            between,
+            between: match self.graph.has_personal_properties() {
+                true => format!("{between}, or an erasure has destroyed the key of its checksum"),
+                false => between,
+            },
             loaded: job.summary(),
         }
     }
