@@ -18,7 +18,8 @@ use crate::backups::{self, ServerBackups};
 use crate::database::{actor, disabled_rules, limit_queries, read_csv_from, read_passphrase};
 use crate::member::Member;
 use crate::options::{caches, options};
-use crate::{DaemonError, address_file, attach_cold_tier, check};
+use crate::{DaemonError, address_file, attach_cold_tier, check, custody};
+use retrograph_custody::Custody;
 
 /// The last format that every released member writes.
 const FORMAT_LEVEL_MIN: usize = 5;
@@ -29,6 +30,7 @@ pub struct OpenedDaemon {
     new_credential: Option<PathBuf>,
     backups: ServerBackups,
     tiering: Service,
+    custody: retrograph_custody::Service,
     database: Arc<Database>,
     member: Option<Member>,
 }
@@ -40,6 +42,7 @@ pub struct Daemon {
     recorder: Recorder,
     backups: ServerBackups,
     tiering: Service,
+    custody: retrograph_custody::Service,
     database: Arc<Database>,
     member: Option<Member>,
 }
@@ -90,6 +93,7 @@ impl OpenedDaemon {
             }
         };
         let tiering = attach_cold_tier(&database, &settings.cold);
+        let custody = custody::attach(&database, &settings.backup, member.as_ref());
         if let Some(region) = &settings.general.region {
             database.run_in_region(region)?;
             if let Some(member) = &member {
@@ -112,8 +116,12 @@ impl OpenedDaemon {
                 },
                 None,
             ),
-            false => users(&database, settings.access.token_issuers.as_deref())
-                .map_err(DaemonError::Users)?,
+            false => users(
+                &database,
+                &custody,
+                settings.access.token_issuers.as_deref(),
+            )
+            .map_err(DaemonError::Users)?,
         };
         let backups = ServerBackups::start(
             &settings.backup,
@@ -122,6 +130,7 @@ impl OpenedDaemon {
         )?;
         let tiering =
             Service::start(tiering, settings.cold.interval).map_err(DaemonError::Thread)?;
+        let custody = retrograph_custody::Service::start(custody).map_err(DaemonError::Thread)?;
         let options = Options {
             cluster: member.as_ref().map(|member| Arc::clone(&member.cluster)),
             ..options(settings, access)
@@ -131,6 +140,7 @@ impl OpenedDaemon {
             new_credential,
             backups,
             tiering,
+            custody,
             database,
             member,
         })
@@ -151,6 +161,7 @@ impl OpenedDaemon {
             options,
             backups,
             tiering,
+            custody,
             database,
             member,
             ..
@@ -180,6 +191,7 @@ impl OpenedDaemon {
             recorder,
             backups,
             tiering,
+            custody,
             database,
             member,
         })
@@ -231,6 +243,7 @@ impl Daemon {
             recorder,
             backups,
             tiering,
+            custody,
             database,
             member,
             ..
@@ -255,6 +268,7 @@ impl Daemon {
         address_file::withdraw(database.path());
         info!("stopping: making everything durable");
         drop(recorder);
+        drop(custody);
         drop(tiering);
         drop(backups);
         database.flush()?;
@@ -335,6 +349,7 @@ fn create_first_graph(database: &Database, default: Option<&str>) -> Result<(), 
 /// Lets the users of the database in. If there is none, it creates the first and returns the file with the password.
 fn users(
     database: &Arc<Database>,
+    custody: &Arc<Custody>,
     issuers: Option<&Path>,
 ) -> Result<(Access, Option<PathBuf>), Box<dyn std::error::Error + Send + Sync>> {
     // A wrong file is refused before the first user is created, so that the place of the password is always told.
@@ -349,7 +364,11 @@ fn users(
         false => None,
     };
     let authenticator = Arc::new(authenticator);
-    for procedure in procedures(&authenticator) {
+    let of_custody = custody
+        .entries()
+        .into_iter()
+        .map(|entry| entry.procedure(&authenticator));
+    for procedure in procedures(&authenticator).into_iter().chain(of_custody) {
         database.engine().register_procedure(procedure);
     }
     Ok((Access::Users(authenticator), new_credential))

@@ -19,6 +19,7 @@ pub mod address_file;
 mod backups;
 pub mod check;
 mod cold;
+mod custody;
 mod daemon;
 mod database;
 mod error;
@@ -29,6 +30,7 @@ mod session;
 
 pub use backups::backup_options;
 pub use cold::attach_cold_tier;
+pub use custody::attach_custody;
 pub use daemon::{Daemon, OpenedDaemon, RunningDaemon};
 pub use database::{actor, limit_queries, read_csv_from, read_passphrase};
 pub use error::DaemonError;

@@ -1,0 +1,117 @@
+//! What the procedures and the service share.
+
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use retrograph_engine::QueryError;
+use retrograph_graph::CommitInfo;
+use retrograph_identity::Entry;
+use retrograph_objects::Objects;
+use retrograph_server::Database;
+
+use crate::procedure::refused;
+use crate::{erasure, escrow, holds, keyring, texts};
+
+/// Passes a question to the same implementation on another member, and returns its answer.
+pub type AskMember = Box<dyn Fn(u64, Vec<u8>) -> Result<Vec<u8>, String> + Send + Sync>;
+
+/// Opens the object store at a URL for writing.
+pub type OpenStore = Box<dyn Fn(&str) -> Result<Objects, String> + Send + Sync>;
+
+/// Holds, erasures and the keyring of one database on one member.
+pub struct Custody {
+    database: Weak<Database>,
+    pub(crate) open_store: OpenStore,
+    /// In a cluster, the id of this member and how it reaches the others.
+    pub(crate) member: Option<(u64, AskMember)>,
+    /// Held while holds or erasures change, because a hold is written to two logs.
+    pub(crate) changing: Mutex<()>,
+    /// Held while the backup of the keyring is written, so that an older one is never written after a newer one.
+    pub(crate) backing_up: Mutex<()>,
+}
+
+impl Custody {
+    /// Registers the procedures that need no users.
+    pub fn attach(
+        database: &Arc<Database>,
+        open_store: OpenStore,
+        member: Option<(u64, AskMember)>,
+    ) -> Arc<Self> {
+        let custody = Arc::new(Self {
+            database: Arc::downgrade(database),
+            open_store,
+            member,
+            changing: Mutex::default(),
+            backing_up: Mutex::default(),
+        });
+        let declared = [
+            holds::procedures(),
+            erasure::procedures(),
+            keyring::procedures(),
+            texts::procedures(),
+        ];
+        for procedure in declared.into_iter().flatten() {
+            database.engine().register_procedure(procedure.of(&custody));
+        }
+        let answering = Arc::clone(&custody);
+        database.answer_about_keyring_by(Box::new(move |member, question| {
+            keyring::answer(&answering, member, question)
+        }));
+        custody
+    }
+
+    /// The procedures that need users who log in.
+    #[must_use]
+    pub fn entries(self: &Arc<Self>) -> Vec<Entry> {
+        std::iter::once(holds::release_entry(self))
+            .chain(escrow::entries())
+            .collect()
+    }
+
+    pub(crate) fn database(&self) -> Result<Arc<Database>, QueryError> {
+        self.database
+            .upgrade()
+            .ok_or_else(|| refused("the database is closed"))
+    }
+
+    /// The id of this member. A database that belongs to no cluster is member 1, as it is after founding one.
+    pub(crate) fn member_id(&self) -> u64 {
+        self.member.as_ref().map_or(1, |(id, _)| *id)
+    }
+
+    /// Does what is due: completes holds, carries out erasures that had to wait, lets query texts expire, and finds out
+    /// which erasures are final. Any member may call it; most of it is done by the leader only.
+    ///
+    /// # Errors
+    /// The first step that has failed. The others were still tried.
+    pub fn maintain(&self) -> Result<(), QueryError> {
+        let database = self.database()?;
+        let changed = {
+            let _changing = self.changing.lock();
+            holds::reconcile(&database).and_then(|()| match database.leads() {
+                true => erasure::carry_out_deferred(&database).and(texts::expire(&database)),
+                false => Ok(()),
+            })
+        };
+        changed.and(keyring::maintain(self, &database))
+    }
+}
+
+/// A commit that the database makes by itself.
+pub(crate) fn own(activity: String) -> CommitInfo {
+    CommitInfo {
+        actor: "system".into(),
+        activity: Some(activity.into()),
+        ..CommitInfo::default()
+    }
+}
+
+/// Whether `system` has ever had records of a kind. A database that uses none of this runs no query for it.
+pub(crate) fn has_records(database: &Database, label: &str) -> bool {
+    database
+        .system_graph()
+        .read_latest()
+        .catalog()
+        .label(label)
+        .is_some()
+}

@@ -1,0 +1,100 @@
+//! The elements that the query of a hold or of an erasure finds.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use retrograph_engine::{Control, Parameters, QueryError, RowSink, RunOptions, Views};
+use retrograph_graph::ids::ElementId;
+use retrograph_graph::value::{Map, Value};
+use retrograph_graph::{Graph, GraphError};
+
+use crate::procedure::{Call, refused};
+
+/// Collects elements until it has more than its limit.
+struct Found {
+    elements: BTreeSet<ElementId>,
+    limit: usize,
+}
+
+impl Found {
+    fn add(&mut self, value: &Value) {
+        match value {
+            Value::Node(node) => self.elements.extend([ElementId::Node(node.id)]),
+            Value::Relationship(relationship) => self
+                .elements
+                .extend([ElementId::Relationship(relationship.id)]),
+            Value::Path(path) => {
+                self.elements
+                    .extend(path.nodes.iter().map(|id| ElementId::Node(*id)));
+                self.elements.extend(
+                    path.relationships
+                        .iter()
+                        .map(|(id, _)| ElementId::Relationship(*id)),
+                );
+            }
+            Value::List(items) => items.iter().for_each(|item| self.add(item)),
+            Value::Map(entries) => entries.values().for_each(|item| self.add(item)),
+            _ => {}
+        }
+    }
+}
+
+impl RowSink for Found {
+    fn columns(&mut self, _: &[Arc<str>]) -> Result<(), QueryError> {
+        Ok(())
+    }
+
+    fn row(&mut self, row: &[Value], _: &Views) -> Result<Control, QueryError> {
+        row.iter().for_each(|value| self.add(value));
+        Ok(if self.elements.len() > self.limit {
+            Control::Stop
+        } else {
+            Control::Continue
+        })
+    }
+}
+
+/// Runs a query with the option `parameters` on the graph that the call names. Returns the elements in its rows, or `None` if
+/// they are more than `limit`.
+pub(crate) fn find(
+    call: &Call<'_, '_>,
+    graph: &Arc<Graph>,
+    (text, options): (&str, &Map),
+    limit: usize,
+) -> Result<Option<BTreeSet<ElementId>>, QueryError> {
+    let (name, authorizer) = (
+        call.arguments.text(0)?,
+        call.context.caller.authorizer.as_ref(),
+    );
+    if authorizer.is_some_and(|it| it.is_restricted_on(&name)) {
+        return Err(GraphError::Restricted("choosing the elements of a hold or an erasure").into());
+    }
+    let parameters: Parameters = match options.get("parameters") {
+        None => Parameters::new(),
+        Some(Value::Map(given)) => given
+            .iter()
+            .map(|(name, value)| (name.to_string(), value.clone()))
+            .collect(),
+        Some(_) => return Err(refused("the option `parameters` is a map")),
+    };
+    let ending = (call.context.ending)();
+    let options = RunOptions {
+        is_read_only: true,
+        cancel: ending.cancel,
+        timeout: ending.timeout,
+        ..RunOptions::default()
+    };
+    let mut found = Found {
+        elements: BTreeSet::new(),
+        limit,
+    };
+    call.database
+        .engine()
+        .run(graph, text, &parameters, &options, &mut found)?;
+    if found.elements.is_empty() {
+        return Err(refused(
+            "the query returns no node and no relationship; return the elements themselves, and use AS OF for deleted ones",
+        ));
+    }
+    Ok((found.elements.len() <= limit).then_some(found.elements))
+}

@@ -1,0 +1,155 @@
+//! Erasure, which destroys the keys of some elements.
+//!
+//! ```text
+//! (:Erasure {id, graph, group, family, elements, keys, sealed, plain, textDomain, reason, requestedBy, requested,
+//!            state, epoch, erased, finalized, members, backup, writtenOff})
+//! ```
+//!
+//! An erasure is `deferred` while a hold covers it. It is `erased` once `system` orders its keys destroyed, from when on no
+//! member reads the values. It is `final` once no member and no backup of the keyring has these keys.
+
+mod procedures;
+mod record;
+
+use std::collections::HashSet;
+
+use retrograph_engine::QueryError;
+use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::value::Value;
+use retrograph_keyring::KeyRange;
+use retrograph_server::{Database, Record, Records};
+
+pub(crate) use self::procedures::procedures;
+pub use self::record::RECORD_TITLE;
+use crate::custody::{has_records, own};
+use crate::keyring::{self, Settled};
+use crate::procedure::{failed, int, list_of, now, refused};
+use crate::{holds, texts};
+
+/// A domain of keys, which `system` stores as a signed number.
+fn domain(erasure: &Record, field: &str) -> Option<u64> {
+    erasure.optional_int(field).map(i64::cast_unsigned)
+}
+
+/// What an erasure has to wait for.
+fn obstacles(records: &Records<'_>, erasure: &Record) -> Result<Vec<String>, QueryError> {
+    let elements: HashSet<_> = erasure.texts("elements").into_iter().collect();
+    let mut holds = holds::active_in(records, erasure.value("family"))?;
+    // Any hold covers the query texts of its graph.
+    holds.retain(|hold| {
+        hold.value("elements").is_null()
+            || domain(erasure, "textDomain").is_some()
+            || hold
+                .texts("elements")
+                .iter()
+                .any(|element| elements.contains(element))
+    });
+    let mut obstacles = Vec::from_iter(holds.iter().map(holds::named));
+    obstacles.dedup();
+    let unconfirmed = records.run("MATCH (:UnconfirmedHolds) RETURN {found: true}", [])?;
+    obstacles.extend(
+        unconfirmed
+            .first()
+            .map(|_| "`retrograph hold confirm` after the restore".to_owned()),
+    );
+    Ok(obstacles)
+}
+
+/// Orders the keys of a deferred erasure destroyed, unless it has to wait. Returns whether it did.
+fn carry_out(
+    database: &Database,
+    records: &Records<'_>,
+    erasure: &Record,
+) -> Result<bool, QueryError> {
+    if !obstacles(records, erasure)?.is_empty() {
+        return Ok(false);
+    }
+    let keys = erasure
+        .bytes("keys")
+        .and_then(|keys| KeyRange::decode_all(&keys));
+    let mut ranges = keys.ok_or_else(|| {
+        refused(format!(
+            "the keys of erasure {} cannot be read",
+            erasure.text("id")
+        ))
+    })?;
+    let keyring = database.keyring().current().map_err(failed)?;
+    let generation = domain(erasure, "family").and_then(|family| keyring.first_key(family));
+    ranges.extend(generation.map(|name| KeyRange {
+        first: 0,
+        ..name.into()
+    }));
+    ranges.extend(
+        domain(erasure, "textDomain").map(|domain| texts::keys_until(domain, MachineClock.now().0)),
+    );
+    let epoch = keyring::order_destruction(database, records, &ranges)?;
+    let text =
+        "MATCH (e:Erasure {id: $id}) SET e.state = 'erased', e.epoch = $epoch, e.erased = $now";
+    records.run(
+        text,
+        [
+            ("id", erasure.value("id")),
+            ("epoch", int(epoch)),
+            ("now", now()),
+        ],
+    )?;
+    Ok(true)
+}
+
+/// Carries out the erasures that no hold covers any more.
+pub(crate) fn carry_out_deferred(database: &Database) -> Result<(), QueryError> {
+    if !has_records(database, "Erasure") {
+        return Ok(());
+    }
+    let text = "MATCH (e:Erasure {state: 'deferred'}) RETURN properties(e) ORDER BY e.requested";
+    let mut is_any = false;
+    for erasure in database.records()?.run(text, [])? {
+        let by = own(format!("carry out erasure {}", erasure.text("id")));
+        is_any |= database
+            .change_records(&by, |records| carry_out(database, records, &erasure))?
+            .0;
+    }
+    if is_any {
+        database.spread_rules();
+    }
+    Ok(())
+}
+
+/// Marks the erasures as final that all holders of the keyring have settled.
+pub(crate) fn finalize(
+    database: &Database,
+    settings: &Record,
+    settled: &[(u64, Result<Settled, String>)],
+) -> Result<(), QueryError> {
+    let epochs = settled
+        .iter()
+        .map(|(_, settled)| settled.as_ref().map_or(0, |settled| settled.epoch));
+    let epoch = epochs.min().unwrap_or(0);
+    database.change_records(
+        &own(format!(
+            "declare the erasures up to key epoch {epoch} final"
+        )),
+        |records| {
+            // A member or a store that was added meanwhile has not been asked.
+            if keyring::settings(records)?.fields() != settings.fields() {
+                return Ok(());
+            }
+            let fields = [
+                ("state", "final".into()),
+                ("finalized", now()),
+                ("members", list_of(settings.texts("holders"))),
+                ("backup", settings.value("backup")),
+                ("writtenOff", settings.value("writtenOff")),
+            ];
+            let text =
+                "MATCH (e:Erasure {state: 'erased'}) WHERE e.epoch <= $epoch SET e += $fields";
+            records
+                .run(
+                    text,
+                    [("epoch", int(epoch)), ("fields", Value::map(fields))],
+                )
+                .map(drop)
+        },
+    )?;
+    Ok(())
+}

@@ -1,0 +1,333 @@
+//! The procedures `erasure.*`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use retrograph_engine::output::element_id;
+use retrograph_engine::types::Type;
+use retrograph_engine::{Needs, QueryError};
+use retrograph_errors::chain;
+use retrograph_graph::ids::{ElementId, KeyId};
+use retrograph_graph::personal::Subject;
+use retrograph_graph::value::{Map, Value};
+use retrograph_graph::{Graph, GraphError};
+use retrograph_identity::Rows;
+use retrograph_keyring::KeyRange;
+use retrograph_server::{Database, GraphInfo, Record, generation_domain, subject_key, text_domain};
+
+use super::{carry_out, obstacles, record};
+use crate::procedure::{Call, Declared, failed, int, list_of, new_id, now, refused, texts_type};
+use crate::{elements, holds, keyring};
+
+/// How many elements an erasure may have unless its caller allows more. It cannot be undone, so a query that finds far more
+/// than one person is taken for a mistake.
+const ELEMENTS: usize = 20;
+const ELEMENTS_MAX: usize = 100_000;
+
+pub(crate) fn procedures() -> Vec<Declared> {
+    let columns = || {
+        vec![
+            ("id", Type::String),
+            ("graph", Type::String),
+            ("state", Type::String),
+            ("elements", Type::Integer),
+            ("erases", texts_type()),
+            ("keeps", texts_type()),
+            ("waitsFor", texts_type()),
+            ("requestedBy", Type::String),
+            ("requested", Type::DateTime),
+            ("erased", Type::DateTime),
+            ("final", Type::DateTime),
+        ]
+    };
+    vec![
+        Declared {
+            name: "erasure.request",
+            needs: Needs::ADMINISTER,
+            description: "Erases the personal properties of the elements that the query `subject` finds, in every version, fork and \
+                          backup. The options are its `parameters`, a `reason`, `atMost` so many elements, `texts` to erase all query \
+                          texts of the graph too, and `dryRun`.",
+            parameters: vec![
+                ("graph", Type::String),
+                ("subject", Type::String),
+                ("options", Type::Map),
+            ],
+            required: 2,
+            results: columns(),
+            body: request,
+        },
+        Declared {
+            name: "erasure.list",
+            needs: Needs::LOGIN,
+            description: "The erasures, the latest first. Each is `deferred` by a hold, `erased`, or `final`.",
+            parameters: Vec::new(),
+            required: 0,
+            results: columns(),
+            body: |call| {
+                visible(call, Value::Null)?
+                    .iter()
+                    .map(|erasure| row(call.database, erasure, None))
+                    .collect()
+            },
+        },
+        Declared {
+            name: "erasure.record",
+            needs: Needs::LOGIN,
+            description: "The signed record of an erasure as it stands: what went, what stays, and whether it is final.",
+            parameters: vec![("id", Type::String)],
+            required: 1,
+            results: vec![("record", Type::String)],
+            body: signed_record,
+        },
+    ]
+}
+
+/// The erasures that the caller may see: all, or the one with an id.
+fn visible(call: &Call<'_, '_>, id: Value) -> Result<Vec<Record>, QueryError> {
+    call.check_audits()?;
+    call.database.refresh_users(None);
+    let text = "MATCH (e:Erasure) WHERE $id IS NULL OR e.id = $id OPTIONAL MATCH (g:Graph {group: e.group}) \
+                RETURN e {.*, graph: coalesce(g.name, e.graph), isListed: g IS NOT NULL} ORDER BY e.requested DESC";
+    let (mut all, caller) = (
+        call.database.records()?.run(text, [("id", id)])?,
+        call.context.caller,
+    );
+    if let Some(authorizer) = &caller.authorizer {
+        all.retain(|erasure| {
+            let (name, is_listed) = (
+                erasure.text("graph"),
+                erasure.value("isListed") == Value::Bool(true),
+            );
+            // The record names elements and properties, which a policy may hide.
+            match is_listed {
+                true => authorizer.may_see(&name) && !authorizer.is_restricted_on(&name),
+                false => !caller.is_confined,
+            }
+        });
+    }
+    Ok(all)
+}
+
+/// What keeps an erasure from being final. `trouble` is what the last attempt has met.
+fn waits_for(
+    database: &Database,
+    erasure: &Record,
+    trouble: Option<String>,
+) -> Result<Vec<String>, QueryError> {
+    Ok(match &*erasure.text("state") {
+        "final" => Vec::new(),
+        "erased" => vec![trouble.unwrap_or_else(|| {
+            "a member or the backup of the keyring; see `retrograph keyring status`".to_owned()
+        })],
+        _ => obstacles(&database.records()?, erasure)?,
+    })
+}
+
+fn row(
+    database: &Database,
+    erasure: &Record,
+    trouble: Option<String>,
+) -> Result<Vec<Value>, QueryError> {
+    let mut row = Vec::from(["id", "graph", "state"].map(|key| erasure.value(key)));
+    row.extend([
+        int(erasure.texts("elements").len() as u64),
+        erasure.value("sealed"),
+        erasure.value("plain"),
+    ]);
+    row.extend([
+        list_of(waits_for(database, erasure, trouble)?),
+        erasure.value("requestedBy"),
+    ]);
+    row.extend(["requested", "erased", "finalized"].map(|key| erasure.datetime(key)));
+    Ok(row)
+}
+
+fn signed_record(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
+    let id = call.arguments.text(0)?;
+    let unknown = || {
+        refused(format!(
+            "there is no erasure `{id:.40}` for you; `retrograph erasure list` shows them"
+        ))
+    };
+    let erasure = visible(call, id.as_str().into())?
+        .into_iter()
+        .next()
+        .ok_or_else(unknown)?;
+    let waits_for = waits_for(call.database, &erasure, None)?;
+    Ok(vec![vec![Value::string(record::signed(
+        call.database,
+        &erasure,
+        &waits_for,
+    )?)]])
+}
+
+/// The keys and properties of some elements, with the keys that the same elements have in the forks on this member.
+fn reach(
+    call: &Call<'_, '_>,
+    (info, graph): (&GraphInfo, &Arc<Graph>),
+    elements: &BTreeSet<ElementId>,
+) -> Result<Subject, QueryError> {
+    let (database, read, mut all) = (call.database, graph.read_latest(), Subject::default());
+    let mut forks = Vec::new();
+    for other in database
+        .graphs()
+        .map_err(failed)?
+        .into_iter()
+        .filter(|other| other.group != info.group)
+    {
+        if let Some(common) = database
+            .common_version([&info.name, &other.name])
+            .map_err(failed)?
+        {
+            forks.extend(database.graph(&other.name).ok().map(|fork| (fork, common)));
+        }
+    }
+    for &element in elements {
+        (call.context.check)(0)?;
+        let subject = graph.subject(element)?;
+        for (fork, common) in &forks {
+            // After the fork, the two graphs give the same ids to different elements.
+            let is_shared = read.horizon() <= *common
+                && (read.last_change(element, *common)?.is_some() || exists(graph, element)?);
+            if is_shared {
+                all.keys.extend(fork.subject(element)?.keys);
+            }
+        }
+        all.keys.extend(subject.keys);
+        all.sealed.extend(subject.sealed);
+        all.plain.extend(subject.plain);
+    }
+    Ok(all)
+}
+
+/// Whether an element is in the oldest version that is kept.
+fn exists(graph: &Arc<Graph>, element: ElementId) -> Result<bool, GraphError> {
+    let oldest = graph.read_at(graph.horizon())?;
+    match element {
+        ElementId::Node(id) => oldest.node_exists(id),
+        ElementId::Relationship(id) => oldest.relationship_exists(id),
+    }
+}
+
+fn is_set(options: &Map, name: &str) -> Result<bool, QueryError> {
+    match options.get(name) {
+        None => Ok(false),
+        Some(Value::Bool(is_set)) => Ok(*is_set),
+        Some(_) => Err(refused(format!("the option `{name}` is true or false"))),
+    }
+}
+
+/// The record of the erasure that a call asks for, as one that is deferred.
+fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Record, QueryError> {
+    let (info, text) = (call.graph()?, call.arguments.text(1)?);
+    let graph = call.database.graph(&info.name).map_err(failed)?;
+    let limit = match options.get("atMost") {
+        None => ELEMENTS,
+        Some(Value::Int(limit)) if (1..=ELEMENTS_MAX as i64).contains(limit) => *limit as usize,
+        Some(_) => {
+            return Err(refused(format!(
+                "the option `atMost` is a number from 1 to {ELEMENTS_MAX}"
+            )));
+        }
+    };
+    let reason = [options.get("reason").cloned().unwrap_or_default()];
+    if !reason[0].is_null() {
+        retrograph_approvals::reason(
+            &retrograph_identity::Arguments::new("the option `reason`", &reason),
+            0,
+        )?;
+    }
+    let too_many = || {
+        refused(format!(
+            "the query finds more than {limit} elements, and an erasure cannot be undone; allow more with `atMost` (--at-most)"
+        ))
+    };
+    let elements = elements::find(call, &graph, (&text, options), limit)?.ok_or_else(too_many)?;
+    let (subject, catalog) = (
+        reach(call, (&info, &graph), &elements)?,
+        graph.read_latest().catalog(),
+    );
+    let names = |keys: &BTreeSet<KeyId>| {
+        BTreeSet::from_iter(keys.iter().filter_map(|key| catalog.key_name(*key)))
+    };
+    if subject.keys.is_empty() {
+        return Err(refused(format!(
+            "the elements have no sealed property, so nothing can be erased; declare properties with `REQUIRE … IS PERSONAL`, and write them again. Their plain properties are: {}",
+            Vec::from_iter(names(&subject.plain)).join(", ")
+        )));
+    }
+    let keys = Vec::from_iter(
+        subject
+            .keys
+            .iter()
+            .map(|key| KeyRange::from(subject_key(*key))),
+    );
+    let text_domain = graph
+        .identity()
+        .filter(|_| is_set(options, "texts").unwrap_or(false))
+        .map(|of| int(text_domain(of.graph)));
+    let [reason] = reason;
+    Ok(Record::of([
+        ("id", new_id().as_str().into()),
+        ("graph", Value::String(Arc::clone(&info.name))),
+        ("group", int(info.group)),
+        ("family", int(generation_domain(&graph))),
+        ("elements", list_of(elements.into_iter().map(element_id))),
+        ("keys", Value::Bytes(KeyRange::encode_all(&keys).into())),
+        ("sealed", list_of(names(&subject.sealed))),
+        ("plain", list_of(names(&subject.plain))),
+        ("textDomain", text_domain.unwrap_or_default()),
+        ("reason", reason),
+        (
+            "requestedBy",
+            Value::String(Arc::clone(&call.context.caller.user)),
+        ),
+        ("requested", now()),
+        ("state", "deferred".into()),
+    ]))
+}
+
+fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
+    let (database, options) = (
+        call.database,
+        call.options(2, &["parameters", "reason", "atMost", "texts", "dryRun"])?,
+    );
+    is_set(&options, "texts")?;
+    keyring::settings(&database.records()?)?;
+    let erasure = requested(call, &options)?;
+    if is_set(&options, "dryRun")? {
+        let mut row = row(database, &erasure, None)?;
+        (row[0], row[2]) = (Value::Null, "dry run".into());
+        return Ok(vec![row]);
+    }
+    let changing = call.custody.changing.lock();
+    holds::reconcile(database)?;
+    let by = call.by(format!(
+        "request erasure {} in graph `{}`",
+        erasure.text("id"),
+        erasure.text("graph")
+    ));
+    let (is_erased, _) = database.change_records(&by, |records| {
+        records.run(
+            "CREATE (e:Erasure) SET e = $erasure",
+            [("erasure", erasure.fields())],
+        )?;
+        carry_out(database, records, &erasure)
+    })?;
+    drop(changing);
+    let mut trouble = None;
+    if is_erased {
+        database.spread_rules();
+        trouble = keyring::maintain(call.custody, database)
+            .err()
+            .map(|error| chain(&error));
+    }
+    let stored = database.records()?.run(
+        "MATCH (e:Erasure {id: $id}) RETURN properties(e)",
+        [("id", erasure.value("id"))],
+    )?;
+    stored
+        .iter()
+        .map(|erasure| row(database, erasure, trouble.clone()))
+        .collect()
+}

@@ -1,0 +1,217 @@
+//! The procedures `keyring.*`.
+
+use std::path::Path;
+
+use retrograph_engine::types::Type;
+use retrograph_engine::{Needs, QueryError};
+use retrograph_escrow::PublicKey;
+use retrograph_graph::rows::meta::CUSTODY_FORMAT;
+use retrograph_graph::value::Value;
+use retrograph_identity::Rows;
+use retrograph_keyring::Keyring;
+use retrograph_server::Record;
+use url::Url;
+
+use super::{add_holders, backup, holders, settings, settle_all};
+use crate::procedure::{Call, Declared, failed, int, list_of, refused, texts_type};
+
+pub(crate) fn procedures() -> Vec<Declared> {
+    let statuses = || {
+        vec![
+            ("keyring", Type::String),
+            ("member", Type::Integer),
+            ("epoch", Type::Integer),
+            ("backup", Type::String),
+            ("custodians", texts_type()),
+            ("problem", Type::String),
+        ]
+    };
+    let configuring = |name, description, body| Declared {
+        name,
+        needs: Needs::ADMINISTER,
+        description,
+        parameters: vec![("backup", Type::String), ("custodians", Type::Map)],
+        required: 2,
+        results: statuses(),
+        body,
+    };
+    vec![
+        configuring(
+            "keyring.create",
+            "Makes the keyring for personal properties. Its `backup` is kept at a URL, sealed to two `custodians`: a map from \
+             their names to their public keys.",
+            create,
+        ),
+        configuring(
+            "keyring.configure",
+            "Moves the backup of the keyring, or seals it to other custodians.",
+            configure,
+        ),
+        Declared {
+            name: "keyring.status",
+            needs: Needs::INSPECT,
+            description: "For each member that may have the keyring, the epoch of its copy and of the backup, or what is wrong.",
+            parameters: Vec::new(),
+            required: 0,
+            results: statuses(),
+            body: status,
+        },
+        Declared {
+            name: "keyring.writeOff",
+            needs: Needs::ADMINISTER,
+            description: "Declares that the `copy` of the keyring on a former member, or at a former URL, has been destroyed by other means.",
+            parameters: vec![("copy", Type::String)],
+            required: 1,
+            results: statuses(),
+            body: write_off,
+        },
+    ]
+}
+
+/// The fields of the record that the arguments give.
+fn given(call: &Call<'_, '_>, revision: u64) -> Result<Record, QueryError> {
+    let url = call.arguments.text(0)?.trim_end_matches('/').to_owned();
+    let (mut names, mut keys) = (Vec::new(), Vec::new());
+    for (name, key) in call.arguments.map(1)? {
+        let Value::String(key) = key else {
+            return Err(call.arguments.wrong(
+                1,
+                "a map from the names of two custodians to their public keys",
+            ));
+        };
+        let key = PublicKey::from_pem(key)
+            .map_err(|error| refused(format!("the key of `{name:.40}`: {error}")))?;
+        names.push(name.clone());
+        keys.push(key.to_pem());
+    }
+    if names.len() != 2 || keys[0] == keys[1] {
+        return Err(refused(
+            "the keyring needs two custodians with different names and different keys",
+        ));
+    }
+    let directory = Url::parse(&url)
+        .ok()
+        .and_then(|url| url.to_file_path().ok());
+    let data = std::path::absolute(call.database.path()).map_err(failed)?;
+    if directory
+        .as_deref()
+        .is_some_and(|directory: &Path| directory.starts_with(&data))
+    {
+        return Err(refused(
+            "the backup of the keyring must lie outside the data directory",
+        ));
+    }
+    Ok(Record::of([
+        ("backup", url.as_str().into()),
+        ("custodians", list_of(names)),
+        ("custodianKeys", list_of(keys)),
+        ("revision", int(revision)),
+    ]))
+}
+
+fn create(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
+    let (database, given, _changing) =
+        (call.database, given(call, 1)?, call.custody.changing.lock());
+    let exists = || {
+        refused(
+            "the database has a keyring already; `retrograph keyring configure` changes its backup",
+        )
+    };
+    if settings(&database.records()?).is_ok() {
+        return Err(exists());
+    }
+    if !database.system_graph().require_format(CUSTODY_FORMAT)? {
+        return Err(refused(format!(
+            "a keyring needs storage format {CUSTODY_FORMAT}, which a member does not allow yet"
+        )));
+    }
+    // One that was restored, or that an interrupted call has left, is taken over.
+    let keyring = database
+        .keyring()
+        .install(Keyring::generate())
+        .map_err(failed)?;
+    backup::write(call.custody, &keyring, &given).map_err(refused)?;
+    database.change_records(&call.by(format!("create keyring {}", keyring.id())), |records| {
+        if settings(records).is_ok() {
+            return Err(exists());
+        }
+        let text = "CREATE (k:Keyring {id: $id, holders: [$member], formerBackups: []}) SET k += $given";
+        let member = call.custody.member_id().to_string();
+        records.run(text, [("id", keyring.id().as_str().into()), ("member", member.as_str().into()), ("given", given.fields())])
+    })?;
+    add_holders(call.custody, database)?;
+    status(call)
+}
+
+fn configure(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
+    let (database, _changing) = (call.database, call.custody.changing.lock());
+    let before = settings(&database.records()?)?;
+    let given = given(call, before.count("revision") + 1)?;
+    // The former store is listed before the new one has a copy, and the new one is tried before anything is deleted.
+    let text = "MATCH (k:Keyring) SET k.formerBackups = [url IN k.formerBackups + k.backup WHERE url <> $given.backup], k += $given";
+    (call.custody.open_store)(&given.text("backup"))
+        .and_then(|store| store.list("").map_err(super::text_of))
+        .map_err(refused)?;
+    let by = call.by(format!("back the keyring up to {}", given.text("backup")));
+    database.change_records(&by, |records| {
+        records.run(text, [("given", given.fields())])
+    })?;
+    status(call)
+}
+
+fn status(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
+    let settings = settings(&call.database.records()?)?;
+    let custodians = backup::custodians(&settings).map_err(refused)?;
+    let custodians =
+        list_of(custodians.map(|it| format!("{} ({})", it.name, it.key.fingerprint())));
+    let row = |(member, settled): (u64, Result<super::members::Settled, String>)| {
+        let [epoch, backup, problem] = match settled {
+            Ok(settled) => [
+                int(settled.epoch),
+                Value::string(settled.backup),
+                Value::Null,
+            ],
+            Err(problem) => [Value::Null, Value::Null, Value::string(problem)],
+        };
+        vec![
+            settings.value("id"),
+            int(member),
+            epoch,
+            backup,
+            custodians.clone(),
+            problem,
+        ]
+    };
+    Ok(settle_all(call.custody, call.database, &settings)
+        .into_iter()
+        .map(row)
+        .collect())
+}
+
+fn write_off(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
+    let (database, copy) = (
+        call.database,
+        call.arguments.text(0)?.trim_end_matches('/').to_owned(),
+    );
+    let members = database
+        .members()
+        .map_err(failed)?
+        .into_iter()
+        .map(|member| member.id.0);
+    let members = Vec::from_iter(members.chain([call.custody.member_id()]));
+    database.change_records(&call.by(format!("write off the copy of the keyring at {copy:.200}")), |records| {
+        let settings = settings(records)?;
+        let former = holders(&settings).into_iter().filter(|member| !members.contains(member)).map(|member| member.to_string());
+        let former = Vec::from_iter(former.chain(settings.texts("formerBackups").iter().map(ToString::to_string)));
+        if !former.contains(&copy) {
+            let known = if former.is_empty() { "none".to_owned() } else { former.join(", ") };
+            return Err(refused(format!("only a former member or a former backup can be written off, and there are: {known}")));
+        }
+        let text = "MATCH (k:Keyring) SET k.holders = [it IN k.holders WHERE it <> $copy], \
+                    k.formerBackups = [it IN k.formerBackups WHERE it <> $copy], k.writtenOff = coalesce(k.writtenOff, []) + $copy";
+        records.run(text, [("copy", copy.as_str().into())])
+    })?;
+    // What is still wrong is in the rows.
+    let _ = call.custody.maintain();
+    status(call)
+}

@@ -1,0 +1,165 @@
+//! The declaration of a procedure that also works without users, and what procedures have in common.
+
+use std::sync::Arc;
+
+use retrograph_engine::functions::{CallContext, Procedure};
+use retrograph_engine::types::Type;
+use retrograph_engine::{Needs, QueryError, Refusal, RuntimeError};
+use retrograph_errors::chain;
+use retrograph_graph::CommitInfo;
+use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::ids::Version;
+use retrograph_graph::value::{Map, Value};
+use retrograph_identity::{Arguments, Rows};
+use retrograph_server::{Database, GraphInfo};
+
+use crate::Custody;
+
+/// A call that is allowed.
+pub(crate) struct Call<'a, 'c> {
+    pub custody: &'a Custody,
+    pub database: &'a Database,
+    pub context: &'a CallContext<'c>,
+    pub arguments: Arguments<'a>,
+}
+
+impl Call<'_, '_> {
+    /// A commit of the caller.
+    pub fn by(&self, activity: String) -> CommitInfo {
+        let caller = self.context.caller;
+        CommitInfo {
+            actor: Arc::clone(&caller.actor),
+            on_behalf_of: caller.on_behalf_of.clone(),
+            activity: Some(activity.into()),
+            ..CommitInfo::default()
+        }
+    }
+
+    /// Refuses callers who may not audit. They need no right on the graph on which they call.
+    pub fn check_audits(&self) -> Result<(), Refusal> {
+        let caller = self.context.caller;
+        match caller.is_auditor || !caller.is_confined {
+            true => Ok(()),
+            false => Err(Refusal::Forbidden(
+                "holds and erasures are shown only to those who have the action `audit`".to_owned(),
+            )),
+        }
+    }
+
+    /// The graph that the first argument names.
+    pub fn graph(&self) -> Result<GraphInfo, QueryError> {
+        let name = self.arguments.text(0)?;
+        let found = self
+            .database
+            .graphs()
+            .map_err(failed)?
+            .into_iter()
+            .find(|info| *info.name == *name);
+        found.ok_or_else(|| match self.database.group_named(&name) {
+            Ok(_) => refused("the graph `system` has no holds, personal properties or retention"),
+            Err(error) => failed(error),
+        })
+    }
+
+    /// The map of options at a place, which may be left out.
+    pub fn options(&self, place: usize, known: &[&str]) -> Result<Map, QueryError> {
+        if self.arguments.value(place).is_null() {
+            return Ok(Map::default());
+        }
+        let mut options = self.arguments.map(place)?.clone();
+        options.retain(|_, value| !value.is_null());
+        match options.keys().find(|name| !known.contains(&&***name)) {
+            Some(name) => Err(refused(format!(
+                "`{name:.40}` is no option; there are {}",
+                known.join(", ")
+            ))),
+            None => Ok(options),
+        }
+    }
+}
+
+/// A procedure before it has its database.
+pub(crate) struct Declared {
+    pub name: &'static str,
+    pub needs: Needs,
+    pub description: &'static str,
+    pub parameters: Vec<(&'static str, Type)>,
+    pub required: usize,
+    pub results: Vec<(&'static str, Type)>,
+    pub body: fn(&Call<'_, '_>) -> Result<Rows, QueryError>,
+}
+
+impl Declared {
+    pub fn of(self, custody: &Arc<Custody>) -> Procedure {
+        let named = |fields: Vec<(&str, Type)>| {
+            fields
+                .into_iter()
+                .map(|(name, ty)| (name.to_owned(), ty))
+                .collect()
+        };
+        let (custody, name, body) = (Arc::clone(custody), self.name, self.body);
+        Procedure {
+            name: name.to_owned(),
+            description: self.description.to_owned(),
+            parameters: named(self.parameters),
+            required: self.required,
+            results: named(self.results),
+            needs: self.needs,
+            body: Arc::new(move |context, values, sink| {
+                let (database, arguments) = (custody.database()?, Arguments::new(name, values));
+                let call = Call {
+                    custody: &custody,
+                    database: &database,
+                    context,
+                    arguments,
+                };
+                body(&call)?.into_iter().try_for_each(sink)
+            }),
+        }
+    }
+}
+
+pub(crate) fn refused(message: impl Into<String>) -> QueryError {
+    RuntimeError::argument(message).into()
+}
+
+pub(crate) fn failed(error: impl std::error::Error) -> QueryError {
+    refused(chain(&error))
+}
+
+/// A number as `system` stores it, which keeps all 64 bits.
+pub(crate) const fn int(number: u64) -> Value {
+    Value::Int(number.cast_signed())
+}
+
+pub(crate) fn now() -> Value {
+    Value::Int(MachineClock.now().0)
+}
+
+pub(crate) fn list_of<T: AsRef<str>>(texts: impl IntoIterator<Item = T>) -> Value {
+    Value::List(
+        texts
+            .into_iter()
+            .map(|text| Value::string(text.as_ref()))
+            .collect(),
+    )
+}
+
+pub(crate) fn texts_type() -> Type {
+    Type::List(Box::new(Type::String))
+}
+
+/// An id that people can read out.
+pub(crate) fn new_id() -> String {
+    hex::encode(rand::random::<[u8; 6]>())
+}
+
+/// The receipt of a commit of `system`, or null if the signing key cannot be used: the commit stands either way, and
+/// `graph.commitReceipt` says why.
+pub(crate) fn receipt(database: &Database, version: Version) -> Value {
+    let receipt = database
+        .commit_receipt(database.system_graph(), version)
+        .ok()
+        .flatten();
+    receipt.map_or(Value::Null, |bytes| Value::Bytes(bytes.into()))
+}

@@ -1,0 +1,11 @@
+//! Holds, erasure and escrow on a database in this process.
+
+#![allow(clippy::unwrap_used, clippy::panic)]
+
+mod erasure;
+mod escrow;
+mod holds;
+mod model;
+mod personal;
+mod support;
+mod twin;
