@@ -3,6 +3,8 @@
 mod approval;
 mod backup;
 mod console;
+mod custody;
+mod escrow;
 mod import;
 mod job;
 mod key;
@@ -16,6 +18,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub use self::console::ConsoleArguments;
+pub use self::custody::{
+    EraseArguments, ErasureAction, HoldAction, KeyringAction, KeyringArguments, PlaceArguments,
+    StepArguments,
+};
+pub use self::escrow::{DepositArguments, EscrowAction, OpenArguments};
 pub use self::tier::{RetentionAction, TierAction};
 pub use approval::{ApprovalAction, DecisionArguments, FlagAction, ListingArguments, Switch};
 pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
@@ -184,6 +191,28 @@ pub enum Command {
     Approval {
         #[command(subcommand)]
         action: ApprovalAction,
+    },
+    /// Place, list and release legal holds
+    Hold {
+        #[command(subcommand)]
+        action: HoldAction,
+    },
+    /// Make the personal properties of a subject unreadable in every version, fork and backup
+    Erase(EraseArguments),
+    /// List erasures, and get and check their signed records
+    Erasure {
+        #[command(subcommand)]
+        action: ErasureAction,
+    },
+    /// Make, check and restore the keyring of personal properties
+    Keyring {
+        #[command(subcommand)]
+        action: KeyringAction,
+    },
+    /// Deposit files that only two custodians together can release
+    Escrow {
+        #[command(subcommand)]
+        action: EscrowAction,
     },
     /// Switch the flags of tenants on and off, and list them
     Flag {

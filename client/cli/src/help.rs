@@ -7,7 +7,7 @@ use clap::{Command, CommandFactory as _, FromArgMatches as _};
 use crate::args::Arguments;
 
 /// The subcommands by group, the everyday ones first.
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     (
         "Everyday commands",
         &[
@@ -25,6 +25,10 @@ const GROUPS: [(&str, &[&str]); 6] = [
         ],
     ),
     ("Access", &["policy", "approval", "flag", "psi"]),
+    (
+        "Holds and personal data",
+        &["hold", "erase", "erasure", "keyring", "escrow"],
+    ),
     ("Backups", &["backup", "restore"]),
     (
         "Operating a server",

@@ -95,6 +95,11 @@ pub fn retention(graph: &str, hot: &Kept, cold: Option<&Kept>, store: Option<&st
     format!("{}, {}{more}", literal(graph), hot.0)
 }
 
+/// Says how long the receipts of a graph keep their query texts.
+pub fn text_retention(graph: &str, texts: &Kept) -> String {
+    format!("CALL graph.retainTexts({}, {})", literal(graph), texts.0)
+}
+
 /// How long the graphs keep their history.
 pub const RETENTION: &str = "CALL graph.retention() YIELD graph, hot, since, oldestVersion RETURN graph, hot, since, oldestVersion";
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_config::settings::Engine;
-use retrograph_daemon::{SessionError, attach_cold_tier, limit_queries};
+use retrograph_daemon::{SessionError, attach_cold_tier, attach_custody, limit_queries};
 use retrograph_engine::{
     AsOf, CancelToken, Control, Parameters, QueryError, RowSink, Summary, Views,
 };
@@ -39,6 +39,7 @@ pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
     let database = Database::open_to_read(data)?;
     limit_queries(&database, &settings::of_engine()?)?;
     attach_cold_tier(&database, &settings::of_cold()?);
+    attach_custody(&database, &settings::of_repositories()?);
     Ok(database)
 }
 
@@ -51,6 +52,7 @@ fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<D
     let database = Database::open(data, options)?;
     limit_queries(&database, engine)?;
     attach_cold_tier(&database, &settings::of_cold()?);
+    attach_custody(&database, &settings::of_repositories()?);
     Ok(database)
 }
 

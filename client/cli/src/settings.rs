@@ -23,6 +23,10 @@ const ENGINE_VARIABLES: &str = "RETROGRAPH_ENGINE_";
 /// How those of the section `backup` begin.
 const BACKUP_VARIABLES: &str = "RETROGRAPH_BACKUP_";
 const COLD_VARIABLES: &str = "RETROGRAPH_COLD_";
+const REPOSITORY_VARIABLES: [&str; 2] = [
+    "RETROGRAPH_BACKUP_CREDENTIALS_FILE",
+    "RETROGRAPH_BACKUP_METADATA_SERVICE",
+];
 
 /// What the command line says about settings.
 #[derive(Clone, Debug, Default)]
@@ -62,6 +66,17 @@ pub fn of_engine() -> Result<Engine, Failure> {
 /// The same about cold history.
 pub fn of_cold() -> Result<Cold, Failure> {
     Ok(of_variables(COLD_VARIABLES)?.cold)
+}
+
+/// The same about the credentials of repositories, with which the backup of the keyring is reached.
+pub fn of_repositories() -> Result<Backup, Failure> {
+    let environment = std::env::vars_os()
+        .filter(|(name, _)| REPOSITORY_VARIABLES.iter().any(|wanted| name == wanted));
+    let loaded = load(&Sources {
+        environment: environment.collect(),
+        ..Sources::default()
+    });
+    Ok(checked(loaded)?.backup)
 }
 
 fn of_variables(prefix: &str) -> Result<Settings, Failure> {

@@ -11,18 +11,22 @@ use crate::past::Kept;
 pub enum RetentionAction {
     /// Say for how long a graph keeps its history, and where; what is older is gone for good
     #[command(after_help = "Example: retrograph retention set harbor --hot 90d\n\
-        Example: retrograph retention set harbor --hot 90d --cold 7y --store s3://bucket/history")]
+        Example: retrograph retention set harbor --hot 90d --cold 7y --store s3://bucket/history\n\
+        Example: retrograph retention set harbor --texts 30d")]
     Set {
         /// The graph
         graph: String,
         /// How long history stays on the members: so many years (7y), days (90d), hours (36h) or minutes (30m), or `forever`
+        #[arg(long, value_name = "TIME", value_parser = Kept::parse, required_unless_present = "texts")]
+        hot: Option<Kept>,
+        /// How long receipts keep the texts and parameters of their queries; needs a keyring
         #[arg(long, value_name = "TIME", value_parser = Kept::parse)]
-        hot: Kept,
+        texts: Option<Kept>,
         /// Up to which age history is kept in the store [default: forever]
         #[arg(long, value_name = "TIME", value_parser = Kept::parse, requires = "store")]
         cold: Option<Kept>,
         /// The object store to which older history moves, such as s3://bucket/history or file:///mnt/history
-        #[arg(long, value_name = "URL")]
+        #[arg(long, value_name = "URL", requires = "hot")]
         store: Option<String>,
         #[command(flatten)]
         server: ServerArguments,
@@ -30,6 +34,9 @@ pub enum RetentionAction {
     /// List how long the graphs keep their history, and since when they have it
     #[command(after_help = "Example: retrograph retention list")]
     List {
+        /// List how long they keep query texts instead
+        #[arg(long)]
+        texts: bool,
         /// How it is printed
         #[arg(long, value_enum, default_value_t = Format::Table)]
         output: Format,

@@ -89,8 +89,26 @@ pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> 
             hot,
             cold,
             store,
+            texts,
             ..
         } => {
+            if let Some(texts) = texts {
+                let (graph, text) = (
+                    Some(graph.clone()),
+                    Some(past::text_retention(&graph, &texts)),
+                );
+                query::run(
+                    place,
+                    QueryArguments {
+                        graph,
+                        text,
+                        ..QueryArguments::default()
+                    },
+                )?;
+            }
+            let Some(hot) = hot else {
+                return Ok(());
+            };
             let arguments = past::retention(&graph, &hot, cold.as_ref(), store.as_deref());
             let mut session = query::begin(place, &QueryArguments::default())?;
             session.use_graph(&graph)?;
@@ -109,9 +127,16 @@ pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> 
                 ..QueryArguments::default()
             }
         }
-        RetentionAction::List { output, .. } => QueryArguments {
+        RetentionAction::List { output, texts, .. } => QueryArguments {
             graph: Some("system".to_owned()),
-            text: Some(past::RETENTION.to_owned()),
+            text: Some(
+                if texts {
+                    "CALL graph.textRetention()"
+                } else {
+                    past::RETENTION
+                }
+                .to_owned(),
+            ),
             only_looks: true,
             output,
             ..QueryArguments::default()

@@ -61,6 +61,9 @@ pub fn replay_in(
             terminal::count(changes.len() as u64, "row")
         )),
         "other semantics" => terminal::remark(&format!("other semantics: {}", to_text(reason))),
+        "erased" => {
+            terminal::remark("erased: the query concerned personal data that has been erased since")
+        }
         "identical" => terminal::remark("identical: the same rows over the same version"),
         "not replayable" => {
             terminal::remark(

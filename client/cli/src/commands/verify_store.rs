@@ -8,8 +8,8 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphError};
 use retrograph_ledger::verify_consistency;
-use retrograph_receipt::{Opening, ReceiptId, Statement};
-use retrograph_server::{Database, ReplayError, Verdict, check_openings};
+use retrograph_receipt::{ReceiptId, Statement};
+use retrograph_server::{Database, KeptOpening, ReplayError, Verdict, Withheld, check_openings};
 use retrograph_verify::TreeHead;
 
 use crate::args::VerifyArguments;
@@ -164,9 +164,13 @@ fn replay_rebuilt(
         let Some(statement) = Statement::decode(stated.public).ok().filter(|_| is_covered) else {
             return Ok(true);
         };
-        let opening = Opening::decode(stated.private).ok();
-        let opening = opening.filter(|opening| opening.commitments() == statement.commitments);
-        let replayed = opening.map(|opening| database.replay(&rebuilt, &statement, &opening, None));
+        let replayed = match KeptOpening::read(graph, &statement, stated.private) {
+            Ok(KeptOpening::Whole(opening)) => {
+                Some(database.replay(&rebuilt, &statement, &opening, None))
+            }
+            Ok(KeptOpening::Withheld(_, Withheld::Erased)) => Some(Err(ReplayError::Erased)),
+            Ok(_) | Err(_) => None,
+        };
         let verdict = match replayed.map(|replayed| replayed.map(|replayed| replayed.verdict)) {
             None => "without an opening",
             Some(Ok(Verdict::Identical)) => "identical",
@@ -177,6 +181,7 @@ fn replay_rebuilt(
             }
             Some(Err(ReplayError::OtherSemantics(_))) => "of other semantics",
             Some(Err(ReplayError::Pruned(_))) => "pruned",
+            Some(Err(ReplayError::Erased)) => "erased",
             Some(Err(error)) => {
                 wrong.get_or_insert_with(|| format!("receipt {}: {}", statement.id, chain(&error)));
                 "failed"

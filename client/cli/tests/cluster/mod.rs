@@ -3,6 +3,7 @@
 mod backups;
 mod cold;
 mod copies;
+mod custody;
 mod history;
 mod imports;
 mod outcomes;

@@ -156,6 +156,11 @@ pub fn prune(
         )
     })?;
     let pruned = opened.repository.prune(keep, grace, is_dry_run)?;
+    for hold in &pruned.held {
+        terminal::complain(&format!(
+            "warning: legal hold {hold} keeps backups that are older than --keep"
+        ));
+    }
     let backups = Value::from(Vec::from_iter(
         pruned.backups.into_iter().map(Value::string),
     ));

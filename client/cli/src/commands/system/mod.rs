@@ -15,7 +15,7 @@ const SYSTEM: &str = "system";
 /// Tells where a server is.
 type Locate<'l> = &'l dyn Fn(&ServerArguments) -> Place;
 
-fn served(locate: Locate<'_>, arguments: &ServerArguments) -> Result<Server, Failure> {
+pub(super) fn served(locate: Locate<'_>, arguments: &ServerArguments) -> Result<Server, Failure> {
     match locate(arguments) {
         Place::Here(_) => Err(Failure::of(
             Kind::Usage,

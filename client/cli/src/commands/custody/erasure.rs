@@ -1,0 +1,103 @@
+//! `retrograph erase` and `retrograph erasure`
+
+use std::io::Write as _;
+use std::path::Path;
+
+use retrograph_custody::RECORD_TITLE;
+use retrograph_graph::value::Value;
+use retrograph_keys::SignedNote;
+
+use super::files::NewFile;
+use super::{Locate, System, list, optional};
+use crate::args::{EraseArguments, ErasureAction};
+use crate::evidence::{read_text, verifier_keys, worthless};
+use crate::failure::Failure;
+use crate::terminal;
+
+/// `retrograph erase`
+pub fn erase(locate: Locate<'_>, arguments: &EraseArguments) -> Result<(), Failure> {
+    let options = Value::map([
+        (
+            "parameters",
+            Value::map(arguments.parameters.iter().cloned()),
+        ),
+        ("reason", optional(arguments.reason.as_ref())),
+        (
+            "atMost",
+            arguments
+                .at_most
+                .map_or(Value::Null, |limit| Value::Int(limit.into())),
+        ),
+        ("texts", Value::Bool(arguments.texts)),
+        ("dryRun", Value::Bool(arguments.dry_run)),
+    ]);
+    let parameters = [
+        ("graph", arguments.graph.as_str().into()),
+        ("subject", arguments.subject.as_str().into()),
+        ("options", options),
+    ];
+    let file = arguments
+        .record
+        .as_deref()
+        .map(NewFile::create)
+        .transpose()?;
+    let mut system = System::open(&locate(&arguments.listing.server))?;
+    let columns = &["id", "state", "elements", "erases", "keeps", "waitsFor"];
+    let row = system.call(
+        "CALL erasure.request($graph, $subject, $options)",
+        parameters,
+        columns,
+    )?;
+    row.print(arguments.listing.output)?;
+    let waits_for = row.text("waitsFor");
+    match &*row.text("state") {
+        "deferred" => terminal::complain(&format!(
+            "warning: nothing is erased yet; the erasure is carried out by itself after {waits_for}"
+        )),
+        "erased" => terminal::complain(&format!(
+            "warning: the values can no longer be read, but {waits_for}"
+        )),
+        _ => {}
+    }
+    file.map_or(Ok(()), |file| {
+        file.write(record(&mut system, &row.text("id"))?.as_bytes())
+    })
+}
+
+fn record(system: &mut System, id: &str) -> Result<String, Failure> {
+    Ok(system
+        .call("CALL erasure.record($id)", [("id", id.into())], &["record"])?
+        .text("record"))
+}
+
+/// `retrograph erasure …`
+pub fn run(locate: Locate<'_>, action: &ErasureAction) -> Result<(), Failure> {
+    let text = match action {
+        ErasureAction::List(listing) => {
+            return list(
+                &locate(&listing.server),
+                "CALL erasure.list()",
+                listing.output,
+            );
+        }
+        ErasureAction::Record { id, server } => record(&mut System::open(&locate(server))?, id)?,
+        ErasureAction::Verify { record, log_key } => verified(record, log_key)?,
+    };
+    Ok(terminal::results().write_all(text.as_bytes())?)
+}
+
+/// The JSON of a record that one of the keys in a file has signed.
+fn verified(path: &Path, keys: &Path) -> Result<String, Failure> {
+    let text = format!("{}\n", read_text(path)?.trim_end());
+    let note = SignedNote::parse(text.as_bytes()).map_err(worthless(path))?;
+    note.verify(&verifier_keys(keys)?)
+        .map_err(worthless(path))?;
+    let content = note
+        .text()
+        .strip_prefix(RECORD_TITLE)
+        .and_then(|rest| rest.strip_prefix('\n'));
+    Ok(content
+        .ok_or("it is not the record of an erasure")
+        .map_err(worthless(path))?
+        .to_owned())
+}

@@ -1,0 +1,309 @@
+//! `retrograph escrow`. Sealing and opening happen here, so that neither content nor a private key reaches the server.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
+
+use retrograph_custody::{DEPOSIT_BYTES_MAX, deposit_activity};
+use retrograph_escrow::{
+    Custodian, Envelope, EscrowError, PrivateKey, PublicKey, Salt, SealedShare, commitment,
+};
+use retrograph_graph::ids::SystemTime;
+use retrograph_graph::value::Value;
+use retrograph_verify::{Committed, check_commit};
+use zeroize::Zeroizing;
+
+use super::files::{NewFile, open_envelope, private_key, public_key, two};
+use super::{Locate, System, list};
+use crate::args::{DepositArguments, EscrowAction, ListingArguments, StepArguments};
+use crate::commands::system::served;
+use crate::evidence::{self, read, read_text, worthless};
+use crate::failure::Failure;
+use crate::moment::format_instant;
+use crate::remote::Place;
+use crate::terminal;
+
+fn place(locate: Locate<'_>, listing: &ListingArguments) -> Result<Place, Failure> {
+    served(locate, &listing.server).map(Place::There)
+}
+
+fn connect(locate: Locate<'_>, listing: &ListingArguments) -> Result<System, Failure> {
+    System::open(&place(locate, listing)?)
+}
+
+fn refused(error: EscrowError) -> Failure {
+    Failure::new(error.to_string())
+}
+
+/// `retrograph escrow …`
+pub fn run(locate: Locate<'_>, action: &EscrowAction) -> Result<(), Failure> {
+    let listed =
+        |text, listing: &ListingArguments| list(&place(locate, listing)?, text, listing.output);
+    match action {
+        EscrowAction::Keygen { key } => keygen(key),
+        EscrowAction::Custodians(listing) => {
+            listed("CALL escrow.custodians() YIELD name, fingerprint", listing)
+        }
+        EscrowAction::List(listing) => listed("CALL escrow.list()", listing),
+        EscrowAction::Requests(listing) => listed("CALL escrow.requests()", listing),
+        EscrowAction::Enrol { key, step } => {
+            let key = [("key", Value::string(public_key(key)?.to_pem()))];
+            let row = connect(locate, &step.listing)?.call(
+                "CALL escrow.enrol($key)",
+                key,
+                &["fingerprint", "receipt"],
+            )?;
+            row.finish(step.listing.output, step.receipt.as_deref())
+        }
+        EscrowAction::Deposit(arguments) => deposit(locate, arguments),
+        EscrowAction::Request {
+            deposit,
+            key,
+            reason,
+            days,
+            step,
+        } => {
+            let parameters = [
+                ("deposit", deposit.as_str().into()),
+                ("key", Value::string(public_key(key)?.to_pem())),
+                ("reason", reason.as_str().into()),
+                ("days", Value::Int((*days).into())),
+            ];
+            let text = "CALL escrow.request($deposit, $key, $reason, $days)";
+            let row =
+                connect(locate, &step.listing)?.call(text, parameters, &["request", "receipt"])?;
+            row.finish(step.listing.output, step.receipt.as_deref())
+        }
+        EscrowAction::Unlock {
+            request,
+            key,
+            recipient,
+            step,
+        } => unlock(locate, request, (key, recipient.as_deref()), step),
+        EscrowAction::Release {
+            request,
+            key,
+            to,
+            step,
+        } => release(locate, request, [key, to], step),
+        EscrowAction::Open { envelope, to } => {
+            NewFile::create(to)?.write(&open_envelope(envelope)?)
+        }
+        EscrowAction::Verify {
+            receipt,
+            file,
+            salt,
+            log_key,
+        } => verify(
+            receipt,
+            file,
+            &salt
+                .clone()
+                .unwrap_or_else(|| receipt.with_extension("salt")),
+            log_key,
+        ),
+    }
+}
+
+fn keygen(path: &Path) -> Result<(), Failure> {
+    let (key, public_path) = (PrivateKey::generate(), path.with_extension("pub"));
+    let (private, public) = (NewFile::create(path)?, NewFile::create(&public_path)?);
+    private.write(key.to_pem().as_bytes())?;
+    public.write(key.public().to_pem().as_bytes())?;
+    terminal::remark(&format!(
+        "{} is the private key, which stays with you; {} is the public key, with the fingerprint {}",
+        path.display(),
+        public_path.display(),
+        key.public().fingerprint()
+    ));
+    Ok(())
+}
+
+/// The content of a file that can be deposited. A larger one is not read to its end.
+fn content_of(path: &Path) -> Result<Zeroizing<Vec<u8>>, Failure> {
+    let mut content = Zeroizing::new(Vec::new());
+    let read = File::open(path).and_then(|file| {
+        file.take(DEPOSIT_BYTES_MAX as u64 + 1)
+            .read_to_end(&mut content)
+    });
+    match read.map_err(|error| Failure::new(format!("cannot read {}: {error}", path.display())))?
+        <= DEPOSIT_BYTES_MAX
+    {
+        true => Ok(content),
+        false => Err(Failure::new(format!(
+            "{} has more than the {} MiB of a deposit; encrypt it, and deposit its key",
+            path.display(),
+            DEPOSIT_BYTES_MAX >> 20
+        ))),
+    }
+}
+
+fn custodian(system: &mut System, name: &str) -> Result<Custodian, Failure> {
+    let row = system.call(
+        "CALL escrow.custodians($name)",
+        [("name", name.into())],
+        &["key"],
+    )?;
+    let key = PublicKey::from_pem(&row.text("key")).map_err(refused)?;
+    terminal::remark(&format!(
+        "sealing to {name}, whose key has the fingerprint {}",
+        key.fingerprint()
+    ));
+    Ok(Custodian {
+        name: name.to_owned(),
+        key,
+    })
+}
+
+fn deposit(locate: Locate<'_>, arguments: &DepositArguments) -> Result<(), Failure> {
+    let ([first, second], content) = (
+        two(&arguments.custodians, "--custodian")?,
+        content_of(&arguments.file)?,
+    );
+    let (receipt, salt_file) = (
+        NewFile::create(&arguments.receipt)?,
+        NewFile::create(&arguments.receipt.with_extension("salt"))?,
+    );
+    let copy = arguments
+        .envelope
+        .as_deref()
+        .map(NewFile::create)
+        .transpose()?;
+    let mut system = connect(locate, &arguments.listing)?;
+    let custodians = [
+        custodian(&mut system, first)?,
+        custodian(&mut system, second)?,
+    ];
+    let (envelope, salt) = Envelope::seal(
+        &hex::encode(rand::random::<[u8; 16]>()),
+        &custodians,
+        &content,
+    )
+    .map_err(refused)?;
+    let parameters = [
+        ("envelope", Value::Bytes(envelope.encode().into())),
+        ("description", arguments.description.as_str().into()),
+    ];
+    let row = system.call(
+        "CALL escrow.deposit($envelope, $description)",
+        parameters,
+        &["id", "receipt"],
+    )?;
+    row.print(arguments.listing.output)?;
+    salt_file.write(format!("{}\n", hex::encode(salt)).as_bytes())?;
+    copy.map_or(Ok(()), |copy| copy.write(&envelope.encode()))?;
+    receipt.write(&row.bytes("receipt")?)
+}
+
+fn unlock(
+    locate: Locate<'_>,
+    request: &str,
+    (key, expected): (&Path, Option<&Path>),
+    step: &StepArguments,
+) -> Result<(), Failure> {
+    let (key, expected) = (private_key(key)?, expected.map(public_key).transpose()?);
+    let mut system = connect(locate, &step.listing)?;
+    let own = system.call(
+        "CALL escrow.share($request)",
+        [("request", request.into())],
+        &["deposit", "custodian", "key", "share", "recipient"],
+    )?;
+    let recipient = PublicKey::from_pem(&own.text("recipient")).map_err(refused)?;
+    if expected.is_some_and(|expected| expected != recipient) {
+        return Err(Failure::new(format!(
+            "the request is for another key, with the fingerprint {}; nothing was passed on",
+            recipient.fingerprint()
+        )));
+    }
+    let malformed = |_| refused(EscrowError::Damaged);
+    let share = SealedShare {
+        name: own.text("custodian"),
+        key: own.bytes("key")?[..].try_into().map_err(malformed)?,
+        share: own.bytes("share")?[..].try_into().map_err(malformed)?,
+    };
+    let passed = share
+        .pass_on(&own.text("deposit"), &key, &recipient)
+        .map_err(refused)?;
+    let parameters = [
+        ("request", request.into()),
+        ("share", Value::Bytes(passed.into())),
+    ];
+    let row = system.call(
+        "CALL escrow.unlock($request, $share)",
+        parameters,
+        &["waitsFor", "receipt"],
+    )?;
+    terminal::remark(&format!(
+        "your share of deposit {} is sealed to the key {}",
+        own.text("deposit"),
+        recipient.fingerprint()
+    ));
+    row.finish(step.listing.output, step.receipt.as_deref())
+}
+
+fn release(
+    locate: Locate<'_>,
+    request: &str,
+    [key, to]: [&Path; 2],
+    step: &StepArguments,
+) -> Result<(), Failure> {
+    let (key, file) = (private_key(key)?, NewFile::create(to)?);
+    let parameters = [
+        ("request", request.into()),
+        ("key", Value::string(key.public().to_pem())),
+    ];
+    let row = connect(locate, &step.listing)?.call(
+        "CALL escrow.release($request, $key)",
+        parameters,
+        &["envelope", "shares", "receipt"],
+    )?;
+    let envelope = Envelope::decode(&row.bytes("envelope")?).map_err(refused)?;
+    let content = match &row.value("shares") {
+        Value::List(shares) if let [Value::Bytes(first), Value::Bytes(second)] = &shares[..] => {
+            envelope.open_released([first, second], &key)
+        }
+        _ => Err(EscrowError::Damaged),
+    };
+    file.write(&content.map_err(refused)?)?;
+    terminal::remark(&format!("deposit {} is in {}", envelope.id, to.display()));
+    step.receipt.as_deref().map_or(Ok(()), |path| {
+        evidence::write_file(path, &row.bytes("receipt")?)
+    })
+}
+
+fn verify(receipt: &Path, file: &Path, salt_path: &Path, keys: &Path) -> Result<(), Failure> {
+    let keys = evidence::keys(keys)?;
+    let Committed { header, ledger, .. } =
+        check_commit(&read(receipt)?, &keys, &keys).map_err(worthless(receipt))?;
+    // Clients can name the activity of their own commits, but the server names no source and asserts no time.
+    if header.is_asserted || header.source.is_some() {
+        return Err(worthless(receipt)(
+            "it is the receipt of a client's commit, not of a deposit",
+        ));
+    }
+    let salt = hex::decode(read_text(salt_path)?.trim())
+        .ok()
+        .and_then(|salt| Salt::try_from(salt).ok());
+    let salt = salt.ok_or_else(|| {
+        Failure::new(format!(
+            "{} is not the salt of a deposit",
+            salt_path.display()
+        ))
+    })?;
+    let activity = header.activity.unwrap_or_default();
+    let id = activity.split(' ').nth(1).unwrap_or_default();
+    if activity != deposit_activity(id, &commitment(&salt, &content_of(file)?)) {
+        return Err(Failure::new(format!(
+            "{} is not the receipt of a deposit of {} with this salt",
+            receipt.display(),
+            file.display()
+        )));
+    }
+    terminal::remark(&format!(
+        "the user {} had {} on {}, and made it deposit {id} according to the ledger {ledger}",
+        header.actor,
+        file.display(),
+        format_instant(SystemTime(header.time))
+    ));
+    Ok(())
+}
