@@ -9,6 +9,7 @@ pub mod hierarchies;
 pub mod history;
 pub mod kinds;
 pub mod lengths;
+pub mod personal;
 pub mod policies;
 pub mod repeats;
 pub mod transfers;
