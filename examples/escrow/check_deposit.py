@@ -57,10 +57,11 @@ def read_header(header: bytes) -> tuple[datetime.datetime, str, str]:
     number, flags = stream.read(2)
     if number != 1:
         raise ValueError(f"its header has the unknown format {number}")
-    if flags & ASSERTED_TIME:
-        raise ValueError("its time was given by an import, and not by the server's clock")
+    # Clients can name the activity of their own commits, but the server names no source and asserts no time.
+    if flags & (ASSERTED_TIME | SOURCE):
+        raise ValueError("it is the receipt of a client's commit")
     _version, zigzag, actor = varint(), varint(), text()
-    optional = {flag: text() for flag in (ON_BEHALF_OF, SOURCE, ACTIVITY) if flags & flag}
+    optional = {flag: text() for flag in (ON_BEHALF_OF, ACTIVITY) if flags & flag}
     return EPOCH + datetime.timedelta(microseconds=zigzag >> 1 ^ -(zigzag & 1)), actor, optional.get(ACTIVITY, "")
 
 

@@ -317,6 +317,9 @@ def check(program: Program) -> None:
         wait_for_archive(program, {GRAPH})
         write_cold_history(program)
         before_deletion = write_present(program)
+        # These commands send the client's copy of an opening to the server, in queries that get receipts of their own.
+        program.run("replay canary-cold.cose")
+        program.run("disclose canary-cold.cose --row 1 --to row.proof")
         listed = {uuid.UUID(row["id"]).bytes for graph in (GRAPH, FORK) for row in program.rows(f"receipts list {graph}")}
         program.run("backup create", repository)
         backup = max(row["backup"] for row in program.rows("backup list --key backup.key", repository))
@@ -338,6 +341,7 @@ def check(program: Program) -> None:
 
         check_reads(program, GRAPH)
         check_reads(program, FORK, literal="fork")
+        check_replays(program)
         program.run(f"restore --backup {backup} --into beside", repository, GRAPH)
         check_reads(program, "beside")
         program.run("backup create", repository)
@@ -346,6 +350,5 @@ def check(program: Program) -> None:
     check_plain_search(after, {rocks.LZ4, rocks.ZSTANDARD})
     check_erased(program, after, before)
     print("erasure: no key that is left decrypts a value or an opening of the canary, and the control stays readable")
-    check_replays(program)
     check_restores(program, backup)
     print("erasure: restored backups have null for the canary, pass `verify --store`, and replay its receipts as erased")
