@@ -58,8 +58,12 @@ def deposit(program: Program) -> str:
     for user in ("ana", "ben"):
         program.run(f"escrow enrol {user}.pub --credential {user}.credential")
     (program.folder / "minutes.pdf").write_bytes(CONTENT)
+    program.refuses(
+        "ben has enrolled another key",
+        "escrow deposit minutes.pdf --custodian ana --custodian ben=ida.pub --receipt minutes.cose --credential dora.credential",
+    )
     [row] = program.rows(
-        "escrow deposit minutes.pdf --custodian ana --custodian ben --receipt minutes.cose --envelope minutes.escrow"
+        "escrow deposit minutes.pdf --custodian ana --custodian ben=ben.pub --receipt minutes.cose --envelope minutes.escrow"
         " --credential dora.credential --description",
         DESCRIPTION,
     )

@@ -124,8 +124,8 @@ pub enum EscrowAction {
 pub struct DepositArguments {
     /// The document, the opening of a receipt, or the key
     pub file: PathBuf,
-    /// The name of a custodian. Give it twice
-    #[arg(long = "custodian", value_name = "USER", required = true)]
+    /// The name of a custodian, and the file with the public key that the custodian must have enrolled. Give it twice
+    #[arg(long = "custodian", value_name = "USER[=FILE]", required = true)]
     pub custodians: Vec<String>,
     /// What it is. Custodians, ombudspersons and auditors can read this
     #[arg(long, value_name = "TEXT")]

@@ -138,13 +138,24 @@ fn content_of(path: &Path) -> Result<Zeroizing<Vec<u8>>, Failure> {
     }
 }
 
-fn custodian(system: &mut System, name: &str) -> Result<Custodian, Failure> {
+/// The custodian that `USER` or `USER=FILE` names.
+fn custodian(system: &mut System, given: &str) -> Result<Custodian, Failure> {
+    let (name, expected) = match given.split_once('=') {
+        Some((name, file)) => (name, Some(public_key(Path::new(file))?)),
+        None => (given, None),
+    };
     let row = system.call(
         "CALL escrow.custodians($name)",
         [("name", name.into())],
         &["key"],
     )?;
     let key = PublicKey::from_pem(&row.text("key")).map_err(refused)?;
+    if expected.is_some_and(|expected| expected != key) {
+        return Err(Failure::new(format!(
+            "{name} has enrolled another key, with the fingerprint {}; nothing was deposited",
+            key.fingerprint()
+        )));
+    }
     terminal::remark(&format!(
         "sealing to {name}, whose key has the fingerprint {}",
         key.fingerprint()
