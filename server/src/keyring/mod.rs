@@ -227,14 +227,14 @@ impl MemberKeyring {
         })
     }
 
-    /// As [`Self::current`], after making sure that the file has no other keys either.
+    /// As [`Self::current`], after making sure that the file exists and has no other keys.
     ///
     /// # Errors
     /// Also if the file cannot be written.
     pub fn save(&self) -> Result<Arc<Keyring>, KeyringError> {
         let mut state = self.state.lock();
         let keyring = self.refresh(&self.system()?, &mut state)?;
-        if state.is_dirty {
+        if state.is_dirty || !self.directory.join(KEYRING_FILE).exists() {
             self.write(&keyring)?;
             state.is_dirty = false;
         }
