@@ -242,11 +242,11 @@ impl Database {
         holds.retain(|hold| hold.is_active && hold.group == group);
         Ok(match holds.into_iter().min_by_key(|hold| hold.from) {
             Some(hold) => Some(format!(
-                "legal hold {} (case {}) overrides this retention{}: the history since {} stays until the hold is released",
+                "legal hold {} (case {}) {} this retention: the history since {} stays until the hold is released",
                 hold.id,
                 hold.case,
-                if hold.from.0 < until { "" } else { " later" },
-                hold.from
+                if hold.from.0 < until { "overrides" } else { "will override" },
+                hold.from.datetime()
             )),
             None => self.are_holds_unconfirmed()?.then(|| {
                 "the database was restored, so no history is given up before `retrograph hold confirm`".to_owned()

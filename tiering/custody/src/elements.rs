@@ -93,7 +93,8 @@ pub(crate) fn find(
         .run(graph, text, &parameters, &options, &mut found)?;
     if found.elements.is_empty() {
         return Err(refused(
-            "the query returns no node and no relationship; return the elements themselves, and use AS OF for deleted ones",
+            "the query returns no node and no relationship; return the elements themselves, and use AS OF for deleted ones. \
+             An erased subject is not found by a personal value; see `retrograph erasure list`",
         ));
     }
     Ok((found.elements.len() <= limit).then_some(found.elements))

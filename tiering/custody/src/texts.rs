@@ -1,7 +1,7 @@
 //! The retention of query texts, which destroys the keys of old openings.
 //!
 //! ```text
-//! (:TextRetention {domain, group, graph, period, until, dropped})
+//! (:TextRetention {domain, family, group, graph, period, until, dropped})
 //! ```
 //!
 //! The openings up to `until` have expired. The record outlives its graph, whose openings remain in forks and backups.
@@ -10,11 +10,13 @@ use std::sync::Arc;
 
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
+use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::turns::Cause;
 use retrograph_graph::value::{Value, temporal};
 use retrograph_identity::Rows;
 use retrograph_keyring::KeyRange;
-use retrograph_server::{Database, Record, text_domain};
+use retrograph_server::{Database, Record, generation_domain, text_domain};
 
 use crate::custody::{has_records, own};
 use crate::keyring;
@@ -82,14 +84,25 @@ fn retain(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             )
         }
     };
-    let identity = database.graph(&info.name).map_err(failed)?.identity();
+    let graph = database.graph(&info.name).map_err(failed)?;
     let domain = text_domain(
-        identity
+        graph
+            .identity()
             .ok_or_else(|| refused("the graph has no leader yet"))?
             .graph,
     );
+    // An original that still exists has a retention of its own.
+    let others = database.graphs().map_err(failed)?.into_iter();
+    let existing = Vec::from_iter(
+        others.filter_map(|other| Some(database.graph(&other.name).ok()?.identity()?.graph)),
+    );
+    let inherited = inherited(&graph)
+        .into_iter()
+        .filter(|id| !existing.contains(id));
+    let inherited = Value::List(inherited.map(|id| int(text_domain(id))).collect());
     let fields = [
         ("period", period),
+        ("family", int(generation_domain(&graph))),
         ("group", int(info.group)),
         ("graph", Value::String(Arc::clone(&info.name))),
     ];
@@ -97,12 +110,16 @@ fn retain(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         &call.by(format!("keep the query texts of graph `{}`", info.name)),
         |records| {
             keyring::settings(records)?;
-            let text = "MERGE (t:TextRetention {domain: $domain}) SET t += $fields";
+            let text = "MERGE (t:TextRetention {domain: $domain}) SET t += $fields \
+                        FOREACH (domain IN $inherited | MERGE (old:TextRetention {domain: domain}) \
+                        SET old += t {.period, .family}, old.dropped = coalesce(old.dropped, $created))";
             records.run(
                 text,
                 [
                     ("domain", int(domain)),
                     ("fields", Value::map(fields.clone())),
+("inherited", inherited.clone()),
+("created", Value::Int(info.created.0)),
                 ],
             )
         },
@@ -120,6 +137,19 @@ fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         .iter()
         .map(|it| vec![it.value("graph"), it.value("period"), it.datetime("until")])
         .collect())
+}
+
+/// The ids of the graphs that a graph was restored from. It has their receipts, whose openings are sealed under their keys.
+pub(crate) fn inherited(graph: &Graph) -> Vec<[u8; 16]> {
+    let turns = graph.turns();
+    let restores = turns
+        .iter()
+        .rev()
+        .take_while(|turn| turn.cause != Cause::Fork);
+    restores
+        .filter(|turn| turn.parent.0 != turn.incarnation.0)
+        .map(|turn| turn.parent.0)
+        .collect()
 }
 
 /// The keys of the openings of a graph up to an instant.
@@ -144,7 +174,7 @@ fn due(retention: &Record, now: i64) -> Option<i64> {
     (is_due && !is_over && retention.value("isHeld") != Value::Bool(true)).then_some(now - period)
 }
 
-/// Destroys the keys of the openings that have become too old, unless a hold is on their graph.
+/// Destroys the keys of the openings that have become too old, unless a hold is on their graph, or on a fork or copy of it.
 pub(crate) fn expire(database: &Database) -> Result<(), QueryError> {
     if !has_records(database, "TextRetention")
         || database.are_holds_unconfirmed().map_err(failed)?
@@ -155,7 +185,7 @@ pub(crate) fn expire(database: &Database) -> Result<(), QueryError> {
     database.change_records(&own("let query texts expire".to_owned()), |records| {
         let text = "MATCH (t:TextRetention) WHERE t.dropped IS NULL AND NOT EXISTS { (:Graph {group: t.group}) } SET t.dropped = $now";
         records.run(text, [("now", Value::Int(now))])?;
-        let text = "MATCH (t:TextRetention) RETURN t {.*, isHeld: EXISTS { (:Hold {group: t.group, state: 'active'}) }}";
+        let text = "MATCH (t:TextRetention) RETURN t {.*, isHeld: EXISTS { (:Hold {family: t.family, state: 'active'}) }}";
         let mut ranges = Vec::new();
         for retention in records.run(text, [])? {
             if let Some(until) = due(&retention, now) {

@@ -152,7 +152,7 @@ fn the_openings_that_concern_a_subject_go_with_it_and_the_others_stay() {
 #[test]
 fn a_value_does_not_survive_in_a_parameter_that_a_query_only_carries() {
     let site = Site::with_people();
-    site.owner("system", "CALL graph.keepReceipts('g', 1.0)");
+    site.owner("system", "CALL graph.issueReceipts('g', 1.0)");
     let receipt = site.receipt("g", "MATCH (p:Person {email: 'p2@example.org'}) RETURN p");
     site.run(
         None,
@@ -321,4 +321,116 @@ fn query_texts_expire_unless_their_graph_is_held() {
         ),
         ("failed", "identical")
     );
+}
+
+#[test]
+fn a_restored_graph_erases_and_expires_the_texts_that_it_has_inherited() {
+    let erase = "CALL erasure.request('g', 'MATCH (p:Person {id: 2}) RETURN p', {texts: true})";
+    for statement in [erase, "CALL graph.retainTexts('g', duration('P30D'))"] {
+        let site = Site::with_people();
+        let receipt = site.receipt("g", "RETURN 'a name in a text' AS name");
+        site.back_up();
+        site.owner("system", "CALL graph.drop('g')");
+        site.owner(
+            "system",
+            &format!(
+                "CALL backup.restore('{}', 'g', 'g')",
+                site.url("repository")
+            ),
+        );
+        assert_eq!(kept_text(&site, &receipt), "root,true");
+        site.owner("system", statement);
+        site.owner("system", "MATCH (t:TextRetention) SET t.period = -1000000");
+        site.custody.maintain().unwrap();
+        assert_eq!(kept_text(&site, &receipt), "root,false", "{statement}");
+    }
+}
+
+#[test]
+fn a_record_names_the_properties_of_forks_earlier_backups_and_readable_times() {
+    let site = Site::with_people();
+    site.owner("g", "CREATE (:Person {id: 9})");
+    site.owner("system", "CALL graph.fork('g', 'fork')");
+    site.owner(
+        "fork",
+        "MATCH (p:Person {id: 9}) SET p.email = 'x', p.town = 'Riga'",
+    );
+    site.configure("configure", "elsewhere").unwrap();
+    let request = "CALL erasure.request('g', 'MATCH (p:Person {id: 9}) RETURN p') YIELD id CALL erasure.record(id) YIELD record RETURN record";
+    let note = site.owner("system", request);
+    let json = &note[note.find('{').unwrap()..=note.rfind('}').unwrap()];
+    let record: serde_json::Value = serde_json::from_str(json).unwrap();
+    assert_eq!(record["erases"]["properties"], serde_json::json!(["email"]));
+    assert_eq!(
+        record["stays"]["plainProperties"],
+        serde_json::json!(["id", "town"])
+    );
+    assert!(
+        record["keys"]["earlierBackups"][0]
+            .as_str()
+            .unwrap()
+            .contains(", sealed to ana (")
+    );
+    for key in ["requested", "erased", "finalSince", "signed"] {
+        assert!(
+            retrograph_graph::value::temporal::DateTime::parse(record[key].as_str().unwrap())
+                .is_ok(),
+            "{key}: {}",
+            record[key]
+        );
+    }
+}
+
+#[test]
+fn a_backup_of_the_keyring_that_a_copy_has_written_does_not_make_an_erasure_final() {
+    for erased_in_copy in [&[1][..], &[1, 3]] {
+        let site = Site::with_people();
+        site.back_up();
+        let copy = site.restored();
+        copy.restore_keyring();
+        let copy = copy.reopened();
+        copy.owner("system", "CALL hold.confirm()");
+        for id in erased_in_copy {
+            assert_eq!(copy.erase("g", *id), "final,[]");
+        }
+        let state = site.erase("g", 2);
+        assert!(
+            state.starts_with("erased,") && state.contains("a copy of this database"),
+            "{state}"
+        );
+
+        files(&site.path("keys"))
+            .into_iter()
+            .try_for_each(fs::remove_file)
+            .unwrap();
+        site.custody.maintain().unwrap();
+        assert_eq!(
+            site.owner("system", "CALL erasure.list() YIELD state"),
+            "final"
+        );
+    }
+}
+
+#[test]
+fn a_keyring_file_that_was_deleted_is_written_again() {
+    let site = Site::with_people();
+    let before = site.emails("g");
+    fs::remove_file(site.database.path().join(retrograph_server::KEYRING_FILE)).unwrap();
+    site.custody.maintain().unwrap();
+    assert_eq!(site.reopened().emails("g"), before);
+}
+
+#[test]
+fn what_a_killed_process_has_left_of_a_backup_of_the_keyring_is_deleted() {
+    let site = Site::with_people();
+    let leave_unfinished = || {
+        let backup = &files(&site.path("keys"))[0];
+        fs::copy(backup, backup.with_extension("escrow#1")).unwrap();
+    };
+    leave_unfinished();
+    assert_eq!(site.erase("g", 2), "final,[]");
+    assert_eq!(site.saved_keyring("keys").epoch(), 2);
+    leave_unfinished();
+    site.configure("configure", "elsewhere").unwrap();
+    assert!(files(&site.path("keys")).is_empty());
 }

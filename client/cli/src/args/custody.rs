@@ -164,7 +164,7 @@ pub enum KeyringAction {
 /// `retrograph keyring create` and `configure`
 #[derive(Debug, Args)]
 pub struct KeyringArguments {
-    /// Where the backup is kept: a directory or a bucket without versioning, apart from the backups of the data
+    /// Where the backup is kept: the URL of a directory (file:///…) or of a bucket without versioning, apart from the backups of the data
     #[arg(long, value_name = "URL")]
     pub backup: String,
     /// The public key of a custodian, who is named after the file. Give it twice

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! (:Erasure {id, graph, group, family, elements, keys, sealed, plain, textDomain, reason, requestedBy, requested,
-//!            state, epoch, erased, finalized, members, backup, writtenOff})
+//!            state, epoch, erased, finalized, members, backup, writtenOff, earlierBackups})
 //! ```
 //!
 //! An erasure is `deferred` while a hold covers it. It is `erased` once `system` orders its keys destroyed, from when on no
@@ -140,6 +140,7 @@ pub(crate) fn finalize(
                 ("members", list_of(settings.texts("holders"))),
                 ("backup", settings.value("backup")),
                 ("writtenOff", settings.value("writtenOff")),
+                ("earlierBackups", settings.value("earlierBackups")),
             ];
             let text =
                 "MATCH (e:Erasure {state: 'erased'}) WHERE e.epoch <= $epoch SET e += $fields";

@@ -7,8 +7,7 @@ use retrograph_engine::output::element_id;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_errors::chain;
-use retrograph_graph::ids::{ElementId, KeyId};
-use retrograph_graph::personal::Subject;
+use retrograph_graph::ids::ElementId;
 use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{Graph, GraphError};
 use retrograph_identity::Rows;
@@ -17,7 +16,7 @@ use retrograph_server::{Database, GraphInfo, Record, generation_domain, subject_
 
 use super::{carry_out, obstacles, record};
 use crate::procedure::{Call, Declared, failed, int, list_of, new_id, now, refused, texts_type};
-use crate::{elements, holds, keyring};
+use crate::{elements, holds, keyring, texts};
 
 /// How many elements an erasure may have unless its caller allows more. It cannot be undone, so a query that finds far more
 /// than one person is taken for a mistake.
@@ -161,13 +160,47 @@ fn signed_record(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     )?)]])
 }
 
+/// What an erasure concerns.
+#[derive(Default)]
+struct Reach {
+    keys: Vec<KeyRange>,
+    /// The names of the properties that have sealed versions, and of those that have plain ones.
+    sealed: BTreeSet<Arc<str>>,
+    plain: BTreeSet<Arc<str>>,
+}
+
+impl Reach {
+    fn add(&mut self, graph: &Arc<Graph>, element: ElementId) -> Result<(), GraphError> {
+        let (subject, catalog) = (graph.subject(element)?, graph.read_latest().catalog());
+        self.keys.extend(
+            subject
+                .keys
+                .into_iter()
+                .map(|key| KeyRange::from(subject_key(key))),
+        );
+        self.sealed.extend(
+            subject
+                .sealed
+                .into_iter()
+                .filter_map(|key| catalog.key_name(key)),
+        );
+        self.plain.extend(
+            subject
+                .plain
+                .into_iter()
+                .filter_map(|key| catalog.key_name(key)),
+        );
+        Ok(())
+    }
+}
+
 /// The keys and properties of some elements, with the keys that the same elements have in the forks on this member.
 fn reach(
     call: &Call<'_, '_>,
     (info, graph): (&GraphInfo, &Arc<Graph>),
     elements: &BTreeSet<ElementId>,
-) -> Result<Subject, QueryError> {
-    let (database, read, mut all) = (call.database, graph.read_latest(), Subject::default());
+) -> Result<Reach, QueryError> {
+    let (database, read, mut all) = (call.database, graph.read_latest(), Reach::default());
     let mut forks = Vec::new();
     for other in database
         .graphs()
@@ -184,18 +217,15 @@ fn reach(
     }
     for &element in elements {
         (call.context.check)(0)?;
-        let subject = graph.subject(element)?;
+        all.add(graph, element)?;
         for (fork, common) in &forks {
             // After the fork, the two graphs give the same ids to different elements.
             let is_shared = read.horizon() <= *common
                 && (read.last_change(element, *common)?.is_some() || exists(graph, element)?);
             if is_shared {
-                all.keys.extend(fork.subject(element)?.keys);
+                all.add(fork, element)?;
             }
         }
-        all.keys.extend(subject.keys);
-        all.sealed.extend(subject.sealed);
-        all.plain.extend(subject.plain);
     }
     Ok(all)
 }
@@ -243,28 +273,25 @@ fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Record, QueryError> {
         ))
     };
     let elements = elements::find(call, &graph, (&text, options), limit)?.ok_or_else(too_many)?;
-    let (subject, catalog) = (
-        reach(call, (&info, &graph), &elements)?,
-        graph.read_latest().catalog(),
-    );
-    let names = |keys: &BTreeSet<KeyId>| {
-        BTreeSet::from_iter(keys.iter().filter_map(|key| catalog.key_name(*key)))
-    };
-    if subject.keys.is_empty() {
+    let Reach {
+        mut keys,
+        sealed,
+        plain,
+    } = reach(call, (&info, &graph), &elements)?;
+    if keys.is_empty() {
         return Err(refused(format!(
             "the elements have no sealed property, so nothing can be erased; declare properties with `REQUIRE … IS PERSONAL`, and write them again. Their plain properties are: {}",
-            Vec::from_iter(names(&subject.plain)).join(", ")
+            Vec::from_iter(plain).join(", ")
         )));
     }
-    let keys = Vec::from_iter(
-        subject
-            .keys
-            .iter()
-            .map(|key| KeyRange::from(subject_key(*key))),
-    );
+    let has_texts = is_set(options, "texts")?;
+    if has_texts {
+        let inherited = texts::inherited(&graph).into_iter();
+        keys.extend(inherited.map(|id| texts::keys_until(text_domain(id), info.created.0)));
+    }
     let text_domain = graph
         .identity()
-        .filter(|_| is_set(options, "texts").unwrap_or(false))
+        .filter(|_| has_texts)
         .map(|of| int(text_domain(of.graph)));
     let [reason] = reason;
     Ok(Record::of([
@@ -274,8 +301,8 @@ fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Record, QueryError> {
         ("family", int(generation_domain(&graph))),
         ("elements", list_of(elements.into_iter().map(element_id))),
         ("keys", Value::Bytes(KeyRange::encode_all(&keys).into())),
-        ("sealed", list_of(names(&subject.sealed))),
-        ("plain", list_of(names(&subject.plain))),
+        ("sealed", list_of(sealed)),
+        ("plain", list_of(plain)),
         ("textDomain", text_domain.unwrap_or_default()),
         ("reason", reason),
         (
@@ -292,7 +319,6 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         call.database,
         call.options(2, &["parameters", "reason", "atMost", "texts", "dryRun"])?,
     );
-    is_set(&options, "texts")?;
     keyring::settings(&database.records()?)?;
     let erasure = requested(call, &options)?;
     if is_set(&options, "dryRun")? {

@@ -27,7 +27,7 @@ pub(super) fn signed(
     erasure: &Record,
     waits_for: &[String],
 ) -> Result<String, QueryError> {
-    let time = |key| erasure.time(key).map(|time| time.to_string());
+    let time = |key| erasure.time(key).map(|time| time.datetime().to_string());
     let texts = |key| Vec::from_iter(erasure.texts(key).iter().map(ToString::to_string));
     let (state, has_texts) = (
         erasure.text("state"),
@@ -48,7 +48,7 @@ pub(super) fn signed(
         "requested": time("requested"),
         "erased": time("erased"),
         "finalSince": time("finalized"),
-        "signed": MachineClock.now().to_string(),
+        "signed": MachineClock.now().datetime().to_string(),
         "elements": texts("elements"),
         "erases": {
             "properties": texts("sealed"),
@@ -63,6 +63,7 @@ pub(super) fn signed(
             "destroyedOnMembers": texts("members"),
             "destroyedInBackup": Some(erasure.text("backup").to_string()).filter(|url| !url.is_empty()),
             "copiesWrittenOff": texts("writtenOff"),
+            "earlierBackups": texts("earlierBackups"),
         },
         "stays": { "plainProperties": texts("plain"), "other": stays },
     });

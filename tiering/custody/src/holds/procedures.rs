@@ -91,7 +91,12 @@ pub(crate) fn procedures() -> Vec<Declared> {
         description: "Releases a legal hold. It needs a server whose users log in.",
         parameters: vec![("id", Type::String), ("reason", Type::String)],
         required: 1,
-        results: Vec::new(),
+        results: vec![
+            ("state", Type::String),
+            ("approval", Type::String),
+            ("version", Type::Integer),
+            ("receipt", Type::Any),
+        ],
         body: |_| {
             Err(refused(
                 "the release of a hold takes a second person, so it needs a server whose users log in",

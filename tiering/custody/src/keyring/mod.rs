@@ -1,9 +1,12 @@
 //! The keyring of a database as a whole: who has a copy, and when a destroyed key is gone from all of them.
 //!
 //! ```text
-//! (:Keyring {id, custodians, custodianKeys, backup, revision, formerBackups, holders})
+//! (:Keyring {id, custodians, custodianKeys, backup, revision, formerBackups, earlierBackups, writtenOff, holders})
 //! (:KeyDestruction {epoch, ranges})
 //! ```
+//!
+//! `formerBackups` are stores that still have to be emptied. `earlierBackups` describes all earlier stores and custodians, for the
+//! records of erasures: a copy that was taken from them is out of reach.
 //!
 //! `holders` are the members that may have a copy. A member is listed before it is given one, and stays listed after it has
 //! left the cluster. A member has *settled* at an epoch when neither its file nor any backup that it reaches is older.

@@ -148,22 +148,38 @@ fn configure(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let before = settings(&database.records()?)?;
     let given = given(call, before.count("revision") + 1)?;
     // The former store is listed before the new one has a copy, and the new one is tried before anything is deleted.
-    let text = "MATCH (k:Keyring) SET k.formerBackups = [url IN k.formerBackups + k.backup WHERE url <> $given.backup], k += $given";
+    let text = "MATCH (k:Keyring) SET k.formerBackups = [url IN k.formerBackups + k.backup WHERE url <> $given.backup], \
+                k.earlierBackups = coalesce(k.earlierBackups, []) + $earlier, k += $given";
+    let earlier = format!(
+        "{}, sealed to {}",
+        before.text("backup"),
+        custodians(&before)?.join(" and ")
+    );
     (call.custody.open_store)(&given.text("backup"))
         .and_then(|store| store.list("").map_err(super::text_of))
         .map_err(refused)?;
     let by = call.by(format!("back the keyring up to {}", given.text("backup")));
     database.change_records(&by, |records| {
-        records.run(text, [("given", given.fields())])
+        records.run(
+            text,
+            [
+                ("given", given.fields()),
+                ("earlier", earlier.as_str().into()),
+            ],
+        )
     })?;
     status(call)
 }
 
+/// The names of the custodians, with the fingerprints of their keys.
+fn custodians(settings: &Record) -> Result<[String; 2], QueryError> {
+    let custodians = backup::custodians(settings).map_err(refused)?;
+    Ok(custodians.map(|it| format!("{} ({})", it.name, it.key.fingerprint())))
+}
+
 fn status(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let settings = settings(&call.database.records()?)?;
-    let custodians = backup::custodians(&settings).map_err(refused)?;
-    let custodians =
-        list_of(custodians.map(|it| format!("{} ({})", it.name, it.key.fingerprint())));
+    let custodians = list_of(custodians(&settings)?);
     let row = |(member, settled): (u64, Result<super::members::Settled, String>)| {
         let [epoch, backup, problem] = match settled {
             Ok(settled) => [

@@ -52,12 +52,19 @@ pub fn erase(locate: Locate<'_>, arguments: &EraseArguments) -> Result<(), Failu
     let waits_for = row.text("waitsFor");
     match &*row.text("state") {
         "deferred" => terminal::complain(&format!(
-            "warning: nothing is erased yet; the erasure is carried out by itself after {waits_for}"
+            "warning: nothing is erased yet; the erasure is carried out by itself, and waits for {waits_for}"
         )),
         "erased" => terminal::complain(&format!(
             "warning: the values can no longer be read, but {waits_for}"
         )),
         _ => {}
+    }
+    if let (Value::List(erases), Value::List(keeps)) = (row.value("erases"), row.value("keeps")) {
+        for name in erases.iter().filter(|name| keeps.contains(name)) {
+            terminal::complain(&format!(
+                "warning: the property {name} also has plain versions, which stay readable until retention removes them"
+            ));
+        }
     }
     file.map_or(Ok(()), |file| {
         file.write(record(&mut system, &row.text("id"))?.as_bytes())

@@ -179,9 +179,11 @@ impl Row {
         let mut out = terminal::results();
         let mut printer = Printer::new(format, &mut out, terminal::width());
         printer.head(&columns);
-        printer.print(&Vec::from_iter(
-            values.into_iter().cloned().map(Output::Value),
-        ));
+        let output = |value: &Value| match value {
+            Value::List(items) => Output::List(items.iter().cloned().map(Output::Value).collect()),
+            plain => Output::Value(plain.clone()),
+        };
+        printer.print(&Vec::from_iter(values.into_iter().map(output)));
         Ok(printer.finish()?)
     }
 
