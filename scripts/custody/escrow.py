@@ -60,7 +60,9 @@ def deposit(program: Program) -> str:
     (program.folder / "minutes.pdf").write_bytes(CONTENT)
     program.refuses(
         "ben has enrolled another key",
-        "escrow deposit minutes.pdf --custodian ana --custodian ben=ida.pub --receipt minutes.cose --credential dora.credential",
+        "escrow deposit minutes.pdf --custodian ana --custodian ben=ida.pub --receipt minutes.cose"
+        " --credential dora.credential --description",
+        DESCRIPTION,
     )
     [row] = program.rows(
         "escrow deposit minutes.pdf --custodian ana --custodian ben=ben.pub --receipt minutes.cose --envelope minutes.escrow"
