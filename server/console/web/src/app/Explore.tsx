@@ -10,6 +10,7 @@ import { GraphHolds } from '../holds/HoldNotice';
 import { NO_HOLDS } from '../holds/holds';
 import { useHolds } from '../holds/useHolds';
 import { StartView } from '../start/StartView';
+import type { Moment } from '../time/instant';
 import { Timeline, type Times } from '../time/Timeline';
 import { LoadError } from '../ui/LoadError';
 import { assignLabelColors } from '../ui/labelColor';
@@ -132,6 +133,14 @@ export function Explore({
     runner.run(next, times, 'user');
   }
 
+  function show(query: Question, { at, validAt }: Moment): void {
+    // The editor must not show another query than the one that is running.
+    if (runner.isRunning) return;
+    setTyped(query);
+    setTimes({ at, validAt });
+    runner.run(query, { at, validAt }, 'user');
+  }
+
   return (
     <main class="explore" hidden={page !== 'explore'}>
       <h1 class="visually-hidden">Explore {graph}</h1>
@@ -190,11 +199,13 @@ export function Explore({
       <SidePanel
         graph={graph}
         view={view.value}
+        moment={times}
         isComparing={times.from !== undefined}
         element={element}
         holds={holds}
         controls={controls}
         onGoTo={(at) => changeTimes({ at })}
+        onShow={show}
       />
     </main>
   );

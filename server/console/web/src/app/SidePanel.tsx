@@ -1,42 +1,50 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
+import { AskPanel } from '../ask/AskPanel';
 import { ChangesPanel } from '../changes/ChangesPanel';
 import type { SceneControls } from '../graph/controls';
 import { Details } from '../graph/Details';
 import { elementsIn, type GraphElement } from '../graph/scene';
 import type { Hold } from '../holds/holds';
 import { ReceiptPanel } from '../receipts/ReceiptPanel';
-import type { Instant } from '../time/instant';
+import type { Instant, Moment } from '../time/instant';
 import { EmptyState } from '../ui/EmptyState';
 import { type Tab, TabPanel, Tabs } from '../ui/Tabs';
+import type { Question } from './address';
 import type { View } from './view';
 
-type TabId = 'details' | 'changes' | 'receipt';
+type TabId = 'details' | 'changes' | 'ask' | 'receipt';
 
 const TABS: Tab<TabId>[] = [
   { id: 'details', label: 'Details', icon: 'info' },
   { id: 'changes', label: 'Changes', icon: 'history' },
+  { id: 'ask', label: 'Ask', icon: 'search' },
   { id: 'receipt', label: 'Receipt', icon: 'receipt' },
 ];
 
 interface SidePanelProps {
   graph: string;
   view: View | undefined;
+  /** Where the sliders are. */
+  moment: Moment;
   isComparing: boolean;
   element: GraphElement | undefined;
   holds: Hold[];
   controls: SceneControls;
   onGoTo: (at: Instant) => void;
+  onShow: (query: Question, moment: Moment) => void;
 }
 
 export function SidePanel({
   graph,
   view,
+  moment,
   isComparing,
   element,
   holds,
   controls,
   onGoTo,
+  onShow,
 }: SidePanelProps): JSX.Element {
   const [tab, setTab] = useState<TabId>('details');
   useLayoutEffect(() => {
@@ -87,7 +95,16 @@ export function SidePanel({
             onGoTo={onGoTo}
           />
         )}
-        {/* The panel keeps its receipt while another tab is shown. */}
+        {/* These panels keep their answer and their receipt while another tab is shown. */}
+        <div hidden={tab !== 'ask'}>
+          <AskPanel
+            graph={graph}
+            moment={moment}
+            isShown={tab === 'ask'}
+            revision={view?.answer}
+            onShow={onShow}
+          />
+        </div>
         <div hidden={tab !== 'receipt'}>
           <ReceiptPanel graph={graph} result={view?.result} />
         </div>
