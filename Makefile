@@ -26,8 +26,9 @@ override COMPAT_DIR := $(call absolute,$(COMPAT_DIR))
 override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
 export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
+EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody psi duckdb docs docs-commands
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi duckdb docs docs-commands
 # These are the parts of `make test-long`.
 LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j spark differential leaks simulate jepsen-long loom deny anchor
 
@@ -173,6 +174,11 @@ privacy: test-programs #> Compare the noise of private queries with SciPy, and t
 custody: test-programs #> Open escrow with other libraries, and search all files and keys for an erased value
 	PYTHONPATH=scripts:examples/escrow REQUIREMENTS=scripts/custody/requirements.txt scripts/python.sh --or-skip custody \
 		-m custody $(TARGET)/debug/retrograph
+
+.PHONY: copilot
+copilot: test-programs #> Check the citations for the film questions under DATA_DIR (EVERY=10 asks a tenth), and the MCP tools with the official SDK
+	PYTHONPATH=scripts REQUIREMENTS=scripts/copilot/requirements.txt scripts/python.sh --or-skip copilot \
+		-m copilot $(TARGET)/debug/retrograph --every $(EVERY)
 
 .PHONY: psi
 psi: test-programs #> Run a client of private set intersection that uses another RFC 9497 library against a server
